@@ -55,7 +55,7 @@ def facts(**given):
     return HostFacts(**{"usable": True, "versions": ALL, **given})
 
 
-def offer(name="docker", kind=HostKind.DOCKER, *, leased=None, **given):
+def host_candidate(name="docker", kind=HostKind.DOCKER, *, leased=None, **given):
     """A host as a draft sees it; `facts=None` is one that nobody looked at yet."""
     seen = given["facts"] if "facts" in given else facts(**given)
     return HostCandidate(
@@ -67,12 +67,12 @@ def offer(name="docker", kind=HostKind.DOCKER, *, leased=None, **given):
     )
 
 
-def processes(name="local", **given):
-    return offer(name, HostKind.PROCESS, **given)
+def process_host(name="local", **given):
+    return host_candidate(name, HostKind.PROCESS, **given)
 
 
-def unusable(name="docker", kind=HostKind.DOCKER):
-    return offer(
+def unusable_host(name="docker", kind=HostKind.DOCKER):
+    return host_candidate(
         name,
         kind,
         usable=False,
@@ -83,13 +83,13 @@ def unusable(name="docker", kind=HostKind.DOCKER):
     )
 
 
-def offers(*all_of_them):
-    return {one.name: one for one in all_of_them or (offer(), processes())}
+def host_candidates(*all_of_them):
+    return {one.name: one for one in all_of_them or (host_candidate(), process_host())}
 
 
 def spec(*hosts, **asked):
     """The definition of a request, on these hosts (one engine unless said)."""
-    there = offers(*hosts or (offer(),))
+    there = host_candidates(*hosts or (host_candidate(),))
     return build_spec(request(**{"hosts": tuple(there), **asked}), there)
 
 
@@ -113,14 +113,14 @@ def instance(name="a-etcd1", state=RunState.RUNNING, *, cluster="a", **given):
     )
 
 
-def thing(name, cluster="a", **given):
+def observed_resource(name, cluster="a", **given):
     """A volume or a network of ours."""
     return ObservedVolume(
         id=f"id-of-{name}", name=name, labels=labels(cluster), **given
     )
 
 
-def seen_host(name="docker", *, image=True, network="", **given):
+def observed_host(name="docker", *, image=True, network="", **given):
     """What is on a host; `instances` and `volumes` are lists here."""
     by_name = {
         kind: {one.name: one for one in given.pop(kind, ())}
@@ -131,15 +131,15 @@ def seen_host(name="docker", *, image=True, network="", **given):
         name=name,
         facts=given.pop("facts", facts()),
         image=ObservedImage(id="i", reference=reference, pinned="") if image else None,
-        network=thing(network) if network else None,
+        network=observed_resource(network) if network else None,
         **by_name,
         **given,
     )
 
 
-def seen(*hosts):
+def observed_cluster(*hosts):
     """A snapshot of the world; nothing but an image on `docker` unless said."""
-    by_name = {host.name: host for host in hosts or (seen_host(),)}
+    by_name = {host.name: host for host in hosts or (observed_host(),)}
     return ObservedCluster(installation=INSTALLATION, hosts=by_name)
 
 
@@ -170,7 +170,7 @@ def report(definition, name, **given):
     )
 
 
-def members_now(statuses, serving):
+def member_states(statuses, serving):
     """Voters as a verdict sees them; the first ones serve."""
     return [
         MemberHealth(name=f"etcd{number}", status=status, serves=number <= serving)
@@ -178,7 +178,7 @@ def members_now(statuses, serving):
     ]
 
 
-def silence(definition, name, error="connection refused"):
+def unreachable_report(definition, name, error="connection refused"):
     endpoint = definition.endpoint(definition.member(name))
     return MemberReport(endpoint=endpoint, reachable=False, error=error)
 
@@ -194,7 +194,7 @@ def reports(definition, **instead):
 # Remembered
 
 
-def asker(user=None, *, via=Via.FORM, key=""):
+def make_actor(user=None, *, via=Via.FORM, key=""):
     return Actor(user=user, via=via, key=key)
 
 
@@ -301,7 +301,7 @@ def member_facts(definition, name, **given):
     }
 
 
-def observed(cluster, lost=()):
+def record_observations(cluster, lost=()):
     """What was last seen of its members: all serve but those."""
     definition = cluster.to_spec()
     for member in cluster.members.all():

@@ -14,13 +14,13 @@ from django.utils.translation.template import templatize
 PLAIN = {"_", "gettext", "gettext_lazy", "gettext_noop"}
 PLURAL = {"ngettext", "ngettext_lazy"}
 CONTEXT = {"pgettext", "pgettext_lazy"}
-SENTENCES = {"say", "say_count"}
+TEXT_FUNCTIONS = {"say", "say_count"}
 
 
 def python(file, keywords, comment_tags, options):
     """Literals in Python, also those that are written in several pieces."""
     module = ast.parse(file.read())
-    known = PLAIN | PLURAL | CONTEXT | _makers_of_sentences(module)
+    known = PLAIN | PLURAL | CONTEXT | _imported_text_functions(module)
     for node in ast.walk(module):
         is_call = isinstance(node, ast.Call) and isinstance(node.func, ast.Name)
         if is_call and node.func.id in known:
@@ -28,11 +28,11 @@ def python(file, keywords, comment_tags, options):
                 yield node.lineno, function, words, []
 
 
-def _makers_of_sentences(module):
+def _imported_text_functions(module):
     """Other modules may say something else, a line on the terminal for example."""
     imports = (node for node in ast.walk(module) if isinstance(node, ast.ImportFrom))
     names = [n.names for n in imports if n.module == "clusters.core.text"]
-    return SENTENCES & {found.name for group in names for found in group}
+    return TEXT_FUNCTIONS & {found.name for group in names for found in group}
 
 
 def _marked(name, arguments):

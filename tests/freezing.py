@@ -8,16 +8,16 @@ from pathlib import Path
 from tests.up.panels import until
 
 # As proc(5) writes them: stopped, a zombie, dead.
-STILL = {"T", "Z", "X"}
+STOPPED_STATES = {"T", "Z", "X"}
 
 
 def freeze(pid: int) -> None:
     """Until all of it does nothing more. SIGCONT ends it."""
     os.kill(pid, signal.SIGSTOP)
-    until(lambda: stands_still(pid))
+    until(lambda: is_stopped(pid))
 
 
-def stands_still(pid: int) -> bool:
+def is_stopped(pid: int) -> bool:
     """Whether each of its threads is stopped; one that has gone does nothing either."""
     states = set()
     with suppress(FileNotFoundError, ProcessLookupError):
@@ -25,4 +25,4 @@ def stands_still(pid: int) -> bool:
             with suppress(FileNotFoundError, ProcessLookupError):
                 stat = (thread / "stat").read_text()
                 states.add(stat.rpartition(")")[2].split()[0])
-    return states <= STILL
+    return states <= STOPPED_STATES

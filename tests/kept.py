@@ -9,7 +9,7 @@ from clusters.snapshots.folder import SnapshotFolder
 from tests.manifests import manifest
 
 
-def keep(home, content=b"all keys", **known):
+def store_snapshot(home, content=b"all keys", **known):
     """Write one, and let the panel find it."""
     folder = SnapshotFolder(Path(home) / "snapshots")
     pieces = [content, hashlib.sha256(content).digest()]

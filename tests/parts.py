@@ -17,13 +17,13 @@ from urllib.parse import urlsplit
 
 import pytest
 
-Part = TypeVar("Part")
+Dependency = TypeVar("Dependency")
 
 CLONE_NEWNET = 0x40000000
 COREDNS = "coredns/coredns:1.15.0"
 
 
-def require(part: Part | None, missing: str, cure: str) -> Part:
+def require(part: Dependency | None, missing: str, cure: str) -> Dependency:
     """Answer the part; without it say what is missing and how to get it."""
     if part is not None:
         return part
@@ -37,20 +37,20 @@ def etcd_dir(line: str) -> Path:
     """Answer the folder of the newest etcd of a line ("3.5"), or of one version."""
     found = [
         folder
-        for folder in (_bed() / "bin/etcd").glob("*")
+        for folder in (_testbed_dir() / "bin/etcd").glob("*")
         if f"{folder.name}.".startswith(f"{line}.") and (folder / "etcd").exists()
     ]
     newest = max(found, key=lambda folder: _numbers(folder.name), default=None)
-    return require(newest, f"no etcd {line} in the test bed", _up("etcd"))
+    return require(newest, f"no etcd {line} in the test bed", _install_command("etcd"))
 
 
 def engine(name: str) -> str:
     """Answer the URL of a Docker engine: "old" is Debian's, "new" the newest."""
-    url = _fact(f"ETCDPANEL_TEST_ENGINE_{name.upper()}")
+    url = _setting(f"ETCDPANEL_TEST_ENGINE_{name.upper()}")
     return require(
         url if url and _listens(url) else None,
         f"the {name} Docker engine does not answer",
-        _up(f"engine-{name} images"),
+        _install_command(f"engine-{name} images"),
     )
 
 
@@ -61,7 +61,7 @@ def network_of(name: str) -> Iterator[None]:
     The new engine has a network namespace of its own. Only this thread enters it, with
     the threads and processes that are started inside; all of it must end inside too.
     """
-    namespace = _fact(f"ETCDPANEL_TEST_ENGINE_{name.upper()}_NETNS")
+    namespace = _setting(f"ETCDPANEL_TEST_ENGINE_{name.upper()}_NETNS")
     if namespace is None:
         yield
         return
@@ -76,20 +76,24 @@ def network_of(name: str) -> Iterator[None]:
 
 def postgres_url() -> str:
     """Answer the URL of a PostgreSQL whose user may create databases."""
-    return require(postgres_address(), "PostgreSQL does not answer", _up("postgres"))
+    return require(
+        postgres_address(), "PostgreSQL does not answer", _install_command("postgres")
+    )
 
 
 def postgres_address() -> str | None:
     """The same for whoever can do without; None when it does not answer."""
-    url = _fact("ETCDPANEL_TEST_POSTGRES_URL")
+    url = _setting("ETCDPANEL_TEST_POSTGRES_URL")
     return url if url and _listens(url) else None
 
 
 def redis_url() -> str:
     """Answer the URL of a Redis."""
-    url = _fact("ETCDPANEL_TEST_REDIS_URL")
+    url = _setting("ETCDPANEL_TEST_REDIS_URL")
     return require(
-        url if url and _listens(url) else None, "Redis does not answer", _up("redis")
+        url if url and _listens(url) else None,
+        "Redis does not answer",
+        _install_command("redis"),
     )
 
 
@@ -99,12 +103,14 @@ def chromium() -> Path:
     Its build without a window loads a page with a third of the processor time.
     """
     found = _program("chromium-headless-shell") or _program("chromium")
-    return require(found, "no Chromium", _up("browser"))
+    return require(found, "no Chromium", _install_command("browser"))
 
 
 def registry_binary() -> Path:
     """Answer the image registry's server, to be started by the test that needs it."""
-    return require(_program("docker-registry"), "no image registry", _up("registry"))
+    return require(
+        _program("docker-registry"), "no image registry", _install_command("registry")
+    )
 
 
 def coredns_image(name: str = "old") -> str:
@@ -115,8 +121,8 @@ def coredns_image(name: str = "old") -> str:
 def coredns_binary() -> Path:
     """Answer the same CoreDNS as a program, for what needs no container."""
     _, _, version = COREDNS.partition(":")
-    found = _in_bed(f"bin/coredns/{version}/coredns")
-    return require(found, "no CoreDNS", _up("coredns"))
+    found = _testbed_file(f"bin/coredns/{version}/coredns")
+    return require(found, "no CoreDNS", _install_command("coredns"))
 
 
 def dnsmasq_image(name: str = "old") -> str:
@@ -129,52 +135,62 @@ def discovery_service_binary() -> Path:
     return require(
         _program("discovery.etcd.io"),
         "no discovery service",
-        _up("discovery-service"),
+        _install_command("discovery-service"),
     )
 
 
 def compose_binary() -> Path:
     """Answer Docker Compose, as a program that runs alone."""
-    found = _in_bed("bin/docker-compose")
-    return require(found, "no Docker Compose in the test bed", _up("compose"))
+    found = _testbed_file("bin/docker-compose")
+    return require(
+        found, "no Docker Compose in the test bed", _install_command("compose")
+    )
 
 
 def uv() -> Path:
     """Answer the program that installs packages, and brings what builds them."""
-    return require(_program("uv") or _in_bed("bin/uv"), "no uv", _up("uv"))
+    return require(
+        _program("uv") or _testbed_file("bin/uv"), "no uv", _install_command("uv")
+    )
 
 
 def s3_binary() -> Path:
     """Answer an S3 server, to be started by the test that needs it (tests/s3.py)."""
-    found = sorted((_bed() / "seaweedfs").glob("*/bin/weed"))
-    return require(found[-1] if found else None, "no S3 server", _up("s3"))
+    found = sorted((_testbed_dir() / "seaweedfs").glob("*/bin/weed"))
+    return require(found[-1] if found else None, "no S3 server", _install_command("s3"))
 
 
 def kube_apiserver() -> Path:
     """Answer the API server of Kubernetes, to be started by the test that needs it."""
-    found = max((_bed() / "kubernetes").glob("*/bin/kube-apiserver"), default=None)
-    return require(found, "no kube-apiserver", _up("kubernetes"))
+    found = max(
+        (_testbed_dir() / "kubernetes").glob("*/bin/kube-apiserver"), default=None
+    )
+    return require(found, "no kube-apiserver", _install_command("kubernetes"))
 
 
 def patroni_packages() -> Path:
     """Answer the folder with Patroni and its dependencies, for Debian's Python."""
-    found = max((_bed() / "patroni").glob("*/patroni"), default=None)
-    return require(found, "no Patroni", _up("patroni")).parent
+    found = max((_testbed_dir() / "patroni").glob("*/patroni"), default=None)
+    return require(found, "no Patroni", _install_command("patroni")).parent
 
 
 def clock_library() -> Path:
     """Answer what puts the clock of the process ahead that loads it."""
-    return require(_in_bed("lib/ahead.so"), "no clock that jumps", _up("clock"))
+    return require(
+        _testbed_file("lib/ahead.so"), "no clock that jumps", _install_command("clock")
+    )
 
 
-def _in_bed(name: str) -> Path | None:
-    path = _bed() / name
+def _testbed_file(name: str) -> Path | None:
+    path = _testbed_dir() / name
     return path if path.exists() else None
 
 
 def _image(name: str, reference: str, part: str) -> str:
     found = reference if _has_image(engine(name), reference) else None
-    return require(found, f"no image {reference} on the {name} engine", _up(part))
+    return require(
+        found, f"no image {reference} on the {name} engine", _install_command(part)
+    )
 
 
 def _has_image(url: str, reference: str) -> bool:
@@ -185,20 +201,20 @@ def _has_image(url: str, reference: str) -> bool:
         return wire.recv(4096).split(maxsplit=2)[1] == b"200"
 
 
-def _bed() -> Path:
+def _testbed_dir() -> Path:
     default = Path.home() / ".cache/etcdpanel-testbed"
     return Path(os.environ.get("ETCDPANEL_TESTBED") or default)
 
 
-def _fact(name: str) -> str | None:
+def _setting(name: str) -> str | None:
     if name in os.environ:
         return os.environ[name] or None
-    file = _bed() / "env"
+    file = _testbed_dir() / "env"
     lines = file.read_text().splitlines() if file.exists() else []
     return dict(line.split("=", 1) for line in lines).get(name)
 
 
-def _up(parts: str) -> str:
+def _install_command(parts: str) -> str:
     return f"tests/testbed/up {parts}"
 
 

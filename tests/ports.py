@@ -15,7 +15,7 @@ from pathlib import Path
 # Above the blocks that a panel lends to members by itself, below the range from which
 # Linux lends to outgoing connections.
 FIRST, END = 25000, 32768
-ROW = Path(tempfile.gettempdir()) / f"etcdpanel-test-ports-{os.getuid()}"
+COUNTER_FILE = Path(tempfile.gettempdir()) / f"etcdpanel-test-ports-{os.getuid()}"
 
 
 def free_port() -> int:
@@ -25,7 +25,7 @@ def free_port() -> int:
 def free_ports(count: int) -> list[int]:
     """In rising order but for the end of the row, none twice."""
     found: list[int] = []
-    with ROW.open("a+b") as row:
+    with COUNTER_FILE.open("a+b") as row:
         fcntl.flock(row, fcntl.LOCK_EX)
         row.seek(0)
         turn = int(row.read() or 0)

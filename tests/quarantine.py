@@ -8,48 +8,44 @@ import pytest
 
 _BY_FILE = {
     "tests/drivers/test_docker_facts.py": {
-        "test_an_engine_that_hangs_is_given_up_in_bounded_time": (
-            "expects an answer within 3 s"
-        ),
+        "test_hung_engine_times_out": ("expects an answer within 3 s"),
     },
     "tests/drivers/test_docker_pull.py": {
-        "test_a_layer_that_stops_coming_ends_the_pull": (
+        "test_stalled_layer_aborts_the_pull": (
             "expects a real engine to stall within a margin of 4 s"
         ),
         "test_a_pull_ends_within_a_second_of_being_stopped": (
             "expects a pull to stop within 1 s"
         ),
-        "test_a_registry_that_is_away_is_told_at_once": (
+        "test_unreachable_registry_fails_quickly": (
             "expects a real engine to answer within 5 s"
         ),
     },
     "tests/drivers/test_process.py": {
-        "test_a_member_that_does_not_react_is_removed_at_once": (
+        "test_frozen_member_is_removed_immediately": (
             "expects a process to end within 1.5 s"
         ),
     },
     "tests/etcd/test_client.py": {
-        "test_a_healthy_member_tells_everything_within_milliseconds": (
+        "test_healthy_member_reports_everything_quickly": (
             "expects a median latency below 50 ms"
         ),
-        "test_a_port_where_nobody_listens_is_told_at_once": (
-            "expects a result within 1 s"
-        ),
-        "test_a_port_that_accepts_and_says_nothing_costs_the_deadline_and_no_more": (
+        "test_closed_port_is_reported_immediately": ("expects a result within 1 s"),
+        "test_unresponsive_port_times_out_at_the_deadline": (
             "expects a timeout within 1 s"
         ),
-        "test_a_member_that_still_bootstraps_is_answered_for_when_it_begins_to_serve": (
+        "test_probe_waits_for_a_bootstrapping_member": (
             "expects a timeout within 1.5 s"
         ),
-        "test_a_frozen_member_costs_the_deadline_and_no_more": (
+        "test_frozen_member_times_out_at_the_deadline": (
             "expects a timeout within 1.5 s"
         ),
-        "test_an_answer_that_drips_costs_its_time_and_no_more": (
+        "test_slow_response_does_not_extend_the_timeout": (
             "expects a result within 2 s"
         ),
     },
     "tests/scenarios/test_pull.py": {
-        "test_a_pull_that_stands_still_is_cancelled_at_once_and_leaves_nothing": (
+        "test_stalled_pull_is_cancelled_at_once_and_leaves_nothing": (
             "expects a cancellation within CANCEL_SECONDS"
         ),
     },

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from django.db import connection
 
 
-def at_once(count, act):
+def run_concurrently(count, act):
     """What `act(number)` returned or raised, for numbers that start together."""
     barrier = threading.Barrier(count, timeout=60)
 

@@ -40,7 +40,7 @@ def s3_server(folder: Path) -> Iterator[str]:
         process = subprocess.Popen(command, cwd=folder, stdout=said, stderr=said)
     bucket = f"http://127.0.0.1:{ports['filer.port']}/buckets/{BUCKET}/"
     try:
-        until(lambda: _makes(bucket), 60)
+        until(lambda: _create_bucket(bucket), 60)
         url = f"http://127.0.0.1:{ports['s3.port']}"
         until(lambda: _answers(url), 60)
         yield url
@@ -53,7 +53,7 @@ def bucket_at(url: str, folder: str) -> DestinationAddress:
     return DestinationAddress(address=f"s3://{BUCKET}/{folder}", endpoint=url)
 
 
-def _makes(url: str) -> bool:
+def _create_bucket(url: str) -> bool:
     """A folder of its files is a bucket."""
     try:
         request = urllib.request.Request(url, method="POST")

@@ -25,7 +25,7 @@ def database(name="3.7"):
     return sample(name)[:-32]
 
 
-def sealed(body):
+def with_checksum(body):
     """With the right checksum, whatever became of it."""
     return bytes(body) + hashlib.sha256(body).digest()
 

@@ -21,7 +21,7 @@ MARKER = """sampled(rows=None, one_of=(), least=1): run some of the combinations
 test. rows: the parameters whose every value must come, by default all; a tuple of names
 stands for their combinations, a function for what it makes of them. one_of: instead of
 rows, the parameters of which any value will do. least: so many tests at least"""
-FAMILY = """siblings(one_in=3): the tests of this module or class are of one kind, and
+SIBLINGS_MARKER = """siblings(one_in=3): the tests of this module or class are of one kind, and
 slow: a run takes one in so many of them, with what is chosen of their combinations"""
 Row = tuple[Hashable, Hashable]
 counted = {"taken": 0, "known": 0}
@@ -47,10 +47,10 @@ def commit_seed(checkout: Path) -> int:
 
 def is_sampled() -> bool:
     """Whether tests may be left out: in `make test`, but not in a plain pytest run."""
-    return os.environ.get("ETCDPANEL_TEST_SAMPLE") == "yes" and not is_whole()
+    return os.environ.get("ETCDPANEL_TEST_SAMPLE") == "yes" and not is_full_run()
 
 
-def is_whole() -> bool:
+def is_full_run() -> bool:
     """Whether this is `make test-all`: no sampling, and longer random tests."""
     return os.environ.get("ETCDPANEL_TEST_ALL", "") == "yes"
 
@@ -72,7 +72,7 @@ def chosen(rows: Mapping[str, Collection[Row]], seed: int, least: int = 1) -> se
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    for marker in (MARKER, FAMILY):
+    for marker in (MARKER, SIBLINGS_MARKER):
         config.addinivalue_line("markers", " ".join(marker.split()))
     seed()  # the workers of pytest-xdist take the same
 

@@ -13,7 +13,7 @@ import pytest
 from clusters.core.spec import BootstrapMode, HostKind
 
 ROOT = Path(__file__).resolve().parent.parent
-DEEPEST_NESTING = 3
+MAX_NESTING = 3
 BLOCKS = (
     *(ast.If, ast.For, ast.While, ast.With, ast.Try, ast.Match),
     *(ast.AsyncFor, ast.AsyncWith),
@@ -26,7 +26,7 @@ SOURCES = sorted(
     for path in (ROOT / package).rglob("*.py")
     if "migrations" not in path.parts
 )
-PARTS = sorted((ROOT / "templates").rglob("_*.html"))
+PARTIALS = sorted((ROOT / "templates").rglob("_*.html"))
 
 
 def named(path):
@@ -51,7 +51,7 @@ def test_no_function_is_nested_deeply(path):
     deep = {
         node.name: depth
         for node in ast.walk(tree(path))
-        if isinstance(node, FUNCTIONS) and (depth := nesting(node)) > DEEPEST_NESTING
+        if isinstance(node, FUNCTIONS) and (depth := nesting(node)) > MAX_NESTING
     }
     assert not deep
 
@@ -74,7 +74,7 @@ def nesting(node, depth=0):
 # Floors
 
 
-def test_the_floors_hold():
+def test_import_layers_are_respected():
     lint = Path(sys.executable).with_name("lint-imports")
     done = subprocess.run(
         [lint, "--no-logo", "--no-cache"],
@@ -111,8 +111,8 @@ def has_module(package, name):
 # Templates
 
 
-@pytest.mark.parametrize("part", PARTS, ids=named)
-def test_every_part_of_a_page_is_used(part):
+@pytest.mark.parametrize("part", PARTIALS, ids=named)
+def test_every_partial_template_is_used(part):
     name = str(part.relative_to(ROOT / "templates"))
     users = [*(ROOT / "templates").rglob("*.html"), *SOURCES]
     others = (path.read_text(encoding="utf-8") for path in users if path != part)
@@ -138,7 +138,7 @@ def calls(path, name):
             yield f"{named(path)}:{node.lineno}", node
 
 
-def sentences():
+def messages():
     """Every sentence of every call, as (where, template, names of its values)."""
     for path in SOURCES:
         for where, call in calls(path, "say"):
@@ -154,22 +154,22 @@ def values_of(call):
     return {keyword.arg for keyword in call.keywords}
 
 
-def test_every_sentence_is_a_literal_that_translators_can_find():
-    for where, template, _ in sentences():
+def test_every_message_is_an_extractable_literal():
+    for where, template, _ in messages():
         assert isinstance(template, ast.Constant), where
         assert isinstance(template.value, str), where
 
 
-def test_every_sentence_is_given_the_values_it_names_and_no_others():
+def test_message_arguments_match_their_placeholders():
     """One without any is filled in later, as the tables of known words are."""
-    for where, template, given in sentences():
+    for where, template, given in messages():
         parts = string.Formatter().parse(template.value)
         names = {field for _, field, _, _ in parts if field is not None}
         may_be_unsaid = given & {"count"}
         assert not given or None in given or names | may_be_unsaid == given, where
 
 
-def test_sentences_are_made_with_say_alone():
+def test_literal_messages_are_created_only_with_say():
     """A literal given to Text itself would be missed by translators."""
     for path in SOURCES:
         for where, call in calls(path, "Text"):

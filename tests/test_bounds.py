@@ -6,7 +6,7 @@ import json
 import psutil
 import pytest
 
-from tests.api.serving import Web
+from tests.api.serving import WebServer
 from tests.ports import free_port
 
 MIB = 1024 * 1024
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 @pytest.fixture(scope="module")
 def web(django_db_setup, django_db_blocker):
     with django_db_blocker.unblock():
-        web = Web(f"redis://127.0.0.1:{free_port()}/0").start()
+        web = WebServer(f"redis://127.0.0.1:{free_port()}/0").start()
     yield web
     web.stop()
 
@@ -45,13 +45,13 @@ def post(web, headers, parts):
         wire.close()
 
 
-def test_a_length_beyond_all_bounds_is_refused_before_anything_is_read(web):
+def test_oversized_content_length_is_rejected_before_reading(web):
     status, told, _ = post(web, {"Content-Length": str(10 * 1024 * MIB)}, [])
 
     assert (status, told["code"]) == (413, "body_too_large")
 
 
-def test_a_browser_is_told_in_words_that_it_shows(web):
+def test_browser_gets_a_plain_text_error(web):
     wire = http.client.HTTPConnection("127.0.0.1", web.port, timeout=120)
     said = {"Content-Length": str(2 * MIB), "Accept": "text/html,*/*;q=0.8"}
     wire.request("POST", "/clusters/import/", headers=said)
@@ -75,7 +75,7 @@ def test_a_body_without_end_is_cut_off(web):
     assert written < 8 * MIB
 
 
-def test_a_body_within_bounds_is_let_through_to_the_login(web):
+def test_body_within_the_limit_reaches_authentication(web):
     body = b"x" * MIB
 
     status, told, _ = post(web, {"Content-Length": str(MIB)}, [body])

@@ -17,7 +17,7 @@ from tests.engine.conftest import create, delete, finish, host, one_world, world
 from tests.web.markup import parse
 
 # Names, protocols, formats and units. What is code stands in <code> or <pre>.
-KEPT = {
+UNTRANSLATED = {
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
     *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes"),
     *("root", "demo", "world", "pretended", "engine"),
@@ -30,10 +30,17 @@ CODE = {"code", "pre", "script", "style", "title"}
 WORD = re.compile(r"(?<![\w./:@={-])[A-Za-z]{2,}(?!\w|[./:@=}-]+\w|})")
 
 # The admin site shows codes of lines, and signs whose words Django does not translate.
-KEPT_THERE = KEPT | {"Etcd", "asked", "planned", "True", "False", "Search"}
+UNTRANSLATED_IN_ADMIN = UNTRANSLATED | {
+    "Etcd",
+    "asked",
+    "planned",
+    "True",
+    "False",
+    "Search",
+}
 
 
-def english(page, kept=KEPT):
+def english_words(page, kept=UNTRANSLATED):
     """The words on a page that only somebody who reads English understands."""
     root = parse(page)
     assert root.one("html").get("lang") in {"zh-Hans", "zh-hans"}
@@ -94,7 +101,7 @@ def demo(create, finish):  # noqa: F811 (the fixtures)
 # The pages
 
 
-def test_the_other_language_is_offered_in_its_own_words(reader):
+def test_language_switch_offers_english(reader):
     offer = parse(reader.get("/")).one("button", name="language")
     assert (offer["value"], offer["lang"]) == ("en", "en")
 
@@ -107,14 +114,14 @@ def test_the_other_language_is_offered_in_its_own_words(reader):
     ],
 )
 def test_a_page_of_an_empty_panel_is_chinese(reader, path):
-    assert english(reader.get(path)) == []
+    assert english_words(reader.get(path)) == []
 
 
 def test_the_login_is_chinese_also_when_it_is_refused(db):
     somebody = Reader()
-    assert english(somebody.get("/accounts/login/", next="/hosts/")) == []
+    assert english_words(somebody.get("/accounts/login/", next="/hosts/")) == []
     refused = somebody.post("/accounts/login/", username="a", password="b")
-    assert english(refused) == []
+    assert english_words(refused) == []
 
 
 @pytest.mark.parametrize(
@@ -125,10 +132,10 @@ def test_the_login_is_chinese_also_when_it_is_refused(db):
     ],
 )
 def test_a_page_about_a_cluster_is_chinese(reader, demo, path):
-    assert english(reader.get(path)) == []
+    assert english_words(reader.get(path)) == []
 
 
-def test_the_page_for_programs_is_chinese_but_for_what_programs_read(reader):
+def test_api_docs_are_chinese_except_for_identifiers(reader):
     root = parse(reader.get("/api/v1/docs/")).one("main")
     alone = [text for text in texts(root) if not re.search("[\u4e00-\u9fff]", text)]
     assert not [text for text in alone if len(WORD.findall(text)) > 1]
@@ -146,21 +153,21 @@ def test_a_form_that_is_refused_is_chinese(reader, demo):
         member_names="a,a,Ü",
     )
     assert len(parse(page).all("p", cls="wrong")) >= 5
-    assert english(page, KEPT | {"nowhere", "latest"}) == []
+    assert english_words(page, UNTRANSLATED | {"nowhere", "latest"}) == []
 
 
 def test_an_operation_is_chinese_with_its_whole_log(reader, demo):
     page = reader.get(f"/operations/{demo.id}/")
-    assert english(page) == []
+    assert english_words(page) == []
     assert "所有成员都在服务" in page
 
 
 def test_a_deletion_is_chinese_to_its_end(reader, demo, delete, finish):  # noqa: F811
     gone = finish(delete("demo"))
-    assert english(reader.get(f"/operations/{gone.id}/")) == []
+    assert english_words(reader.get(f"/operations/{gone.id}/")) == []
 
 
-def test_a_failure_is_chinese_beside_the_words_of_its_member(
+def test_failure_is_chinese_except_for_the_members_log(
     reader,
     create,  # noqa: F811 (the fixtures)
     finish,  # noqa: F811
@@ -170,13 +177,13 @@ def test_a_failure_is_chinese_beside_the_words_of_its_member(
     world.die_on_start("demo-etcd2", [words])
     failed = finish(create("demo"))
     page = reader.get(f"/operations/{failed.id}/")
-    assert english(page) == []
+    assert english_words(page) == []
     assert "另一个程序正在监听 127.0.0.1:20000" in page
     assert parse(page).one("div", cls="evidence").text == words
-    assert english(reader.get("/")) == []
+    assert english_words(reader.get("/")) == []
 
 
-def test_what_else_is_in_the_way_is_chinese_as_evidence_too(
+def test_preflight_evidence_is_chinese(
     reader,
     create,  # noqa: F811 (the fixtures)
     finish,  # noqa: F811
@@ -186,11 +193,11 @@ def test_what_else_is_in_the_way_is_chinese_as_evidence_too(
     ports = (23801, 23802, 23803)
     failed = finish(create("demo", client_ports=ports, network="shared"))
     page = reader.get(f"/operations/{failed.id}/")
-    assert english(page, KEPT | {"nginx", "pid"}) == []
+    assert english_words(page, UNTRANSLATED | {"nginx", "pid"}) == []
     assert "world 上没有网络 shared" in parse(page).one("div", cls="evidence").text
 
 
-def test_a_cluster_that_is_not_well_is_chinese(reader, docker):
+def test_unhealthy_cluster_page_is_chinese(reader, docker):
     cluster = builders.cluster_row("demo")
     why = say(
         "{count} members are not serving: {statuses}.",
@@ -202,9 +209,12 @@ def test_a_cluster_that_is_not_well_is_chinese(reader, docker):
         member = cluster.members.get(ordinal=number)
         Observation.keep(status, {}, member=member)
     page = reader.get("/clusters/demo/")
-    assert english(page, KEPT | {"docker"}) == []
+    assert english_words(page, UNTRANSLATED | {"docker"}) == []
     assert "崩溃循环、不可达" in page
-    assert english(reader.get("/clusters/demo/members/"), KEPT | {"docker"}) == []
+    assert (
+        english_words(reader.get("/clusters/demo/members/"), UNTRANSLATED | {"docker"})
+        == []
+    )
 
 
 # The admin site
@@ -218,12 +228,14 @@ MODELS = filter(site.is_registered, apps.get_app_config("clusters").get_models()
 def test_the_admin_site_is_chinese(reader, demo, model):
     name = f"admin:clusters_{model._meta.model_name}"
     page = reader.get(reverse(f"{name}_changelist"))
-    assert english(page, KEPT_THERE) == []
+    assert english_words(page, UNTRANSLATED_IN_ADMIN) == []
     for row in model.objects.all()[:3]:
         page = reader.get(reverse(f"{name}_change", args=[row.pk]))
-        assert english(page, KEPT_THERE) == [], row
+        assert english_words(page, UNTRANSLATED_IN_ADMIN) == [], row
 
 
 @pytest.mark.parametrize("name", ["index", "clusters_cluster_add", "clusters_host_add"])
-def test_what_is_asked_at_the_admin_site_is_chinese(reader, demo, name):
-    assert english(reader.get(reverse(f"admin:{name}")), KEPT_THERE) == []
+def test_admin_index_and_add_forms_are_chinese(reader, demo, name):
+    assert (
+        english_words(reader.get(reverse(f"admin:{name}")), UNTRANSLATED_IN_ADMIN) == []
+    )

@@ -30,7 +30,7 @@ SOURCES = [
     ),
 ]
 WIDTH = 120
-LARGEST_PICTURE = 150_000
+MAX_IMAGE_BYTES = 150_000
 LINK = re.compile(r"""(?:\]\(|src(?:set)?=")(?!https?:)([^)#"]*)(?:#([^)"]+))?""")
 FENCED = re.compile(r"^```.*?^```$", re.DOTALL | re.MULTILINE)
 FILE = re.compile(r"`((?:[\w.-]+/)+[\w.-]+\.(?:py|md|yml|sh))`")
@@ -61,7 +61,7 @@ def test_each_decision_is_in_the_table_of_decisions():
 
 
 @pytest.mark.parametrize("page", DECISIONS, ids=named)
-def test_decisions_have_one_shape(page):
+def test_decisions_have_the_same_structure(page):
     number = int(page.name.split("-")[0])
     parts = re.findall(r"^\*\*(\w+)\.\*\*", page.read_text(), re.MULTILINE)
     assert page.read_text().startswith(f"# {number}. ")
@@ -69,7 +69,7 @@ def test_decisions_have_one_shape(page):
 
 
 @pytest.mark.parametrize("command", ["demo", "run", "test"])
-def test_the_first_screen_says_how_to_begin(command):
+def test_readme_intro_has_the_make_commands(command):
     screen = README[: README.index("\n## ")]
     assert re.search(rf"^(\| `)?make {command}`?( |$)", screen, re.MULTILINE)
     makefile = (ROOT / "Makefile").read_text()
@@ -84,7 +84,7 @@ def test_the_first_commands_have_no_placeholder_and_use_the_default_port():
             assert f"--endpoints=127.0.0.1:{FIRST_CLIENT_PORT} {call}\n" in text
 
 
-def test_the_figures_of_the_readme_are_those_of_their_page():
+def test_readme_figures_match_the_performance_page():
     chapter = README[README.index("\n## Figures\n") :].split("\n## ")[1]
     figures = re.findall(r"\d[\d.]* (?:s|MB)\b", chapter)
     page = (ROOT / "docs/performance.md").read_text()
@@ -103,7 +103,7 @@ def anchors(page):
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)
-def test_links_lead_somewhere(page):
+def test_links_resolve(page):
     for target, anchor in LINK.findall(prose(page)):
         found = page.parent / target if target else page
         assert found.exists(), target
@@ -111,19 +111,19 @@ def test_links_lead_somewhere(page):
 
 
 @pytest.mark.parametrize("page", sorted(DOCS.rglob("*.md")), ids=named)
-def test_each_page_leads_back_to_the_table(page):
+def test_each_page_links_back_to_the_index(page):
     links = {(page.parent / link).resolve() for link, _ in LINK.findall(prose(page))}
     assert ROOT / "README.md" in links or ROOT / "docs/decisions/README.md" in links
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)
-def test_files_that_a_page_names_are_there(page):
+def test_files_mentioned_in_docs_exist(page):
     for name in FILE.findall(prose(page)):
         places = (ROOT, ROOT / "clusters", page.parent)
         assert any((place / name).exists() for place in places), name
 
 
-def test_pages_that_the_code_names_are_there():
+def test_docs_mentioned_in_code_exist():
     for source in SOURCES:
         for name in re.findall(r"(?<![\w/])docs/[\w/-]+\.md", source.read_text()):
             assert (ROOT / name).exists(), (named(source), name)
@@ -133,7 +133,7 @@ def test_pages_that_the_code_names_are_there():
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)
-def test_lines_have_one_width(page):
+def test_lines_fit_the_maximum_width(page):
     """Table rows, HTML and code blocks cannot be wrapped, so they are exempt."""
     lines = prose(page).splitlines()
     long = [
@@ -150,7 +150,7 @@ def test_cannot_is_one_word(page):
 def test_pictures_are_small():
     pictures = list((DOCS / "images").iterdir())
     assert pictures
-    assert [each for each in pictures if each.stat().st_size > LARGEST_PICTURE] == []
+    assert [each for each in pictures if each.stat().st_size > MAX_IMAGE_BYTES] == []
 
 
 # Bootstrap
@@ -162,7 +162,7 @@ def test_each_mode_has_a_section_and_a_page(mode):
     assert PAGES[mode].read_text().startswith(f"# {mode.value}")
 
 
-def test_the_grid_of_the_docs_is_that_of_the_rules():
+def test_compatibility_table_matches_the_code():
     rows = {}
     for mode, _, misfit in compatibility_matrix():
         rows.setdefault(mode, []).append("**no**" if misfit else "yes")
@@ -173,7 +173,7 @@ def test_the_grid_of_the_docs_is_that_of_the_rules():
         assert f"\n| {name} | {' | '.join(cells)} |\n" in OVERVIEW
 
 
-def test_each_refusal_is_explained_by_its_code():
+def test_each_incompatibility_code_is_documented():
     for _, _, misfit in compatibility_matrix():
         assert misfit is None or f"`{misfit.code}`" in OVERVIEW
 
@@ -183,7 +183,7 @@ def test_each_cause_of_discovery_is_in_the_docs(code):
     assert any(f"`{code}`" in page.read_text() for page in PAGES.values())
 
 
-def test_no_page_names_a_cause_that_there_is_not():
+def test_docs_mention_no_unknown_cause():
     known = {cause.code for cause in ALL_CAUSES}
     row = re.compile(r"^\|[^|]*\|((?: `[a-z_]+`,?)+) \|[^|]*\|$", re.MULTILINE)
     assert row.search(PAGES[BootstrapMode.STATIC].read_text())

@@ -8,7 +8,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parent.parent
 BIN = Path(sys.executable).parent
-GATES = {
+CHECKS = {
     "lint": [BIN / "ruff", "check", "."],
     "format": [BIN / "ruff", "format", "--check", "."],
     "types": [BIN / "mypy", "."],
@@ -20,10 +20,10 @@ GATES = {
 }
 
 
-@pytest.mark.parametrize("gate", GATES)
-def test_the_gate_holds(gate):
+@pytest.mark.parametrize("gate", CHECKS)
+def test_static_check_passes(gate):
     done = subprocess.run(
-        GATES[gate],
+        CHECKS[gate],
         cwd=ROOT,
         capture_output=True,
         text=True,

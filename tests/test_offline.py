@@ -25,11 +25,11 @@ def test_images_and_public_discovery_are_on_loopback():
         assert re.match(r"(http://)?127\.0\.0\.1:", os.environ[f"ETCDPANEL_{name}"])
 
 
-def test_panels_that_tests_start_are_told_so(tmp_path):
+def test_started_panels_get_the_offline_settings(tmp_path):
     assert Panel(tmp_path, 1).environment.items() >= OFFLINE.items()
 
 
-def test_whoever_drops_settings_puts_these_back():
+def test_tests_that_strip_settings_restore_the_offline_ones():
     files = {path: path.read_text() for path in TESTS.rglob("*.py")}
     droppers = {path for path, text in files.items() if DROPS.search(text)}
     assert len(droppers) > 5

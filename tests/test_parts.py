@@ -29,12 +29,12 @@ def add_etcd(bed: Path, version: str) -> Path:
     return folder
 
 
-def test_a_missing_part_skips_with_the_command_that_gets_it(bed: Path) -> None:
+def test_missing_dependency_skips_with_the_install_command(bed: Path) -> None:
     with pytest.raises(pytest.skip.Exception, match="tests/testbed/up redis"):
         parts.redis_url()
 
 
-def test_a_file_that_asks_while_it_is_read_is_left_out_as_a_whole(
+def test_missing_dependency_at_import_skips_the_whole_file(
     bed: Path, pytestconfig: pytest.Config
 ) -> None:
     (bed / "test_it.py").write_text(
@@ -52,13 +52,15 @@ def test_a_file_that_asks_while_it_is_read_is_left_out_as_a_whole(
     assert "get it with: tests/testbed/up etcd" in done.stdout
 
 
-def test_a_missing_part_fails_in_ci(bed: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_dependency_fails_in_ci(
+    bed: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("CI", "true")
     with pytest.raises(pytest.fail.Exception, match="tests/testbed/up etcd"):
         parts.etcd_dir("3.7")
 
 
-def test_a_line_means_its_newest_version_by_number(bed: Path) -> None:
+def test_minor_version_selects_its_newest_patch(bed: Path) -> None:
     add_etcd(bed, "3.5.4")
     newest = add_etcd(bed, "3.5.36")
     add_etcd(bed, "3.51.1")
@@ -71,7 +73,7 @@ def test_an_exact_version_means_that_one(bed: Path) -> None:
     assert parts.etcd_dir("3.5.1") == asked
 
 
-def test_an_address_that_nobody_serves_any_more_counts_as_missing(bed: Path) -> None:
+def test_stale_address_counts_as_missing(bed: Path) -> None:
     socket = bed / "gone.sock"
     (bed / "env").write_text(f"ETCDPANEL_TEST_ENGINE_OLD=unix://{socket}\n")
     with pytest.raises(pytest.skip.Exception, match="old Docker engine"):
@@ -79,7 +81,7 @@ def test_an_address_that_nobody_serves_any_more_counts_as_missing(bed: Path) -> 
 
 
 @contextmanager
-def engine_that_says(status: str, socket: Path) -> Iterator[str]:
+def fake_engine(status: str, socket: Path) -> Iterator[str]:
     """Answer every request with that status and nothing else; gives its URL."""
 
     class Handler(socketserver.StreamRequestHandler):
@@ -107,19 +109,19 @@ def engine_that_says(status: str, socket: Path) -> Iterator[str]:
 def test_an_image_that_the_engine_lacks_counts_as_missing(
     bed: Path, image: Callable[[], str], cure: str
 ) -> None:
-    with engine_that_says("404 Not Found", bed / "engine.sock") as url:
+    with fake_engine("404 Not Found", bed / "engine.sock") as url:
         (bed / "env").write_text(f"ETCDPANEL_TEST_ENGINE_OLD={url}\n")
         with pytest.raises(pytest.skip.Exception, match=cure):
             image()
 
 
-def test_an_image_that_the_engine_has_is_answered_by_its_reference(bed: Path) -> None:
-    with engine_that_says("200 OK", bed / "engine.sock") as url:
+def test_existing_image_returns_its_reference(bed: Path) -> None:
+    with fake_engine("200 OK", bed / "engine.sock") as url:
         (bed / "env").write_text(f"ETCDPANEL_TEST_ENGINE_OLD={url}\n")
         assert parts.coredns_image() == "coredns/coredns:1.15.0"
 
 
-def test_a_missing_discovery_service_names_what_gets_it(
+def test_missing_discovery_service_names_the_install_command(
     bed: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("PATH", str(bed))

@@ -39,13 +39,13 @@ def test_each_fault_has_one_row():
     assert len(ROWS) == len(LINES)
 
 
-def test_each_test_that_is_named_is_there():
+def test_each_listed_test_exists():
     for file, name in NAMED.findall(PAGE):
         assert (ROOT / file).exists(), file
         assert not name or name in functions(file), (file, name)
 
 
-def test_each_test_of_a_fault_is_in_its_row():
+def test_each_fault_test_is_listed_in_its_row():
     missing = [
         (fault, name)
         for fault, file, name in marked()

@@ -84,7 +84,7 @@ def test_every_row_comes_at_least_once(seed):
     assert 20 <= len(taken) < 25
 
 
-def test_a_seed_takes_the_same_and_another_takes_others():
+def test_sample_depends_only_on_the_seed():
     assert chosen(GRID, 1) == chosen(dict(reversed(GRID.items())), 1)
     assert chosen(GRID, 1) != chosen(GRID, 2)
 
@@ -98,7 +98,7 @@ def test_a_new_test_changes_nothing_outside_its_rows(seed):
     assert after - new.keys() <= before
 
 
-def test_so_many_are_taken_as_are_asked_for():
+def test_least_sets_the_minimum_sample_size():
     assert len(chosen(GRID, 1, least=40)) == 40
     assert chosen(GRID, 1, least=1000) == GRID.keys()
     assert chosen(GRID, 1) < chosen(GRID, 1, least=40)
@@ -138,7 +138,7 @@ def run(tmp_path, pytestconfig):
     return run
 
 
-def test_what_is_not_chosen_is_deselected_and_the_seed_is_told(run):
+def test_unchosen_tests_are_deselected_and_the_seed_is_printed(run):
     numbers, said = run()
     assert sum(numbers.values()) == 100 + 50 + 40 + 8 + 4
     assert 20 + 3 + 10 + 2 + 4 <= numbers["passed"] < 25 + 3 + 10 + 4 + 4
@@ -146,7 +146,7 @@ def test_what_is_not_chosen_is_deselected_and_the_seed_is_told(run):
     assert "ETCDPANEL_SEED=7 takes the same" in said
 
 
-def test_all_are_run_when_all_are_asked_for(run):
+def test_full_run_disables_sampling(run):
     assert run(ETCDPANEL_TEST_ALL="yes")[0] == {"passed": 202}
 
 
@@ -183,7 +183,7 @@ def families(tmp_path, run):
     return run_families
 
 
-def test_a_part_of_each_family_is_run(families):
+def test_fraction_of_each_sibling_group_is_run(families):
     taken = [families(ETCDPANEL_SEED=str(seed)) for seed in range(8)]
     assert {len(names & {"test_a", "test_b", "test_c"}) for names in taken} == {1}
     assert {len(names & {"test_d", "test_e", "test_f"}) for names in taken} == {2}

@@ -8,7 +8,7 @@ import pytest
 from tests import quarantine
 from tests.run import process
 from tests.run.process import COUNTED, Result, run_suite
-from tests.run.second_look import BORNE, WORTH_A_LOOK, look_again
+from tests.run.second_look import MAX_FAILURES_TO_RETRY, MAX_FLAKY, retry_quarantined
 from tests.run.suites import Suite
 from tests.run.summary import is_green, lines
 
@@ -42,7 +42,7 @@ def _quarantined(monkeypatch):
 def test_a_failure_outside_the_quarantine_is_final(tmp_path):
     result = broken(2)
     del quarantine.QUARANTINE[result.broken[0]]
-    assert set(looked_at(tmp_path, result)) == {result.broken[1]}
+    assert set(retried_tests(tmp_path, result)) == {result.broken[1]}
     assert result.failed == [result.broken[0]]
     assert not is_green([result])
 
@@ -55,16 +55,14 @@ def test_a_guarantee_cannot_be_quarantined(request):
         quarantine.pytest_itemcollected(request.node)
 
 
-def test_a_broken_test_is_run_alone_each_time_in_a_fresh_home(
-    tmp_path, capfd, monkeypatch
-):
+def test_failed_test_is_retried_alone_in_a_fresh_home(tmp_path, capfd, monkeypatch):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # for it is quicker
     monkeypatch.setattr(process, "ROOT", tmp_path)
     suite = Suite(name="of one", paths=("test_one.py",))
     (tmp_path / "test_one.py").write_text(TESTS)
     result = run_suite(suite, tmp_path / "once")
     assert (result.is_good, result.code, result.counts["tests"]) == (False, 1, 3)
-    look_again([result], tmp_path)
+    retry_quarantined([result], tmp_path)
     (unsteady,), (failed,) = result.flaky, result.failed
     assert unsteady.endswith("test_that_fails_so_often[1]")
     assert failed.endswith("test_that_fails_so_often[2]")
@@ -81,7 +79,7 @@ def broken(number, **how):
     return Result(suite=ONE, code=1, counts=counts, broken=names, **how)
 
 
-def looked_at(tmp_path, *results, code=0, **counts):
+def retried_tests(tmp_path, *results, code=0, **counts):
     """After the second look, in which every test ends like that; how often it was."""
     counts = dict.fromkeys(COUNTED, 0) | {"tests": 1, **counts}
     looks = []
@@ -90,50 +88,50 @@ def looked_at(tmp_path, *results, code=0, **counts):
         looks.append(test)
         return Result(suite=suite, code=code, counts=counts)
 
-    look_again(results, tmp_path, run)
+    retry_quarantined(results, tmp_path, run)
     return looks
 
 
-def test_a_run_bears_a_few_unsteady_tests_and_names_them_last(tmp_path):
-    results = [broken(1), broken(BORNE - 1)]
-    assert len(looked_at(tmp_path, *results)) == 2 * BORNE
+def test_few_flaky_tests_are_tolerated_and_listed_last(tmp_path):
+    results = [broken(1), broken(MAX_FLAKY - 1)]
+    assert len(retried_tests(tmp_path, *results)) == 2 * MAX_FLAKY
     assert is_green(results)
     said = list(lines(results, 1))
     assert "37 passed, 0 failed, 0 skipped" in said
     names = [test for result in results for test in result.broken]
-    assert said[-BORNE:] == [f"  {name}" for name in names]
+    assert said[-MAX_FLAKY:] == [f"  {name}" for name in names]
 
 
-def test_one_more_fails_the_run(tmp_path):
-    results = [broken(1), broken(BORNE)]
-    looked_at(tmp_path, *results)
+def test_too_many_flaky_tests_fail_the_run(tmp_path):
+    results = [broken(1), broken(MAX_FLAKY)]
+    retried_tests(tmp_path, *results)
     assert not is_green(results)
     assert any("more than 3: FAILED" in line for line in lines(results, 1))
 
 
 @pytest.mark.parametrize("end", [{"code": 1}, {"skipped": 1}, {"tests": 0}])
-def test_one_that_does_not_pass_alone_fails_the_run(tmp_path, end):
+def test_failed_retry_fails_the_run(tmp_path, end):
     results = [broken(1)]
-    assert len(looked_at(tmp_path, *results, **end)) == 1
+    assert len(retried_tests(tmp_path, *results, **end)) == 1
     assert not is_green(results)
     assert list(lines(results, 1))[-1] == f"  {results[0].broken[0]}"
 
 
-def test_a_run_in_which_much_fails_is_not_looked_at_again(tmp_path):
-    results = [broken(WORTH_A_LOOK + 1)]
-    assert looked_at(tmp_path, *results) == []
+def test_run_with_many_failures_is_not_retried(tmp_path):
+    results = [broken(MAX_FAILURES_TO_RETRY + 1)]
+    assert retried_tests(tmp_path, *results) == []
     assert not is_green(results)
 
 
 @pytest.mark.parametrize("code", [2, 3, 4, 5, -9])
-def test_a_suite_that_did_not_come_to_its_end_is_not_borne(tmp_path, code):
+def test_aborted_suite_fails_the_run(tmp_path, code):
     result = broken(1)
     result.code = code
-    looked_at(tmp_path, result)
+    retried_tests(tmp_path, result)
     assert not is_green([result])
 
 
-def test_a_skip_fails_where_all_parts_must_be_there(monkeypatch):
+def test_skip_fails_in_ci_except_on_the_bare_machine(monkeypatch):
     counts = dict.fromkeys(COUNTED, 0) | {"tests": 2, "skipped": 1}
     here = Result(suite=ONE, code=0, counts=counts)
     bare = Suite(name="bare", paths=(), on_bare_machine=True)
@@ -145,7 +143,7 @@ def test_a_skip_fails_where_all_parts_must_be_there(monkeypatch):
     assert is_green([there])
 
 
-def test_what_was_left_out_is_said_once_by_the_command_that_gets_it():
+def test_skips_are_grouped_by_install_command():
     up = "get it with: tests/testbed/up"
     reasons = {f"no etcd 3.7; {up} etcd": 300, f"no etcd 3.5; {up} etcd": 2, "why": 1}
     result = Result(suite=ONE, code=0, left_out=Counter(reasons))
@@ -156,7 +154,7 @@ def test_what_was_left_out_is_said_once_by_the_command_that_gets_it():
     ]
 
 
-def test_a_file_that_was_left_out_as_a_whole_tells_why():
+def test_skipped_file_reports_its_reason():
     inside = ("tests/test_one.py", 3, "Skipped: no etcd; get it with: up etcd")
     skip = ET.Element("skipped", message="collection skipped")
     skip.text = repr(inside)

@@ -14,7 +14,7 @@ from django.contrib.auth import get_user_model
 from clusters import actions
 from clusters.models import Snapshot
 from etcdpanel import streaming
-from tests.api.serving import Web
+from tests.api.serving import WebServer
 from tests.ports import free_port
 from tests.samples import KEYS, sample
 from tests.up.panels import until
@@ -28,7 +28,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 @pytest.fixture(scope="module")
 def web(django_db_setup, django_db_blocker):
     with django_db_blocker.unblock():
-        web = Web(f"redis://127.0.0.1:{free_port()}/0").start()
+        web = WebServer(f"redis://127.0.0.1:{free_port()}/0").start()
     yield web
     web.stop()
 
@@ -47,7 +47,7 @@ def unfinished():
     return [path for path in SNAPSHOTS.glob(".arriving/*") if path.name != "alone"]
 
 
-def test_a_snapshot_is_kept_and_listed(wire):
+def test_snapshot_is_stored_and_listed(wire):
     # What curl calls a body of which nobody says what it is.
     headers = wire.login | {"Content-Type": "application/x-www-form-urlencoded"}
     wire.request("POST", f"{PATH}?name=shop", sample(), headers)
@@ -59,14 +59,14 @@ def test_a_snapshot_is_kept_and_listed(wire):
     assert (SNAPSHOTS.parent / told["path"]).read_bytes() == sample()
 
 
-def test_one_of_unknown_length_is_kept_too(wire):
+def test_chunked_upload_is_stored(wire):
     content = sample()
     pieces = (content[at : at + 999] for at in range(0, len(content), 999))
     wire.request("POST", PATH, pieces, wire.login, encode_chunked=True)
     assert wire.getresponse().status == 201
 
 
-def test_a_stranger_is_refused_before_anything_is_sent(web):
+def test_anonymous_upload_is_rejected_before_the_body(web):
     with socket.create_connection(("127.0.0.1", web.port), timeout=60) as line:
         said = ("Host: 127.0.0.1", f"Content-Length: {MIB}", "Expect: 100-continue")
         lines = (f"POST {PATH} HTTP/1.1", *said, "", "")
@@ -74,7 +74,7 @@ def test_a_stranger_is_refused_before_anything_is_sent(web):
         assert line.recv(4096).startswith(b"HTTP/1.1 401")
 
 
-def test_what_is_no_snapshot_is_refused_long_before_its_end(web, wire):
+def test_invalid_upload_is_rejected_early(web, wire):
     written = psutil.Process(web.process.pid).io_counters().write_bytes
     headers = wire.login | {"Content-Length": str(10 * 1024 * MIB)}
     wire.putrequest("POST", PATH)
@@ -102,7 +102,7 @@ def test_a_broken_connection_leaves_nothing(web, wire):
     assert not Snapshot.objects.exists()
 
 
-def test_whoever_falls_silent_is_not_waited_for(monkeypatch):
+def test_stalled_client_times_out(monkeypatch):
     monkeypatch.setattr(streaming, "READ_TIMEOUT_SECONDS", 0.1)
 
     async def read():
@@ -113,7 +113,7 @@ def test_whoever_falls_silent_is_not_waited_for(monkeypatch):
         asyncio.run(read())
 
 
-def test_all_else_has_its_bound_as_before(wire):
+def test_other_endpoints_keep_the_body_limit(wire):
     headers = wire.login | {"Content-Length": str(2 * MIB)}
     wire.request("POST", "/api/v1/clusters/", headers=headers)
     assert wire.getresponse().status == 413

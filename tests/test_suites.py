@@ -20,7 +20,7 @@ def is_in(file: Path, suite: Suite) -> bool:
     return any(file.is_relative_to(ROOT / path) for path in suite.paths)
 
 
-def test_every_test_file_is_of_a_suite():
+def test_every_test_file_is_in_a_suite():
     here = [suite for suite in SUITES if not suite.on_bare_machine]
     files = (ROOT / "tests").rglob("test_*.py")
     lost = [file for file in files if not any(is_in(file, suite) for suite in here)]
@@ -28,7 +28,7 @@ def test_every_test_file_is_of_a_suite():
 
 
 @pytest.mark.parametrize("suite", SUITES, ids=lambda suite: suite.name)
-def test_what_a_suite_names_is_there(suite):
+def test_suite_paths_exist(suite):
     named = (*suite.paths, *suite.read_only)
     assert [path for path in named if not (ROOT / path).exists()] == []
 
@@ -62,7 +62,7 @@ def test_no_data_safety_test_is_sampled_away():
     assert [file for file in safety if "mark.siblings" in file.read_text()] == []
 
 
-def test_a_bare_machine_has_python_and_make_and_no_real_part(tmp_path, monkeypatch):
+def test_bare_machine_has_python_and_make_but_no_dependencies(tmp_path, monkeypatch):
     environment = bare_environment(tmp_path)
     for name in ("CI", "ETCDPANEL_TEST_REDIS_URL", "ETCDPANEL_TEST_POSTGRES_URL"):
         assert name not in environment

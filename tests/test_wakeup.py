@@ -18,7 +18,7 @@ from tests.api.serving import Broker
 from tests.ports import free_port
 from tests.up.panels import until
 
-PATIENCE = 60.0
+TIMEOUT = 60.0
 
 
 @pytest.fixture(scope="module")
@@ -38,7 +38,7 @@ def use(monkeypatch):
 
     def name(url):
         monkeypatch.setattr(current_app.conf, "broker_url", url)
-        monkeypatch.setattr(wakeup, "TIMEOUT", PATIENCE)
+        monkeypatch.setattr(wakeup, "TIMEOUT", TIMEOUT)
         begin_anew()
 
     yield name
@@ -51,10 +51,10 @@ def heard(broker, use):
     use(broker.url)
     with Redis.from_url(broker.url) as client, client.pubsub() as ear:
         ear.subscribe(wakeup.CHANNEL)
-        ear.get_message(timeout=PATIENCE)
+        ear.get_message(timeout=TIMEOUT)
 
         def arrives(expected):
-            while message := ear.get_message(timeout=PATIENCE):
+            while message := ear.get_message(timeout=TIMEOUT):
                 if message["data"].decode() == expected:
                     return True
             return False
@@ -65,10 +65,10 @@ def heard(broker, use):
 @pytest.fixture
 def slow(monkeypatch):
     """Who waits for a broker only once waits for long."""
-    monkeypatch.setattr(wakeup, "RETRY_SECONDS", PATIENCE)
+    monkeypatch.setattr(wakeup, "RETRY_SECONDS", TIMEOUT)
 
 
-def took(call):
+def seconds_taken(call):
     began = time.monotonic()
     call()
     return time.monotonic() - began
@@ -84,7 +84,7 @@ def quickest(use, url):
     tries = []
     for _ in range(3):
         use(url)
-        tries.append(took(announce_often))
+        tries.append(seconds_taken(announce_often))
     return min(tries)
 
 
@@ -98,13 +98,13 @@ def test_what_is_announced_arrives(heard):
     assert heard("b")
 
 
-def test_a_dead_broker_costs_nothing(use, slow):
+def test_dead_broker_does_not_block(use, slow):
     url = f"redis://127.0.0.1:{free_port()}/0"
 
     assert quickest(use, url) < 0.5
 
 
-def test_a_broker_that_never_answers_costs_nothing(use, slow):
+def test_unresponsive_broker_does_not_block(use, slow):
     with socket.create_server(("127.0.0.1", free_port())) as silent:
         url = f"redis://127.0.0.1:{silent.getsockname()[1]}/0"
 
@@ -112,11 +112,11 @@ def test_a_broker_that_never_answers_costs_nothing(use, slow):
 
 
 @pytest.mark.parametrize("url", ["memory://", "", "nonsense", "redis://:x@[/0"])
-def test_a_broker_that_is_no_redis_is_left_alone(use, url, slow):
+def test_non_redis_broker_is_ignored(use, url, slow):
     assert quickest(use, url) < 0.5
 
 
-def test_what_waits_for_a_dead_broker_is_bounded(use):
+def test_queue_for_a_dead_broker_is_bounded(use):
     use(f"redis://127.0.0.1:{free_port()}/0")
 
     for number in range(5 * wakeup.MAX_PENDING):
@@ -133,7 +133,7 @@ def test_a_broker_that_comes_back_is_found_again(use):
     try:
         with Redis.from_url(broker.url) as client, client.pubsub() as ear:
             ear.subscribe(wakeup.CHANNEL)
-            ear.get_message(timeout=PATIENCE)
+            ear.get_message(timeout=TIMEOUT)
 
             def found():
                 wakeup.notify_new_lines("found")
@@ -152,9 +152,9 @@ def test_a_broker_that_restarted_misses_nothing_afterwards(use):
         for _ in range(2):
             with Redis.from_url(broker.url) as client, client.pubsub() as ear:
                 ear.subscribe(wakeup.CHANNEL)
-                ear.get_message(timeout=PATIENCE)
+                ear.get_message(timeout=TIMEOUT)
                 wakeup.notify_new_lines("once")
-                assert ear.get_message(timeout=PATIENCE)["data"] == b"once"
+                assert ear.get_message(timeout=TIMEOUT)["data"] == b"once"
             broker.stop()
             broker.start()
     finally:
@@ -205,7 +205,7 @@ def test_a_forked_child_announces_by_itself(heard):
     assert ended == 0
 
 
-def test_a_socket_of_the_file_system_is_a_broker_too(use, tmp_path):
+def test_unix_socket_broker_url_is_converted(use, tmp_path):
     use(f"redis+socket://{tmp_path}/broker.sock?virtual_host=0")
 
     assert wakeup.broker_url() == f"unix://{tmp_path}/broker.sock?virtual_host=0"
@@ -230,18 +230,18 @@ async def connected(listener):
 
 
 async def eventually(holds):
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(TIMEOUT):
         while not holds():
             await asyncio.sleep(0.01)
 
 
-async def emptied(*watches):
+async def drain(*watches):
     """Let the ring that tells of a new connection pass."""
     for watch in watches:
         await watch.wait(0.1)
 
 
-def test_a_ring_wakes_all_streams_of_its_operation_and_no_other(use, broker):
+def test_notification_wakes_only_streams_of_its_operation(use, broker):
     use(broker.url)
 
     async def listen():
@@ -252,22 +252,22 @@ def test_a_ring_wakes_all_streams_of_its_operation_and_no_other(use, broker):
                 listener.subscribe("b") as other,
             ):
                 await connected(listener)
-                await emptied(one, two, other)
+                await drain(one, two, other)
                 wakeup.notify_new_lines("a")
-                rung = await asyncio.gather(one.wait(PATIENCE), two.wait(PATIENCE))
+                rung = await asyncio.gather(one.wait(TIMEOUT), two.wait(TIMEOUT))
                 return [*rung, await other.wait(0.5)]
 
     assert asyncio.run(listen()) == [True, True, False]
 
 
-def test_a_ring_between_two_waits_is_not_lost(use, broker):
+def test_notification_between_two_waits_is_not_lost(use, broker):
     use(broker.url)
 
     async def listen():
         async with listening() as listener:
             with listener.subscribe("a") as watch:
                 await connected(listener)
-                await emptied(watch)
+                await drain(watch)
                 wakeup.notify_new_lines("a")
                 await eventually(watch._notified.is_set)
                 return await watch.wait(0.1), await watch.wait(0.1)
@@ -298,7 +298,7 @@ def test_without_a_broker_a_wait_times_out(use, slow):
     async def listen():
         async with listening() as listener:
             with listener.subscribe("a") as watch:
-                await watch.wait(PATIENCE)  # the ring of the first gap
+                await watch.wait(TIMEOUT)  # the ring of the first gap
                 return await watch.wait(0.3), listener.is_connected
 
     assert asyncio.run(listen()) == (False, False)
@@ -315,7 +315,7 @@ def test_without_a_redis_there_is_nothing_to_listen_to(use):
     assert asyncio.run(listen()) == (False, True)
 
 
-def test_everybody_is_rung_when_the_broker_goes_and_when_it_comes(use):
+def test_streams_wake_on_broker_disconnect_and_reconnect(use):
     broker = Broker().start()
     use(broker.url)
 
@@ -323,16 +323,16 @@ def test_everybody_is_rung_when_the_broker_goes_and_when_it_comes(use):
         async with listening() as listener:
             with listener.subscribe("a") as watch:
                 await connected(listener)
-                await emptied(watch)
+                await drain(watch)
                 broker.stop()
-                gone = await watch.wait(PATIENCE), listener.is_connected
+                gone = await watch.wait(TIMEOUT), listener.is_connected
                 await asyncio.to_thread(broker.start)
                 while not listener.is_connected:
-                    await watch.wait(PATIENCE)
-                await emptied(watch)
+                    await watch.wait(TIMEOUT)
+                await drain(watch)
                 wakeup._reset_after_fork()
                 wakeup.notify_new_lines("a")
-                return gone, await watch.wait(PATIENCE)
+                return gone, await watch.wait(TIMEOUT)
 
     try:
         assert asyncio.run(listen()) == ((True, False), True)
@@ -351,9 +351,9 @@ def test_a_broker_that_froze_is_noticed(use, monkeypatch):
                 await connected(listener)
                 await asyncio.sleep(3)  # silent, but alive
                 alive = listener.is_connected
-                await emptied(watch)
+                await drain(watch)
                 os.kill(broker.process.pid, signal.SIGSTOP)
-                rung = await watch.wait(PATIENCE)
+                rung = await watch.wait(TIMEOUT)
                 return alive, rung, listener.is_connected
 
     try:
@@ -363,7 +363,7 @@ def test_a_broker_that_froze_is_noticed(use, monkeypatch):
         broker.stop()
 
 
-def test_nothing_is_kept_of_a_stream_that_ended(use, broker):
+def test_ended_stream_is_unregistered(use, broker):
     use(broker.url)
 
     async def listen():

@@ -10,7 +10,7 @@ from tests import parts
 LINE = "3.6"
 
 
-def etcd_of_tomorrow(folder: Path) -> Version:
+def make_future_etcd(folder: Path) -> Version:
     """Put it into a folder; the answer is what it calls itself."""
     given = parts.etcd_dir(LINE)
     version = Version.parse(given.name)

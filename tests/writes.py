@@ -12,7 +12,7 @@ PAUSE = 0.02
 ANSWER_SECONDS = 1.0
 
 
-class Writes:
+class ContinuousWriter:
     """What was answered as written, and how long the client had to wait at most.
 
     `endpoints` may change meanwhile, as those of a cluster do.
@@ -24,7 +24,7 @@ class Writes:
         self.longest = 0.0
 
     @contextmanager
-    def going_on(self) -> Iterator["Writes"]:
+    def going_on(self) -> Iterator["ContinuousWriter"]:
         over = threading.Event()
         writer = threading.Thread(target=self._write, args=(over,))
         writer.start()

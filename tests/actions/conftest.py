@@ -4,7 +4,7 @@ import pytest
 
 from clusters import actions
 from clusters.models import Operation
-from tests.builders import asker, request
+from tests.builders import make_actor, request
 
 
 @pytest.fixture
@@ -12,7 +12,7 @@ def create(docker, ann):
     """Ask for a cluster on the engine; the operation waits for a worker."""
 
     def ask(name="a", *, key="", previewed="", by=ann, **asked):
-        who = asker(by, key=key)
+        who = make_actor(by, key=key)
         wanted = request(name, **asked)
         return actions.create_cluster(who, wanted, previewed=previewed)
 
@@ -23,7 +23,7 @@ def create(docker, ann):
 def delete(ann):
     def ask(name="a", *, key="", by=ann, **given):
         given.setdefault("confirm", name)
-        return actions.delete_cluster(asker(by, key=key), name, **given)
+        return actions.delete_cluster(make_actor(by, key=key), name, **given)
 
     return ask
 

@@ -13,19 +13,19 @@ from clusters.models import (
     PortLease,
 )
 from clusters.models.operation import Via
-from tests.builders import asker, cluster_row, end, facts, host_row, operation_row
+from tests.builders import cluster_row, end, facts, host_row, make_actor, operation_row
 from tests.builders import request as asked
-from tests.racing import at_once
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
-WRITTEN = (Cluster, Member, PortLease, Operation, Event)
+WRITTEN_MODELS = (Cluster, Member, PortLease, Operation, Event)
 
 
 def counts():
-    return {model.__name__: model.objects.count() for model in WRITTEN}
+    return {model.__name__: model.objects.count() for model in WRITTEN_MODELS}
 
 
-def refused(ask, error=SpecError):
+def expect_rejection(ask, error=SpecError):
     """What went wrong; nothing at all was written."""
     before = counts()
     with pytest.raises(error) as caught:
@@ -41,7 +41,7 @@ def codes(error):
 # What is written
 
 
-def test_a_create_writes_definition_leases_operation_and_first_line(create, ann):
+def test_create_stores_cluster_leases_operation_and_first_event(create, ann):
     operation = create(options={"pre_vote": True}, cluster_token="t")
     cluster = Cluster.objects.get()
     assert (cluster.name, cluster.size, cluster.version) == ("a", 3, "3.7.4")
@@ -68,17 +68,17 @@ def test_a_create_writes_definition_leases_operation_and_first_line(create, ann)
 
 
 @pytest.mark.parametrize("via", [v for v in Via if v != Via.PANEL])
-def test_an_operation_remembers_who_asked_and_through_which_door(via, docker, ann):
-    operation = actions.create_cluster(asker(ann, via=via), asked())
+def test_operation_records_actor_and_interface(via, docker, ann):
+    operation = actions.create_cluster(make_actor(ann, via=via), asked())
     assert (operation.actor, operation.actor_name, operation.via) == (ann, "ann", via)
 
 
 def test_a_command_needs_no_user(docker):
-    operation = actions.create_cluster(asker(via=Via.COMMAND), asked())
+    operation = actions.create_cluster(make_actor(via=Via.COMMAND), asked())
     assert (operation.actor, operation.actor_name) == (None, "(command)")
 
 
-def test_the_request_is_kept_as_it_was_asked(create):
+def test_request_is_stored_as_submitted(create):
     operation = create(size=4, accept=("size_even",), keep_on_failure=True)
     assert operation.keep
     assert operation.request["accept"] == ["size_even"] or operation.request[
@@ -87,7 +87,7 @@ def test_the_request_is_kept_as_it_was_asked(create):
     assert Cluster.objects.get().accepted == ["size_even"]
 
 
-def test_members_go_to_their_hosts_in_turn(create):
+def test_members_are_assigned_to_hosts_round_robin(create):
     host_row("engine-2", address="tcp://10.0.0.2:2376")
     create(hosts=("docker", "engine-2"), network="overlay")
     hosts = Member.objects.order_by("ordinal").values_list("host__name", flat=True)
@@ -101,14 +101,14 @@ def test_the_next_cluster_gets_the_next_ports(create):
     assert list(ports) == [(23811,), (23812,), (23813,)]
 
 
-def test_processes_and_the_engine_of_one_machine_share_its_ports(create, local):
+def test_process_and_docker_hosts_on_one_machine_share_ports(create, local):
     create("a")
     create("b", hosts=("local",))
     member = Member.objects.filter(cluster__name="b").first()
     assert member.client_port == 23811
 
 
-def test_another_machine_has_ports_of_its_own(create):
+def test_remote_host_has_its_own_port_range(create):
     host_row("far", address="tcp://10.0.0.2:2376")
     create("a")
     create("b", hosts=("far",))
@@ -119,8 +119,8 @@ def test_another_machine_has_ports_of_its_own(create):
 # What is refused
 
 
-def test_an_impossible_request_writes_nothing(create):
-    error = refused(lambda: create("A", size=2, hosts=("moon",)))
+def test_invalid_request_writes_nothing(create):
+    error = expect_rejection(lambda: create("A", size=2, hosts=("moon",)))
     assert codes(error) == [
         "name: name_invalid",
         "size: size_even",
@@ -128,18 +128,18 @@ def test_an_impossible_request_writes_nothing(create):
     ]
 
 
-def test_a_name_that_is_taken_is_refused_at_its_field(create):
+def test_taken_name_is_a_field_error(create):
     end(create("a"))
-    error = refused(lambda: create("a"))
+    error = expect_rejection(lambda: create("a"))
     assert codes(error) == ["name: name_taken"]
     assert str(error) == "A cluster named a already exists. Choose another name."
 
 
-def test_a_name_whose_cluster_is_just_being_made_is_a_conflict(create, bob, running):
+def test_name_of_a_cluster_being_created_is_a_conflict(create, bob, running):
     first = running(create("a"))
     first.steps.create(seq=0, kind="check_host", target="docker", state="succeeded")
     first.steps.create(seq=1, kind="pull_image", target="3.7.4", state="running")
-    error = refused(lambda: create("a", by=bob), ConflictError)
+    error = expect_rejection(lambda: create("a", by=bob), ConflictError)
     assert error.code == "operation_running"
     when = first.created_at.strftime("%H:%M:%S")
     assert str(error) == (f"ann started create of a at {when} UTC; 1 of 2 steps done.")
@@ -154,27 +154,27 @@ def test_a_name_whose_cluster_is_just_being_made_is_a_conflict(create, bob, runn
     }
 
 
-def test_a_name_whose_cluster_is_just_being_forgotten_is_a_conflict(create):
+def test_name_of_a_cluster_being_deleted_is_a_conflict(create):
     """The definition is gone already; the last words of its operation are not."""
     operation_row("a", kind="delete")
-    error = refused(lambda: create("a"), ConflictError)
+    error = expect_rejection(lambda: create("a"), ConflictError)
     assert error.code == "operation_running"
 
 
-def test_a_name_may_be_used_again_when_its_cluster_is_gone(create, docker):
+def test_name_of_a_deleted_cluster_can_be_reused(create, docker):
     operation_row("a", kind="delete", state="succeeded")
     assert create("a").cluster_name == "a"
 
 
-def test_a_named_port_of_another_cluster_is_refused_with_its_owner(create, docker):
+def test_leased_port_is_rejected_and_its_owner_named(create, docker):
     cluster_row("orders", first_port=20_000)
     ports = {"client_ports": (20_000, 2001, 2002), "peer_ports": (3000, 3001, 3002)}
-    error = refused(lambda: create(**ports))
+    error = expect_rejection(lambda: create(**ports))
     assert codes(error) == ["client_ports: port_leased"]
     assert "The cluster orders already uses port 20000 on docker." in str(error)
 
 
-def test_a_host_that_can_not_be_used_is_refused_with_the_reason_and_the_cure(create):
+def test_unusable_host_is_rejected_with_reason_and_remedy(create):
     unusable = facts(
         usable=False,
         code="permission_denied",
@@ -182,29 +182,33 @@ def test_a_host_that_can_not_be_used_is_refused_with_the_reason_and_the_cure(cre
         cure=say("Join the group docker."),
     )
     Observation.keep("unusable", unusable.as_json(), host=Host.objects.get())
-    error = refused(create)
+    error = expect_rejection(create)
     assert codes(error) == ["hosts: permission_denied"]
     assert "The socket may not be opened. Join the group docker." in str(error)
 
 
-def test_somebody_who_may_not_log_in_may_not_ask(docker, ann):
+def test_inactive_user_cannot_create_a_cluster(docker, ann):
     ann.is_active = False
-    error = refused(lambda: actions.create_cluster(asker(ann), asked()), PanelError)
+    error = expect_rejection(
+        lambda: actions.create_cluster(make_actor(ann), asked()), PanelError
+    )
     assert error.code == "not_allowed"
 
 
 # What was shown is what is made
 
 
-def test_a_plan_that_still_holds_is_built(create):
+def test_current_preview_is_created_as_shown(create):
     shown = queries.preview_cluster(asked())
     assert create(previewed=shown.fingerprint).cluster.to_spec() == shown.spec
 
 
-def test_a_plan_that_no_longer_holds_is_shown_again(create):
+def test_stale_preview_is_a_conflict_that_shows_the_new_plan(create):
     shown = queries.preview_cluster(asked("b"))
     create("a")
-    error = refused(lambda: create("b", previewed=shown.fingerprint), ConflictError)
+    error = expect_rejection(
+        lambda: create("b", previewed=shown.fingerprint), ConflictError
+    )
     assert error.code == "plan_changed"
     assert str(error.advice) == "Check the new plan, then press Create again."
     assert error.extra["difference"][0] == {
@@ -216,7 +220,7 @@ def test_a_plan_that_no_longer_holds_is_shown_again(create):
     }
 
 
-def test_without_a_plan_in_hand_nothing_can_be_stale(create):
+def test_create_without_a_preview_skips_the_staleness_check(create):
     create("a")
     assert create("b", previewed="").cluster.members.first().client_port == 23811
 
@@ -225,8 +229,8 @@ def test_without_a_plan_in_hand_nothing_can_be_stale(create):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_twenty_submits_of_one_form_make_one_operation(create):
-    outcomes = at_once(20, lambda _: create("a"))
+def test_concurrent_submits_create_one_operation(create):
+    outcomes = run_concurrently(20, lambda _: create("a"))
     made = [one for one in outcomes if isinstance(one, Operation)]
     assert len(made) == Operation.objects.count() == Cluster.objects.count() == 1
     others = [one for one in outcomes if not isinstance(one, Operation)]
@@ -235,23 +239,23 @@ def test_twenty_submits_of_one_form_make_one_operation(create):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_twenty_submits_with_one_key_are_all_answered_with_the_one_operation(create):
-    outcomes = at_once(20, lambda _: create("a", key="k"))
+def test_concurrent_submits_with_one_key_return_the_same_operation(create):
+    outcomes = run_concurrently(20, lambda _: create("a", key="k"))
     assert {one.pk for one in outcomes} == {Operation.objects.get().pk}
 
 
 @pytest.mark.django_db(transaction=True)
-def test_clusters_that_are_asked_for_at_once_get_ports_of_their_own(create):
-    outcomes = at_once(8, lambda number: create(f"c{number}"))
+def test_concurrent_creates_get_distinct_ports(create):
+    outcomes = run_concurrently(8, lambda number: create(f"c{number}"))
     assert all(isinstance(one, Operation) for one in outcomes), outcomes
     ports = PortLease.objects.values_list("port", flat=True)
     assert len(ports) == len(set(ports)) == 8 * 6
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_two_that_name_the_same_port_at_once_one_is_refused(create):
+def test_concurrent_creates_with_the_same_ports_reject_one(create):
     ports = {"client_ports": (2001, 2002, 2003), "peer_ports": (3001, 3002, 3003)}
-    outcomes = at_once(2, lambda number: create(f"c{number}", **ports))
+    outcomes = run_concurrently(2, lambda number: create(f"c{number}", **ports))
     error = next(one for one in outcomes if not isinstance(one, Operation))
     assert {problem.code for problem in error.problems} == {"port_leased"}
     assert Cluster.objects.count() == 1

@@ -68,7 +68,7 @@ def grow(db, settings):
         *changing.action_routes([GROW]),
         *urls.urlpatterns,
     ]
-    return builders.observed(builders.cluster_row("shop", version="3.6.17"))
+    return builders.record_observations(builders.cluster_row("shop", version="3.6.17"))
 
 
 def submitted():

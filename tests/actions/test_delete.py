@@ -5,13 +5,13 @@ from clusters import actions
 from clusters.actions import clusters as asked
 from clusters.core.errors import ConflictError, NotFoundError, SpecError
 from clusters.models import Cluster, Operation
-from tests.builders import asker, cluster_row, end, operation_row
-from tests.racing import at_once
+from tests.builders import cluster_row, end, make_actor, operation_row
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
 
 
-def test_a_delete_starts_an_operation_and_leaves_the_rest_to_it(delete, docker):
+def test_delete_only_queues_an_operation(delete, docker):
     cluster = cluster_row()
     operation = delete()
     assert (operation.kind, operation.state) == ("delete", "queued")
@@ -20,7 +20,7 @@ def test_a_delete_starts_an_operation_and_leaves_the_rest_to_it(delete, docker):
 
 
 @pytest.mark.parametrize("confirm", ["", "b", "A", "a "])
-def test_a_delete_needs_the_name_typed(confirm, delete, docker):
+def test_delete_requires_the_name_as_confirmation(confirm, delete, docker):
     cluster_row()
     with pytest.raises(SpecError) as error:
         delete(confirm=confirm)
@@ -30,16 +30,14 @@ def test_a_delete_needs_the_name_typed(confirm, delete, docker):
     assert not Operation.objects.exists()
 
 
-def test_what_is_not_there_can_not_be_deleted(delete):
+def test_deleting_an_unknown_cluster_is_not_found(delete):
     with pytest.raises(NotFoundError) as error:
         delete("gone")
     assert error.value.code == "no_such_cluster"
     assert str(error.value) == "There is no cluster named gone."
 
 
-def test_a_form_that_is_older_than_the_cluster_is_refused_with_the_difference(
-    delete, docker
-):
+def test_stale_form_is_rejected_with_the_difference(delete, docker):
     cluster_row(generation=3, hands_off=True)
     with pytest.raises(ConflictError) as error:
         delete(generation=2)
@@ -54,7 +52,7 @@ def test_a_form_that_is_older_than_the_cluster_is_refused_with_the_difference(
     assert delete(generation=3).kind == "delete"
 
 
-def test_a_delete_while_a_create_runs_cancels_it(create, delete, bob):
+def test_delete_during_create_cancels_the_create(create, delete, bob):
     creating = create()
     cancelled = delete(by=bob)
     assert cancelled.pk == creating.pk
@@ -64,7 +62,7 @@ def test_a_delete_while_a_create_runs_cancels_it(create, delete, bob):
 
 
 @pytest.mark.parametrize("kind", ["delete", "repair"])
-def test_a_delete_while_something_else_runs_is_a_conflict(kind, delete, docker):
+def test_delete_during_another_operation_is_a_conflict(kind, delete, docker):
     cluster_row()
     running = operation_row(kind=kind)
     with pytest.raises(ConflictError) as error:
@@ -79,9 +77,9 @@ def test_a_cluster_whose_create_failed_can_be_deleted(create, delete):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_ten_deletes_at_once_one_is_done(delete, docker):
+def test_concurrent_deletes_create_one_operation(delete, docker):
     cluster_row()
-    outcomes = at_once(10, lambda _: delete())
+    outcomes = run_concurrently(10, lambda _: delete())
     made = [one for one in outcomes if isinstance(one, Operation)]
     assert len(made) == Operation.objects.count() == 1
     others = {type(one) for one in outcomes if not isinstance(one, Operation)}
@@ -91,44 +89,46 @@ def test_of_ten_deletes_at_once_one_is_done(delete, docker):
 # Hands off
 
 
-def test_hands_off_is_a_change_of_the_definition(ann, docker):
+def test_pausing_repair_increments_the_generation(ann, docker):
     cluster_row()
-    changed = actions.set_repair_paused(asker(ann), "a", hands_off=True, generation=1)
+    changed = actions.set_repair_paused(
+        make_actor(ann), "a", hands_off=True, generation=1
+    )
     assert (changed.hands_off, changed.generation) == (True, 2)
-    changed = actions.set_repair_paused(asker(ann), "a", hands_off=False)
+    changed = actions.set_repair_paused(make_actor(ann), "a", hands_off=False)
     assert (changed.hands_off, changed.generation) == (False, 3)
 
 
-def test_hands_off_of_an_older_form_is_refused(ann, docker):
+def test_pausing_repair_with_a_stale_form_is_rejected(ann, docker):
     cluster_row(generation=2)
     with pytest.raises(ConflictError) as error:
-        actions.set_repair_paused(asker(ann), "a", hands_off=True, generation=1)
+        actions.set_repair_paused(make_actor(ann), "a", hands_off=True, generation=1)
     assert error.value.code == "stale_form"
     assert not Cluster.objects.get().hands_off
 
 
-def test_hands_off_of_nothing_is_refused(ann):
+def test_pausing_repair_of_an_unknown_cluster_is_not_found(ann):
     with pytest.raises(NotFoundError):
-        actions.set_repair_paused(asker(ann), "gone", hands_off=True)
+        actions.set_repair_paused(make_actor(ann), "gone", hands_off=True)
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_many_forms_of_one_generation_one_changes_the_cluster(ann, docker):
+def test_concurrent_changes_of_one_generation_apply_once(ann, docker):
     cluster_row()
 
     def change(_):
-        return actions.set_repair_paused(asker(ann), "a", hands_off=True, generation=1)
+        return actions.set_repair_paused(
+            make_actor(ann), "a", hands_off=True, generation=1
+        )
 
-    outcomes = at_once(6, change)
+    outcomes = run_concurrently(6, change)
     assert sum(isinstance(one, Cluster) for one in outcomes) == 1
     assert sum(isinstance(one, ConflictError) for one in outcomes) == 5
     assert Cluster.objects.get().generation == 2
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_delete_that_meets_the_end_of_another_finds_no_cluster(
-    delete, docker, monkeypatch
-):
+def test_delete_racing_with_another_delete_is_not_found(delete, docker, monkeypatch):
     cluster_row()
     refuse_old = asked.require_generation
 
@@ -142,7 +142,7 @@ def test_a_delete_that_meets_the_end_of_another_finds_no_cluster(
     assert not Operation.objects.exists()
 
 
-def test_a_delete_that_meets_the_end_of_a_cancel_that_left_all_is_a_delete(
+def test_delete_racing_with_a_finished_cancel_still_deletes(
     delete, docker, monkeypatch
 ):
     cluster_row()

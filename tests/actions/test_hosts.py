@@ -9,7 +9,7 @@ from clusters.models import Host
 from clusters.models.operation import Via
 from tests import builders
 
-SHELL = actions.Actor(user=None, via=Via.COMMAND)
+COMMAND_ACTOR = actions.Actor(user=None, via=Via.COMMAND)
 FIRST, SECOND = builders.facts(engine_id="one"), builders.facts(engine_id="two")
 
 
@@ -20,25 +20,25 @@ def docker(db):
     return host
 
 
-def test_the_first_engine_that_is_seen_is_the_one_from_then_on(docker):
+def test_first_observed_engine_id_is_stored(docker):
     watch._store_engine_id(docker, FIRST)
     assert Host.objects.get().engine_id == "one"
 
 
-def test_an_accepted_engine_is_taken_at_the_next_look(docker):
+def test_accepted_engine_is_stored_by_the_next_health_check(docker):
     watch._store_engine_id(docker, FIRST)
-    actions.accept_engine(SHELL, "docker")
+    actions.accept_engine(COMMAND_ACTOR, "docker")
     assert Host.objects.get().engine_id == ""
     watch._store_engine_id(Host.objects.get(), SECOND)
     assert Host.objects.get().engine_id == "two"
 
 
-def test_a_host_that_is_not_there_can_not_accept(db):
+def test_accepting_the_engine_of_an_unknown_host_is_not_found(db):
     with pytest.raises(NotFoundError):
-        actions.accept_engine(SHELL, "none")
+        actions.accept_engine(COMMAND_ACTOR, "none")
 
 
-def test_who_was_disabled_accepts_nothing(docker, ann):
+def test_inactive_user_cannot_accept_an_engine(docker, ann):
     watch._store_engine_id(docker, FIRST)
     ann.is_active = False
     with pytest.raises(PanelError):

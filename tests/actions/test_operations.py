@@ -6,23 +6,23 @@ from clusters import actions, queries
 from clusters.core.errors import ConflictError, NotFoundError, SpecError
 from clusters.models import Cluster, Operation
 from clusters.models.operation import ACTIVE_STATES, OperationState
-from tests.builders import asker, cluster_row, end, operation_row
-from tests.racing import at_once
+from tests.builders import cluster_row, end, make_actor, operation_row
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
-OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
-UNFINISHED = sorted(set(OVER) - {"succeeded"})
+FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))
+UNSUCCESSFUL_STATES = sorted(set(FINAL_STATES) - {"succeeded"})
 
 
 def cancel(operation, by=None):
-    return actions.cancel_operation(asker(by), operation.pk)
+    return actions.cancel_operation(make_actor(by), operation.pk)
 
 
 def retry(operation, by=None):
-    return actions.retry_operation(asker(by), operation.pk)
+    return actions.retry_operation(make_actor(by), operation.pk)
 
 
-def conflict(ask):
+def expect_conflict(ask):
     with pytest.raises(ConflictError) as error:
         ask()
     return error.value
@@ -32,7 +32,7 @@ def conflict(ask):
 
 
 @pytest.mark.parametrize("state", ACTIVE_STATES)
-def test_to_cancel_is_to_ask_for_an_end(state, ann):
+def test_cancel_only_records_the_request(state, ann):
     asked = cancel(operation_row(state=state), ann)
     assert asked.state == state
     assert asked.cancel_requested_at is not None
@@ -41,7 +41,7 @@ def test_to_cancel_is_to_ask_for_an_end(state, ann):
     assert (line.code, line.message) == ("cancel_asked", "ann requested to cancel")
 
 
-def test_what_waits_for_later_is_looked_at_now_when_it_is_cancelled():
+def test_cancel_makes_a_postponed_operation_claimable():
     operation = operation_row(state="queued")
     later = queries.operation_progress(operation.pk).created_at.replace(year=2999)
     Operation.objects.update(next_run_at=later)
@@ -49,7 +49,7 @@ def test_what_waits_for_later_is_looked_at_now_when_it_is_cancelled():
     assert Operation.claimable().exists()
 
 
-def test_to_cancel_twice_is_to_cancel_once(ann, bob):
+def test_cancel_is_idempotent(ann, bob):
     operation = operation_row()
     first = cancel(operation, ann)
     second = cancel(operation, bob)
@@ -58,31 +58,31 @@ def test_to_cancel_twice_is_to_cancel_once(ann, bob):
     assert len(queries.events_after(operation.pk)) == 1
 
 
-def test_to_cancel_again_what_was_cancelled_is_no_error():
+def test_cancelling_a_cancelled_operation_is_not_an_error():
     operation = operation_row()
     cancel(operation)
     end(operation, "cancelled")
     assert cancel(operation).state == "cancelled"
 
 
-@pytest.mark.parametrize("state", OVER)
-def test_what_ended_by_itself_can_not_be_cancelled(state):
-    error = conflict(lambda: cancel(operation_row(state=state)))
+@pytest.mark.parametrize("state", FINAL_STATES)
+def test_finished_operation_cannot_be_cancelled(state):
+    error = expect_conflict(lambda: cancel(operation_row(state=state)))
     assert error.code == "operation_over"
     assert str(error) == f"The operation has already ended: {state}."
 
 
-def test_what_never_was_can_be_neither_cancelled_nor_retried():
+def test_unknown_operation_cannot_be_cancelled_or_retried():
     for ask in (actions.cancel_operation, actions.retry_operation):
         with pytest.raises(NotFoundError) as error:
-            ask(asker(), uuid.uuid4())
+            ask(make_actor(), uuid.uuid4())
         assert error.value.code == "no_such_operation"
 
 
 @pytest.mark.django_db(transaction=True)
-def test_many_that_cancel_at_once_are_one_line_in_the_log():
+def test_concurrent_cancels_log_one_event():
     operation = operation_row()
-    outcomes = at_once(8, lambda _: cancel(operation))
+    outcomes = run_concurrently(8, lambda _: cancel(operation))
     assert {one.pk for one in outcomes} == {operation.pk}
     assert [line.number for line in queries.events_after(operation.pk)] == [1]
 
@@ -90,8 +90,8 @@ def test_many_that_cancel_at_once_are_one_line_in_the_log():
 # Retry
 
 
-@pytest.mark.parametrize("state", UNFINISHED)
-def test_a_create_that_was_taken_back_starts_from_its_request_again(state, create):
+@pytest.mark.parametrize("state", UNSUCCESSFUL_STATES)
+def test_retry_of_a_rolled_back_create_reuses_its_request(state, create):
     old = end(create("a", size=1, accept=("x",), cluster_token="t"), state)
     Cluster.objects.all().delete()
     again = retry(old)
@@ -101,9 +101,9 @@ def test_a_create_that_was_taken_back_starts_from_its_request_again(state, creat
     assert again.cluster.accepted == ["x"]
 
 
-@pytest.mark.parametrize("state", UNFINISHED)
+@pytest.mark.parametrize("state", UNSUCCESSFUL_STATES)
 @pytest.mark.parametrize("kind", ["create", "repair"])
-def test_a_definition_that_was_kept_is_gone_on_with(kind, state, docker):
+def test_retry_continues_with_a_kept_cluster(kind, state, docker):
     cluster = cluster_row()
     old = operation_row(kind=kind, state=state, request={"keep_on_failure": True})
     again = retry(old)
@@ -111,40 +111,40 @@ def test_a_definition_that_was_kept_is_gone_on_with(kind, state, docker):
     assert Cluster.objects.count() == 1
 
 
-def test_a_delete_is_asked_for_again(docker):
+def test_failed_delete_can_be_retried(docker):
     cluster_row()
     assert retry(operation_row(kind="delete", state="failed")).kind == "delete"
 
 
 @pytest.mark.parametrize("state", ["succeeded", *ACTIVE_STATES])
-def test_only_what_did_not_succeed_can_be_retried(state):
-    error = conflict(lambda: retry(operation_row(state=state)))
+def test_only_unsuccessful_operations_can_be_retried(state):
+    error = expect_conflict(lambda: retry(operation_row(state=state)))
     assert error.code == "nothing_to_retry"
     assert state in str(error)
 
 
 @pytest.mark.parametrize("kind", ["delete", "repair"])
-def test_what_is_gone_can_not_be_retried(kind, docker):
+def test_retry_fails_if_the_cluster_is_deleted(kind, docker):
     cluster = cluster_row()
     old = operation_row(kind=kind, state="failed")
     cluster.delete()
-    error = conflict(lambda: retry(old))
+    error = expect_conflict(lambda: retry(old))
     assert (error.code, str(error)) == (
         "cluster_gone",
         "The cluster a no longer exists.",
     )
 
 
-def test_an_old_delete_does_not_reach_a_new_cluster_of_the_same_name(docker):
+def test_retried_delete_spares_a_new_cluster_of_the_same_name(docker):
     old_cluster = cluster_row()
     old = operation_row(kind="delete", state="failed")
     old_cluster.delete()
     cluster_row()
-    assert conflict(lambda: retry(old)).code == "cluster_gone"
+    assert expect_conflict(lambda: retry(old)).code == "cluster_gone"
     assert Operation.objects.count() == 1
 
 
-def test_an_old_create_does_not_reach_a_new_cluster_of_the_same_name(create):
+def test_retried_create_spares_a_new_cluster_of_the_same_name(create):
     old = end(create("a"), "failed")
     Cluster.objects.all().delete()
     end(create("a"), "failed")
@@ -153,12 +153,12 @@ def test_an_old_create_does_not_reach_a_new_cluster_of_the_same_name(create):
     assert error.value.code == "name_taken"
 
 
-def test_what_a_later_operation_finished_is_not_begun_again(docker):
+def test_superseded_operation_cannot_be_retried(docker):
     """A create that fails, or is cancelled, is taken back with all the data."""
     cluster_row()
     old = operation_row(state="failed", request={"keep_on_failure": True})
     done = end(retry(old))
-    error = conflict(lambda: retry(old))
+    error = expect_conflict(lambda: retry(old))
     assert error.code == "superseded"
     assert str(error) == (
         "A later create of a succeeded, so there is nothing to retry."
@@ -166,24 +166,24 @@ def test_what_a_later_operation_finished_is_not_begun_again(docker):
     assert error.extra == {"operation": str(done.pk)}
 
 
-def test_a_retry_that_failed_can_be_retried(docker):
+def test_failed_retry_can_be_retried(docker):
     cluster_row()
     old = operation_row(state="needs_operator")
     end(retry(old), "needs_operator")
     assert retry(old).state == "queued"
 
 
-def test_a_retry_while_something_runs_is_a_conflict(docker):
+def test_retry_during_another_operation_is_a_conflict(docker):
     cluster_row()
     old = operation_row(state="failed")
     operation_row(kind="repair")
-    assert conflict(lambda: retry(old)).code == "operation_running"
+    assert expect_conflict(lambda: retry(old)).code == "operation_running"
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_many_retries_at_once_one_is_done(docker):
+def test_concurrent_retries_create_one_operation(docker):
     cluster_row()
     old = operation_row(state="failed")
-    outcomes = at_once(6, lambda _: retry(old))
+    outcomes = run_concurrently(6, lambda _: retry(old))
     assert sum(isinstance(one, Operation) for one in outcomes) == 1
     assert sum(isinstance(one, ConflictError) for one in outcomes) == 5

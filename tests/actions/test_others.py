@@ -10,7 +10,7 @@ from kombu import pools
 from clusters import actions
 from clusters.core.errors import NotFoundError, PanelError
 from clusters.models import ApiToken, Check, Cluster, Operation
-from tests.builders import asker, spec
+from tests.builders import make_actor, spec
 from tests.up.panels import until
 
 pytestmark = pytest.mark.django_db
@@ -19,26 +19,26 @@ pytestmark = pytest.mark.django_db
 # Checks
 
 
-def test_a_check_waits_with_the_definition_that_is_not_written(ann):
-    check = actions.start_check(asker(ann), spec())
+def test_check_is_queued_without_storing_the_cluster(ann):
+    check = actions.start_check(make_actor(ann), spec())
     check.refresh_from_db()
     assert (check.state, check.lines, check.actor) == ("queued", [], ann)
     assert check.spec["name"] == "a"
     assert not Cluster.objects.exists()
 
 
-def test_checks_that_expired_are_swept_by_the_next(ann):
+def test_new_check_deletes_expired_checks(ann):
     old = Check.objects.create(spec={}, expires_at=timezone.now() - timedelta(hours=1))
     young = Check.objects.create(spec={})
-    fresh = actions.start_check(asker(ann), spec())
+    fresh = actions.start_check(make_actor(ann), spec())
     assert set(Check.objects.all()) == {young, fresh}
     assert old not in Check.objects.all()
 
 
-def test_somebody_who_may_not_log_in_may_not_look_either(ann):
+def test_inactive_user_cannot_start_a_check(ann):
     ann.is_active = False
     with pytest.raises(PanelError) as error:
-        actions.start_check(asker(ann), spec())
+        actions.start_check(make_actor(ann), spec())
     assert error.value.code == "not_allowed"
 
 
@@ -56,13 +56,13 @@ def test_a_token_is_shown_once_and_only_its_digest_is_stored(ann):
     assert row.digest == hashlib.sha512(plain.encode()).hexdigest()
 
 
-def test_a_token_ends_after_its_days(ann):
+def test_token_expires_after_the_given_days(ann):
     actions.create_token("ann", "robot", days=2)
     left = ApiToken.objects.get().expiry - timezone.now()
     assert timedelta(days=1, hours=23) < left <= timedelta(days=2)
 
 
-def test_every_token_is_another(ann):
+def test_tokens_are_unique(ann):
     assert len({actions.create_token("ann", "robot") for _ in range(3)}) == 3
 
 
@@ -84,24 +84,24 @@ def no_broker():
     away = "redis://127.0.0.1:1/0"
     before = current_app.conf.broker_url
     current_app.conf.broker_url = away
-    forget_connections()
+    reset_broker_connections()
     yield
     current_app.conf.broker_url = before
-    forget_connections()
+    reset_broker_connections()
 
 
-def forget_connections():
+def reset_broker_connections():
     pools.reset()
     current_app._pool = None
     current_app.amqp._producer_pool = None
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_ring_that_nobody_hears_is_no_failure(no_broker, create, caplog):
+def test_unreachable_broker_does_not_fail_the_request(no_broker, create, caplog):
     began = timezone.now()
     with caplog.at_level(logging.WARNING):
         operation = create("a")
-        actions.start_check(asker(), spec())
+        actions.start_check(make_actor(), spec())
         assert timezone.now() - began < timedelta(seconds=5)
         for task in ("run_operation", "run_check"):
             words = f"The broker did not take clusters.tasks.{task}"
@@ -111,7 +111,7 @@ def test_a_ring_that_nobody_hears_is_no_failure(no_broker, create, caplog):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_bell_rings_after_the_commit_with_the_name_of_the_operation(create):
+def test_operation_id_is_enqueued_after_commit(create):
     operation = create("a")
     rung = []
 

@@ -12,8 +12,8 @@ from clusters import actions, queries
 from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.models import Cluster, Host, Operation, StepRecord
 from clusters.models.operation import Via
-from tests.builders import asker, cluster_row, end, operation_row
-from tests.racing import at_once
+from tests.builders import cluster_row, end, make_actor, operation_row
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
 LEASE = timedelta(seconds=30)
@@ -31,14 +31,14 @@ def repair(docker):
     return ask
 
 
-def lines_of(operation):
+def event_codes(operation):
     return [(line.number, line.code) for line in queries.events_after(operation.pk)]
 
 
 # Two operators
 
 
-def test_who_comes_second_learns_who_does_what_and_how_far_it_is(create, delete, bob):
+def test_conflict_reports_the_actor_and_progress_of_the_operation(create, delete, bob):
     running = end(create())
     running = delete()
     for seq, state in enumerate(["succeeded", "succeeded", "running"]):
@@ -63,17 +63,17 @@ def test_who_comes_second_learns_who_does_what_and_how_far_it_is(create, delete,
 # A delete while something runs
 
 
-def test_a_repair_of_the_panel_s_own_gives_way_to_a_delete(repair, delete):
+def test_delete_preempts_an_automatic_repair(repair, delete):
     began = repair(state="queued")
     deleting = delete()
     began.refresh_from_db()
     assert (deleting.kind, deleting.state) == ("delete", "queued")
     assert (began.state, began.code) == ("cancelled", "cancelled")
     assert began.cancel_actor == "ann"
-    assert lines_of(began) == [(1, "cancel_asked"), (2, "operation_cancelled")]
+    assert event_codes(began) == [(1, "cancel_asked"), (2, "operation_cancelled")]
 
 
-def test_a_worker_that_repairs_holds_nothing_from_then_on(repair, delete):
+def test_preempted_repair_loses_its_lease(repair, delete):
     began = repair(state="queued")
     assert began.claim("worker", LEASE)
     deleting = delete()
@@ -82,7 +82,7 @@ def test_a_worker_that_repairs_holds_nothing_from_then_on(repair, delete):
     assert deleting.pk == Operation.objects.get(state="queued").pk
 
 
-def test_the_delete_waits_no_longer_than_the_call_that_was_out_may_last(repair, delete):
+def test_delete_waits_until_the_preempted_lease_expires(repair, delete):
     began = repair(state="queued")
     began.claim("worker", LEASE)
     deleting = delete()
@@ -90,7 +90,7 @@ def test_the_delete_waits_no_longer_than_the_call_that_was_out_may_last(repair, 
     assert deleting.next_run_at == began.lease_until
 
 
-def test_a_repair_that_a_person_asked_for_gives_way_to_nobody(repair, delete):
+def test_user_requested_repair_is_not_preempted(repair, delete):
     repair(actor_name="bob", via=Via.FORM)
     with pytest.raises(ConflictError) as error:
         delete()
@@ -98,18 +98,18 @@ def test_a_repair_that_a_person_asked_for_gives_way_to_nobody(repair, delete):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_ten_deletes_during_a_repair_one_is_done(repair, delete):
+def test_concurrent_deletes_during_a_repair_create_one_operation(repair, delete):
     began = repair(state="queued")
-    outcomes = at_once(10, lambda _: delete())
+    outcomes = run_concurrently(10, lambda _: delete())
     made = [one for one in outcomes if isinstance(one, Operation)]
     assert len(made) == Operation.objects.filter(kind="delete").count() == 1
-    assert lines_of(began) == [(1, "cancel_asked"), (2, "operation_cancelled")]
+    assert event_codes(began) == [(1, "cancel_asked"), (2, "operation_cancelled")]
 
 
 # Hosts, users, and the wrong cluster
 
 
-def test_a_host_with_members_can_not_go_and_they_are_named(docker):
+def test_host_with_members_is_protected_and_lists_them(docker):
     cluster_row()
     with pytest.raises(ProtectedError) as error:
         docker.delete()
@@ -118,13 +118,13 @@ def test_a_host_with_members_can_not_go_and_they_are_named(docker):
     assert Host.objects.exists()
 
 
-def test_who_is_disabled_asks_for_nothing_more_and_what_they_began_goes_on(create, ann):
+def test_disabled_user_is_rejected_but_their_operation_continues(create, ann):
     began = create()
     ann.is_active = False
     ann.save()
     for ask in (
-        lambda: actions.cancel_operation(asker(ann), began.pk),
-        lambda: actions.delete_cluster(asker(ann), "a", confirm="a"),
+        lambda: actions.cancel_operation(make_actor(ann), began.pk),
+        lambda: actions.delete_cluster(make_actor(ann), "a", confirm="a"),
         lambda: create("b"),
     ):
         with pytest.raises(PanelError) as error:
@@ -135,14 +135,14 @@ def test_who_is_disabled_asks_for_nothing_more_and_what_they_began_goes_on(creat
     assert Operation.claimable().filter(pk=began.pk).exists()
 
 
-def test_an_operation_still_says_who_began_it_when_that_user_is_gone(create, ann):
+def test_operation_keeps_the_name_of_a_deleted_user(create, ann):
     began = create()
     ann.delete()
     began.refresh_from_db()
     assert (began.actor, began.actor_name) == (None, "ann")
 
 
-def test_the_name_of_another_cluster_deletes_neither(delete, docker):
+def test_confirming_with_another_cluster_name_deletes_nothing(delete, docker):
     cluster_row("a")
     cluster_row("b", first_port=21_000)
     with pytest.raises(SpecError):
@@ -151,7 +151,7 @@ def test_the_name_of_another_cluster_deletes_neither(delete, docker):
     assert not Operation.objects.exists()
 
 
-def test_what_would_be_gone_is_listed_before_the_name_is_typed(docker):
+def test_removal_preview_lists_the_resources_to_delete(docker):
     cluster_row()
     gone = queries.preview_removal("a")
     assert [member.instance for member in gone.members] == [

@@ -15,7 +15,7 @@ from clusters.actions import ringing
 from tests.up.panels import until
 
 
-class Bell:
+class FakeCeleryApp:
     """An application whose broker may be dead, or hang."""
 
     def __init__(self, error=None):
@@ -34,7 +34,7 @@ class Bell:
 @pytest.fixture
 def hang(monkeypatch):
     def hang(error=None):
-        bell = Bell(error)
+        bell = FakeCeleryApp(error)
         monkeypatch.setattr(ringing, "current_app", bell)
         return bell
 
@@ -51,22 +51,20 @@ def patient(monkeypatch):
     monkeypatch.setattr(ringing, "SEND_TIMEOUT_SECONDS", 60.0)
 
 
-def test_a_broker_that_is_well_has_the_message_when_the_asker_is_answered(
-    patient, hang
-):
+def test_healthy_broker_has_the_message_when_enqueue_returns(patient, hang):
     bell = hang()
     ringing._enqueue("watch_store", 7)
     assert bell.sent_tasks == [("clusters.tasks.watch_store", "7")]
 
 
-def test_a_dead_broker_is_no_fault_of_the_asker(patient, hang):
+def test_dead_broker_does_not_raise(patient, hang):
     bell = hang(OperationalError("dead"))
     for _ in range(3 * ringing.MAX_SENDER_THREADS):
         ringing._enqueue("watch_store", 7)
     assert len(bell.sent_tasks) == 3 * ringing.MAX_SENDER_THREADS
 
 
-def test_a_broker_that_hangs_holds_no_asker_and_few_threads(impatient, hang):
+def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, hang):
     bell = hang()
     bell.hangs.clear()
     began, before = time.monotonic(), threading.active_count()
@@ -82,7 +80,7 @@ def test_a_broker_that_hangs_holds_no_asker_and_few_threads(impatient, hang):
         ringing._sender_slots.release()
 
 
-def test_each_task_that_is_called_by_name_is_there(patient, hang, monkeypatch):
+def test_every_task_enqueued_by_name_is_registered(patient, hang, monkeypatch):
     bell = hang()
     monkeypatch.setattr(ringing.wakeup, "notify_new_lines", lambda subject: None)
     rings = [value for name, value in vars(ringing).items() if name.startswith("ring_")]

@@ -13,19 +13,19 @@ from clusters.core.errors import PanelError
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.models import Restriction
 from clusters.models.roles import UserRole, is_viewer, role_of
-from tests.builders import asker
+from tests.builders import make_actor
 
 pytestmark = pytest.mark.django_db
 
 ROOT = Path(actions.__file__).parents[1]
 # What only reads, and one's own tokens, which may do no more than their user.
-LOOKING = {
+VIEWER_ACTIONS = {
     *("look_at_place", "look_at_store"),
     *("new_api_token", "revoke_api_token", "start_check"),
 }
 # For the command line alone, where whoever has a shell may do all.
-OF_THE_SHELL = {"create_token", "reconcile_once"}
-ASKED = sorted(set(actions.__all__) - {"Asker"} - OF_THE_SHELL)
+COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
+ACTION_NAMES = sorted(set(actions.__all__) - {"Asker"} - COMMAND_ONLY_ACTIONS)
 # What doors may take from the desk beside its actions: no one of these writes but
 # `restrict`, which the admin site asks where Django has checked the right.
 HELPERS = {
@@ -51,7 +51,7 @@ def looker(ann):
     return ann
 
 
-def ask(name, user):
+def call_action(name, user):
     """Call an action with nonsense: who may not ask is refused before it is read."""
     action = getattr(actions, name)
     first, *others = inspect.signature(action).parameters.values()
@@ -59,40 +59,40 @@ def ask(name, user):
     needed = [p for p in others if p.default is p.empty]
     places = [object() for p in needed if p.kind is not p.KEYWORD_ONLY]
     named = {p.name: object() for p in needed if p.kind is p.KEYWORD_ONLY}
-    return action(asker(user), *places, **named)
+    return action(make_actor(user), *places, **named)
 
 
-@pytest.mark.parametrize("name", sorted(set(ASKED) - LOOKING))
-def test_who_may_only_look_is_refused(name, looker):
+@pytest.mark.parametrize("name", sorted(set(ACTION_NAMES) - VIEWER_ACTIONS))
+def test_viewer_is_rejected(name, looker):
     with pytest.raises(PanelError) as refused:
-        ask(name, looker)
+        call_action(name, looker)
     assert refused.value.code in {"only_looks", "superuser_needed"}
 
 
-@pytest.mark.parametrize("name", ASKED)
-def test_who_is_disabled_is_refused(name, ann):
+@pytest.mark.parametrize("name", ACTION_NAMES)
+def test_disabled_user_is_rejected(name, ann):
     ann.is_active = False
     with pytest.raises(PanelError) as refused:
-        ask(name, ann)
+        call_action(name, ann)
     assert refused.value.code == "not_allowed"
 
 
 @pytest.mark.parametrize("action", CLUSTER_ACTIONS, ids=lambda action: action.command)
 def test_a_viewer_cannot_submit_a_declared_action(action, looker):
     with pytest.raises(PanelError) as refused:
-        ActionCall(action=action, cluster="shop").submit(asker(looker))
+        ActionCall(action=action, cluster="shop").submit(make_actor(looker))
     assert refused.value.code == "only_looks"
 
 
-def test_doors_take_nothing_else_from_the_desk():
+def test_interfaces_import_only_listed_actions_and_helpers():
     """So an action that is not in the list above can not be asked at all."""
     for door in ("web", "api", "admin"):
         for path in (ROOT / door).rglob("*.py"):
             for node in ast.walk(ast.parse(path.read_text())):
-                assert taken(node) <= {*ASKED, *HELPERS}, path
+                assert imported_action_names(node) <= {*ACTION_NAMES, *HELPERS}, path
 
 
-def taken(node):
+def imported_action_names(node):
     """The names that a line takes from the desk."""
     match node:
         case ast.ImportFrom(module=str(module), names=names):
@@ -103,12 +103,12 @@ def taken(node):
     return set()
 
 
-def test_a_user_without_a_restriction_may_change(ann):
+def test_unrestricted_user_is_an_operator(ann):
     assert role_of(ann) == UserRole.OPERATOR
     assert not is_viewer(ann)
 
 
-def test_a_restriction_comes_and_goes(looker):
+def test_restriction_can_be_added_and_removed(looker):
     assert role_of(looker) == UserRole.VIEWER
     set_viewer(looker, viewer=False)
     assert role_of(looker) == UserRole.OPERATOR

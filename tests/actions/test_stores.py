@@ -12,7 +12,7 @@ from clusters.core.errors import (
 from clusters.core.meeting import StoreAccess
 from clusters.core.request import DiscoveryRequest, StoreRequest
 from clusters.models import Cluster, Operation, PortLease, Store
-from tests.builders import asker, end
+from tests.builders import end, make_actor
 
 pytestmark = pytest.mark.django_db
 
@@ -24,7 +24,7 @@ def make(docker, ann):
     def ask(name="meet", *, key="", **asked):
         wanted = {"protocol": "v2", "host": "docker", **asked}
         request = StoreRequest(name=name, **wanted)
-        return actions.create_managed_store(asker(ann, key=key), request)
+        return actions.create_managed_store(make_actor(ann, key=key), request)
 
     return ask
 
@@ -36,7 +36,7 @@ def add(ann):
     def ask(name="far", **asked):
         wanted = {"protocol": "v3", "member_url": "http://s.test:2379", **asked}
         request = StoreRequest(name=name, **wanted)
-        return actions.add_external_store(asker(ann), request)
+        return actions.add_external_store(make_actor(ann), request)
 
     return ask
 
@@ -54,7 +54,7 @@ def ports():
 # Managed
 
 
-def test_a_managed_store_is_a_cluster_of_one_named_like_it(make, ann):
+def test_managed_store_is_a_one_member_cluster_of_the_same_name(make, ann):
     operation = make()
     store = Store.objects.get()
     spec = store.cluster.to_spec()
@@ -67,7 +67,7 @@ def test_a_managed_store_is_a_cluster_of_one_named_like_it(make, ann):
     assert ports() == (23790, 23800)
 
 
-def test_everything_of_a_store_can_be_named(make):
+def test_all_store_settings_can_be_specified(make):
     make(
         "etcd-discovery",
         client_port=23900,
@@ -98,19 +98,19 @@ def test_a_second_store_gets_other_ports(make):
         ({"client_port": 23999}, (23800, 23999)),
     ],
 )
-def test_one_port_may_be_named_without_the_other(make, named, lent):
+def test_one_port_can_be_specified_without_the_other(make, named, lent):
     make(**named)
     assert ports() == lent
 
 
 @pytest.mark.parametrize("named", [{"client_port": 23800}, {"peer_port": 23790}])
-def test_a_port_that_is_named_is_not_proposed_for_the_other(make, named):
+def test_specified_port_is_not_allocated_for_the_other(make, named):
     make(**named)
     assert len(set(ports())) == 2
     assert {*named.values()} < set(ports())
 
 
-def test_a_v3_store_is_of_the_newest_release(make):
+def test_v3_store_uses_the_newest_release(make):
     make(protocol="v3")
     assert Store.objects.get().cluster.version == "3.7.4"
 
@@ -131,22 +131,22 @@ def test_a_v3_store_is_of_the_newest_release(make):
         ({"version": "3.5.1"}, ["version: release_corrupting"]),
     ],
 )
-def test_problems_of_a_managed_store_stand_at_its_own_fields(make, asked, said):
+def test_invalid_managed_store_reports_field_errors(make, asked, said):
     assert problems(make, **asked) == said
     assert not Store.objects.exists()
 
 
 @pytest.mark.parametrize("name", ["A", "", "new", "a_b", "x" * 41])
-def test_the_name_of_a_store_is_a_label(make, name):
+def test_store_name_must_be_a_valid_label(make, name):
     assert {said.split(":")[0] for said in problems(make, name)} == {"name"}
 
 
-def test_a_warning_that_is_accepted_is_made(make):
+def test_accepted_warning_allows_the_create(make):
     make(bind_address="0.0.0.0", accept=("published_beyond_loopback",))
     assert Store.objects.get().cluster.accepted == ["published_beyond_loopback"]
 
 
-def test_stores_and_clusters_share_their_names(make, create, add):
+def test_stores_and_clusters_share_one_namespace(make, create, add):
     end(create("a"))
     assert problems(make, "a") == ["name: name_taken"]
     assert problems(add, "a") == ["name: name_taken"]
@@ -159,29 +159,29 @@ def test_stores_and_clusters_share_their_names(make, create, add):
     assert problems(add, "far") == ["name: name_taken"]
 
 
-def test_the_same_key_makes_one_store(make):
+def test_same_key_creates_one_store(make):
     assert make(key="k").pk == make(key="k").pk
     assert Store.objects.count() == 1
 
 
-def test_the_same_key_with_another_store_is_refused(make):
+def test_same_key_with_a_different_store_is_rejected(make):
     make(key="k")
     with pytest.raises(IdempotencyError):
         make("other", key="k")
 
 
-def test_the_same_key_does_not_open_a_store_that_was_closed_since(make, ann):
+def test_replayed_key_does_not_reenable_anonymous_access(make, ann):
     make(key="k", anonymous=True)
-    actions.change_store(asker(ann), "meet", anonymous=False)
+    actions.change_store(make_actor(ann), "meet", anonymous=False)
     make(key="k", anonymous=True)
     assert not Store.objects.get().anonymous
 
 
-def test_a_create_that_failed_is_asked_again(make, ann):
+def test_failed_store_create_can_be_retried(make, ann):
     failed = end(make(volume="v"), "failed")
     Cluster.objects.all().delete()
     assert not Store.objects.exists()
-    again = actions.retry_operation(asker(ann), failed.pk)
+    again = actions.retry_operation(make_actor(ann), failed.pk)
     store = Store.objects.get()
     assert (again.cluster_name, store.protocol) == ("meet", "v2")
     assert store.cluster.store_volume == "v"
@@ -190,7 +190,7 @@ def test_a_create_that_failed_is_asked_again(make, ann):
 # External
 
 
-def test_an_external_store_is_remembered_with_sealed_secrets(add, ann):
+def test_external_store_secrets_are_encrypted(add, ann):
     access = StoreAccess(user="u", password="hunter2")
     store = add(panel_url="http://10.0.0.5:2379", access=access)
     store.refresh_from_db()
@@ -225,26 +225,26 @@ V2 = {"protocol": "v2"}
         ({"access": StoreAccess(cert="c")}, ["key: certificate_incomplete"]),
     ],
 )
-def test_problems_of_an_external_store_stand_at_their_fields(add, asked, said):
+def test_invalid_external_store_reports_field_errors(add, asked, said):
     assert problems(add, **{"name": "far", **asked}) == said
     assert not Store.objects.exists()
 
 
-def test_members_of_v3_may_be_given_several_endpoints(add):
+def test_v3_store_accepts_several_member_endpoints(add):
     assert add(member_url="http://a:1,http://b:1").member_url == "http://a:1,http://b:1"
 
 
 # Change
 
 
-def test_a_store_is_opened_to_anybody_and_closed_again(make, ann):
+def test_anonymous_access_can_be_enabled_and_disabled(make, ann):
     make()
-    assert actions.change_store(asker(ann), "meet", anonymous=True).anonymous
-    assert not actions.change_store(asker(ann), "meet", anonymous=False).anonymous
+    assert actions.change_store(make_actor(ann), "meet", anonymous=True).anonymous
+    assert not actions.change_store(make_actor(ann), "meet", anonymous=False).anonymous
 
 
-def test_what_is_not_there_can_not_be_changed_looked_at_or_deleted(ann):
-    who = asker(ann)
+def test_unknown_store_cannot_be_changed_checked_or_deleted(ann):
+    who = make_actor(ann)
     for ask in (
         lambda: actions.change_store(who, "x", anonymous=True),
         lambda: actions.check_store(who, "x"),
@@ -264,48 +264,48 @@ def bootstrap(make, create, ann, **asked):
     return create("a", **wanted)
 
 
-def test_a_store_that_members_register_in_is_not_deleted(make, create, ann):
+def test_store_in_use_by_a_bootstrap_cannot_be_deleted(make, create, ann):
     operation = bootstrap(make, create, ann)
     for delete in (actions.delete_store, actions.delete_cluster):
         with pytest.raises(ConflictError) as error:
-            delete(asker(ann), "meet", confirm="meet")
+            delete(make_actor(ann), "meet", confirm="meet")
         assert error.value.code == "store_needed"
         assert error.value.extra == {"clusters": ["a"]}
     end(operation)
-    gone = actions.delete_store(asker(ann), "meet", confirm="meet")
+    gone = actions.delete_store(make_actor(ann), "meet", confirm="meet")
     assert (gone.kind, gone.cluster_name) == ("delete", "meet")
 
 
-def test_a_store_whose_token_somebody_brought_is_needed_too(make, create, ann):
+def test_store_of_a_user_supplied_token_cannot_be_deleted(make, create, ann):
     url = DiscoveryRequest(url="http://meet:2379/v2/keys/discovery/t")
     bootstrap(make, create, ann, discovery=url)
     with pytest.raises(ConflictError):
-        actions.delete_store(asker(ann), "meet", confirm="meet")
+        actions.delete_store(make_actor(ann), "meet", confirm="meet")
 
 
-def test_a_create_of_a_store_is_cancelled_by_its_deletion(make, ann):
+def test_deleting_a_store_cancels_its_create(make, ann):
     making = make()
-    gone = actions.delete_store(asker(ann), "meet", confirm="meet")
+    gone = actions.delete_store(make_actor(ann), "meet", confirm="meet")
     assert gone.pk == making.pk
     assert gone.cancel_requested_at is not None
 
 
-def test_an_external_store_is_only_forgotten(add, ann):
+def test_deleting_an_external_store_only_removes_the_row(add, ann):
     add()
-    assert actions.delete_store(asker(ann), "far", confirm="far") is None
+    assert actions.delete_store(make_actor(ann), "far", confirm="far") is None
     assert not Store.objects.exists()
 
 
-def test_a_store_is_deleted_by_its_name_only(add, ann):
+def test_store_delete_requires_the_exact_name(add, ann):
     add()
     with pytest.raises(SpecError) as error:
-        actions.delete_store(asker(ann), "far", confirm="Far")
+        actions.delete_store(make_actor(ann), "far", confirm="Far")
     assert error.value.code == "not_confirmed"
 
 
 def test_a_store_that_is_being_deleted_is_not_chosen_for_new_members(make, create, ann):
     end(make())
-    actions.delete_store(asker(ann), "meet", confirm="meet")
+    actions.delete_store(make_actor(ann), "meet", confirm="meet")
     wanted = {"bootstrap": "discovery_v2", "version": "3.5.36"}
     assert problems(create, "a", **wanted) == ["discovery.store: store_missing"]
     named = wanted | {"discovery": DiscoveryRequest(store="meet")}

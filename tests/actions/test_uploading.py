@@ -9,7 +9,7 @@ from clusters.engine.shelf import SnapshotCatalog
 from clusters.models import Observation, Operation, Snapshot
 from clusters.snapshots.folder import SnapshotFolder
 from tests import builders
-from tests.samples import KEYS, LINES, REVISION, database, sample, sealed
+from tests.samples import KEYS, LINES, REVISION, database, sample, with_checksum
 
 pytestmark = pytest.mark.django_db
 
@@ -23,7 +23,7 @@ def home(settings, tmp_path):
 @pytest.fixture
 def upload(ann):
     def send(content, *, file="", **known):
-        with actions.upload_snapshot(builders.asker(ann), **known) as upload:
+        with actions.upload_snapshot(builders.make_actor(ann), **known) as upload:
             upload.write(content)
             return upload.keep(file=file)
 
@@ -31,14 +31,14 @@ def upload(ann):
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_its_manifest_is_what_the_file_says(upload, line):
+def test_manifest_is_read_from_the_file(upload, line):
     row = queries.snapshot_row(upload(sample(line), name="shop").pk)
     assert (row.cluster, row.keys, row.revision) == ("shop", KEYS, REVISION)
     assert (row.etcd_version, row.size) == (f"{line}.0", len(sample(line)))
     assert (row.agreement, row.uploaded, row.is_there) == ("uploaded", True, False)
 
 
-def test_the_workers_look_at_the_folder_keeps_it(upload, home):
+def test_catalog_refresh_keeps_an_uploaded_snapshot(upload, home):
     row = upload(sample())
     SnapshotCatalog(SnapshotFolder(home / "snapshots"), 1 << 40).maintain()
     assert Snapshot.objects.get() == row
@@ -55,11 +55,11 @@ def test_the_workers_look_at_the_folder_keeps_it(upload, home):
         ("", "uploaded"),
     ],
 )
-def test_its_name_comes_from_the_file_if_nobody_says_one(upload, file, name):
+def test_name_defaults_to_the_file_name(upload, file, name):
     assert upload(sample(), file=file).cluster_name == name
 
 
-def test_no_name_of_a_cluster_stands_for_it(upload, docker):
+def test_upload_cannot_use_the_name_of_a_cluster(upload, docker):
     builders.cluster_row("shop")
     with pytest.raises(SpecError) as refused:
         upload(sample(), name="shop")
@@ -67,30 +67,30 @@ def test_no_name_of_a_cluster_stands_for_it(upload, docker):
     assert upload(sample(), file="shop.db").cluster_name == "shop-1"
 
 
-def test_a_wrong_name_is_refused_before_anything_comes(ann):
+def test_invalid_name_is_rejected_before_the_upload(ann):
     with pytest.raises(SpecError) as refused:
-        actions.upload_snapshot(builders.asker(ann), name="Shop!")
+        actions.upload_snapshot(builders.make_actor(ann), name="Shop!")
     assert refused.value.code == "name_invalid"
 
 
-def test_a_line_of_etcd_that_nobody_knows_yet_is_refused(upload):
-    newer = sealed(database().replace(b"3.7.0", b"3.9.0"))
+def test_unknown_etcd_minor_version_is_rejected(upload):
+    newer = with_checksum(database().replace(b"3.7.0", b"3.9.0"))
     with pytest.raises(SpecError) as refused:
         upload(newer)
     assert "is from etcd 3.9.0, but this panel supports" in str(refused.value.text)
     assert not Snapshot.objects.exists()
 
 
-def test_what_is_damaged_inside_is_refused(upload):
+def test_corrupt_snapshot_is_rejected(upload):
     content = bytearray(database())
     content[3 * 4096 : 4 * 4096] = bytes(4096)
     content[4 * 4096 : 5 * 4096] = bytes(4096)
     with pytest.raises(SpecError) as refused:
-        upload(sealed(content))
+        upload(with_checksum(content))
     assert refused.value.code == "snapshot_damaged"
 
 
-def test_it_shares_the_room_with_all_others(upload, settings):
+def test_upload_counts_toward_the_snapshot_quota(upload, settings):
     settings.PANEL_SNAPSHOTS_GB = 1
     row = upload(sample())
     Snapshot.objects.filter(pk=row.pk).update(size=1 << 30)
@@ -99,7 +99,7 @@ def test_it_shares_the_room_with_all_others(upload, settings):
     assert refused.value.code == "snapshots_full"
 
 
-def has(host, *versions):
+def set_host_versions(host, *versions):
     facts = HostFacts(usable=True, versions=versions)
     Observation.keep("usable", facts.as_json(), host=host)
 
@@ -112,35 +112,35 @@ def has(host, *versions):
         ("3.4", ("3.7.4",), "3.7.4"),
     ],
 )
-def test_a_new_cluster_gets_a_release_that_reads_it(
+def test_restore_as_new_picks_a_compatible_release(
     upload, ann, local, line, there, chosen
 ):
-    has(local, *there)
+    set_host_versions(local, *there)
     row = upload(sample(line), name="shop")
-    actions.restore_as_new(builders.asker(ann), row.pk, "shop")
+    actions.restore_as_new(builders.make_actor(ann), row.pk, "shop")
     made = Operation.objects.get(kind="create")
     assert (made.cluster.version, made.cluster.size) == (chosen, 3)
 
 
-def test_without_such_a_release_none_is_made(upload, ann, local):
-    has(local, "3.5.36")
+def test_restore_as_new_fails_without_a_compatible_release(upload, ann, local):
+    set_host_versions(local, "3.5.36")
     row = upload(sample("3.7"))
     with pytest.raises(SpecError) as refused:
-        actions.restore_as_new(builders.asker(ann), row.pk, "shop")
+        actions.restore_as_new(builders.make_actor(ann), row.pk, "shop")
     assert refused.value.code == "version_not_on_host"
 
 
-def test_no_cluster_goes_back_to_it(upload, ann):
+def test_upload_cannot_be_restored_in_place(upload, ann):
     row = upload(sample())
     with pytest.raises(NotFoundError) as refused:
-        actions.restore_in_place(builders.asker(ann), row.pk, confirm="uploaded")
+        actions.restore_in_place(builders.make_actor(ann), row.pk, confirm="uploaded")
     assert "was uploaded" in str(refused.value.text)
 
 
-def test_it_is_tried_without_a_cluster_and_again(upload, ann, local):
-    has(local, "3.7.4")
+def test_verification_needs_no_cluster_and_can_be_retried(upload, ann, local):
+    set_host_versions(local, "3.7.4")
     row = upload(sample())
-    asker = builders.asker(ann)
+    asker = builders.make_actor(ann)
     tried = actions.verify_snapshot(asker, row.pk)
     assert (tried.cluster, tried.cluster_name) == (None, "uploaded")
     Operation.objects.filter(pk=tried.pk).update(state="failed")

@@ -8,30 +8,30 @@ from clusters.actions.users import UserRequest
 from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
 from clusters.models import ApiToken
 from clusters.models.roles import role_of
-from tests.builders import asker, operation_row
-from tests.racing import at_once
+from tests.builders import make_actor, operation_row
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
-LONG = "a long enough one"
+PASSWORD = "a long enough one"
 
 
 @pytest.fixture
 def root(db):
-    return User.objects.create_superuser("root", password=LONG)
+    return User.objects.create_superuser("root", password=PASSWORD)
 
 
-def wanted(user, **changes):
+def user_request(user, **changes):
     kept = {"name": user.username, "role": role_of(user), "is_active": user.is_active}
     return UserRequest(**{**kept, **changes})
 
 
 def change(by, user, **changes):
-    return actions.change_user(asker(by), user.pk, wanted(user, **changes))
+    return actions.change_user(make_actor(by), user.pk, user_request(user, **changes))
 
 
 @pytest.mark.parametrize("role", ["look", "change", "superuser"])
 def test_a_new_user_has_the_role_and_no_password_yet(root, role):
-    made = actions.create_user(asker(root), UserRequest(name="eve", role=role))
+    made = actions.create_user(make_actor(root), UserRequest(name="eve", role=role))
     found = User.objects.get(pk=made.pk)
     assert role_of(found) == role
     assert not found.has_usable_password()
@@ -48,9 +48,9 @@ def test_a_new_user_has_the_role_and_no_password_yet(root, role):
         ({"name": "eve", "role": "king"}, "role", "role_invalid"),
     ],
 )
-def test_bad_input_makes_no_user(root, asked, field, code):
+def test_invalid_input_creates_no_user(root, asked, field, code):
     with pytest.raises(SpecError) as error:
-        actions.create_user(asker(root), UserRequest(**asked))
+        actions.create_user(make_actor(root), UserRequest(**asked))
     (problem,) = error.value.problems
     assert (problem.field, problem.code) == (field, code)
     assert User.objects.count() == 1
@@ -62,7 +62,7 @@ def test_only_superusers_manage_users(ann, bob):
     assert error.value.code == "superuser_needed"
 
 
-def test_each_role_leads_to_each_other(root, ann):
+def test_role_can_change_between_all_values(root, ann):
     for role in ("look", "superuser", "change", "superuser", "look", "change"):
         assert role_of(change(root, ann, role=role)) == role
         ann = User.objects.get(pk=ann.pk)
@@ -70,7 +70,7 @@ def test_each_role_leads_to_each_other(root, ann):
         assert ann.is_staff == (role == "superuser")
 
 
-def test_staff_who_were_let_into_the_admin_site_stay_there(root, ann):
+def test_role_change_keeps_the_staff_flag(root, ann):
     ann.is_staff = True
     ann.save()
     assert change(root, ann, role="look").is_staff
@@ -84,20 +84,20 @@ def test_a_rename_keeps_the_old_name_in_history(root, ann, docker):
     assert (operation.actor.username, operation.actor_name) == ("anna", "ann")
 
 
-def test_a_deleted_user_leaves_the_name_and_takes_the_tokens(root, ann, docker):
+def test_deleting_a_user_keeps_the_name_and_deletes_the_tokens(root, ann, docker):
     operation = operation_row(actor=ann, actor_name="ann")
     actions.create_token("ann", "ci")
     with pytest.raises(SpecError):
-        actions.delete_user(asker(root), ann.pk, confirm="bob")
-    actions.delete_user(asker(root), ann.pk, confirm="ann")
+        actions.delete_user(make_actor(root), ann.pk, confirm="bob")
+    actions.delete_user(make_actor(root), ann.pk, confirm="ann")
     operation.refresh_from_db()
     assert (operation.actor, operation.actor_name) == (None, "ann")
     assert not ApiToken.objects.exists()
 
 
-def test_who_is_not_there_is_not_found(root):
+def test_deleting_an_unknown_user_is_not_found(root):
     with pytest.raises(NotFoundError):
-        actions.delete_user(asker(root), 10**30, confirm="x")
+        actions.delete_user(make_actor(root), 10**30, confirm="x")
 
 
 # The last superuser
@@ -109,40 +109,42 @@ def test_the_last_superuser_can_not_be_locked_out(root, changes):
         change(root, root, **changes)
     assert error.value.code == "last_superuser"
     with pytest.raises(ConflictError):
-        actions.delete_user(asker(root), root.pk, confirm="root")
+        actions.delete_user(make_actor(root), root.pk, confirm="root")
     assert change(root, root, name="boss").username == "boss"
 
 
-def test_one_who_can_not_log_in_yet_does_not_count(root):
+def test_superuser_without_a_password_does_not_count_as_another(root):
     invited = UserRequest(name="eve", role="superuser")
-    eve = actions.create_user(asker(root), invited)
+    eve = actions.create_user(make_actor(root), invited)
     with pytest.raises(ConflictError):
         change(root, root, role="change")
-    eve.set_password(LONG)
+    eve.set_password(PASSWORD)
     eve.save()
     assert role_of(change(root, root, role="change")) == "change"
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_two_who_remove_each_other_one_stays():
-    pair = [User.objects.create_superuser(n, password=LONG) for n in ("one", "two")]
-    at_once(2, lambda number: change(pair[number], pair[1 - number], role="look"))
+def test_concurrent_mutual_demotion_leaves_one_superuser():
+    pair = [User.objects.create_superuser(n, password=PASSWORD) for n in ("one", "two")]
+    run_concurrently(
+        2, lambda number: change(pair[number], pair[1 - number], role="look")
+    )
     assert User.objects.filter(is_superuser=True, is_active=True).count() == 1
 
 
 # API tokens
 
 
-def test_a_token_is_one_s_own_also_for_who_may_only_look(root, ann, bob):
+def test_users_including_viewers_manage_only_their_own_tokens(root, ann, bob):
     change(root, ann, role="look")
     ann = User.objects.get(pk=ann.pk)
-    actions.new_api_token(asker(ann), "ci", days=7)
+    actions.new_api_token(make_actor(ann), "ci", days=7)
     token = ApiToken.objects.get()
     assert token.user == ann
     with pytest.raises(PanelError) as error:
-        actions.new_api_token(asker(ann), "ci", username="bob")
+        actions.new_api_token(make_actor(ann), "ci", username="bob")
     assert error.value.code == "superuser_needed"
     with pytest.raises(NotFoundError):
-        actions.revoke_api_token(asker(bob), token.token_key)
-    actions.revoke_api_token(asker(root), token.token_key)
+        actions.revoke_api_token(make_actor(bob), token.token_key)
+    actions.revoke_api_token(make_actor(root), token.token_key)
     assert not ApiToken.objects.exists()

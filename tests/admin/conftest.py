@@ -15,12 +15,12 @@ from clusters.core.request import ClusterRequest
 from clusters.models import Cluster, Host, Observation
 from clusters.models.operation import Via
 
-ASKER = actions.Actor(user=None, via=Via.COMMAND)
+COMMAND_ACTOR = actions.Actor(user=None, via=Via.COMMAND)
 LIST = reverse("admin:clusters_cluster_changelist")
 ADD = reverse("admin:clusters_cluster_add")
 
 
-class Staff:
+class AdminClient:
     """Somebody at the admin site, who reads what a page says."""
 
     def __init__(self, user):
@@ -77,7 +77,7 @@ class Page:
 @pytest.fixture
 def root(db):
     make = get_user_model().objects.create_superuser
-    return Staff(make("root", password="a long enough one"))
+    return AdminClient(make("root", password="a long enough one"))
 
 
 @pytest.fixture
@@ -92,7 +92,7 @@ def staff(db):
                 codename=codename, content_type__app_label="clusters"
             )
             user.user_permissions.add(permission)
-        return Staff(user)
+        return AdminClient(user)
 
     return make
 
@@ -114,7 +114,7 @@ def ask(hosts):
 
     def create(name="a", host="local", **wanted):
         request = ClusterRequest(name=name, hosts=(host,), **wanted)
-        return actions.create_cluster(ASKER, request)
+        return actions.create_cluster(COMMAND_ACTOR, request)
 
     return create
 

@@ -6,7 +6,7 @@ import pytest
 from django.db import connection
 
 from clusters.models import Cluster, Member, Operation
-from tests.admin.conftest import ADD, Staff
+from tests.admin.conftest import ADD, AdminClient
 
 
 @pytest.fixture
@@ -21,7 +21,7 @@ def send(root, hosts):
     return press
 
 
-def test_the_form_becomes_an_operation_and_leads_to_its_page(send):
+def test_form_creates_an_operation_and_redirects_to_it(send):
     page = send()
     operation = Operation.objects.get()
     assert page.redirect_url == f"/operations/{operation.pk}/"
@@ -80,9 +80,7 @@ def test_every_advanced_field_reaches_the_definition(send):
         ("option_auto_compaction_retention", "soon", "1h or 30m"),
     ],
 )
-def test_what_is_wrong_stands_at_its_field_and_nothing_is_written(
-    send, field, value, words
-):
+def test_invalid_value_is_a_field_error_and_writes_nothing(send, field, value, words):
     page = send(**{field: value})
     assert page.status == 200
     assert words in page.error_at(field)
@@ -90,14 +88,14 @@ def test_what_is_wrong_stands_at_its_field_and_nothing_is_written(
     assert not Operation.objects.exists()
 
 
-def test_a_collapsed_part_with_an_error_is_open(send):
+def test_collapsed_fieldset_with_an_error_is_expanded(send):
     page = send(client_ports="1,2")
     assert 'id="fieldset-0-1-heading"' in page.html
     advanced = page.html.split('id="fieldset-0-1-heading"')[0]
     assert advanced.count("<details>") == 0
 
 
-def test_a_warning_brings_a_box_and_the_ticked_box_lets_it_pass(send):
+def test_warning_can_be_accepted_with_a_checkbox(send):
     page = send(size=4, bind_address="0.0.0.0")
     assert "With 4 members, the quorum is 3" in page.error_at("size")
     assert page.boxes("accept") == ["size_even", "published_beyond_loopback"]
@@ -106,30 +104,30 @@ def test_a_warning_brings_a_box_and_the_ticked_box_lets_it_pass(send):
     assert Cluster.objects.get().accepted == ["size_even", "published_beyond_loopback"]
 
 
-def test_an_accepted_warning_keeps_its_box_while_something_else_is_wrong(send):
+def test_accepted_warning_keeps_its_checkbox_on_other_errors(send):
     page = send(size=4, name="Bad", accept=["size_even"])
     assert page.boxes("accept") == ["size_even"]
     assert not page.error_at("size")
 
 
-def test_without_a_warning_there_is_no_box(root, hosts):
+def test_no_checkbox_is_shown_without_a_warning(root, hosts):
     assert root.get(ADD).boxes("accept") == []
 
 
-def test_a_taken_name_stands_at_the_name(send, idle):
+def test_taken_name_is_a_field_error(send, idle):
     idle("a")
     assert "already" in send().error_at("name")
     assert Operation.objects.count() == 1
 
 
-def test_a_name_that_is_just_being_made_names_who_makes_it(send, ask):
+def test_name_being_created_reports_the_actor(send, ask):
     operation = ask("a")
     page = send()
     assert "(command) started create of a" in page.non_field_error
     assert f"/operations/{operation.pk}/" in page.html
 
 
-def test_pressing_twice_makes_one_operation(send, root):
+def test_double_submit_creates_one_operation(send, root):
     key = root.get(ADD).value_of("key")
     ports = {"client_ports": "23001,23002,23003", "peer_ports": "23011,23012,23013"}
     first, second = send(key=key, **ports), send(key=key, **ports)
@@ -137,14 +135,14 @@ def test_pressing_twice_makes_one_operation(send, root):
     assert Operation.objects.count() == 1
 
 
-def test_the_same_key_with_another_request_is_refused_at_the_top(send, root):
+def test_reused_key_with_a_different_request_is_a_form_error(send, root):
     key = root.get(ADD).value_of("key")
     send(key=key)
     assert "idempotency key" in send(key=key, name="b").non_field_error
     assert Cluster.objects.count() == 1
 
 
-def test_a_host_that_can_not_be_used_says_why(root, hosts):
+def test_unusable_host_shows_the_reason(root, hosts):
     hosts[1].observation.facts |= {
         "usable": False,
         "versions": [],
@@ -154,7 +152,7 @@ def test_a_host_that_can_not_be_used_says_why(root, hosts):
     assert "docker (docker): Its socket is not there." in root.get(ADD).text
 
 
-def test_a_host_without_etcd_says_that_it_is_downloaded(root, hosts):
+def test_host_label_shows_whether_etcd_is_available(root, hosts):
     seen = hosts[0].observation
     seen.facts |= {"versions": [], "pullable": ["3.7.4"]}
     seen.save()
@@ -167,13 +165,13 @@ def test_a_host_without_etcd_says_that_it_is_downloaded(root, hosts):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_two_people_who_take_one_name_at_once_get_one_cluster(root, hosts):
+def test_concurrent_creates_of_one_name_create_one_cluster(root, hosts):
     """The loser reads a sentence, not a fault of the server."""
     start = Barrier(2)
     pages = []
 
     def press():
-        person = Staff(root.user)
+        person = AdminClient(root.user)
         key = person.get(ADD).value_of("key")
         start.wait()
         pages.append(

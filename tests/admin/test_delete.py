@@ -2,10 +2,10 @@
 
 from clusters import actions
 from clusters.models import Cluster, Operation
-from tests.admin.conftest import ASKER, LIST, delete_url
+from tests.admin.conftest import COMMAND_ACTOR, LIST, delete_url
 
 
-def typed(*clusters, **names):
+def confirmation_data(*clusters, **names):
     """The answers of the page: the right name for each, or what the test says."""
     answers = {"confirmed": "yes"}
     for cluster in clusters:
@@ -14,113 +14,117 @@ def typed(*clusters, **names):
     return answers
 
 
-def deletes():
+def clusters_being_deleted():
     found = Operation.objects.filter(kind="delete").order_by("cluster_name")
     return list(found.values_list("cluster_name", flat=True))
 
 
-def test_the_page_lists_all_that_goes(root, idle):
+def test_page_lists_the_resources_to_delete(root, idle):
     text = root.get(delete_url(idle("a", host="docker"))).text
     assert "Member etcd1 on docker: container a-etcd1, volume a-etcd1-data" in text
     assert "ports 23791, 23801" in text
     assert "Network a-net" in text
 
 
-def test_a_network_that_was_there_before_is_said_to_stay(root, idle):
+def test_page_says_that_an_existing_network_is_kept(root, idle):
     text = root.get(delete_url(idle("a", host="docker", network="office"))).text
     assert "The network office is kept" in text
     assert "Network a-net" not in text
 
 
-def test_the_typed_name_starts_the_end_and_leads_to_it(root, idle):
+def test_confirmed_delete_redirects_to_its_operation(root, idle):
     cluster = idle()
-    page = root.post(delete_url(cluster), **typed(cluster))
+    page = root.post(delete_url(cluster), **confirmation_data(cluster))
     operation = Operation.objects.get(kind="delete")
     assert page.redirect_url == f"/operations/{operation.pk}/"
     assert (operation.actor_name, operation.via) == ("root", "admin")
     assert Cluster.objects.filter(pk=cluster.pk).exists()
 
 
-def test_another_name_stands_at_its_field_and_nothing_happens(root, idle):
+def test_wrong_name_is_a_field_error(root, idle):
     cluster = idle()
-    page = root.post(delete_url(cluster), **typed(cluster, a="b"))
+    page = root.post(delete_url(cluster), **confirmation_data(cluster, a="b"))
     assert "does not match" in page.error_at(f"confirm_{cluster.pk}")
-    assert deletes() == []
+    assert clusters_being_deleted() == []
 
 
-def test_no_name_at_all_does_nothing(root, idle):
+def test_empty_name_is_a_field_error(root, idle):
     cluster = idle()
-    page = root.post(delete_url(cluster), **typed(cluster, a=""))
+    page = root.post(delete_url(cluster), **confirmation_data(cluster, a=""))
     assert "Type the name" in page.error_at(f"confirm_{cluster.pk}")
-    assert deletes() == []
+    assert clusters_being_deleted() == []
 
 
 def test_a_cluster_that_changed_meanwhile_is_not_deleted(root, idle):
     cluster = idle()
-    actions.set_repair_paused(ASKER, "a", hands_off=True)
-    page = root.post(delete_url(cluster), **typed(cluster))
+    actions.set_repair_paused(COMMAND_ACTOR, "a", hands_off=True)
+    page = root.post(delete_url(cluster), **confirmation_data(cluster))
     assert any("changed since" in words for _, words in page.told)
     assert page.value_of(f"generation_{cluster.pk}") == "2"
-    assert deletes() == []
+    assert clusters_being_deleted() == []
 
 
-def test_while_something_else_runs_the_page_says_what(root, idle):
+def test_conflict_names_the_running_operation(root, idle):
     cluster = idle()
-    actions.delete_cluster(ASKER, "a", confirm="a")
-    page = root.post(delete_url(cluster), **typed(cluster))
+    actions.delete_cluster(COMMAND_ACTOR, "a", confirm="a")
+    page = root.post(delete_url(cluster), **confirmation_data(cluster))
     assert any("(command) started delete of a" in words for _, words in page.told)
-    assert deletes() == ["a"]
+    assert clusters_being_deleted() == ["a"]
 
 
-def test_a_create_that_runs_is_cancelled_instead(root, ask):
+def test_delete_during_create_cancels_the_create(root, ask):
     operation = ask()
     cluster = Cluster.objects.get()
-    page = root.post(delete_url(cluster), **typed(cluster))
+    page = root.post(delete_url(cluster), **confirmation_data(cluster))
     assert page.redirect_url == f"/operations/{operation.pk}/"
     operation.refresh_from_db()
     assert operation.cancel_actor == "root"
 
 
-def test_several_are_shown_before_any_is_deleted(root, idle):
+def test_bulk_delete_asks_for_confirmation_first(root, idle):
     page = root.act(LIST, "delete_clusters", idle("a"), idle("b"))
     assert page.status == 200
     assert "Type a to confirm" in page.text
     assert "Type b to confirm" in page.text
-    assert deletes() == []
+    assert clusters_being_deleted() == []
 
 
-def test_only_those_whose_name_was_typed_go(root, idle):
+def test_bulk_delete_skips_unconfirmed_clusters(root, idle):
     chosen = [idle("a"), idle("b"), idle("c")]
-    answers = typed(*chosen, b="")
+    answers = confirmation_data(*chosen, b="")
     page = root.act(LIST, "delete_clusters", *chosen, follow=True, **answers)
-    assert deletes() == ["a", "c"]
+    assert clusters_being_deleted() == ["a", "c"]
     assert [level for level, _ in page.told] == ["success", "success"]
     assert "Requested: delete of a." in page.told[0][1]
 
 
-def test_one_wrong_name_stops_them_all(root, idle):
+def test_one_wrong_name_aborts_the_bulk_delete(root, idle):
     chosen = [idle("a"), idle("b")]
-    page = root.act(LIST, "delete_clusters", *chosen, **typed(*chosen, b="a"))
+    page = root.act(
+        LIST, "delete_clusters", *chosen, **confirmation_data(*chosen, b="a")
+    )
     assert "Nothing was deleted" in page.error_at(f"confirm_{chosen[1].pk}")
-    assert deletes() == []
+    assert clusters_being_deleted() == []
 
 
-def test_each_refusal_is_told_beside_the_others(root, idle):
+def test_bulk_delete_reports_each_result(root, idle):
     chosen = [idle("a"), idle("b")]
-    actions.delete_cluster(ASKER, "a", confirm="a")
-    page = root.act(LIST, "delete_clusters", *chosen, follow=True, **typed(*chosen))
+    actions.delete_cluster(COMMAND_ACTOR, "a", confirm="a")
+    page = root.act(
+        LIST, "delete_clusters", *chosen, follow=True, **confirmation_data(*chosen)
+    )
     assert [level for level, _ in page.told] == ["error", "success"]
     assert "started delete of a" in page.told[0][1]
-    assert deletes() == ["a", "b"]
+    assert clusters_being_deleted() == ["a", "b"]
 
 
-def test_more_than_one_page_can_hold_are_refused(root, idle):
+def test_bulk_delete_is_limited_to_twenty_clusters(root, idle):
     chosen = [idle(f"c-{number}") for number in range(21)]
     page = root.act(LIST, "delete_clusters", *chosen, follow=True)
     assert page.told == [("error", "Choose at most 20 clusters at a time.")]
 
 
-def test_the_end_is_in_the_history_of_the_site(root, idle):
+def test_delete_is_recorded_in_the_admin_log(root, idle):
     cluster = idle()
-    root.post(delete_url(cluster), **typed(cluster))
+    root.post(delete_url(cluster), **confirmation_data(cluster))
     assert root.user.logentry_set.get().object_repr == "a"

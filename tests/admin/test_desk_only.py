@@ -22,7 +22,7 @@ from clusters.models import (
 )
 from tests.admin.conftest import end
 
-ASKED = (
+ACTION_NAMES = (
     "accept_cluster_id",
     "accept_engine",
     "add_external_store",
@@ -76,7 +76,7 @@ ASKED = (
     "undo_restore",
     "upload_snapshot",
 )
-THEIRS = "http://10.0.0.5:2379"
+EXTERNAL_URL = "http://10.0.0.5:2379"
 UNMANAGED = {Host, ApiToken}
 
 
@@ -92,7 +92,7 @@ def shut(monkeypatch):
 
         return refuse
 
-    for name in ASKED:
+    for name in ACTION_NAMES:
         monkeypatch.setattr(actions, name, closed(name))
     return asked
 
@@ -103,12 +103,12 @@ def rows(idle, ask):
     end(ask("b"), "failed")
     ask("c")
     Installation.mark()
-    store = Store.objects.create(name="ours", protocol="v2", member_url=THEIRS)
+    store = Store.objects.create(name="ours", protocol="v2", member_url=EXTERNAL_URL)
     DiscoveryToken.objects.create(mode="discovery_v2", store=store, size=3)
     Check.objects.create(spec={"name": "a"})
 
 
-def everything():
+def dump_managed_rows():
     managed = set(apps.get_app_config("clusters").get_models()) - UNMANAGED
     return {
         model.__name__: list(model.objects.order_by("pk").values()) for model in managed
@@ -123,12 +123,12 @@ def admins():
     ]
 
 
-def test_the_list_of_what_may_be_asked_is_whole():
-    assert set(ASKED) == set(actions.__all__) - {"Asker"}
+def test_action_list_is_complete():
+    assert set(ACTION_NAMES) == set(actions.__all__) - {"Asker"}
 
 
-def test_with_the_desk_shut_no_action_changes_anything(root, rows, shut):
-    before = everything()
+def test_list_actions_write_nothing_when_actions_are_blocked(root, rows, shut):
+    before = dump_managed_rows()
     request = RequestFactory().get("/")
     request.user = root.user
     for model, site_admin in admins():
@@ -141,7 +141,7 @@ def test_with_the_desk_shut_no_action_changes_anything(root, rows, shut):
                 answers[f"generation_{row.pk}"] = 1
             page = root.act(path, name, *chosen, follow=True, **answers)
             assert page.status == 200, (model, name)
-    assert everything() == before
+    assert dump_managed_rows() == before
     assert set(shut) == {
         "accept_cluster_id",
         "cancel_operation",
@@ -157,14 +157,14 @@ def test_with_the_desk_shut_no_action_changes_anything(root, rows, shut):
     }
 
 
-def test_with_the_desk_shut_no_form_changes_anything(root, rows, shut):
-    before = everything()
+def test_forms_write_nothing_when_actions_are_blocked(root, rows, shut):
+    before = dump_managed_rows()
     for model, _ in admins():
         name = f"admin:clusters_{model._meta.model_name}"
         fields = {"name": "x", "size": 3, "hosts": ["local"], "bootstrap": "static"}
         fields |= {"protocol": "v2", "once": "k"}
         root.post(reverse(f"{name}_add"), key="k", **fields)
-        root.post(reverse(f"{name}_add"), key="k", member_url=THEIRS, **fields)
+        root.post(reverse(f"{name}_add"), key="k", member_url=EXTERNAL_URL, **fields)
         for row in model.objects.all():
             args = [quote(row.pk)]
             sent = {**fields, "hands_off": "on", "seen_generation": 1, "post": "yes"}
@@ -173,7 +173,7 @@ def test_with_the_desk_shut_no_form_changes_anything(root, rows, shut):
             answers = {f"confirm_{row.pk}": str(row), f"generation_{row.pk}": 1}
             answers["confirm"] = str(row)
             root.post(reverse(f"{name}_delete", args=args), post="yes", **answers)
-    assert everything() == before
+    assert dump_managed_rows() == before
     assert set(shut) == {
         "add_external_store",
         "change_cluster",
@@ -189,7 +189,7 @@ def test_with_the_desk_shut_no_form_changes_anything(root, rows, shut):
 @pytest.mark.parametrize(
     ("model", "asked"), [(Cluster, "delete_cluster"), (Store, "delete_store")]
 )
-def test_djangos_own_ways_to_delete_lead_to_the_desk(
+def test_django_delete_hooks_call_the_actions_layer(
     root, rows, shut, way, model, asked
 ):
     request = RequestFactory().post("/")
@@ -201,7 +201,7 @@ def test_djangos_own_ways_to_delete_lead_to_the_desk(
     assert shut == [asked]
 
 
-def test_a_refusal_is_a_sentence_and_never_a_fault(root, rows, shut):
+def test_rejection_is_a_message_not_a_server_error(root, rows, shut):
     operation = Operation.objects.get(cluster_name="b")
     path = reverse("admin:clusters_operation_changelist")
     page = root.act(path, "retry", operation, follow=True)

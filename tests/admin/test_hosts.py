@@ -10,7 +10,7 @@ ADD = reverse("admin:clusters_host_add")
 LIST = reverse("admin:clusters_host_changelist")
 
 
-def test_an_engine_is_added_with_its_address(root):
+def test_docker_host_is_added_with_its_address(root):
     root.post(ADD, name="rack-1", address="ssh://ops@10.0.0.5")
     host = Host.objects.get(name="rack-1")
     assert (host.name, host.kind, host.address) == (
@@ -20,7 +20,7 @@ def test_an_engine_is_added_with_its_address(root):
     )
 
 
-def test_the_form_says_how_an_address_is_written(root, hosts):
+def test_form_explains_the_address_format(root, hosts):
     assert "tcp://HOST:PORT" in root.get(ADD).text
     assert "same address as the Docker client" not in root.get(ADD).text
     assert "same address as the Docker client" in root.get(change_url(hosts[1])).text
@@ -41,7 +41,7 @@ def test_the_form_says_how_an_address_is_written(root, hosts):
         ("tcp://10.0.0.5:2375", "Plain tcp:// is accepted only for this machine"),
     ],
 )
-def test_an_address_that_is_none_or_is_open_to_all_is_refused(root, address, words):
+def test_invalid_or_insecure_address_is_rejected(root, address, words):
     page = root.post(ADD, name="rack-1", address=address)
     assert words in page.error_at("address")
     assert not Host.objects.filter(name="rack-1").exists()
@@ -56,30 +56,28 @@ def test_an_address_that_is_none_or_is_open_to_all_is_refused(root, address, wor
         ("localhost", "tcp://localhost:2375"),
     ],
 )
-def test_an_engine_of_this_machine_is_fine(root, address, whole):
+def test_local_engine_address_is_accepted_and_normalized(root, address, whole):
     root.post(ADD, name="rack-1", address=address)
     assert Host.objects.get(name="rack-1").address == whole
 
 
-def test_an_engine_elsewhere_is_fine_where_the_panel_has_certificates(
-    root, monkeypatch
-):
+def test_remote_tcp_engine_is_accepted_with_certificates(root, monkeypatch):
     monkeypatch.setenv("DOCKER_CERT_PATH", "/etc/etcdpanel/docker")
     root.post(ADD, name="rack-1", address="tcp://10.0.0.5:2376")
     assert Host.objects.get(name="rack-1").address == "tcp://10.0.0.5:2376"
 
 
-def test_a_name_that_is_no_label_is_refused_at_its_field(root):
+def test_invalid_name_is_a_field_error(root):
     page = root.post(ADD, name="Rack_1", address="unix:///run/x.sock")
     assert "Begin with a letter" in page.error_at("name")
 
 
-def test_a_taken_name_is_refused_at_its_field(root, hosts):
+def test_taken_name_is_a_field_error(root, hosts):
     page = root.post(ADD, name="local", address="unix:///run/x.sock")
     assert "already exists" in page.error_at("name")
 
 
-def test_the_name_and_the_kind_stay_what_they_are(root, hosts):
+def test_name_and_kind_are_read_only(root, hosts):
     page = root.get(change_url(hosts[1]))
     assert 'name="name"' not in page.html
     assert 'name="kind"' not in page.html
@@ -89,19 +87,19 @@ def test_the_name_and_the_kind_stay_what_they_are(root, hosts):
     assert hosts[1].address == "ssh://a@b"
 
 
-def test_processes_of_this_machine_have_no_address(root, hosts):
+def test_process_host_has_no_address_field(root, hosts):
     page = root.get(change_url(hosts[0]))
     assert 'name="address"' not in page.html
     assert "3.7.4, 3.6.17" in page.text
 
 
-def test_an_engine_that_is_found_by_itself_may_stay_without_address(root, hosts):
+def test_autodetected_engine_needs_no_address(root, hosts):
     assert root.post(change_url(hosts[1]), image_repository="mirror/etcd").redirect_url
     hosts[1].refresh_from_db()
     assert hosts[1].image_repository == "mirror/etcd"
 
 
-def test_the_list_tells_how_many_members_are_where(root, idle):
+def test_list_shows_the_member_count(root, idle):
     idle()
     page = root.get(LIST)
     assert '<td class="field-member_count">3</td>' in page.html
@@ -119,26 +117,26 @@ def test_a_host_with_members_is_not_deleted_and_they_are_listed(root, idle, host
     assert Host.objects.filter(pk=hosts[0].pk).exists()
 
 
-def test_nor_together_with_others(root, idle, hosts):
+def test_bulk_delete_protects_hosts_with_members(root, idle, hosts):
     idle()
     page = root.act(LIST, "delete_selected", *hosts, post="yes")
     assert "local / a / etcd1" in page.text
     assert Host.objects.count() == 2
 
 
-def test_an_empty_host_goes_with_what_was_seen_of_it(root, hosts):
+def test_empty_host_is_deleted_with_its_observation(root, hosts):
     page = root.post(delete_url(hosts[1]), post="yes")
     assert page.redirect_url == LIST
     assert not Host.objects.filter(name="docker").exists()
     assert not Observation.objects.filter(host=hosts[1].pk).exists()
 
 
-def test_who_may_not_delete_hosts_does_not(staff, hosts):
+def test_delete_requires_the_delete_permission(staff, hosts):
     sam = staff("view_host", "change_host")
     assert sam.post(delete_url(hosts[1]), post="yes").status == 403
 
 
-def test_a_member_that_comes_meanwhile_is_a_sentence_and_no_fault(
+def test_member_added_during_delete_gives_an_error_message(
     root, idle, hosts, monkeypatch
 ):
     from clusters.admin.hosts import HostAdmin
@@ -154,7 +152,7 @@ def test_a_member_that_comes_meanwhile_is_a_sentence_and_no_fault(
     assert Host.objects.filter(pk=hosts[0].pk).exists()
 
 
-def test_what_is_wrong_with_a_host_and_the_cure_stand_on_its_page(root, hosts):
+def test_page_shows_why_a_host_is_unusable_and_the_remedy(root, hosts):
     Observation.keep(
         "unusable",
         {
@@ -170,7 +168,7 @@ def test_what_is_wrong_with_a_host_and_the_cure_stand_on_its_page(root, hosts):
     )
 
 
-def test_another_engine_is_accepted_in_the_list(root):
+def test_list_action_accepts_a_changed_engine(root):
     host = Host.objects.create(name="rack", kind="docker", engine_id="one")
     root.act(LIST, "accept_engine", host)
     host.refresh_from_db()

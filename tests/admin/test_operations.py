@@ -9,7 +9,7 @@ from tests.admin.conftest import LIST, change_url, end
 OPERATIONS = reverse("admin:clusters_operation_changelist")
 
 
-def test_one_operation_shows_why_it_ended_and_every_step(root, ask):
+def test_operation_page_shows_the_failure_and_all_steps(root, ask):
     operation = ask()
     end(operation, "failed")
     Operation.objects.update(
@@ -39,7 +39,7 @@ def test_one_operation_shows_why_it_ended_and_every_step(root, ask):
     assert "already in use &lt;script&gt;" in page.html
 
 
-def test_steps_events_and_operations_lead_to_one_another(root, ask):
+def test_steps_events_and_operations_link_to_each_other(root, ask):
     operation = ask()
     step = StepRecord.objects.create(
         operation=operation, seq=1, kind="check_host", target="local", host="local"
@@ -53,14 +53,14 @@ def test_steps_events_and_operations_lead_to_one_another(root, ask):
     assert f"operation__id__exact={operation.pk}" in page.html
 
 
-def test_an_operation_outlives_its_cluster_on_its_page(root, ask):
+def test_operation_page_works_after_the_cluster_is_deleted(root, ask):
     operation = ask()
     end(operation)
     Cluster.objects.all().delete()
     assert "a (deleted)" in root.get(change_url(operation)).text
 
 
-def test_what_failed_is_asked_for_again(root, ask):
+def test_failed_operation_can_be_retried(root, ask):
     operation = ask()
     end(operation, "failed")
     page = root.act(OPERATIONS, "retry", operation, follow=True)
@@ -69,7 +69,7 @@ def test_what_failed_is_asked_for_again(root, ask):
     assert (again.kind, again.actor_name, again.via) == ("create", "root", "admin")
 
 
-def test_what_succeeded_is_not_asked_for_again(root, ask):
+def test_succeeded_operation_cannot_be_retried(root, ask):
     operation = ask()
     end(operation)
     page = root.act(OPERATIONS, "retry", operation, follow=True)
@@ -77,7 +77,7 @@ def test_what_succeeded_is_not_asked_for_again(root, ask):
     assert Operation.objects.count() == 1
 
 
-def test_what_runs_is_cancelled(root, ask):
+def test_running_operation_can_be_cancelled(root, ask):
     operation = ask()
     page = root.act(OPERATIONS, "cancel", operation, follow=True)
     assert page.told[0][0] == "success"
@@ -85,7 +85,7 @@ def test_what_runs_is_cancelled(root, ask):
     assert operation.cancel_actor == "root"
 
 
-def test_the_newest_operation_of_a_cluster_is_retried_from_its_list(root, ask):
+def test_cluster_list_retries_the_latest_operation(root, ask):
     end(ask(), "failed")
     page = root.act(LIST, "create_again", Cluster.objects.get(), follow=True)
     assert page.told[0][0] == "success"
@@ -95,7 +95,7 @@ def test_the_newest_operation_of_a_cluster_is_retried_from_its_list(root, ask):
 @pytest.mark.parametrize(
     ("may", "level"), [("delete_cluster", "error"), ("add_cluster", "success")]
 )
-def test_who_may_not_create_may_not_retry_a_create(staff, ask, may, level):
+def test_retrying_a_create_requires_the_add_permission(staff, ask, may, level):
     operation = ask()
     end(operation, "failed")
     sam = staff("view_operation", may)
@@ -104,14 +104,14 @@ def test_who_may_not_create_may_not_retry_a_create(staff, ask, may, level):
     assert Operation.objects.count() == (1 if level == "error" else 2)
 
 
-def test_who_may_ask_for_nothing_is_offered_no_action(staff, ask):
+def test_view_only_staff_see_no_list_actions(staff, ask):
     ask()
     page = staff("view_operation").get(OPERATIONS)
     assert page.status == 200
     assert 'value="cancel"' not in page.html
 
 
-def test_clusters_are_found_by_how_they_are(root, ask):
+def test_clusters_can_be_filtered_by_health(root, ask):
     ask("a")
     ask("b")
     Observation.keep("healthy", {}, cluster=Cluster.objects.get(name="a"))
@@ -121,7 +121,7 @@ def test_clusters_are_found_by_how_they_are(root, ask):
     assert "usable" not in root.get(LIST).text
 
 
-def test_lists_are_found_by_filter_search_and_date(root, ask):
+def test_operations_can_be_filtered_and_searched(root, ask):
     ask("a")
     end(ask("b"), "failed")
     page = root.get(OPERATIONS, state__exact="failed")
@@ -131,7 +131,7 @@ def test_lists_are_found_by_filter_search_and_date(root, ask):
     assert root.get(OPERATIONS, created_at__year="2020").status == 200
 
 
-def test_what_runs_is_paused_and_resumed(root, ask):
+def test_rolling_operation_can_be_paused_and_resumed(root, ask):
     """Only what changes one member after the other."""
     operation = ask()
     assert root.act(OPERATIONS, "pause", operation, follow=True).told[0][0] == "error"

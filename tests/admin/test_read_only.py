@@ -65,7 +65,7 @@ def rows(idle):
 
 
 @pytest.mark.parametrize("model", READ_ONLY)
-def test_it_is_listed_searched_and_shown(model, root, rows):
+def test_model_can_be_listed_searched_and_viewed(model, root, rows):
     assert root.get(url(model, "changelist")).status == 200
     assert root.get(url(model, "changelist"), q="a").status == 200
     for row in model.objects.all():
@@ -73,7 +73,7 @@ def test_it_is_listed_searched_and_shown(model, root, rows):
 
 
 @pytest.mark.parametrize("model", READ_ONLY)
-def test_not_even_root_adds_changes_or_deletes_it(model, root, rows):
+def test_superuser_cannot_add_change_or_delete_rows(model, root, rows):
     row = model.objects.first()
     before = list(model.objects.order_by("pk").values())
     assert root.get(url(model, "add")).status == 403
@@ -85,14 +85,14 @@ def test_not_even_root_adds_changes_or_deletes_it(model, root, rows):
 
 
 @pytest.mark.parametrize("model", [*READ_ONLY, Cluster])
-def test_who_may_not_view_sees_nothing(model, staff, rows):
+def test_viewing_requires_the_view_permission(model, staff, rows):
     sam = staff()
     row = model.objects.first()
     assert sam.get(url(model, "changelist")).status == 403
     assert sam.get(url(model, "change", quote(row.pk))).status == 403
 
 
-def test_who_may_only_view_a_cluster_can_change_nothing(staff, rows):
+def test_view_permission_does_not_allow_cluster_changes(staff, rows):
     sam = staff("view_cluster")
     cluster = Cluster.objects.get()
     page = sam.get(url(Cluster, "change", cluster.pk))
@@ -105,18 +105,18 @@ def test_who_may_only_view_a_cluster_can_change_nothing(staff, rows):
     assert 'name="action"' not in sam.get(url(Cluster, "changelist")).html
 
 
-def test_a_check_tells_its_lines(root, rows):
+def test_check_page_shows_its_results(root, rows):
     page = root.get(url(Check, "change", Check.objects.get().pk))
     assert "block port_busy: Port 1 is taken." in page.text
 
 
-def test_every_row_of_the_panel_is_in_the_admin_site():
+def test_models_are_registered_in_the_admin_site():
     shown = {model.__name__ for model in admin.site._registry}
     assert {model.__name__ for model in READ_ONLY} <= shown
     assert {"Cluster", "Host", "ApiToken", "User", "Group"} <= shown
 
 
-def test_words_from_outside_stay_words(root, rows):
+def test_external_text_is_escaped(root, rows):
     Observation.objects.filter(cluster__isnull=False).update(
         facts={"what": {"text": "<img src=x onerror=alert(1)>", "params": {}}}
     )
@@ -127,7 +127,7 @@ def test_words_from_outside_stay_words(root, rows):
 
 
 @pytest.mark.parametrize("name", ["cluster", "operation", "steprecord"])
-def test_each_link_of_a_filter_has_words(root, ask, name):
+def test_every_filter_link_has_a_label(root, ask, name):
     ask()
     page = root.get(reverse(f"admin:clusters_{name}_changelist"))
     filters = page.html.split('id="changelist-filter"')[1]
@@ -136,7 +136,7 @@ def test_each_link_of_a_filter_has_words(root, ask, name):
     assert all(strip_tags(link).strip() for link in links)
 
 
-def test_the_filter_by_an_empty_value_keeps_those_without_one(root, idle):
+def test_empty_filter_value_matches_rows_without_a_value(root, idle):
     idle("shop")
     assert "shop" in root.get(LIST, serves="").text
     assert "shop" not in root.get(LIST, serves="v2").text

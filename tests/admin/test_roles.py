@@ -12,20 +12,20 @@ from django.urls import reverse
 
 from clusters.models import ApiToken, Cluster, DiscoveryToken, Restriction
 from clusters.models.roles import is_viewer
-from tests.admin.conftest import Staff
+from tests.admin.conftest import AdminClient
 
-SITE = sorted(admin.site._registry, key=lambda model: model.__name__)
+ADMIN_MODELS = sorted(admin.site._registry, key=lambda model: model.__name__)
 LIST = reverse("admin:auth_user_changelist")
-LONG = "a long enough one"
+PASSWORD = "a long enough one"
 
 
 @pytest.fixture
 def looker(db):
     """Staff with every permission that Django knows, and the restriction."""
-    user = User.objects.create_user("looker", password=LONG, is_staff=True)
+    user = User.objects.create_user("looker", password=PASSWORD, is_staff=True)
     user.user_permissions.set(Permission.objects.all())
     Restriction.objects.create(user=user)
-    return Staff(user)
+    return AdminClient(user)
 
 
 def url(model, what, *args):
@@ -33,14 +33,14 @@ def url(model, what, *args):
     return reverse("admin:{}_{}_{}".format(*names), args=args)
 
 
-def everything():
+def dump_rows():
     models = [model for model in apps.get_models() if model._meta.managed]
     kept = [model for model in models if model._meta.app_label in {"auth", "clusters"}]
     return {model: list(model.objects.order_by("pk").values()) for model in kept}
 
 
-@pytest.mark.parametrize("model", SITE, ids=lambda model: model.__name__)
-def test_it_is_shown_and_can_not_be_changed(model, looker, idle):
+@pytest.mark.parametrize("model", ADMIN_MODELS, ids=lambda model: model.__name__)
+def test_viewer_can_view_but_not_change_a_model(model, looker, idle):
     idle()
     request = RequestFactory().get("/")
     request.user = looker.user
@@ -50,30 +50,30 @@ def test_it_is_shown_and_can_not_be_changed(model, looker, idle):
     assert not site.has_change_permission(request)
     assert not site.has_delete_permission(request)
     assert looker.get(url(model, "changelist")).status == 200
-    before = everything()
+    before = dump_rows()
     assert looker.post(url(model, "add"), name="x").status == 403
     for row in model._default_manager.all():
         assert looker.get(url(model, "change", quote(row.pk))).status == 200
         for what in ("change", "delete"):
             path = url(model, what, quote(row.pk))
             assert looker.post(path, post="yes", name="x").status == 403
-    assert everything() == before
+    assert dump_rows() == before
 
 
-@pytest.mark.parametrize("model", SITE, ids=lambda model: model.__name__)
-def test_no_action_on_a_list_changes_anything(model, looker, idle):
+@pytest.mark.parametrize("model", ADMIN_MODELS, ids=lambda model: model.__name__)
+def test_viewer_list_actions_change_nothing(model, looker, idle):
     idle()
-    before = everything()
+    before = dump_rows()
     request = RequestFactory().get("/")
     request.user = looker.user
     rows = list(model._default_manager.all())
     for action in [*admin.site._registry[model].get_actions(request), "x"]:
         page = looker.act(url(model, "changelist"), action, *rows, post="yes")
         assert page.status < 500
-    assert everything() == before
+    assert dump_rows() == before
 
 
-def test_a_fresh_token_is_not_shown(looker, root):
+def test_viewer_cannot_see_an_unused_discovery_token(looker, root):
     address = "http://store/s3cret"
     fresh = DiscoveryToken.objects.create(mode="discovery_v2", address=address, size=3)
     path = url(DiscoveryToken, "changelist")
@@ -85,7 +85,7 @@ def test_a_fresh_token_is_not_shown(looker, root):
 # Roles in the form of a user
 
 
-def form_of(user, **changes):
+def user_form_data(user, **changes):
     """What the form of a user sends, as it stands."""
     names = ("username", "first_name", "last_name", "email")
     sent = {name: getattr(user, name) for name in names}
@@ -95,24 +95,24 @@ def form_of(user, **changes):
     return {name: value for name, value in sent.items() if value is not None}
 
 
-def saved(root, user, **changes):
+def save_user_form(root, user, **changes):
     path = reverse("admin:auth_user_change", args=[user.pk])
-    page = root.post(path, **form_of(user, **changes))
+    page = root.post(path, **user_form_data(user, **changes))
     return page, User.objects.get(pk=user.pk)
 
 
-def test_the_role_is_set_in_the_form_of_a_user(root, ann):
-    page, found = saved(root, ann, only_looks="on")
+def test_role_is_set_in_the_user_form(root, ann):
+    page, found = save_user_form(root, ann, only_looks="on")
     assert page.status == 302
     assert is_viewer(found)
     shown = root.get(reverse("admin:auth_user_change", args=[ann.pk])).html
     assert re.search(r'<input [^>]*name="only_looks"[^>]* checked', shown)
-    _, found = saved(root, ann)
+    _, found = save_user_form(root, ann)
     assert not is_viewer(found)
 
 
-def test_a_new_user_may_change_as_ever(root):
-    words = {"password1": LONG, "password2": LONG, "usable_password": "true"}
+def test_new_user_is_an_operator_by_default(root):
+    words = {"password1": PASSWORD, "password2": PASSWORD, "usable_password": "true"}
     root.post(reverse("admin:auth_user_add"), username="new", **words)
     assert not is_viewer(User.objects.get(username="new"))
     root.post(reverse("admin:auth_user_add"), username="eye", only_looks="on", **words)
@@ -121,14 +121,14 @@ def test_a_new_user_may_change_as_ever(root):
 
 
 def test_a_superuser_can_not_be_restricted(root, ann):
-    page, found = saved(root, ann, is_superuser="on", only_looks="on")
+    page, found = save_user_form(root, ann, is_superuser="on", only_looks="on")
     assert page.error_at("only_looks") == "Admins have all permissions."
     assert not found.is_superuser
 
 
 @pytest.mark.parametrize("name", ["is_active", "is_superuser"])
 def test_the_last_superuser_can_not_be_locked_out(root, name):
-    page, found = saved(root, root.user, **{name: None})
+    page, found = save_user_form(root, root.user, **{name: None})
     assert "the last admin" in page.error_at(name)
     assert getattr(found, name)
 
@@ -140,7 +140,7 @@ def test_the_last_superuser_can_not_be_deleted(root):
     assert User.objects.filter(pk=root.user.pk).exists()
 
 
-def test_a_token_that_staff_make_is_their_own(staff, root):
+def test_staff_can_create_their_own_api_token(staff, root):
     sam = staff("add_apitoken", "view_apitoken")
     sam.post(url(ApiToken, "add"), user=sam.user.pk, name="mine", days=30)
     assert ApiToken.objects.get().user == sam.user

@@ -9,14 +9,14 @@ from clusters.core.meeting import StoreAccess
 from clusters.core.request import StoreRequest
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
-from tests.admin.conftest import ASKER, change_url, delete_url, end
+from tests.admin.conftest import COMMAND_ACTOR, change_url, delete_url, end
 
 LIST = reverse("admin:clusters_store_changelist")
 ADD = reverse("admin:clusters_store_add")
 TOKENS = reverse("admin:clusters_discoverytoken_changelist")
 CLUSTERS = reverse("admin:clusters_cluster_changelist")
 NEW_CLUSTER = reverse("admin:clusters_cluster_add")
-THEIRS = "http://10.0.0.5:2379"
+EXTERNAL_URL = "http://10.0.0.5:2379"
 CANARY = "canary-7c1e"
 SECRETS = {
     name: f"{CANARY}-{name}" for name in ("password", "ca", "cert", "secret_key")
@@ -35,17 +35,17 @@ def send(root, hosts):
 @pytest.fixture
 def managed(hosts):
     request = StoreRequest(name="meet", host="docker", version="3.5.36")
-    end(actions.create_managed_store(ASKER, request))
+    end(actions.create_managed_store(COMMAND_ACTOR, request))
     return Store.objects.get(name="meet")
 
 
 @pytest.fixture
 def external(db):
-    request = StoreRequest(name="ours", protocol="v3", member_url=THEIRS)
-    return actions.add_external_store(ASKER, request)
+    request = StoreRequest(name="ours", protocol="v3", member_url=EXTERNAL_URL)
+    return actions.add_external_store(COMMAND_ACTOR, request)
 
 
-def test_one_that_the_panel_runs_leads_to_its_operation(send):
+def test_managed_store_redirects_to_its_operation(send):
     page = send(
         host="docker",
         version="3.5.36",
@@ -69,7 +69,7 @@ def test_one_that_the_panel_runs_leads_to_its_operation(send):
     assert (member.client_port, member.peer_port) == (23790, 23800)
 
 
-def test_pressing_twice_makes_one(root, send):
+def test_double_submit_creates_one_store(root, send):
     once = root.get(ADD).value_of("once")
     answers = {"name": "meet", "protocol": "v2", "host": "docker", "version": "3.5.36"}
     first, again = (root.post(ADD, once=once, **answers) for _ in "12")
@@ -77,11 +77,13 @@ def test_pressing_twice_makes_one(root, send):
     assert Store.objects.count() == 1
 
 
-def test_one_that_is_there_is_remembered_with_its_login(send, root):
-    page = send(name="ours", protocol="v3", member_url=THEIRS, user="panel", **SECRETS)
+def test_external_store_is_saved_with_hidden_credentials(send, root):
+    page = send(
+        name="ours", protocol="v3", member_url=EXTERNAL_URL, user="panel", **SECRETS
+    )
     assert page.redirect_url == LIST
     store = Store.objects.get()
-    assert (store.member_url, store.created_by.username) == (THEIRS, "root")
+    assert (store.member_url, store.created_by.username) == (EXTERNAL_URL, "root")
     assert store.access == StoreAccess(
         user="panel",
         password=f"{CANARY}-password",
@@ -95,15 +97,17 @@ def test_one_that_is_there_is_remembered_with_its_login(send, root):
         assert CANARY not in shown.html
 
 
-def test_secrets_do_not_come_back_with_a_form_that_is_refused(send):
-    page = send(name="A B", protocol="v3", member_url=THEIRS, user="panel", **SECRETS)
+def test_rejected_form_does_not_echo_secrets(send):
+    page = send(
+        name="A B", protocol="v3", member_url=EXTERNAL_URL, user="panel", **SECRETS
+    )
     assert page.error_at("name")
     assert CANARY not in page.html
 
 
 @pytest.mark.guarantee
 def test_a_typo_does_not_silently_drop_the_certificates(send):
-    store = {"protocol": "v3", "member_url": THEIRS}
+    store = {"protocol": "v3", "member_url": EXTERNAL_URL}
     assert 'name="cleared-ca"' in send(name="A B", ca="PEM", **store).html
     page = send(name="ours", **store, **{"cleared-ca": "on"})
     assert "Enter it again" in page.error_at("ca")
@@ -111,8 +115,8 @@ def test_a_typo_does_not_silently_drop_the_certificates(send):
     assert 'name="cleared-ca"' not in page.html
 
 
-def test_fields_of_both_kinds_are_refused_at_their_fields(send):
-    page = send(name="ours", host="docker", member_url=THEIRS)
+def test_mixing_managed_and_external_fields_is_a_field_error(send):
+    page = send(name="ours", host="docker", member_url=EXTERNAL_URL)
     assert page.error_at("host").startswith("Only for a store that the panel runs")
     assert not Store.objects.exists()
     assert send(user="panel", password="x").error_at("member_url")
@@ -128,17 +132,17 @@ def test_fields_of_both_kinds_are_refused_at_their_fields(send):
             "client_port",
         ),
         ({"member_url": "10.0.0.5"}, "member_url"),
-        ({"member_url": THEIRS, "protocol": "v3", "cert": "x"}, "secret_key"),
+        ({"member_url": EXTERNAL_URL, "protocol": "v3", "cert": "x"}, "secret_key"),
     ],
 )
-def test_what_the_desk_refuses_stands_at_its_field(send, wrong, field):
+def test_action_errors_are_shown_at_their_fields(send, wrong, field):
     page = send(**wrong)
     assert page.status == 200
     assert page.error_at(field)
     assert not Store.objects.exists()
 
 
-def test_only_who_gets_tokens_may_be_changed(root, managed):
+def test_only_anonymous_access_is_editable(root, managed):
     page = root.get(change_url(managed))
     assert 'name="anonymous"' in page.html
     assert 'name="protocol"' not in page.html
@@ -147,14 +151,14 @@ def test_only_who_gets_tokens_may_be_changed(root, managed):
     assert (managed.anonymous, managed.name, managed.protocol) == (True, "meet", "v2")
 
 
-def test_the_addresses_are_shown_of_one_that_the_panel_runs_too(root, managed):
+def test_managed_store_shows_its_addresses(root, managed):
     port = managed.cluster.members.get().client_port
     page = root.get(change_url(managed))
     assert "http://meet:2379" in page.text
     assert f"http://127.0.0.1:{port}" in page.text
 
 
-def test_why_it_can_not_be_used_is_told(root, external):
+def test_unusable_store_shows_the_reason(root, external):
     reason = {"reason": say("No answer.").as_json(), "code": "x"}
     Observation.keep("unusable", reason, store=external)
     assert "No answer." in root.get(change_url(external)).text
@@ -163,12 +167,12 @@ def test_why_it_can_not_be_used_is_told(root, external):
     assert "ours" in observations.text
 
 
-def test_a_look_is_asked_of_a_worker(root, external):
+def test_list_action_requests_a_health_check(root, external):
     page = root.act(LIST, "look", external, follow=True)
     assert page.told == [("success", "Checking ours.")]
 
 
-def test_one_that_the_panel_runs_goes_once_its_name_is_typed(root, managed):
+def test_managed_store_delete_requires_its_name(root, managed):
     page = root.get(delete_url(managed))
     assert "container meet" in page.text
     refused = root.post(delete_url(managed), confirm="x", confirmed="yes")
@@ -180,7 +184,7 @@ def test_one_that_the_panel_runs_goes_once_its_name_is_typed(root, managed):
     assert LogEntry.objects.filter(action_flag=3).count() == 1
 
 
-def test_one_of_ones_own_is_forgotten(root, external):
+def test_external_store_is_only_removed_from_the_panel(root, external):
     assert "The etcd itself is not changed" in root.get(delete_url(external)).text
     page = root.post(delete_url(external), confirm="ours", follow=True)
     assert page.told[0][1].startswith("Removed ours from the panel.")
@@ -188,7 +192,7 @@ def test_one_of_ones_own_is_forgotten(root, external):
     assert LogEntry.objects.filter(action_flag=3, object_repr="ours").exists()
 
 
-def test_one_is_kept_while_members_register_there(root, managed, ask):
+def test_store_in_use_by_a_bootstrap_cannot_be_deleted(root, managed, ask):
     ask("shop")
     Cluster.objects.filter(name="shop").update(ticket={"store": "meet"})
     page = root.post(delete_url(managed), confirm="meet")
@@ -196,13 +200,13 @@ def test_one_is_kept_while_members_register_there(root, managed, ask):
     assert not Operation.objects.filter(kind="delete").exists()
 
 
-def test_several_are_never_deleted_at_once(root, external):
+def test_stores_cannot_be_deleted_in_bulk(root, external):
     assert "delete_selected" not in root.get(LIST).html
     root.act(LIST, "delete_selected", external, post="yes")
     assert Store.objects.exists()
 
 
-def test_staff_may_only_what_they_were_allowed(staff, external):
+def test_staff_permissions_are_enforced(staff, external):
     sam = staff("view_store")
     assert sam.get(LIST).status == 200
     assert sam.get(ADD).status == 403
@@ -214,14 +218,14 @@ def test_staff_may_only_what_they_were_allowed(staff, external):
 # Clusters
 
 
-def test_the_cluster_of_a_store_is_shown_as_such(root, managed, idle):
+def test_cluster_of_a_store_is_labeled_as_a_store(root, managed, idle):
     idle("shop")
     page = root.get(CLUSTERS)
     assert page.text.count("discovery store (v2)") == 1
     assert "discovery store (v2)" in root.get(change_url(managed.cluster)).text
 
 
-def test_the_form_of_a_cluster_says_where_members_meet(root, managed, hosts):
+def test_cluster_form_accepts_discovery_settings(root, managed, hosts):
     key = root.get(NEW_CLUSTER).value_of("key")
     answers = {"key": key, "name": "a", "size": 3, "hosts": ["docker"]}
     page = root.post(
@@ -239,7 +243,7 @@ def test_the_form_of_a_cluster_says_where_members_meet(root, managed, hosts):
     assert "meet" in root.get(change_url(cluster)).text
 
 
-def test_lists_of_discovery_are_parted_by_blanks_and_commas(root, hosts):
+def test_discovery_lists_are_split_on_spaces_and_commas(root, hosts):
     key = root.get(NEW_CLUSTER).value_of("key")
     answers = {"key": key, "name": "a", "size": 3, "hosts": ["docker"]}
     page = root.post(
@@ -255,12 +259,14 @@ def test_lists_of_discovery_are_parted_by_blanks_and_commas(root, hosts):
     assert servers == ["10.0.0.1", "10.0.0.2"]
 
 
-def test_what_is_wrong_with_discovery_stands_at_its_field(root, hosts):
+def test_discovery_errors_are_shown_at_their_fields(root, hosts):
     key = root.get(NEW_CLUSTER).value_of("key")
     answers = {"key": key, "name": "a", "size": 3, "hosts": ["docker"]}
     page = root.post(NEW_CLUSTER, **answers, bootstrap="dns_srv")
     assert page.error_at("discovery_domain").startswith("Enter the domain")
-    page = root.post(NEW_CLUSTER, **answers, bootstrap="static", discovery_url=THEIRS)
+    page = root.post(
+        NEW_CLUSTER, **answers, bootstrap="static", discovery_url=EXTERNAL_URL
+    )
     assert page.error_at("discovery_url") == (
         "This setting does not apply to the mode static."
     )
@@ -282,14 +288,14 @@ def token(managed):
     )
 
 
-def test_a_token_tells_who_registered(root, token):
+def test_token_page_lists_registered_members(root, token):
     assert "1 of 3" in root.get(TOKENS).text
     page = root.get(change_url(token))
     assert "etcd1 a1 http://etcd1:2380" in page.text
     assert 'type="submit"' not in page.html.partition("content-main")[2]
 
 
-def test_a_fresh_one_is_burnt_and_only_once(root, token):
+def test_unused_token_can_be_revoked_only_once(root, token):
     page = root.act(TOKENS, "burn", token, follow=True)
     assert page.told == [("success", f"Revoked: {token.address}")]
     token.refresh_from_db()
@@ -298,7 +304,7 @@ def test_a_fresh_one_is_burnt_and_only_once(root, token):
     assert page.told[0][0] == "error"
 
 
-def test_who_may_only_look_burns_none(staff, token):
+def test_view_permission_cannot_revoke_a_token(staff, token):
     sam = staff("view_discoverytoken")
     sam.act(TOKENS, "burn", token)
     token.refresh_from_db()

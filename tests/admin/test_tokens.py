@@ -13,52 +13,52 @@ ADD = reverse("admin:clusters_apitoken_add")
 LIST = reverse("admin:clusters_apitoken_changelist")
 
 
-def made(page):
+def extract_token(page):
     return re.search(r'<pre id="token">(.*?)</pre>', page.html).group(1)
 
 
-def test_a_new_token_is_shown_this_once_and_opens_the_door(root):
+def test_new_token_is_shown_once_and_authenticates(root):
     page = root.post(ADD, user=root.user.pk, name="ci", days=30)
-    plain = made(page)
+    plain = extract_token(page)
     assert plain.startswith("pnl_")
     assert plain not in root.get(LIST).html
     caller = Client(headers={"Authorization": f"Bearer {plain}"})
     assert caller.get("/api/v1/clusters/").status_code == 200
 
 
-def test_it_ends_after_the_days_that_were_chosen(root):
+def test_token_expires_after_the_chosen_days(root):
     root.post(ADD, user=root.user.pk, name="ci", days=30)
     token = ApiToken.objects.get()
     assert (token.expiry - token.created).days in {29, 30}
 
 
 @pytest.mark.parametrize("days", ["0", "366", "x"])
-def test_days_out_of_bounds_are_refused_at_their_field(root, days):
+def test_invalid_lifetime_is_a_field_error(root, days):
     assert root.post(ADD, user=root.user.pk, name="ci", days=days).error_at("days")
     assert not ApiToken.objects.exists()
 
 
-def test_it_is_revoked_by_deleting_it(root):
-    plain = made(root.post(ADD, user=root.user.pk, name="ci", days=30))
+def test_deleting_a_token_revokes_it(root):
+    plain = extract_token(root.post(ADD, user=root.user.pk, name="ci", days=30))
     root.act(LIST, "delete_selected", ApiToken.objects.get(), post="yes")
     caller = Client(headers={"Authorization": f"Bearer {plain}"})
     assert caller.get("/api/v1/clusters/").status_code == 401
 
 
-def test_staff_make_tokens_of_their_own_only(staff, root):
+def test_staff_can_create_only_their_own_tokens(staff, root):
     sam = staff("add_apitoken", "view_apitoken")
     page = sam.post(ADD, user=root.user.pk, name="mine", days=30)
     assert page.error_at("user")
     assert not ApiToken.objects.exists()
-    assert made(sam.post(ADD, user=sam.user.pk, name="mine", days=30))
+    assert extract_token(sam.post(ADD, user=sam.user.pk, name="mine", days=30))
 
 
-def test_a_user_who_may_not_log_in_gets_none(root):
+def test_inactive_user_gets_no_token(root):
     gone = get_user_model().objects.create_user("gone", is_active=False)
     assert root.post(ADD, user=gone.pk, name="x", days=30).error_at("user")
 
 
-def test_a_user_goes_with_tokens_and_checks(root, hosts):
+def test_user_with_tokens_and_checks_can_be_deleted(root, hosts):
     from clusters.models import Check
 
     ann = get_user_model().objects.create_user("ann", password="a long enough one")

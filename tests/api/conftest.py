@@ -13,7 +13,7 @@ from clusters.core.observed import HostFacts
 from clusters.core.request import ClusterRequest
 from clusters.models import Host, Observation
 from clusters.models.operation import Via
-from tests.api.log import Log
+from tests.api.log import OperationLog
 
 PASSWORD = "a long enough one"
 
@@ -33,7 +33,7 @@ def token(user):
     return actions.create_token("ann", "test")
 
 
-class Caller:
+class ApiClient:
     """A program that speaks JSON."""
 
     def __init__(self, token):
@@ -70,7 +70,7 @@ def _json(body):
 
 @pytest.fixture
 def api(token):
-    return Caller(token)
+    return ApiClient(token)
 
 
 @pytest.fixture
@@ -92,6 +92,6 @@ def create(host, user):
     def write(name="a", **wanted):
         request = ClusterRequest(name=name, hosts=("local",), **wanted)
         asker = actions.Actor(user=user, via=Via.REST)
-        return Log(actions.create_cluster(asker, request))
+        return OperationLog(actions.create_cluster(asker, request))
 
     return write

@@ -9,7 +9,7 @@ from clusters.models import Event, Operation, StepRecord
 from clusters.models.event import LogLine
 
 
-class Log:
+class OperationLog:
     """The log of one operation, as its worker writes it."""
 
     def __init__(self, operation):

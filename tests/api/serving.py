@@ -17,11 +17,11 @@ from django.db import connection
 from etcdpanel.up import broker
 from tests.ports import free_port
 
-PATIENCE = 60
+TIMEOUT_SECONDS = 60
 
 
 def wait_for_port(port, process):
-    deadline = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while time.monotonic() < deadline and process.poll() is None:
         try:
             socket.create_connection(("127.0.0.1", port), timeout=1).close()
@@ -32,7 +32,7 @@ def wait_for_port(port, process):
     raise AssertionError(f"nothing listens at {port}")
 
 
-class Served:
+class ServerProcess:
     """A child process with a port."""
 
     def __init__(self, port=None):
@@ -51,14 +51,14 @@ class Served:
     def stop(self):
         if self.process:
             self.process.terminate()
-            self.process.wait(PATIENCE)
+            self.process.wait(TIMEOUT_SECONDS)
             self.process = None
 
     def environment(self):
         return {}
 
 
-class Broker(Served):
+class Broker(ServerProcess):
     """The Redis-compatible server that the panel brings along."""
 
     flags = ("--save", "", "--bind", "127.0.0.1")
@@ -71,7 +71,7 @@ class Broker(Served):
         return [broker.find_binary(), *self.flags, "--port", str(self.port)]
 
 
-class Web(Served):
+class WebServer(ServerProcess):
     """One uvicorn on the database of the tests."""
 
     def __init__(self, broker_url):
@@ -119,7 +119,7 @@ def database_url():
 
 
 @dataclass
-class Told:
+class StreamEvent:
     """One event of a stream, and when it came."""
 
     kind: str
@@ -132,7 +132,9 @@ class Stream:
     """One open stream, read as a browser reads it."""
 
     def __init__(self, port, path, headers):
-        self.wire = http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)
+        self.wire = http.client.HTTPConnection(
+            "127.0.0.1", port, timeout=TIMEOUT_SECONDS
+        )
         asked = {"Accept": "text/event-stream"}
         asked |= {name.replace("_", "-"): value for name, value in headers.items()}
         self.wire.request("GET", path, headers=asked)
@@ -159,7 +161,7 @@ class Stream:
             elif "event" in fields:
                 number = int(fields["id"]) if "id" in fields else None
                 content = json.loads(fields["data"])
-                yield Told(fields["event"], content, number, time.monotonic())
+                yield StreamEvent(fields["event"], content, number, time.monotonic())
                 fields = {}
             else:
                 fields = {}

@@ -31,7 +31,7 @@ def put(api, **body):
     return api.send("PUT", PATH, body)
 
 
-def test_it_is_set_shown_without_the_password_and_forgotten(api):
+def test_credentials_can_be_set_read_without_password_and_removed(api):
     none = {"user": "", "reason": "", "cure": ""}
     assert api.found(PATH) == none
     answer = put(api, user="root", password="hunter2")
@@ -43,7 +43,7 @@ def test_it_is_set_shown_without_the_password_and_forgotten(api):
     assert api.found(PATH) == none
 
 
-def test_a_wrong_one_is_refused_at_its_field(api):
+def test_wrong_password_is_a_field_error(api):
     answer = put(api, user="root", password="wrong")
     assert answer.status_code == 400
     (found,) = answer.json()["errors"]["password"]
@@ -54,20 +54,20 @@ def test_a_wrong_one_is_refused_at_its_field(api):
 @pytest.mark.parametrize(
     "body", [{}, {"user": "root"}, {"user": "root", "password": 7}, {"user": ""}]
 )
-def test_what_is_no_login_is_refused(api, body):
+def test_malformed_credentials_are_rejected(api, body):
     answer = put(api, **body)
     assert answer.status_code == 400
     assert "password" in answer.json()["errors"]
 
 
-def test_who_may_only_look_sets_none(api, user):
+def test_viewer_cannot_change_credentials(api, user):
     Restriction.objects.create(user=user)
     assert put(api, user="root", password="hunter2").status_code == 403
     assert api.send("DELETE", PATH).status_code == 403
     assert api.found(PATH)["user"] == ""
 
 
-def test_a_cluster_that_is_not_there(api):
+def test_unknown_cluster_is_not_found(api):
     path = "/clusters/nobody/login/"
     body = {"user": "a", "password": "b"}
     assert api.send("PUT", path, body).status_code == 404

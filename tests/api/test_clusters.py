@@ -8,7 +8,7 @@ from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation, Operation, SpaceSample
 
 
-def seen(name, status="healthy", **facts):
+def record_health(name, status="healthy", **facts):
     cluster = Cluster.objects.get(name=name)
     Observation.keep(status, facts, cluster=cluster)
 
@@ -17,7 +17,7 @@ def test_without_clusters_the_list_is_empty(api):
     assert api.found("/clusters/") == {"results": [], "next": None}
 
 
-def test_the_list_goes_on_page_by_page_without_losing_one(api, create):
+def test_pagination_returns_every_cluster(api, create):
     for name in ("c", "a", "e", "b", "d"):
         create(name)
 
@@ -53,13 +53,13 @@ def test_a_search_is_taken_literally(api, create, search):
     assert answer.status_code == 400 or answer.json()["results"] == []
 
 
-def test_the_state_filter_goes_by_the_verdict_that_is_shown(api, create):
+def test_state_filter_matches_the_displayed_health_state(api, create):
     create("young")
     for name in ("well", "ill", "unseen", "going"):
         create(name).end()
-    seen("well")
-    seen("ill", "degraded")
-    seen("going")
+    record_health("well")
+    record_health("ill", "degraded")
+    record_health("going")
     api.send("DELETE", "/clusters/going/?confirm=going")
 
     found = {
@@ -83,14 +83,14 @@ def test_the_state_filter_goes_by_the_verdict_that_is_shown(api, create):
 @pytest.mark.parametrize(
     "query", ["limit=0", "limit=201", "limit=x", "state=fine", "page=2"]
 )
-def test_a_query_that_can_not_be_is_refused(api, query):
+def test_invalid_query_is_rejected(api, query):
     answer = api.get(f"/clusters/?{query}")
 
     assert answer.status_code == 400
     assert list(answer.json()["errors"]) == [query.split("=")[0]]
 
 
-def test_a_cluster_tells_its_definition_and_how_to_reach_it(api, create):
+def test_detail_includes_the_definition_and_endpoints(api, create):
     operation = create("shop", options={"pre_vote": True}).operation
 
     cluster = api.found("/clusters/shop/")
@@ -108,9 +108,9 @@ def test_a_cluster_tells_its_definition_and_how_to_reach_it(api, create):
     assert cluster["verdict"]["state"] == "creating"
 
 
-def test_a_verdict_says_what_why_and_what_to_do(api, create):
+def test_health_summary_includes_cause_and_advice(api, create):
     create("shop").end()
-    seen(
+    record_health(
         "shop",
         "degraded",
         what=say("{count} of {size} healthy", count=2, size=3).as_json(),
@@ -141,9 +141,9 @@ def test_a_verdict_says_what_why_and_what_to_do(api, create):
     }
 
 
-def test_a_verdict_of_earlier_times_has_no_code(api, create):
+def test_legacy_health_summary_has_no_code(api, create):
     create("shop").end()
-    seen("shop", "healthy", what=say("All is well.").as_json())
+    record_health("shop", "healthy", what=say("All is well.").as_json())
 
     verdict = api.found("/clusters/shop/")["verdict"]
 
@@ -151,7 +151,7 @@ def test_a_verdict_of_earlier_times_has_no_code(api, create):
     assert (verdict["commands"], verdict["notes"]) == ([], [])
 
 
-def test_members_are_predicted_until_they_were_heard(api, create):
+def test_member_ids_are_predicted_until_observed(api, create):
     create("shop").end()
     etcd1 = Member.objects.get(name="etcd1")
     Observation.keep(
@@ -176,7 +176,7 @@ def test_members_are_predicted_until_they_were_heard(api, create):
 
 
 @pytest.mark.parametrize("name", ["ghost", "No", "a_b", "%00", "x" * 300, "é"])
-def test_a_cluster_that_is_not_there_is_not_found(api, name):
+def test_unknown_cluster_is_not_found(api, name):
     for address in (f"/clusters/{name}/", f"/clusters/{name}/members/"):
         answer = api.get(address)
         assert answer.status_code == 404
@@ -186,7 +186,7 @@ def test_a_cluster_that_is_not_there_is_not_found(api, name):
 # Changes
 
 
-def test_hands_off_is_set_and_counted(api, create):
+def test_pausing_repair_increments_the_generation(api, create):
     create("shop").end()
 
     answer = api.send("PATCH", "/clusters/shop/", {"hands_off": True, "generation": 1})
@@ -195,7 +195,7 @@ def test_hands_off_is_set_and_counted(api, create):
     assert (answer.json()["hands_off"], answer.json()["generation"]) == (True, 2)
 
 
-def test_a_change_of_what_was_changed_meanwhile_tells_the_difference(api, create):
+def test_stale_generation_is_a_conflict_with_the_difference(api, create):
     create("shop").end()
     api.send("PATCH", "/clusters/shop/", {"hands_off": True})
 
@@ -207,11 +207,11 @@ def test_a_change_of_what_was_changed_meanwhile_tells_the_difference(api, create
     assert found["difference"]["generation"] == {"yours": 1, "now": 2}
 
 
-def test_another_id_is_accepted_when_it_is_the_one_that_was_seen(api, create):
+def test_only_the_observed_cluster_id_can_be_accepted(api, create):
     create("shop").end()
     path = "/clusters/shop/accept-id/"
     assert api.post(path).json()["code"] == "other_id_not_seen"
-    seen("shop", "degraded", found_id="abc")
+    record_health("shop", "degraded", found_id="abc")
     assert api.found("/clusters/shop/")["found_id"] == "abc"
 
     refused = api.post(path, {"cluster_id": "def"})
@@ -235,7 +235,7 @@ def test_another_id_is_accepted_when_it_is_the_one_that_was_seen(api, create):
         (None, "hands_off"),
     ],
 )
-def test_nothing_else_can_be_changed(api, create, body, field):
+def test_invalid_patch_is_rejected(api, create, body, field):
     create("shop").end()
 
     answer = api.send("PATCH", "/clusters/shop/", body)
@@ -245,7 +245,7 @@ def test_nothing_else_can_be_changed(api, create, body, field):
     assert Cluster.objects.get().generation == 1
 
 
-def test_a_delete_is_accepted_and_says_where_to_watch_it(api, create):
+def test_delete_returns_202_with_the_operation_location(api, create):
     create("shop").end()
 
     answer = api.send("DELETE", "/clusters/shop/?confirm=shop&generation=1")
@@ -261,7 +261,7 @@ def test_a_delete_is_accepted_and_says_where_to_watch_it(api, create):
 
 
 @pytest.mark.parametrize("query", ["", "?confirm=", "?confirm=other"])
-def test_a_delete_wants_the_name_once_more(api, create, query):
+def test_delete_requires_the_name_as_confirmation(api, create, query):
     create("shop").end()
 
     answer = api.send("DELETE", f"/clusters/shop/{query}")
@@ -271,7 +271,7 @@ def test_a_delete_wants_the_name_once_more(api, create, query):
     assert not Operation.objects.filter(kind="delete").exists()
 
 
-def test_a_delete_of_another_generation_is_a_conflict(api, create):
+def test_delete_with_a_stale_generation_is_a_conflict(api, create):
     create("shop").end()
 
     answer = api.send("DELETE", "/clusters/shop/?confirm=shop&generation=7")
@@ -280,7 +280,7 @@ def test_a_delete_of_another_generation_is_a_conflict(api, create):
     assert answer.json()["code"] == "stale_form"
 
 
-def test_a_delete_while_it_is_created_cancels_the_create(api, create):
+def test_delete_during_create_cancels_the_create(api, create):
     log = create("shop")
 
     answer = api.send("DELETE", "/clusters/shop/?confirm=shop")
@@ -290,7 +290,7 @@ def test_a_delete_while_it_is_created_cancels_the_create(api, create):
     assert api.found(f"{log.path}/")["is_cancelling"]
 
 
-def test_the_same_delete_key_answers_the_same_after_the_cluster_is_gone(api, create):
+def test_delete_is_replayed_after_the_cluster_is_deleted(api, create):
     create("shop").end()
     first = api.send("DELETE", "/clusters/shop/?confirm=shop", Idempotency_Key="k")
     Operation.objects.update(state="succeeded")
@@ -306,10 +306,10 @@ def test_the_same_delete_key_answers_the_same_after_the_cluster_is_gone(api, cre
 # The database
 
 
-def test_the_database_is_told_with_its_samples(api, create):
+def test_space_endpoint_returns_size_and_samples(api, create):
     create("shop").end()
     space = {"size": 300, "in_use": 100, "quota": 1000}
-    seen("shop", "healthy", space=space)
+    record_health("shop", "healthy", space=space)
     row = Cluster.objects.get(name="shop")
     moment = datetime(2026, 1, 1, tzinfo=UTC)
     SpaceSample.objects.create(cluster=row, every=300, at=moment, size=290, in_use=90)
@@ -329,7 +329,7 @@ def test_the_database_is_told_with_its_samples(api, create):
     }
 
 
-def test_before_a_look_nothing_is_known_of_it(api, create):
+def test_space_is_unknown_before_the_first_health_check(api, create):
     create("shop").end()
 
     told = api.found("/clusters/shop/space/")

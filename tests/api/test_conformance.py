@@ -14,28 +14,28 @@ from clusters.api import throttles
 from clusters.api.schema import get_openapi_schema
 from clusters.models import Check, Cluster, DiscoveryToken, Place, Snapshot, Store
 from tests.manifests import manifest
-from tests.sampling import chosen, is_sampled, is_whole, seed
+from tests.sampling import chosen, is_full_run, is_sampled, seed
 
 
-def not_a_fault(context, response, case):
+def no_unexpected_server_error(context, response, case):
     """Here no worker writes tokens; whoever asks for one is told when to come again."""
     if "retry-after" not in response.headers:
         not_a_server_error(context, response, case)
 
 
 CHECKS = (
-    not_a_fault,
+    no_unexpected_server_error,
     checks.status_code_conformance,
     checks.content_type_conformance,
     checks.response_headers_conformance,
     checks.response_schema_conformance,
 )
 
-described = schemathesis.openapi.from_dict(get_openapi_schema())
-described.app = get_wsgi_application()
+api_schema = schemathesis.openapi.from_dict(get_openapi_schema())
+api_schema.app = get_wsgi_application()
 
-bounded = settings(
-    max_examples=20 if is_whole() else 6,
+fuzz_settings = settings(
+    max_examples=20 if is_full_run() else 6,
     deadline=None,
     derandomize=True,
     database=None,
@@ -43,12 +43,12 @@ bounded = settings(
 )
 
 # Whoever has no login is turned away before anything that was sent is read.
-unread = settings(
-    bounded, max_examples=3 if is_whole() else 1, phases=(Phase.generate,)
+unauthenticated_settings = settings(
+    fuzz_settings, max_examples=3 if is_full_run() else 1, phases=(Phase.generate,)
 )
 
 
-def some(schema, test):
+def sample_operations(schema, test):
     """A quarter of its operations, which get dozens of requests each: with each method,
     and each kind of thing."""
     if not is_sampled():
@@ -112,32 +112,32 @@ def _one_connection():
         end.connect(close_old_connections)
 
 
-def sent(case, token):
+def send_case(case, token):
     # Streams are tested by themselves; here one would never end.
     headers = {"Authorization": f"Bearer {token}", "Accept": "application/json"}
     case.headers.pop("Accept", None)
     return case.call(headers=headers)
 
 
-@some(described, "sent").parametrize()
-@bounded
-def test_whatever_is_sent_is_answered_as_described(case, token, known):
-    case.validate_response(sent(case, token), checks=CHECKS)
+@sample_operations(api_schema, "sent").parametrize()
+@fuzz_settings
+def test_responses_conform_to_the_schema(case, token, known):
+    case.validate_response(send_case(case, token), checks=CHECKS)
 
 
-@some(described.include(path_regex="{"), "exists").parametrize()
-@bounded
-def test_whatever_is_sent_to_what_exists_is_answered_as_described(case, token, known):
+@sample_operations(api_schema.include(path_regex="{"), "exists").parametrize()
+@fuzz_settings
+def test_responses_for_existing_objects_conform_to_the_schema(case, token, known):
     for name in case.path_parameters:
         case.path_parameters[name] = known[name]
 
-    case.validate_response(sent(case, token), checks=CHECKS)
+    case.validate_response(send_case(case, token), checks=CHECKS)
 
 
 # tests/web/test_role_matrix.py asks this of each address.
-@some(described, "refused").parametrize()
-@unread
-def test_without_a_login_nothing_is_answered(case, db):
+@sample_operations(api_schema, "refused").parametrize()
+@unauthenticated_settings
+def test_unauthenticated_requests_are_rejected(case, db):
     case.headers.clear()
 
     # Where everybody may be let in, a wrong method is told before that is decided.

@@ -8,12 +8,12 @@ from django.db import connection
 from clusters.core.observed import HostFacts
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Observation, Operation, PortLease
-from tests.api.conftest import Caller, usable_host
+from tests.api.conftest import ApiClient, usable_host
 
 BODY = {"name": "shop", "size": 3, "version": "3.6.17", "hosts": ["local"]}
 
 
-def test_a_create_is_accepted_and_says_where_to_watch_it(api, host):
+def test_create_returns_202_with_the_operation_location(api, host):
     answer = api.post("/clusters/", BODY | {"bootstrap": "static"})
 
     operation = Operation.objects.get()
@@ -53,7 +53,7 @@ def test_every_field_of_the_body_reaches_the_definition(api, host):
     assert Operation.objects.get().keep
 
 
-def test_what_is_left_out_is_chosen(api, host):
+def test_omitted_fields_get_defaults(api, host):
     assert api.post("/clusters/", {"name": "a", "hosts": ["local"]}).status_code == 202
 
     cluster = Cluster.objects.get()
@@ -61,7 +61,7 @@ def test_what_is_left_out_is_chosen(api, host):
     assert (cluster.bootstrap, cluster.token) == ("static", "a")
 
 
-def test_the_location_answers_the_operation(api, host):
+def test_location_header_points_to_the_operation(api, host):
     location = api.post("/clusters/", BODY).headers["Location"]
 
     found = api.found(location.removeprefix("/api/v1"))
@@ -72,7 +72,7 @@ def test_the_location_answers_the_operation(api, host):
     )
 
 
-def test_unknown_fields_are_refused_each_at_its_place(api, host):
+def test_unknown_fields_are_field_errors(api, host):
     answer = api.post("/clusters/", BODY | {"sise": 3, "previewed": "x"})
 
     errors = answer.json()["errors"]
@@ -107,7 +107,9 @@ def test_unknown_fields_are_refused_each_at_its_place(api, host):
         ("keep_on_failure", 1, "keep_on_failure"),
     ],
 )
-def test_a_value_of_the_wrong_type_is_refused_not_bent(api, host, field, value, place):
+def test_value_of_the_wrong_type_is_rejected_not_coerced(
+    api, host, field, value, place
+):
     answer = api.post("/clusters/", BODY | {field: value})
 
     assert answer.status_code == 400
@@ -136,9 +138,7 @@ def test_a_value_of_the_wrong_type_is_refused_not_bent(api, host, field, value, 
         ({"bind_address": "here"}, "bind_address", "address_invalid"),
     ],
 )
-def test_an_impossible_definition_is_refused_at_its_field(
-    api, host, change, field, code
-):
+def test_invalid_definition_is_a_field_error(api, host, change, field, code):
     answer = api.post("/clusters/", BODY | change)
 
     found = answer.json()
@@ -149,7 +149,7 @@ def test_an_impossible_definition_is_refused_at_its_field(
     assert found["errors"][field][0]["can_accept"] is False
 
 
-def test_a_warning_says_that_it_can_be_accepted_and_then_is(api, host):
+def test_warning_is_marked_acceptable_and_can_be_accepted(api, host):
     refused = api.post("/clusters/", BODY | {"size": 4})
     assert refused.json()["errors"]["size"][0]["can_accept"] is True
 
@@ -159,7 +159,7 @@ def test_a_warning_says_that_it_can_be_accepted_and_then_is(api, host):
     assert api.found("/clusters/shop/")["accepted"] == [code]
 
 
-def test_several_mistakes_are_told_at_once(api, host):
+def test_all_errors_are_reported_together(api, host):
     answer = api.post("/clusters/", {"name": "Bad_", "size": 9, "hosts": ["x"]})
 
     found = answer.json()
@@ -167,7 +167,7 @@ def test_several_mistakes_are_told_at_once(api, host):
     assert found["detail"] == "The request has 3 problems, listed by field."
 
 
-def test_a_name_that_is_taken_is_refused_while_busy_as_a_conflict(api, host):
+def test_name_being_created_is_a_conflict(api, host):
     first = api.post("/clusters/", BODY).json()
 
     answer = api.post("/clusters/", BODY)
@@ -182,7 +182,7 @@ def test_a_name_that_is_taken_is_refused_while_busy_as_a_conflict(api, host):
     assert found["advice"]
 
 
-def test_a_name_that_is_taken_is_refused_at_its_field_when_nothing_runs(api, host):
+def test_taken_name_is_a_field_error(api, host):
     api.post("/clusters/", BODY)
     Operation.objects.update(state="succeeded")
 
@@ -192,7 +192,7 @@ def test_a_name_that_is_taken_is_refused_at_its_field_when_nothing_runs(api, hos
     assert answer.json()["errors"]["name"][0]["code"] == "name_taken"
 
 
-def test_an_unusable_host_is_refused_with_its_reason_and_cure(api, host):
+def test_unusable_host_is_rejected_with_reason_and_remedy(api, host):
     facts = HostFacts(
         usable=False, code="no_etcd", reason=say("No etcd."), cure=say("Install one.")
     )
@@ -209,7 +209,7 @@ def test_an_unusable_host_is_refused_with_its_reason_and_cure(api, host):
 # Without a host
 
 
-def test_a_name_is_enough_and_the_answer_says_which_host_was_taken(api, host):
+def test_host_is_chosen_automatically_and_reported(api, host):
     plan = api.post("/clusters/?dry_run=true", {"name": "a"}).json()
     answer = api.post("/clusters/", {"name": "a"})
 
@@ -218,7 +218,7 @@ def test_a_name_is_enough_and_the_answer_says_which_host_was_taken(api, host):
     assert {member["host"] for member in plan["members"]} == {"local"}
 
 
-def test_the_same_key_answers_the_same_when_another_host_would_be_taken(api, host):
+def test_replay_ignores_that_another_host_would_be_chosen(api, host):
     first = api.post("/clusters/", {"name": "a"}, Idempotency_Key="k1")
     usable_host("better")
 
@@ -245,7 +245,7 @@ def test_without_a_usable_host_each_is_named_with_its_reason(api, host):
 # The same key
 
 
-def test_the_same_key_and_body_answer_the_same_operation(api, host):
+def test_same_key_and_body_return_the_same_operation(api, host):
     first = api.post("/clusters/", BODY, Idempotency_Key="k1")
     again = api.post("/clusters/", BODY, Idempotency_Key="k1")
 
@@ -254,7 +254,7 @@ def test_the_same_key_and_body_answer_the_same_operation(api, host):
     assert Operation.objects.count() == 1
 
 
-def test_the_same_key_with_another_body_is_refused(api, host):
+def test_same_key_with_a_different_body_is_rejected(api, host):
     api.post("/clusters/", BODY, Idempotency_Key="k1")
 
     answer = api.post("/clusters/", BODY | {"name": "other"}, Idempotency_Key="k1")
@@ -265,20 +265,20 @@ def test_the_same_key_with_another_body_is_refused(api, host):
 
 
 @pytest.mark.parametrize("key", ["x" * 201, "caf\u00e9", "a\tb"])
-def test_a_key_that_can_not_be_kept_is_refused(api, host, key):
+def test_invalid_idempotency_key_is_rejected(api, host, key):
     answer = api.post("/clusters/", BODY, Idempotency_Key=key)
 
     assert answer.status_code == 400
     assert "Idempotency-Key" in answer.json()["errors"]
 
 
-def at_once(token, bodies, **headers):
+def post_concurrently(token, bodies, **headers):
     """Post each body from a thread of its own; the answers."""
     answers = []
 
     def post(body):
         try:
-            answers.append(Caller(token).post("/clusters/", body, **headers))
+            answers.append(ApiClient(token).post("/clusters/", body, **headers))
         finally:
             connection.close()
 
@@ -291,10 +291,10 @@ def at_once(token, bodies, **headers):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_twenty_posts_at_once_with_one_key_make_one_operation(token):
+def test_concurrent_posts_with_one_key_create_one_operation(token):
     usable_host("local")
 
-    answers = at_once(token, [BODY] * 20, Idempotency_Key="k")
+    answers = post_concurrently(token, [BODY] * 20, Idempotency_Key="k")
 
     operation = Operation.objects.get()
     assert [a.status_code for a in answers] == [202] * 20
@@ -302,10 +302,10 @@ def test_twenty_posts_at_once_with_one_key_make_one_operation(token):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_twenty_clusters_asked_for_at_once_get_ports_of_their_own(token):
+def test_concurrent_creates_get_distinct_ports(token):
     usable_host("local")
 
-    answers = at_once(token, [BODY | {"name": f"c{n}"} for n in range(20)])
+    answers = post_concurrently(token, [BODY | {"name": f"c{n}"} for n in range(20)])
 
     assert [a.status_code for a in answers] == [202] * 20
     assert PortLease.objects.count() == 20 * 3 * 2
@@ -314,7 +314,7 @@ def test_twenty_clusters_asked_for_at_once_get_ports_of_their_own(token):
 # What would be made
 
 
-def test_a_dry_run_answers_the_plan_and_writes_no_definition(api, host):
+def test_dry_run_returns_the_plan_and_creates_nothing(api, host):
     answer = api.post("/clusters/?dry_run=true", BODY | {"cluster_token": "t"})
 
     plan = answer.json()
@@ -332,7 +332,7 @@ def test_a_dry_run_answers_the_plan_and_writes_no_definition(api, host):
     assert "spec" not in plan
 
 
-def test_the_create_makes_what_the_dry_run_said(api, host):
+def test_create_matches_the_dry_run(api, host):
     plan = api.post("/clusters/?dry_run=true", BODY).json()
     api.post("/clusters/", BODY)
 
@@ -342,14 +342,14 @@ def test_the_create_makes_what_the_dry_run_said(api, host):
     assert cluster["endpoints"] == [m["endpoint"] for m in plan["members"]]
 
 
-def test_a_dry_run_starts_a_check_that_can_be_asked(api, host):
+def test_dry_run_starts_a_preflight_check(api, host):
     address = api.post("/clusters/?dry_run=true", BODY).json()["check"]
 
     check = api.found(address.removeprefix("/api/v1"))
     assert (check["state"], check["lines"], check["blocked"]) == ("queued", [], False)
 
 
-def test_a_dry_run_of_an_impossible_definition_is_refused_alike(api, host):
+def test_dry_run_reports_the_same_errors_as_create(api, host):
     body = BODY | {"size": 9}
 
     dry = api.post("/clusters/?dry_run=true", body).json()
@@ -357,7 +357,7 @@ def test_a_dry_run_of_an_impossible_definition_is_refused_alike(api, host):
     assert dry | {"request_id": ""} == wet | {"request_id": ""}
 
 
-def test_a_release_with_known_dangers_carries_its_warning_in_the_plan(api, host):
+def test_plan_includes_the_warning_for_a_risky_release(api, host):
     facts = Observation.objects.get(host=host).facts | {"versions": ["3.5.1"]}
     Observation.objects.update(facts=facts)
     body = BODY | {"version": "3.5.1"}
@@ -369,7 +369,7 @@ def test_a_release_with_known_dangers_carries_its_warning_in_the_plan(api, host)
 
 
 @pytest.mark.parametrize("query", ["dryrun=true", "dry_run=perhaps", "token=x"])
-def test_a_parameter_that_is_not_understood_creates_nothing(api, host, query):
+def test_invalid_query_parameter_creates_nothing(api, host, query):
     answer = api.post(f"/clusters/?{query}", BODY)
 
     assert answer.status_code == 400

@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.observed import HostFacts
 from clusters.models import Cluster, Host, Observation, Operation, Store
-from tests.api.test_errors import problem
+from tests.api.test_errors import assert_problem
 
 URL = "http://10.0.0.5:2379/v2/keys/discovery/6c007a14875d53d9bf0ef5a6fc0257c8"
 BODY = {"name": "shop", "version": "3.5.36", "hosts": ["engine"]}
@@ -42,7 +42,7 @@ def errors(api, **more):
     }
 
 
-def test_by_a_private_store_with_proxies_beyond_the_size(api, meet):
+def test_v2_discovery_with_extra_members_creates_proxies(api, meet):
     body = BODY | {"bootstrap": "discovery_v2", "extra_members": 2}
 
     answer = api.post("/clusters/", body | {"discovery": {"store": "meet"}})
@@ -54,7 +54,7 @@ def test_by_a_private_store_with_proxies_beyond_the_size(api, meet):
     assert api.found("/discovery/stores/meet/")["needed_by"] == ["shop"]
 
 
-def test_the_plan_says_where_members_meet_before_their_token_is_made(api, meet):
+def test_plan_names_the_store_before_a_token_exists(api, meet):
     found = plan(api, bootstrap="discovery_v2", extra_members=1)
 
     assert found["bootstrap"] == "discovery_v2"
@@ -64,7 +64,7 @@ def test_the_plan_says_where_members_meet_before_their_token_is_made(api, meet):
     assert [m["role"] for m in found["members"]] == ["voter"] * 3 + ["proxy"]
 
 
-def test_a_url_of_ones_own_tells_the_identities_beforehand(api):
+def test_user_supplied_url_predicts_member_ids(api):
     found = plan(api, bootstrap="discovery_v2", discovery={"url": URL})
 
     assert found["discovery_url"] == URL
@@ -73,7 +73,7 @@ def test_a_url_of_ones_own_tells_the_identities_beforehand(api):
     assert all(m["id"] for m in found["members"])
 
 
-def test_the_plan_of_a_zone_names_its_lines_and_addresses(api):
+def test_dns_plan_lists_zone_records_and_addresses(api):
     found = plan(api, bootstrap="dns_srv", discovery={"domain": "etcd.example"})
 
     addresses = [m["address"] for m in found["members"]]
@@ -112,23 +112,23 @@ def test_the_plan_of_a_zone_names_its_lines_and_addresses(api):
         ({"volume": "v"}, "volume", "unknown_field"),
     ],
 )
-def test_what_is_wrong_stands_at_its_field(api, more, field, code):
+def test_invalid_discovery_setting_is_a_field_error(api, more, field, code):
     found = errors(api, **more)
 
     assert code in found[field]
 
 
-def test_what_a_release_can_not_do_is_refused_with_the_reason_of_the_grid(api):
+def test_unsupported_mode_is_rejected_with_the_matrix_reason(api):
     grid = api.found("/discovery/modes/")["results"]
     for cell in filter(lambda cell: cell["code"], grid):
         wanted = {"bootstrap": cell["mode"], "version": cell["version"]}
 
         answer = api.post("/clusters/", BODY | wanted)
 
-        said = problem(answer, 400, answer.json()["code"])["errors"]["bootstrap"]
+        said = assert_problem(answer, 400, answer.json()["code"])["errors"]["bootstrap"]
         told = [(found["code"], found["message"]) for found in said]
         assert told == [(cell["code"], cell["reason"])]
 
 
-def test_a_mode_that_is_none_is_refused(api):
+def test_unknown_bootstrap_mode_is_rejected(api):
     assert "bootstrap" in errors(api, bootstrap="nonsense")

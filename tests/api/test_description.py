@@ -38,7 +38,7 @@ from clusters.queries import tokens as token_views
 DOCS = Path(__file__).parents[2] / "docs/api.md"
 
 
-def test_the_description_is_valid(tmp_path):
+def test_schema_is_valid(tmp_path):
     file = tmp_path / "openapi.yml"
 
     call_command("spectacular", "--validate", "--fail-on-warn", file=str(file))
@@ -46,7 +46,7 @@ def test_the_description_is_valid(tmp_path):
     assert file.read_text().startswith("openapi: 3.1.0")
 
 
-def test_every_address_is_described():
+def test_every_url_is_in_the_schema():
     described = {re.sub(r"{\w+}", "<>", path) for path in get_openapi_schema()["paths"]}
     patterns = next(
         each.url_patterns
@@ -96,13 +96,13 @@ def test_every_address_is_described():
         (discovery.GridCellAnswer, mode_views.GridCell, ()),
     ],
 )
-def test_an_answer_has_every_field_of_its_view(answer, view, kept_back):
+def test_response_serializer_has_every_field_of_its_view(answer, view, kept_back):
     shown = {field.source or name for name, field in answer().fields.items()}
 
     assert shown == {f.name for f in dataclasses.fields(view)} - set(kept_back)
 
 
-def test_the_body_of_a_create_has_every_field_of_a_request():
+def test_create_body_has_every_cluster_request_field():
     fields = {field.name for field in dataclasses.fields(ClusterRequest)}
 
     # A store, and a cluster with the data of a snapshot, have addresses of their own.
@@ -115,7 +115,7 @@ def test_the_body_of_a_create_has_every_field_of_a_request():
     }
 
 
-def test_the_bodies_of_discovery_have_every_field_of_their_requests():
+def test_discovery_bodies_have_every_request_field():
     fields = {field.name for field in dataclasses.fields(DiscoveryRequest)}
     assert set(discovery_bodies.DiscoveryBody().fields) == fields
 
@@ -124,7 +124,7 @@ def test_the_bodies_of_discovery_have_every_field_of_their_requests():
     assert set(discovery_bodies.StoreBody().fields) == fields - {"access"}
 
 
-def test_what_is_left_out_of_a_body_is_what_a_request_leaves_out():
+def test_body_defaults_match_request_defaults():
     body = cluster_bodies.CreateBody(data={"name": "a"})
     assert body.is_valid()
 
@@ -136,7 +136,7 @@ def test_what_is_left_out_of_a_body_is_what_a_request_leaves_out():
     assert store.as_request() == StoreRequest(name="a")
 
 
-def test_every_call_describes_its_problems():
+def test_every_operation_documents_its_error_responses():
     for path, calls in get_openapi_schema()["paths"].items():
         for method, call in calls.items():
             answers = call["responses"]
@@ -145,16 +145,16 @@ def test_every_call_describes_its_problems():
             assert ("409" in answers) == (method != "get"), path
             for status, answer in answers.items():
                 if int(status) >= 400:
-                    assert answer["content"].keys() == {problems_at(path)}
+                    assert answer["content"].keys() == {error_media_type(path)}
 
 
-def problems_at(path):
+def error_media_type(path):
     """The public service knows plain text alone, so what stands in for it does too."""
     is_drop_in = path == "/api/v1/discovery/new"
     return "text/plain" if is_drop_in else "application/problem+json"
 
 
-def test_the_description_comes_as_json_and_as_yaml(api):
+def test_schema_is_served_as_json_and_yaml(api):
     as_json = api.get("/schema/")
     assert as_json.json()["openapi"] == "3.1.0"
 
@@ -162,7 +162,7 @@ def test_the_description_comes_as_json_and_as_yaml(api):
     assert as_yaml.content.startswith(b"openapi: 3.1.0")
 
 
-def test_people_read_it_as_a_page_without_scripts(user):
+def test_docs_page_lists_all_paths_and_schemas(user):
     client = Client()
     client.force_login(user)
 
@@ -180,14 +180,14 @@ def test_people_read_it_as_a_page_without_scripts(user):
     assert "style=" not in page
 
 
-def test_people_who_are_not_logged_in_are_sent_to_the_login(db):
+def test_docs_page_redirects_anonymous_users_to_login(db):
     answer = Client().get("/api/v1/docs/", headers={"Accept": "text/html"})
 
     assert answer.status_code == 302
     assert answer.headers["Location"] == "/accounts/login/?next=/api/v1/docs/"
 
 
-def test_the_guide_names_no_address_that_is_not_there():
+def test_api_guide_mentions_only_existing_urls():
     guide = DOCS.read_text(encoding="utf-8")
     paths = set(re.findall(r"(?:/api/v1|\$API)(/[\w{}$/-]+)", guide))
 

@@ -12,7 +12,7 @@ from clusters.actions import discovery_tokens
 from clusters.engine import token_writing, wiring
 from clusters.models import Cluster, DiscoveryToken, Store
 from tests.api.conftest import PASSWORD
-from tests.api.test_errors import problem
+from tests.api.test_errors import assert_problem
 from tests.engine.conftest import (  # noqa: F401 (fixtures)
     create_store,
     finish,
@@ -60,18 +60,18 @@ def nobody_works(monkeypatch):
     monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 0.0)
 
 
-def bearer(token):
+def bearer_client(token):
     return Client(headers={"Authorization": f"Bearer {token}"})
 
 
-def is_plain(answer, status):
+def assert_plain_text(answer, status):
     assert answer.status_code == status, answer.content
     assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert answer.headers["X-Request-ID"]
     return answer.content.decode()
 
 
-def size_kept(url):
+def stored_size(url):
     """What members would read in the store."""
     seen = wiring.registry_of(Store.objects.get()).inspect(url.split("/v2/keys")[1])
     return seen.size
@@ -79,35 +79,35 @@ def size_kept(url):
 
 @pytest.mark.parametrize("path", ADDRESSES)
 @pytest.mark.parametrize("method", ["get", "put"])
-def test_the_answer_is_the_url_and_nothing_else(token, worker, path, method):
-    client = bearer(token)
+def test_response_body_is_only_the_url(token, worker, path, method):
+    client = bearer_client(token)
 
-    url = is_plain(getattr(client, method)(f"{path}?size=5"), 200)
+    url = assert_plain_text(getattr(client, method)(f"{path}?size=5"), 200)
 
     assert URL.fullmatch(url)
-    assert size_kept(url) == "5"
+    assert stored_size(url) == "5"
     row = DiscoveryToken.objects.get()
     assert (row.address, row.size, row.state) == (url, 5, "fresh")
     assert row.created_by.username == "ann"
 
 
 @pytest.mark.parametrize("path", ["/new", "/new?size="])
-def test_three_members_are_meant_when_nothing_is_said(token, worker, path):
-    url = is_plain(bearer(token).get(path), 200)
+def test_size_defaults_to_three(token, worker, path):
+    url = assert_plain_text(bearer_client(token).get(path), 200)
 
-    assert size_kept(url) == "3"
+    assert stored_size(url) == "3"
 
 
-def test_a_form_counts_before_the_address(token, worker):
+def test_form_size_overrides_the_query_string(token, worker):
     form = "application/x-www-form-urlencoded"
 
-    answer = bearer(token).put("/new?size=3", "size=1", content_type=form)
+    answer = bearer_client(token).put("/new?size=3", "size=1", content_type=form)
 
-    assert size_kept(is_plain(answer, 200)) == "1"
+    assert stored_size(assert_plain_text(answer, 200)) == "1"
 
 
-def test_each_call_makes_another_token(token, worker):
-    urls = {bearer(token).get("/new").content for _ in range(3)}
+def test_each_call_creates_a_new_token(token, worker):
+    urls = {bearer_client(token).get("/new").content for _ in range(3)}
 
     assert len(urls) == 3
 
@@ -115,10 +115,10 @@ def test_each_call_makes_another_token(token, worker):
 @pytest.mark.parametrize(
     "accept", ["text/html", "application/json", "image/png", "nonsense"]
 )
-def test_whatever_the_client_takes_it_is_plain_text(token, worker, accept):
-    answer = bearer(token).get("/new", headers={"Accept": accept})
+def test_response_is_plain_text_for_any_accept_header(token, worker, accept):
+    answer = bearer_client(token).get("/new", headers={"Accept": accept})
 
-    assert URL.fullmatch(is_plain(answer, 200))
+    assert URL.fullmatch(assert_plain_text(answer, 200))
 
 
 @pytest.mark.parametrize(
@@ -133,23 +133,23 @@ def test_whatever_the_client_takes_it_is_plain_text(token, worker, accept):
         ("store=nix", "There is no v2 discovery store of this name"),
     ],
 )
-def test_what_is_wrong_is_one_plain_sentence(token, store, query, said):
-    words = is_plain(bearer(token).get(f"/new?{query}"), 400)
+def test_invalid_query_returns_a_one_line_error(token, store, query, said):
+    words = assert_plain_text(bearer_client(token).get(f"/new?{query}"), 400)
 
     assert said in words
     assert words.count("\n") == 1
     assert not DiscoveryToken.objects.exists()
 
 
-def test_a_body_that_is_no_form_is_not_taken(token, store):
-    answer = bearer(token).put("/new", "{}", content_type="application/json")
+def test_json_body_is_rejected(token, store):
+    answer = bearer_client(token).put("/new", "{}", content_type="application/json")
 
-    is_plain(answer, 415)
+    assert_plain_text(answer, 415)
 
 
 @pytest.mark.parametrize("method", ["head", "post", "delete", "patch", "options"])
-def test_only_get_and_put_make_tokens(token, store, method):
-    answer = getattr(bearer(token), method)("/new")
+def test_only_get_and_put_create_tokens(token, store, method):
+    answer = getattr(bearer_client(token), method)("/new")
 
     assert answer.status_code == 405
     assert answer.headers["Allow"] == "GET, PUT"
@@ -161,28 +161,31 @@ def test_only_get_and_put_make_tokens(token, store, method):
 
 @pytest.mark.parametrize("method", ["get", "put"])
 @pytest.mark.parametrize("query", ["", "?size=x", "?store=meet"])
-def test_without_a_login_it_says_how(store, method, query):
+def test_unauthenticated_request_explains_how_to_authenticate(store, method, query):
     answer = getattr(Client(), method)(f"/new{query}")
 
-    words = is_plain(answer, 401)
+    words = assert_plain_text(answer, 401)
     assert "Authorization: Bearer TOKEN" in words
     assert answer.headers["WWW-Authenticate"] == "Bearer"
     assert not DiscoveryToken.objects.exists()
 
 
-def test_a_wrong_token_is_told_plainly_even_where_everybody_may(everybody):
-    assert is_plain(bearer("pnl_wrong").get("/new"), 401) == "Invalid token.\n"
+def test_wrong_token_is_rejected_even_with_anonymous_access(everybody):
+    assert (
+        assert_plain_text(bearer_client("pnl_wrong").get("/new"), 401)
+        == "Invalid token.\n"
+    )
 
 
 @pytest.mark.parametrize("method", ["get", "put"])
-def test_anybody_may_where_an_admin_allowed_it(everybody, worker, method):
-    url = is_plain(getattr(Client(), method)("/new"), 200)
+def test_anonymous_request_works_when_the_store_allows_it(everybody, worker, method):
+    url = assert_plain_text(getattr(Client(), method)("/new"), 200)
 
     assert URL.fullmatch(url)
     assert DiscoveryToken.objects.get().created_by is None
 
 
-def test_anybody_is_given_tokens_of_the_stores_for_anybody_only(
+def test_anonymous_request_uses_only_anonymous_stores(
     worker,
     everybody,
     create_store,  # noqa: F811 (the fixture)
@@ -190,19 +193,19 @@ def test_anybody_is_given_tokens_of_the_stores_for_anybody_only(
 ):
     create_store("aside")  # comes first by its name
 
-    assert is_plain(Client().get("/new"), 200)
+    assert assert_plain_text(Client().get("/new"), 200)
     assert DiscoveryToken.objects.get().store.name == "meet"
-    is_plain(Client().get("/new?store=aside"), 400)
-    is_plain(bearer(token).get("/new?store=aside"), 200)
+    assert_plain_text(Client().get("/new?store=aside"), 400)
+    assert_plain_text(bearer_client(token).get("/new?store=aside"), 200)
 
 
-def test_a_cookie_alone_makes_no_token(store, user):
+def test_session_cookie_alone_creates_no_token(store, user):
     """Any page could have a browser send it."""
     client = Client(enforce_csrf_checks=True)
     client.force_login(user)
 
-    assert is_plain(client.get("/new"), 401)
-    assert "CSRF" in is_plain(client.put("/new"), 403)
+    assert assert_plain_text(client.get("/new"), 401)
+    assert "CSRF" in assert_plain_text(client.put("/new"), 403)
     assert not DiscoveryToken.objects.exists()
 
 
@@ -215,50 +218,48 @@ def test_a_session_with_its_csrf_token_may_put(worker, user):
 
     answer = client.put("/new", headers={"X-CSRFToken": secret})
 
-    assert URL.fullmatch(is_plain(answer, 200))
+    assert URL.fullmatch(assert_plain_text(answer, 200))
     assert DiscoveryToken.objects.get().created_by == user
 
 
 # Where members reach the store
 
 
-def test_the_published_address_is_what_members_are_told(token, worker):
+def test_url_uses_the_bind_address_of_the_store(token, worker):
     Cluster.objects.update(bind_address="10.1.2.3")
     port = Cluster.objects.get().members.get().client_port
 
-    url = is_plain(bearer(token).get("/new"), 200)
+    url = assert_plain_text(bearer_client(token).get("/new"), 200)
 
     assert url.startswith(f"http://10.1.2.3:{port}/v2/keys/_etcd/registry/")
 
 
 @pytest.mark.parametrize("reached", ["Panel.Example:8000", "panel.example"])
-def test_a_store_at_every_address_is_named_as_the_panel_was(
-    token, worker, settings, reached
-):
+def test_wildcard_bind_address_uses_the_request_host(token, worker, settings, reached):
     settings.ALLOWED_HOSTS = ["panel.example"]
     Cluster.objects.update(bind_address="0.0.0.0")
     port = Cluster.objects.get().members.get().client_port
 
-    url = is_plain(bearer(token).get("/new", headers={"Host": reached}), 200)
+    url = assert_plain_text(
+        bearer_client(token).get("/new", headers={"Host": reached}), 200
+    )
 
     assert url.startswith(f"http://panel.example:{port}/v2/keys/_etcd/registry/")
     assert DiscoveryToken.objects.get().address == url
-    assert size_kept(url) == "3"
+    assert stored_size(url) == "3"
 
 
 @pytest.mark.parametrize("reached", ["[::1]:8000", "0.0.0.0", "169.254.169.254"])
-def test_a_host_that_members_could_not_write_is_refused(
-    token, store, settings, reached
-):
+def test_host_unusable_by_members_is_rejected(token, store, settings, reached):
     settings.ALLOWED_HOSTS = ["*"]
 
-    is_plain(bearer(token).get("/new", headers={"Host": reached}), 400)
+    assert_plain_text(bearer_client(token).get("/new", headers={"Host": reached}), 400)
 
     assert not DiscoveryToken.objects.exists()
 
 
-def test_a_host_that_is_not_the_panel_s_is_refused(token, store):
-    answer = bearer(token).get("/new", headers={"Host": "evil.example"})
+def test_disallowed_host_is_rejected(token, store):
+    answer = bearer_client(token).get("/new", headers={"Host": "evil.example"})
 
     assert answer.status_code == 400
     assert answer.content == b"The request is malformed.\n"
@@ -268,30 +269,34 @@ def test_a_host_that_is_not_the_panel_s_is_refused(token, store):
 # When there is nothing to answer
 
 
-def test_without_a_worker_it_says_so_and_when_to_come_again(token, store, nobody_works):
-    answer = bearer(token).get("/new")
+def test_missing_worker_returns_503_with_retry_after(token, store, nobody_works):
+    answer = bearer_client(token).get("/new")
 
-    assert "No token was created: No worker responded in time." in is_plain(answer, 503)
+    assert "No token was created: No worker responded in time." in assert_plain_text(
+        answer, 503
+    )
     assert answer.headers["Retry-After"] == "2"
     # A worker that comes late makes none for which nobody waits.
     assert DiscoveryToken.objects.get().state == "refused"
 
 
-def test_without_a_store_it_says_what_to_do(token):
-    assert "Create one first" in is_plain(bearer(token).get("/new"), 503)
+def test_missing_store_returns_503_with_advice(token):
+    assert "Create one first" in assert_plain_text(
+        bearer_client(token).get("/new"), 503
+    )
 
 
-def test_a_store_for_v3_has_no_urls(token, create_store):  # noqa: F811 (the fixture)
+def test_v3_store_is_not_used(token, create_store):  # noqa: F811 (the fixture)
     create_store("three", protocol="v3")
 
-    is_plain(bearer(token).get("/new"), 503)
-    is_plain(bearer(token).get("/new?store=three"), 400)
+    assert_plain_text(bearer_client(token).get("/new"), 503)
+    assert_plain_text(bearer_client(token).get("/new?store=three"), 400)
 
 
 # How often
 
 
-def test_an_address_without_a_login_may_ask_ten_times_a_minute(everybody, nobody_works):
+def test_anonymous_limit_is_ten_per_minute_per_address(everybody, nobody_works):
     def ask(**headers):
         return Client().get("/new?size=9", headers=headers)
 
@@ -299,26 +304,26 @@ def test_an_address_without_a_login_may_ask_ten_times_a_minute(everybody, nobody
         assert ask(X_Forwarded_For=f"10.0.0.{number}").status_code == 400
     answer = ask(X_Forwarded_For="10.9.9.9")
 
-    is_plain(answer, 429)
+    assert_plain_text(answer, 429)
     assert 0 < int(answer.headers["Retry-After"]) <= 60
     other = Client(REMOTE_ADDR="10.0.0.7").get("/new?size=9")
     assert other.status_code == 400
 
 
-def test_a_user_may_ask_sixty_times_a_minute(token, store, nobody_works):
-    client = bearer(token)
+def test_user_limit_is_sixty_per_minute(token, store, nobody_works):
+    client = bearer_client(token)
     for _ in range(60):
         assert client.get("/new?size=9").status_code == 400
 
-    assert is_plain(client.get("/new?size=9"), 429)
+    assert assert_plain_text(client.get("/new?size=9"), 429)
     other = actions.create_token("ann", "second")
-    assert bearer(other).get("/new?size=9").status_code == 429
+    assert bearer_client(other).get("/new?size=9").status_code == 429
 
 
 # The same with JSON around it
 
 
-def test_a_program_is_given_the_whole_token(api, worker):
+def test_json_endpoint_returns_the_full_token(api, worker):
     answer = api.post("/discovery/tokens/", {"store": "meet", "size": 5})
 
     assert answer.status_code == 201
@@ -330,10 +335,10 @@ def test_a_program_is_given_the_whole_token(api, worker):
         5,
         "fresh",
     )
-    assert size_kept(found["address"]) == "5"
+    assert stored_size(found["address"]) == "5"
 
 
-def test_a_program_is_given_an_address_that_it_reaches(api, worker):
+def test_json_endpoint_uses_the_request_host(api, worker):
     Cluster.objects.update(bind_address="0.0.0.0")
 
     found = api.post("/discovery/tokens/", {}).json()
@@ -342,18 +347,20 @@ def test_a_program_is_given_an_address_that_it_reaches(api, worker):
     assert (found["store"], found["size"]) == ("meet", 3)
 
 
-def test_a_program_is_told_to_come_again(api, store, nobody_works):
+def test_json_endpoint_returns_503_without_a_worker(api, store, nobody_works):
     answer = api.post("/discovery/tokens/", {"store": "meet", "size": 3})
 
-    problem(answer, 503, "token_not_ready")
+    assert_problem(answer, 503, "token_not_ready")
     assert answer.headers["Retry-After"] == "2"
 
 
-def test_a_program_is_told_what_is_wrong(api, store):
+def test_json_endpoint_reports_field_errors(api, store):
     path = "/discovery/tokens/"
     for size in (0, 8):
-        errors = problem(api.post(path, {"size": size}), 400, "size_invalid")["errors"]
+        errors = assert_problem(api.post(path, {"size": size}), 400, "size_invalid")[
+            "errors"
+        ]
         assert errors.keys() == {"size"}
-    found = problem(api.post(path, {"store": "nix"}), 400, "no_such_store")
+    found = assert_problem(api.post(path, {"store": "nix"}), 400, "no_such_store")
     assert found["errors"].keys() == {"store"}
-    problem(api.post(path, {"size": "3"}), 400, "invalid")
+    assert_problem(api.post(path, {"size": "3"}), 400, "invalid")

@@ -18,12 +18,12 @@ def with_token(token):
     return Client(headers={"Authorization": f"Bearer {token}"})
 
 
-def test_a_token_lets_its_user_in(token):
+def test_valid_token_authenticates(token):
     assert with_token(token).get("/api/v1/clusters/").status_code == 200
 
 
 @pytest.mark.parametrize("word", ["bearer", "BEARER"])
-def test_the_word_bearer_is_read_in_any_case(token, word):
+def test_bearer_scheme_is_case_insensitive(token, word):
     client = Client(headers={"Authorization": f"{word} {token}"})
 
     assert client.get("/api/v1/clusters/").status_code == 200
@@ -44,7 +44,7 @@ def test_the_word_bearer_is_read_in_any_case(token, word):
         "{token}",
     ],
 )
-def test_anything_else_in_the_header_is_refused(token, header):
+def test_invalid_authorization_header_is_rejected(token, header):
     client = Client(headers={"Authorization": header.format(token=token)})
 
     answer = client.get("/api/v1/clusters/")
@@ -54,7 +54,7 @@ def test_anything_else_in_the_header_is_refused(token, header):
 
 
 @pytest.mark.parametrize("name", ["token", "access_token", "Authorization", "api_key"])
-def test_a_token_in_the_query_is_refused_even_beside_a_good_one(token, name):
+def test_token_in_the_query_string_is_always_rejected(token, name):
     path = f"/api/v1/clusters/?{name}={token}"
 
     assert Client().get(path).status_code == 401
@@ -63,7 +63,7 @@ def test_a_token_in_the_query_is_refused_even_beside_a_good_one(token, name):
     assert token not in beside.content.decode()
 
 
-def test_a_token_dies_with_its_time_its_deletion_and_its_user(user, token):
+def test_token_fails_if_expired_deleted_or_user_is_inactive(user, token):
     client = with_token(token)
 
     get_user_model().objects.update(is_active=False)
@@ -88,14 +88,14 @@ def test_only_a_digest_of_a_token_is_stored(token):
     assert secret not in str(row)
 
 
-def test_a_browser_comes_with_its_session(user, host):
+def test_session_authenticates(user, host):
     client = Client()
     client.force_login(user)
 
     assert client.get("/api/v1/clusters/").status_code == 200
 
 
-def test_a_change_with_a_session_wants_the_csrf_token(user, host):
+def test_change_with_a_session_requires_the_csrf_token(user, host):
     client = Client(enforce_csrf_checks=True)
     client.login(username="ann", password=PASSWORD)
 
@@ -115,7 +115,7 @@ def test_a_change_with_a_session_wants_the_csrf_token(user, host):
     assert Operation.objects.get().actor_name == "ann"
 
 
-def test_a_foreign_page_can_not_use_the_session(user, host):
+def test_cross_origin_request_cannot_use_the_session(user, host):
     client = Client(enforce_csrf_checks=True)
     client.login(username="ann", password=PASSWORD)
 
@@ -130,7 +130,7 @@ def test_a_foreign_page_can_not_use_the_session(user, host):
     assert not Operation.objects.exists()
 
 
-def test_a_token_counts_and_not_the_session_beside_it(user, token, host):
+def test_token_takes_precedence_over_the_session(user, token, host):
     other = get_user_model().objects.create_user("bob", password=PASSWORD)
     client = Client(enforce_csrf_checks=True)
     client.force_login(other)
@@ -146,7 +146,7 @@ def test_a_token_counts_and_not_the_session_beside_it(user, token, host):
     assert Operation.objects.get().actor_name == "ann"
 
 
-def test_a_session_dies_with_its_user_and_its_password(user):
+def test_password_change_invalidates_the_session(user):
     client = Client()
     client.force_login(user)
     user.set_password("another long one")

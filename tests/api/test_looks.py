@@ -19,24 +19,24 @@ def key(log, language="en", after=0):
     return (log.operation.pk, language, after)
 
 
-def test_a_look_serves_whoever_asked_before_it_began(log, looks):
+def test_poll_is_shared_with_readers_that_arrived_before_it(log, looks):
     taken = looks.poll(key(log), None)
     assert looks.get_since(key(log), taken.began) is taken
     assert looks.get_since(key(log), taken.began - 1) is taken
 
 
-def test_whoever_asked_later_needs_a_new_one_for_a_line_may_have_come(log, looks):
+def test_later_reader_needs_a_new_poll(log, looks):
     taken = looks.poll(key(log), None)
     assert looks.get_since(key(log), taken.began + 0.001) is None
 
 
-def test_other_lines_and_other_languages_are_other_looks(log, looks):
+def test_polls_are_keyed_by_position_and_language(log, looks):
     taken = looks.poll(key(log), None)
     assert looks.get_since(key(log, after=taken.last), taken.began) is None
     assert looks.get_since(key(log, "zh-hans"), taken.began) is None
 
 
-def test_when_nothing_has_changed_there_is_no_look(log, looks):
+def test_poll_returns_nothing_if_the_operation_is_unchanged(log, looks):
     taken = looks.poll(key(log), None)
     assert looks.poll(key(log, after=taken.last), taken.mark) is None
     log.write("something new")
@@ -45,13 +45,13 @@ def test_when_nothing_has_changed_there_is_no_look(log, looks):
     assert found.last == taken.last + 1
 
 
-def test_steps_are_written_once_for_all(log, looks):
+def test_progress_event_is_serialized_once(log, looks):
     taken = looks.poll(key(log), None)
     assert taken.steps.startswith(b"event: progress\ndata: {")
     assert taken.steps is taken.steps
 
 
-def test_old_looks_are_let_go(log, looks):
+def test_old_polls_are_evicted(log, looks):
     first = looks.poll(key(log), None)
     for after in range(1, MAX_CACHED + 1):
         looks.poll(key(log, after=after), None)

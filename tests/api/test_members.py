@@ -10,7 +10,7 @@ MEMBERS = "/clusters/shop/members/"
 
 @pytest.fixture
 def shop(db):
-    return builders.observed(builders.cluster_row("shop", version="3.6.17"))
+    return builders.record_observations(builders.cluster_row("shop", version="3.6.17"))
 
 
 def codes(answer):
@@ -35,7 +35,7 @@ def codes(answer):
         ("/clusters/shop/downgrade/", {}, "downgrade"),
     ],
 )
-def test_each_change_is_accepted_as_a_create_is(api, shop, path, body, kind):
+def test_each_change_supports_dry_run_and_idempotency_key(api, shop, path, body, kind):
     plan = api.post(f"{path}?dry_run=true", body)
     assert (plan.status_code, plan.json()["kind"]) == (200, kind)
     assert plan.json()["ledger"]["now"]["voters"] == 3
@@ -45,7 +45,7 @@ def test_each_change_is_accepted_as_a_create_is(api, shop, path, body, kind):
     assert Operation.objects.get().kind == kind
 
 
-def test_a_removal_wants_the_name_again(api, shop):
+def test_removal_requires_the_member_name_as_confirmation(api, shop):
     path = f"{MEMBERS}etcd3/"
     plan = api.send("DELETE", f"{path}?dry_run=true")
     assert (plan.json()["leaving"], codes(plan)) == (["etcd3"], {"size_even"})
@@ -55,8 +55,8 @@ def test_a_removal_wants_the_name_again(api, shop):
     assert done.status_code == 202
 
 
-def test_what_breaks_the_quorum_wants_its_code_and_the_name(api, host):
-    builders.observed(builders.cluster_row("shop", host=host, members=1))
+def test_breaking_quorum_requires_accept_and_confirmation(api, host):
+    builders.record_observations(builders.cluster_row("shop", host=host, members=1))
     path = f"{MEMBERS}etcd1/stop/"
     assert codes(api.post(path)) == {"breaks_quorum"}
     assert codes(api.post(path, {"accept": ["breaks_quorum"]})) == {"not_confirmed"}
@@ -73,18 +73,18 @@ def test_what_breaks_the_quorum_wants_its_code_and_the_name(api, host):
         ({}, "size"),
     ],
 )
-def test_a_size_or_a_host_that_cannot_be_is_told_at_its_field(api, shop, body, field):
+def test_invalid_size_or_host_is_a_field_error(api, shop, body, field):
     answer = api.post("/clusters/shop/resize/", body)
     assert answer.status_code == 400
     assert field in answer.json()["errors"]
     assert not Operation.objects.exists()
 
 
-def test_a_stranger_is_not_found(api, shop):
+def test_unknown_member_is_not_found(api, shop):
     assert api.post(f"{MEMBERS}etcd9/stop/").status_code == 404
 
 
-def test_other_options_are_a_change_of_members(api, shop):
+def test_changing_options_starts_a_configure_operation(api, shop):
     body = {"options": {"log_level": "warn", "max_wals": None}}
     plan = api.post("/clusters/shop/options/?dry_run=true", body)
     assert (plan.status_code, plan.json()["kind"]) == (200, "configure")
@@ -102,7 +102,7 @@ def test_other_options_are_a_change_of_members(api, shop):
         {"labels": {"team": "payments", "old": None}},
     ],
 )
-def test_other_containers_are_a_change_of_members(api, shop, body):
+def test_changing_container_settings_starts_a_configure_operation(api, shop, body):
     plan = api.post("/clusters/shop/options/?dry_run=true", body)
     assert (plan.status_code, plan.json()["kind"]) == (200, "configure")
     assert api.send("PATCH", "/clusters/shop/", body).status_code == 202
@@ -124,7 +124,7 @@ def test_other_containers_are_a_change_of_members(api, shop, body):
         ({"accept": ["x"], "hands_off": True}, "without_options"),
     ],
 )
-def test_options_that_are_refused_change_nothing(api, shop, body, code):
+def test_invalid_options_change_nothing(api, shop, body, code):
     answer = api.send("PATCH", "/clusters/shop/", body)
     assert (answer.status_code, codes(answer)) == (400, {code})
     assert not Operation.objects.exists()

@@ -37,7 +37,7 @@ def test_exactly_the_old_paths_are_deprecated():
 
 
 def test_a_request_repeated_on_the_old_path_returns_the_same_operation(api, db):
-    builders.observed(builders.cluster_row("shop", version="3.6.17"))
+    builders.record_observations(builders.cluster_row("shop", version="3.6.17"))
 
     first, second = (
         api.post(f"/clusters/shop/members/etcd2/{verb}/", Idempotency_Key="k")

@@ -9,12 +9,12 @@ from clusters.core.plan import Step, StepKind
 from clusters.core.text import say
 from clusters.models import Operation, StepRecord
 from tests import builders
-from tests.api.log import Log
+from tests.api.log import OperationLog
 
-ACTS = ("cancel/", "pause/", "resume/", "take-back/", "retry/", "dismiss/")
+ACTION_PATHS = ("cancel/", "pause/", "resume/", "take-back/", "retry/", "dismiss/")
 
 
-def plan(log):
+def add_steps(log):
     steps = [
         Step(kind=StepKind.START_MEMBER, target=f"etcd{n}", cause=say("not running"))
         for n in (1, 2)
@@ -25,7 +25,7 @@ def plan(log):
 
 def test_an_operation_shows_its_steps_with_their_causes(api, create):
     log = create("shop")
-    plan(log)
+    add_steps(log)
     StepRecord.objects.filter(seq=0).update(state="succeeded")
 
     found = api.found(f"{log.path}/")
@@ -46,7 +46,7 @@ def test_an_operation_outlives_its_cluster(api, create):
     assert api.found(f"{log.path}/events/")["results"]
 
 
-def test_operations_are_listed_newest_first_page_by_page(api, create):
+def test_operation_pagination_handles_equal_timestamps(api, create):
     logs = [create(name).end() for name in "abcde"]
     moment = timezone.now()
     Operation.objects.update(created_at=moment)  # as coarse as a clock may be
@@ -74,17 +74,17 @@ def test_operations_are_filtered_by_cluster_and_state(api, create):
     "query",
     ["state=fine", "before=7", f"before={uuid.UUID(int=1)}", "cluster=%00", "x=1"],
 )
-def test_a_query_that_can_not_be_is_refused(api, query):
+def test_invalid_query_is_rejected(api, query):
     answer = api.get(f"/operations/?{query}")
 
     assert answer.status_code == 400
     assert list(answer.json()["errors"]) == [query.split("=")[0]]
 
 
-@pytest.mark.parametrize("tail", ["", "events/", *ACTS])
+@pytest.mark.parametrize("tail", ["", "events/", *ACTION_PATHS])
 @pytest.mark.parametrize("operation", [uuid.UUID(int=1), "7", "%00"])
-def test_an_operation_that_is_not_there_is_not_found(api, tail, operation):
-    method = "POST" if tail in ACTS else "GET"
+def test_unknown_operation_is_not_found(api, tail, operation):
+    method = "POST" if tail in ACTION_PATHS else "GET"
 
     answer = api.send(method, f"/operations/{operation}/{tail}")
 
@@ -95,7 +95,7 @@ def test_an_operation_that_is_not_there_is_not_found(api, tail, operation):
 # Cancel and retry
 
 
-def test_cancelling_is_accepted_and_twice_is_the_same(api, create):
+def test_cancel_is_accepted_and_idempotent(api, create):
     log = create("shop")
 
     answers = [api.post(f"{log.path}/cancel/") for _ in range(2)]
@@ -108,7 +108,7 @@ def test_cancelling_is_accepted_and_twice_is_the_same(api, create):
     assert codes.count("cancel_asked") == 1
 
 
-def test_what_is_over_can_not_be_cancelled(api, create):
+def test_finished_operation_cannot_be_cancelled(api, create):
     log = create("shop").end()
 
     answer = api.post(f"{log.path}/cancel/")
@@ -128,7 +128,7 @@ def test_a_failed_create_is_retried_as_a_new_operation(api, create):
     assert api.found("/clusters/shop/")["operation"] == answer.json()["operation"]
 
 
-def test_a_retry_whose_answer_was_lost_can_be_asked_again_when_it_is_done(api, create):
+def test_retry_is_replayed_after_it_has_finished(api, create):
     log = create("shop").end("failed")
     log.operation.cluster.delete()
 
@@ -139,7 +139,7 @@ def test_a_retry_whose_answer_was_lost_can_be_asked_again_when_it_is_done(api, c
     assert (again.status_code, again.json()) == (202, first)
 
 
-def test_what_succeeded_is_not_retried(api, create):
+def test_succeeded_operation_cannot_be_retried(api, create):
     log = create("shop").end()
 
     answer = api.post(f"{log.path}/retry/")
@@ -148,7 +148,7 @@ def test_what_succeeded_is_not_retried(api, create):
     assert answer.json()["code"] == "nothing_to_retry"
 
 
-def test_a_failure_is_dismissed_once_and_what_runs_is_not(api, create):
+def test_dismiss_is_idempotent_and_only_for_failures(api, create):
     log = create("shop")
     refused = api.post(f"{log.path}/dismiss/")
     assert (refused.status_code, refused.json()["code"]) == (409, "nothing_to_dismiss")
@@ -178,7 +178,7 @@ def test_the_log_is_read_page_by_page_without_gaps(api, create):
     assert numbers == [1, 2, 3, 4, 5, 6, 7]
 
 
-def test_the_log_is_read_after_a_line(api, create):
+def test_log_can_start_after_a_line_number(api, create):
     log = create("shop")
     log.write("two", "three")
 
@@ -189,7 +189,7 @@ def test_the_log_is_read_after_a_line(api, create):
 
 
 @pytest.mark.parametrize("after", ["-1", "x", str(2**40), "1.5", ""])
-def test_a_number_that_no_line_can_have_is_refused(api, create, after):
+def test_invalid_line_number_is_rejected(api, create, after):
     log = create("shop")
 
     answer = api.get(f"{log.path}/events/?after={after}")
@@ -198,8 +198,8 @@ def test_a_number_that_no_line_can_have_is_refused(api, create, after):
     assert list(answer.json()["errors"]) == ["after"]
 
 
-def test_words_from_outside_come_as_they_are(api, create):
-    log: Log = create("shop")
+def test_external_text_is_returned_unchanged(api, create):
+    log: OperationLog = create("shop")
     log.write("<script>{x}</script>\n\u2028\u202e")
 
     line = api.found(f"{log.path}/events/?after=1")["results"][0]

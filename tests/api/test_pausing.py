@@ -4,16 +4,16 @@ import pytest
 from django.db.models.functions import Now
 
 from clusters.models import Operation
-from tests.api.test_operations import plan
+from tests.api.test_operations import add_steps
 
-ACTS = ("pause", "resume", "take-back")
+ACTIONS = ("pause", "resume", "take-back")
 
 
 @pytest.fixture
 def log(api, create):
     """An upgrade, as if it had just begun."""
     log = create("shop")
-    plan(log)
+    add_steps(log)
     rows = Operation.objects.filter(pk=log.operation.pk)
     members = [{"name": "etcd1"}, {"name": "etcd2"}]
     rows.update(kind="upgrade", plan={"spec": {"members": members}})
@@ -21,7 +21,7 @@ def log(api, create):
     return log
 
 
-def rest(log):
+def pause_after_first_member(log):
     """What the worker writes when it stands still after the first member."""
     log.step(0, state="succeeded")
     Operation.objects.filter(pk=log.operation.pk).update(
@@ -29,7 +29,7 @@ def rest(log):
     )
 
 
-def test_it_is_paused_and_resumed_and_twice_is_the_same(api, log):
+def test_pause_and_resume_are_idempotent(api, log):
     for _ in range(2):
         answer = api.post(f"{log.path}/pause/")
         assert answer.status_code == 202
@@ -37,7 +37,7 @@ def test_it_is_paused_and_resumed_and_twice_is_the_same(api, log):
     found = api.found(f"{log.path}/")
     assert (found["is_pausing"], found["can_pause"]) == (True, False)
     assert found["paused_at"] is None
-    rest(log)
+    pause_after_first_member(log)
     found = api.found(f"{log.path}/")
     assert (found["state"], found["is_pausing"]) == ("running", False)
     assert found["paused_at"]
@@ -56,17 +56,17 @@ def test_it_is_paused_and_resumed_and_twice_is_the_same(api, log):
     assert codes.count("pause_asked") == codes.count("resumed") == 1
 
 
-def test_one_member_is_taken_back(api, log):
+def test_member_can_be_rolled_back_while_paused(api, log):
     assert api.post(f"{log.path}/take-back/").json()["code"] == "not_paused"
     api.post(f"{log.path}/pause/")
-    rest(log)
+    pause_after_first_member(log)
     assert api.post(f"{log.path}/take-back/").status_code == 202
     answer = api.post(f"{log.path}/resume/")
     assert (answer.status_code, answer.json()["code"]) == (409, "taking_back")
 
 
-@pytest.mark.parametrize("act", ACTS)
-def test_what_is_over_is_refused(api, log, act):
+@pytest.mark.parametrize("act", ACTIONS)
+def test_finished_operation_is_rejected(api, log, act):
     log.end()
     answer = api.post(f"{log.path}/{act}/")
     assert (answer.status_code, answer.json()["code"]) == (409, "operation_over")
@@ -80,9 +80,9 @@ def test_a_create_cannot_be_paused_and_says_why(api, create):
     assert not api.found(f"{log.path}/")["can_pause"]
 
 
-def test_another_change_is_told_who_has_paused_the_cluster(api, log):
+def test_conflict_says_who_paused_the_operation(api, log):
     api.post(f"{log.path}/pause/")
-    rest(log)
+    pause_after_first_member(log)
     answer = api.send("DELETE", "/clusters/shop/?confirm=shop")
     assert answer.status_code == 409
     assert "has paused upgrade of shop" in answer.json()["detail"]

@@ -10,7 +10,7 @@ from clusters.models import Check, Host
 from tests.api.conftest import usable_host
 
 
-def test_hosts_tell_what_they_offer(api, host):
+def test_host_list_includes_the_available_versions(api, host):
     (found,) = api.found("/hosts/")["results"]
 
     assert (found["name"], found["kind"], found["usable"]) == ("local", "process", True)
@@ -19,7 +19,7 @@ def test_hosts_tell_what_they_offer(api, host):
     assert found["members"] == 0
 
 
-def test_a_host_that_was_not_looked_at_says_so(api):
+def test_unchecked_host_has_unknown_usability(api):
     Host.objects.create(name="fresh", kind="docker")
 
     (found,) = api.found("/hosts/")["results"]
@@ -37,7 +37,7 @@ def test_hosts_count_their_members(api, create):
     assert counts == {"local": 3, "other": 0}
 
 
-def test_another_engine_is_accepted_by_a_program(api):
+def test_changed_engine_can_be_accepted(api):
     usable_host("rack")
     Host.objects.update(engine_id="one")
 
@@ -48,7 +48,7 @@ def test_another_engine_is_accepted_by_a_program(api):
     assert api.post("/hosts/none/accept-engine/").json()["code"] == "no_such_host"
 
 
-def test_a_check_shows_its_lines_as_they_arrive(api):
+def test_check_shows_results_as_they_arrive(api):
     check = Check.objects.create(spec={})
     path = f"/checks/{check.pk}/"
     assert api.found(path)["state"] == "queued"

@@ -10,10 +10,12 @@ PATH = "/clusters/shop/members/etcd2/replace/"
 
 @pytest.fixture
 def shop(host):
-    return builders.observed(builders.cluster_row("shop", host=host), lost=["etcd2"])
+    return builders.record_observations(
+        builders.cluster_row("shop", host=host), lost=["etcd2"]
+    )
 
 
-def test_a_dry_run_answers_the_plan_and_changes_nothing(api, shop):
+def test_dry_run_returns_the_plan_and_changes_nothing(api, shop):
     answer = api.post(f"{PATH}?dry_run=true")
     found = answer.json()
     assert answer.status_code == 200
@@ -29,13 +31,13 @@ def test_a_dry_run_answers_the_plan_and_changes_nothing(api, shop):
     assert not Operation.objects.exists()
 
 
-def test_it_is_accepted_once_for_each_key(api, shop):
+def test_replace_is_idempotent_per_key(api, shop):
     answers = [api.post(PATH, {}, Idempotency_Key="k") for _ in range(2)]
     assert [answer.status_code for answer in answers] == [202, 202]
     assert Operation.objects.get().kind == "replace"
 
 
-def test_one_that_is_not_lost_needs_its_code(api, shop):
+def test_replacing_a_healthy_member_requires_accept(api, shop):
     path = "/clusters/shop/members/etcd1/replace/"
     Cluster.objects.get().members.filter(name="etcd2").update(role="proxy")
     refused = api.post(path).json()
@@ -44,7 +46,7 @@ def test_one_that_is_not_lost_needs_its_code(api, shop):
     assert api.post(path, {"accept": ["member_not_lost"]}).status_code == 202
 
 
-def test_what_the_panel_does_by_itself_is_changed_alone_or_together(api, shop):
+def test_automation_settings_change_alone_or_together(api, shop):
     path = "/clusters/shop/"
     found = api.send("PATCH", path, {"replace_after": 15}).json()
     assert (found["replace_after"], found["hands_off"]) == (15, False)
@@ -53,7 +55,7 @@ def test_what_the_panel_does_by_itself_is_changed_alone_or_together(api, shop):
 
 
 @pytest.mark.parametrize("minutes", [0, 1441, -1])
-def test_other_minutes_are_refused(api, shop, minutes):
+def test_out_of_range_replace_after_is_rejected(api, shop, minutes):
     answer = api.send("PATCH", "/clusters/shop/", {"replace_after": minutes})
     assert answer.status_code == 400
     assert answer.json()["errors"]["replace_after"][0]["code"] == "minutes_invalid"
@@ -61,7 +63,7 @@ def test_other_minutes_are_refused(api, shop, minutes):
 
 
 @pytest.mark.parametrize("body", [{}, {"generation": 1}])
-def test_a_change_of_nothing_is_refused_as_ever(api, shop, body):
+def test_empty_patch_is_rejected(api, shop, body):
     answer = api.send("PATCH", "/clusters/shop/", body)
     assert answer.status_code == 400
     assert answer.json()["errors"]["hands_off"][0]["code"] == "required"

@@ -3,9 +3,9 @@
 import pytest
 
 from clusters.models import Place, PlaceCopy
-from tests.kept import keep
+from tests.kept import store_snapshot
 
-PLACES = "/places/"
+DESTINATIONS_PATH = "/places/"
 BUCKET = {
     "name": "offsite",
     "address": "s3://backups/etcd",
@@ -19,31 +19,31 @@ KEY = {"access_key": "id2", "secret_key": "new"}
 
 @pytest.fixture
 def offsite(api):
-    assert api.post(PLACES, BUCKET).status_code == 201
+    assert api.post(DESTINATIONS_PATH, BUCKET).status_code == 201
 
 
-def test_secrets_go_in_and_never_come_out(api, offsite):
-    found = api.get(f"{PLACES}offsite/")
+def test_secrets_are_write_only(api, offsite):
+    found = api.get(f"{DESTINATIONS_PATH}offsite/")
     assert found.json()["address"] == "s3://backups/etcd"
     assert found.json()["usable"] is None
-    for answer in (found, api.get(PLACES)):
+    for answer in (found, api.get(DESTINATIONS_PATH)):
         assert "canary" not in answer.content.decode()
     (place,) = Place.objects.values()
     assert "canary" not in str(place)
     assert Place.objects.get().secrets.secret_key == "canary-7c1e"
 
 
-def test_mistakes_stand_at_their_fields(api, offsite):
-    answer = api.post(PLACES, BUCKET)
+def test_invalid_input_is_a_field_error(api, offsite):
+    answer = api.post(DESTINATIONS_PATH, BUCKET)
     assert (answer.status_code, set(answer.json()["errors"])) == (400, {"name"})
-    answer = api.post(PLACES, {"name": "b", "address": "s3://backups"})
+    answer = api.post(DESTINATIONS_PATH, {"name": "b", "address": "s3://backups"})
     assert set(answer.json()["errors"]) == {"access_key", "secret_key"}
     assert Place.objects.count() == 1
 
 
-def test_a_key_is_replaced(api, offsite):
+def test_access_key_can_be_replaced(api, offsite):
     Place.objects.update(code="place_refused", failures=5)
-    answer = api.send("PATCH", f"{PLACES}offsite/", KEY)
+    answer = api.send("PATCH", f"{DESTINATIONS_PATH}offsite/", KEY)
     assert answer.status_code == 200
     place = Place.objects.get()
     assert (place.secrets.access_key, place.secrets.secret_key) == ("id2", "new")
@@ -51,15 +51,18 @@ def test_a_key_is_replaced(api, offsite):
     assert place.failures == 0  # it is tried at once
 
 
-def test_one_goes_only_by_its_name(api, offsite):
-    assert api.send("DELETE", f"{PLACES}offsite/").status_code == 400
-    assert api.send("DELETE", f"{PLACES}offsite/?confirm=offsite").status_code == 204
-    assert api.get(f"{PLACES}offsite/").status_code == 404
+def test_delete_requires_the_name_as_confirmation(api, offsite):
+    assert api.send("DELETE", f"{DESTINATIONS_PATH}offsite/").status_code == 400
+    assert (
+        api.send("DELETE", f"{DESTINATIONS_PATH}offsite/?confirm=offsite").status_code
+        == 204
+    )
+    assert api.get(f"{DESTINATIONS_PATH}offsite/").status_code == 404
 
 
-def test_a_snapshot_that_is_only_there_is_asked_back(api, offsite, settings, tmp_path):
+def test_remote_only_snapshot_can_be_fetched(api, offsite, settings, tmp_path):
     settings.PANEL_HOME = tmp_path
-    row = keep(tmp_path)
+    row = store_snapshot(tmp_path)
     assert api.post(f"/snapshots/{row.pk}/fetch/").json()["is_here"]
     type(row).objects.update(is_here=False)
     assert api.post(f"/snapshots/{row.pk}/fetch/").status_code == 404

@@ -7,7 +7,7 @@ from asgiref.sync import async_to_sync
 
 from clusters.models import Operation, Restriction, Snapshot
 from tests import builders
-from tests.kept import keep
+from tests.kept import store_snapshot
 
 
 @pytest.fixture
@@ -16,7 +16,7 @@ def home(settings, tmp_path):
     return tmp_path
 
 
-def test_one_is_taken_by_an_operation(api, docker):
+def test_taking_a_snapshot_starts_an_operation(api, docker):
     builders.cluster_row("a")
     answer = api.post("/clusters/a/snapshots/")
     assert answer.status_code == 202
@@ -24,10 +24,12 @@ def test_one_is_taken_by_an_operation(api, docker):
     assert api.post("/clusters/nobody/snapshots/").status_code == 404
 
 
-def test_those_of_a_cluster_and_all(api, home, docker):
+def test_snapshots_are_listed_per_cluster_and_globally(api, home, docker):
     cluster = builders.cluster_row("a")
-    mine = keep(home, cluster_uuid=str(cluster.pk))
-    former = keep(home, cluster_uuid="an-earlier-one-of-that-name", revision=7)
+    mine = store_snapshot(home, cluster_uuid=str(cluster.pk))
+    former = store_snapshot(
+        home, cluster_uuid="an-earlier-one-of-that-name", revision=7
+    )
     (found,) = api.found("/clusters/a/snapshots/")["results"]
     assert (found["id"], found["is_there"]) == (str(mine.pk), True)
     everything = api.found("/snapshots/?limit=1")
@@ -35,37 +37,37 @@ def test_those_of_a_cluster_and_all(api, home, docker):
     assert not api.found(f"/snapshots/{former.pk}/")["is_there"]
 
 
-def test_the_file_is_what_was_kept(api, home):
-    row = keep(home)
+def test_download_matches_the_stored_file(api, home):
+    row = store_snapshot(home)
     answer = api.get(f"/snapshots/{row.pk}/file/")
     assert answer.headers["Content-Length"] == str(row.size)
     name = "a-2026-12-18T14-00-00Z-r1.db"
     assert answer.headers["Content-Disposition"] == f'attachment; filename="{name}"'
-    content = async_to_sync(whole)(answer.streaming_content)
+    content = async_to_sync(read_all)(answer.streaming_content)
     assert hashlib.sha256(content).hexdigest() == row.manifest["sha256"]
 
 
-async def whole(pieces):
+async def read_all(pieces):
     return b"".join([piece async for piece in pieces])
 
 
-def test_a_file_on_another_machine_is_told(api, home, settings):
-    row = keep(home)
+def test_file_on_another_machine_is_not_found(api, home, settings):
+    row = store_snapshot(home)
     settings.PANEL_HOME = home / "elsewhere"
     answer = api.get(f"/snapshots/{row.pk}/file/")
     assert (answer.status_code, answer.json()["code"]) == (404, "snapshot_elsewhere")
 
 
-def test_who_may_only_look_gets_no_data(api, home, user):
-    row = keep(home)
+def test_viewer_cannot_download_a_snapshot(api, home, user):
+    row = store_snapshot(home)
     Restriction.objects.create(user=user)
     answer = api.get(f"/snapshots/{row.pk}/file/")
     assert (answer.status_code, answer.json()["code"]) == (403, "only_looks")
     assert "all of a cluster's data" in answer.json()["detail"]
 
 
-def test_pinned_and_deleted(api, home):
-    row = keep(home)
+def test_snapshot_can_be_pinned_and_deleted(api, home):
+    row = store_snapshot(home)
     answer = api.send("PATCH", f"/snapshots/{row.pk}/", {"pinned": True})
     assert answer.json()["pinned"] is True
     wrong = api.send("PATCH", f"/snapshots/{row.pk}/", {"pinned": "perhaps"})
@@ -85,7 +87,9 @@ def test_the_schedule_is_shown_and_changed(api, home, docker):
     assert wrong["errors"]["hours"][0]["code"] == "hours_invalid"
     for day in (1, 2):
         taken_at = f"2026-12-0{day}T00:00:00Z"
-        keep(home, cluster_uuid=str(cluster.pk), taken_at=taken_at, reason="scheduled")
+        store_snapshot(
+            home, cluster_uuid=str(cluster.pk), taken_at=taken_at, reason="scheduled"
+        )
     refused = api.send("PATCH", path, {"hourly": 1}).json()
     (found,) = refused["errors"]["hourly"]
     assert (found["code"], found["can_accept"]) == ("snapshots_go", True)
@@ -95,9 +99,9 @@ def test_the_schedule_is_shown_and_changed(api, home, docker):
     assert api.send("PATCH", path, {"hours": None}).json()["hours"] is None
 
 
-def test_one_is_tried_and_restored(api, home, docker):
+def test_snapshot_can_be_verified_and_restored(api, home, docker):
     cluster = builders.cluster_row("a")
-    row = keep(home, cluster_uuid=str(cluster.pk))
+    row = store_snapshot(home, cluster_uuid=str(cluster.pk))
     tried = api.post(f"/snapshots/{row.pk}/prove/")
     assert tried.status_code == 202
     Operation.objects.all().delete()

@@ -5,7 +5,7 @@ import pytest
 from clusters.core.meeting import StoreAccess
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
-from tests.api.test_errors import problem
+from tests.api.test_errors import assert_problem
 
 STORES = "/discovery/stores/"
 MANAGED = {"name": "meet", "protocol": "v2", "host": "local"}
@@ -20,7 +20,7 @@ def external(db):
     )
 
 
-def test_one_that_the_panel_runs_begins_with_an_operation(api, host):
+def test_managed_store_starts_an_operation(api, host):
     answer = api.post(STORES, {**MANAGED, "client_port": 23790, "peer_port": 23800})
 
     assert answer.status_code == 202
@@ -40,12 +40,12 @@ def test_one_that_the_panel_runs_begins_with_an_operation(api, host):
     assert found["usable"] is None
 
 
-def test_a_host_that_is_left_out_is_chosen(api, host):
+def test_omitted_host_is_chosen_automatically(api, host):
     assert api.post(STORES, {"name": "meet"}).json()["hosts"] == ["local"]
     assert api.found(f"{STORES}meet/")["host"] == "local"
 
 
-def test_asking_twice_with_one_key_makes_one(api, host):
+def test_same_key_creates_one_store(api, host):
     first, again = (
         api.post(STORES, MANAGED, Idempotency_Key="k").json() for _ in range(2)
     )
@@ -54,7 +54,7 @@ def test_asking_twice_with_one_key_makes_one(api, host):
     assert Store.objects.count() == 1
 
 
-def test_one_that_is_there_is_remembered_at_once(api):
+def test_external_store_is_saved_immediately(api):
     answer = api.post(STORES, {**EXTERNAL, "panel_url": "https://127.0.0.1:2379"})
 
     assert answer.status_code == 201
@@ -68,20 +68,20 @@ def test_one_that_is_there_is_remembered_at_once(api):
     assert api.found("/operations/")["results"] == []
 
 
-def test_fields_of_both_kinds_are_refused_each_at_its_field(api, host):
+def test_mixing_managed_and_external_fields_is_a_field_error(api, host):
     body = {**EXTERNAL, "host": "local", "anonymous": True}
 
-    errors = problem(api.post(STORES, body), 400, "invalid")["errors"]
+    errors = assert_problem(api.post(STORES, body), 400, "invalid")["errors"]
 
     assert errors.keys() == {"host", "anonymous"}
     assert errors["host"][0]["code"] == "store_mixed"
     assert not Store.objects.exists()
 
 
-def test_a_login_without_an_address_is_refused_there(api, host):
+def test_credentials_without_a_url_are_rejected(api, host):
     body = {**MANAGED, "user": "panel", "password": CANARY}
 
-    errors = problem(api.post(STORES, body), 400, "invalid")["errors"]
+    errors = assert_problem(api.post(STORES, body), 400, "invalid")["errors"]
 
     assert errors.keys() == {"member_url", "host"}
 
@@ -105,7 +105,7 @@ def test_a_login_without_an_address_is_refused_there(api, host):
         ({**EXTERNAL, "protocol": "v2", "user": "a", "password": "b"}, "user"),
     ],
 )
-def test_what_is_wrong_stands_at_its_field(api, host, body, field):
+def test_invalid_input_is_a_field_error(api, host, body, field):
     answer = api.post(STORES, body)
 
     assert answer.status_code == 400
@@ -113,15 +113,15 @@ def test_what_is_wrong_stands_at_its_field(api, host, body, field):
     assert not Store.objects.exists()
 
 
-def test_a_name_is_taken_once_among_stores_and_clusters(api, create, external):
+def test_stores_and_clusters_share_one_namespace(api, create, external):
     create("shop").end("succeeded")
 
     for body in ({**MANAGED, "name": "shop"}, EXTERNAL):
-        errors = problem(api.post(STORES, body), 400, "name_taken")["errors"]
+        errors = assert_problem(api.post(STORES, body), 400, "name_taken")["errors"]
         assert errors.keys() == {"name"}
 
 
-def test_what_a_store_is_logged_in_with_never_comes_back(api, host):
+def test_store_credentials_are_never_returned(api, host):
     secret = {name: f"{CANARY}-{name}" for name in ("user", "password", "ca", "cert")}
     secret["key"] = f"{CANARY}-key"
     wrong = {**EXTERNAL, **secret, "name": "A B", "skip_verify": CANARY}
@@ -149,7 +149,7 @@ def test_what_a_store_is_logged_in_with_never_comes_back(api, host):
     assert api.found(STORES)["results"][0]["has_login"]
 
 
-def test_what_was_seen_of_a_store_is_told(api, external):
+def test_store_list_includes_the_health_check_result(api, external):
     facts = {"code": "store_silent", "reason": say("No answer.").as_json()}
     Observation.keep("unusable", facts, store=external)
 
@@ -159,7 +159,7 @@ def test_what_was_seen_of_a_store_is_told(api, external):
     assert found["reason"] == "No answer."
 
 
-def test_its_tokens_can_be_opened_to_anybody(api, create_managed):
+def test_anonymous_access_can_be_toggled(api, create_managed):
     for wanted in (True, False):
         answer = api.send("PATCH", f"{STORES}meet/", {"anonymous": wanted})
         assert answer.json()["anonymous"] is wanted
@@ -173,15 +173,15 @@ def create_managed(api, host):
     Observation.keep("usable", {"version": "3.5.36"}, store=Store.objects.get())
 
 
-def test_a_look_is_asked_of_a_worker(api, external):
+def test_health_check_can_be_requested(api, external):
     answer = api.post(f"{STORES}ours/look/")
 
     assert answer.status_code == 202
     assert answer.json()["name"] == "ours"
 
 
-def test_one_that_the_panel_runs_goes_like_a_cluster(api, create_managed):
-    problem(api.send("DELETE", f"{STORES}meet/"), 400, "not_confirmed")
+def test_deleting_a_managed_store_starts_an_operation(api, create_managed):
+    assert_problem(api.send("DELETE", f"{STORES}meet/"), 400, "not_confirmed")
 
     answer = api.send("DELETE", f"{STORES}meet/?confirm=meet")
 
@@ -190,32 +190,32 @@ def test_one_that_the_panel_runs_goes_like_a_cluster(api, create_managed):
     assert Store.objects.exists()
 
 
-def test_one_that_was_named_is_forgotten_at_once(api, external):
+def test_external_store_is_removed_immediately(api, external):
     answer = api.send("DELETE", f"{STORES}ours/?confirm=ours")
 
     assert (answer.status_code, answer.content) == (204, b"")
     assert not Store.objects.exists()
-    problem(api.get(f"{STORES}ours/"), 404, "no_such_store")
+    assert_problem(api.get(f"{STORES}ours/"), 404, "no_such_store")
 
 
-def test_one_is_kept_while_members_register_there(api, create, create_managed):
+def test_store_in_use_by_a_bootstrap_cannot_be_deleted(api, create, create_managed):
     create("shop")
     Cluster.objects.filter(name="shop").update(ticket={"store": "meet"})
 
     answer = api.send("DELETE", f"{STORES}meet/?confirm=meet")
 
-    found = problem(answer, 409, "store_needed")
+    found = assert_problem(answer, 409, "store_needed")
     assert found["clusters"] == ["shop"]
     assert api.found(f"{STORES}meet/")["needed_by"] == ["shop"]
 
 
 @pytest.mark.parametrize("name", ["nix", "A%20B", "x" * 60])
 @pytest.mark.parametrize(("method", "more"), [("GET", ""), ("POST", "look/")])
-def test_a_store_that_is_not_there(api, name, method, more):
-    problem(api.send(method, f"{STORES}{name}/{more}"), 404, "no_such_store")
+def test_unknown_store_is_not_found(api, name, method, more):
+    assert_problem(api.send(method, f"{STORES}{name}/{more}"), 404, "no_such_store")
 
 
-def test_a_fresh_token_can_be_burnt_once(api, create_managed):
+def test_unused_token_can_be_revoked_only_once(api, create_managed):
     token = DiscoveryToken.objects.create(
         mode="discovery_v2", store=Store.objects.get(), place="meet", size=3
     )
@@ -225,10 +225,10 @@ def test_a_fresh_token_can_be_burnt_once(api, create_managed):
     burnt = api.post(f"{path}burn/")
 
     assert (burnt.status_code, burnt.json()["state"]) == (200, "burnt")
-    problem(api.post(f"{path}burn/"), 409, "token_not_fresh")
+    assert_problem(api.post(f"{path}burn/"), 409, "token_not_fresh")
 
 
-def test_tokens_come_in_pages_newest_first(api, create_managed, external):
+def test_tokens_are_paginated_newest_first(api, create_managed, external):
     store = Store.objects.get(name="meet")
     made = [
         DiscoveryToken.objects.create(
@@ -249,12 +249,12 @@ def test_tokens_come_in_pages_newest_first(api, create_managed, external):
     ]
     assert api.found("/discovery/tokens/?store=ours")["results"] == []
     gone = "/discovery/tokens/?before=00000000-0000-0000-0000-000000000001"
-    problem(api.get(gone), 400, "no_such_token")
+    assert_problem(api.get(gone), 400, "no_such_token")
     unknown = "/discovery/tokens/00000000-0000-0000-0000-000000000001/"
-    problem(api.get(unknown), 404, "no_such_token")
+    assert_problem(api.get(unknown), 404, "no_such_token")
 
 
-def test_the_grid_says_which_mode_goes_with_which_release(api):
+def test_mode_matrix_lists_the_supported_releases(api):
     cells = api.found("/discovery/modes/")["results"]
 
     refused = {(c["mode"], c["version"][:3]): c["code"] for c in cells if c["code"]}

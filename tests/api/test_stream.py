@@ -17,8 +17,8 @@ from django.test import Client
 from clusters import wakeup
 from clusters.api import stream
 from clusters.models import ApiToken, Operation
-from tests.api.serving import Broker, Web, follow, in_threads
-from tests.api.test_operations import plan
+from tests.api.serving import Broker, WebServer, follow, in_threads
+from tests.api.test_operations import add_steps
 from tests.ports import free_port
 
 pytestmark = pytest.mark.django_db(transaction=True)
@@ -34,7 +34,7 @@ def broker():
 @pytest.fixture(scope="module")
 def web(django_db_setup, django_db_blocker, broker):
     with django_db_blocker.unblock():
-        web = Web(broker.url).start()
+        web = WebServer(broker.url).start()
     yield web
     web.stop()
 
@@ -43,7 +43,7 @@ def web(django_db_setup, django_db_blocker, broker):
 def lonely_web(django_db_setup, django_db_blocker):
     """A web process whose broker is away."""
     with django_db_blocker.unblock():
-        web = Web(f"redis://127.0.0.1:{free_port()}/0").start()
+        web = WebServer(f"redis://127.0.0.1:{free_port()}/0").start()
     yield web
     web.stop()
 
@@ -73,7 +73,7 @@ def eventually(true, seconds=60.0):
         wait(0.05)
 
 
-def write_and_ring(log, count, pause):
+def write_and_announce(log, count, pause):
     """Be the worker: lines in bursts, then the end."""
     for number in range(count):
         log.write(*(f"line {number}.{n}" for n in range(random.choice((1, 1, 3)))))
@@ -103,7 +103,7 @@ def later(seconds, call):
 # The whole log
 
 
-def test_what_is_over_is_told_whole_and_the_stream_closes(web, log, token):
+def test_finished_operation_streams_all_lines_and_closes(web, log, token):
     log.write(*map(str, range(1200)))  # more than one slice
     log.end()
     log.operation.cluster.delete()
@@ -119,21 +119,24 @@ def test_what_is_over_is_told_whole_and_the_stream_closes(web, log, token):
     assert {each.number for each in told if each.kind != "line"} == {None}
 
 
-class Always:
+class AlwaysAuthorized:
     """Access that holds."""
 
     def holds(self):
         return True
 
 
-def test_what_is_over_is_not_looked_at_once_more(log, monkeypatch):
+def test_finished_operation_closes_without_waiting_for_a_poll(log, monkeypatch):
     for pause in ("LOOK_SECONDS", "LOOK_WITHOUT_BELL_SECONDS"):
         monkeypatch.setattr(stream, pause, 60.0)
     log.end()
 
     async def read():
         return [
-            part async for part in stream.stream_events(log.operation.pk, 0, Always())
+            part
+            async for part in stream.stream_events(
+                log.operation.pk, 0, AlwaysAuthorized()
+            )
         ]
 
     began = time.monotonic()
@@ -144,7 +147,7 @@ def test_what_is_over_is_not_looked_at_once_more(log, monkeypatch):
 
 
 @pytest.mark.parametrize("way", ["header", "query", "both"])
-def test_a_stream_goes_on_after_a_line(web, log, token, way):
+def test_stream_resumes_after_the_given_line(web, log, token, way):
     log.write(*map(str, range(9)))
     log.end()
     headers = {} if way == "query" else {"Last_Event_ID": "7"}
@@ -154,16 +157,14 @@ def test_a_stream_goes_on_after_a_line(web, log, token, way):
         assert opened.lines() == [8, 9, 10]
 
 
-def test_a_stream_after_the_last_line_is_told_only_the_end(web, log, token):
+def test_stream_past_the_last_line_sends_only_the_end(web, log, token):
     log.end()
 
     with web.stream(log, token, Last_Event_ID="99") as opened:
         assert [told.kind for told in opened] == ["progress", "end"]
 
 
-def test_every_line_comes_once_and_in_order_to_all_who_come_and_go(
-    web, log, token, bell
-):
+def test_reconnecting_readers_get_each_line_once_and_in_order(web, log, token, bell):
     random.seed(7)
     readers = [
         partial(follow, web, log, token, rest=random.Random(n) if n % 2 else None)
@@ -171,7 +172,7 @@ def test_every_line_comes_once_and_in_order_to_all_who_come_and_go(
     ]
 
     _, *told = in_threads(
-        partial(write_and_ring, log, 150, 0.03),
+        partial(write_and_announce, log, 150, 0.03),
         *(partial(later, random.random() * 2, read) for read in readers),
     )
 
@@ -181,10 +182,10 @@ def test_every_line_comes_once_and_in_order_to_all_who_come_and_go(
         assert numbers == [*range(1, last + 1)]
 
 
-def test_fifty_readers_see_the_same(web, log, token, bell):
+def test_fifty_readers_get_the_same_lines(web, log, token, bell):
     readers = [partial(follow, web, log, token) for _ in range(50)]
 
-    _, *told = in_threads(partial(write_and_ring, log, 20, 0.05), *readers)
+    _, *told = in_threads(partial(write_and_announce, log, 20, 0.05), *readers)
 
     last = Operation.objects.get().last_event
     assert told == [[*range(1, last + 1)]] * 50
@@ -226,8 +227,8 @@ def test_a_line_arrives_within_milliseconds(web, log, token, bell, capsys):
     assert p50 < 250  # a tenth of it on an idle machine
 
 
-def test_progress_is_told_when_a_step_changes_and_not_for_a_line(web, log, token, bell):
-    plan(log)
+def test_progress_is_sent_for_step_changes_not_for_lines(web, log, token, bell):
+    add_steps(log)
 
     with web.stream(log, token) as opened:
         events = iter(opened)
@@ -255,11 +256,12 @@ def test_progress_is_told_when_a_step_changes_and_not_for_a_line(web, log, token
 # Without a broker
 
 
-def test_without_a_broker_every_line_comes_all_the_same(lonely_web, log, token):
+def test_all_lines_arrive_without_a_broker(lonely_web, log, token):
     began = time.monotonic()
 
     _, told = in_threads(
-        partial(write_and_ring, log, 20, 0.1), partial(follow, lonely_web, log, token)
+        partial(write_and_announce, log, 20, 0.1),
+        partial(follow, lonely_web, log, token),
     )
 
     last = Operation.objects.get().last_event
@@ -267,11 +269,11 @@ def test_without_a_broker_every_line_comes_all_the_same(lonely_web, log, token):
     assert time.monotonic() - began < 10
 
 
-def test_a_broker_that_goes_and_comes_loses_nothing(log, token, monkeypatch):
+def test_broker_restart_loses_no_lines(log, token, monkeypatch):
     broker = Broker().start()
     monkeypatch.setattr(current_app.conf, "broker_url", broker.url)
     wakeup._reset_after_fork()
-    web = Web(broker.url).start()
+    web = WebServer(broker.url).start()
     try:
         with web.stream(log, token) as opened:
             opened.until(1)
@@ -282,7 +284,7 @@ def test_a_broker_that_goes_and_comes_loses_nothing(log, token, monkeypatch):
             assert told[-1].number == number
 
             broker.start()
-            eventually(lambda: _fast(opened, log))
+            eventually(lambda: _arrives_by_notification(opened, log))
             log.end()
             assert [each.kind for each in opened][-1] == "end"
     finally:
@@ -291,7 +293,7 @@ def test_a_broker_that_goes_and_comes_loses_nothing(log, token, monkeypatch):
         wakeup._reset_after_fork()
 
 
-def _fast(opened, log):
+def _arrives_by_notification(opened, log):
     """Does a line come by the bell, sooner than by a look?"""
     number = log.write("is it back?")
     began = time.monotonic()
@@ -303,14 +305,14 @@ def _fast(opened, log):
 # Who may look, and for how long
 
 
-def test_without_a_login_there_is_no_stream(web, log):
+def test_stream_requires_authentication(web, log):
     with web.stream(log) as opened:
         assert opened.answer.status == 401
         assert opened.answer.headers["Content-Type"] == "application/problem+json"
 
 
 @pytest.mark.parametrize("given", ["x", "-1", "1.5", str(2**31), "9" * 5000])
-def test_a_last_line_that_is_no_number_is_refused(web, log, token, given):
+def test_invalid_last_event_id_is_rejected(web, log, token, given):
     with web.stream(log, token, Last_Event_ID=given) as opened:
         assert opened.answer.status == 400
 
@@ -349,9 +351,7 @@ def session_of(user):
         ("session", _change_password),
     ],
 )
-def test_a_stream_ends_when_its_reader_may_no_longer(
-    web, log, user, token, how, end_access
-):
+def test_stream_ends_when_access_is_revoked(web, log, user, token, how, end_access):
     headers = {} if how == "token" else {"Cookie": session_of(user)}
     with web.stream(log, token if how == "token" else None, **headers) as opened:
         assert opened.answer.status == 200
@@ -367,7 +367,7 @@ def test_a_stream_ends_when_its_reader_may_no_longer(
 # What an open stream costs
 
 
-def test_waiting_streams_hold_no_connection_to_the_database(web, log, token):
+def test_idle_streams_hold_no_database_connection(web, log, token):
     streams = [web.stream(log, token) for _ in range(20)]
     try:
         for opened in streams:
@@ -385,7 +385,7 @@ def test_waiting_streams_hold_no_connection_to_the_database(web, log, token):
     assert max(held) <= 4  # the two that look, each perhaps with its journal
 
 
-def test_a_stream_ends_at_once_when_its_reader_goes(web, log, token):
+def test_stream_ends_when_the_client_disconnects(web, log, token):
     streams = [web.stream(log, token) for _ in range(10)]
     for opened in streams:
         opened.until(1)
@@ -398,13 +398,13 @@ def test_a_stream_ends_at_once_when_its_reader_goes(web, log, token):
     eventually(lambda: web.threads() <= streaming - 8, stream.PING_SECONDS - 3)
 
 
-def test_in_silence_a_comment_keeps_the_line_open(log, monkeypatch):
+def test_idle_stream_sends_a_keepalive_comment(log, monkeypatch):
     monkeypatch.setattr(stream, "PING_SECONDS", 0.2)
     monkeypatch.setattr(stream, "POLL_WITHOUT_BROKER_SECONDS", 0.1)
 
     async def read():
         parts = []
-        opened = stream.stream_events(log.operation.pk, 0, Always())
+        opened = stream.stream_events(log.operation.pk, 0, AlwaysAuthorized())
         async for part in opened:
             parts.append(part)
             if part.startswith(b":"):
@@ -421,7 +421,7 @@ def test_in_silence_a_comment_keeps_the_line_open(log, monkeypatch):
     assert stream.LISTENER.count == 0
 
 
-def test_asking_for_the_headers_alone_opens_no_stream(api, log):
+def test_head_request_opens_no_stream(api, log):
     answer = api.client.head(
         f"/api/v1{log.path}/events/", headers={"Accept": "text/event-stream"}
     )
@@ -431,7 +431,7 @@ def test_asking_for_the_headers_alone_opens_no_stream(api, log):
     assert answer.headers["X-Accel-Buffering"] == "no"
 
 
-def test_streams_beyond_all_bounds_are_put_off(api, log, monkeypatch):
+def test_too_many_streams_return_429(api, log, monkeypatch):
     monkeypatch.setattr("clusters.api.events.MAX_STREAMS", 0)
 
     answer = api.get(f"{log.path}/events/", Accept="text/event-stream")

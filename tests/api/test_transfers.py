@@ -9,7 +9,7 @@ import yaml
 from clusters.core.observed import HostFacts
 from clusters.models import Cluster, Host, Observation, Operation
 from tests import secrets
-from tests.api.test_errors import problem
+from tests.api.test_errors import assert_problem
 
 MEMBER = """
   {name}:
@@ -54,7 +54,7 @@ def engine(db):
 # Out
 
 
-def test_a_compose_file_is_a_download(api, create):
+def test_compose_export_is_a_download(api, create):
     create("shop")
 
     answer = api.get("/clusters/shop/export/")
@@ -73,7 +73,7 @@ def test_a_compose_file_is_a_download(api, create):
         ("zone", "text/plain", "shop.internal.zone"),
     ],
 )
-def test_every_form_of_one_file_has_its_name(api, create, form, media, file):
+def test_single_file_exports_have_a_filename(api, create, form, media, file):
     create("shop")
 
     answer = api.get(f"/clusters/shop/export/?format={form}")
@@ -83,7 +83,7 @@ def test_every_form_of_one_file_has_its_name(api, create, form, media, file):
     assert b"etcd1" in answer.content
 
 
-def test_several_files_are_a_zip_and_the_same_one_twice(api, create):
+def test_multi_file_export_is_a_reproducible_zip(api, create):
     create("shop")
 
     answer, again = (api.get("/clusters/shop/export/?format=systemd") for _ in "12")
@@ -99,7 +99,7 @@ def test_several_files_are_a_zip_and_the_same_one_twice(api, create):
     assert packed == files
 
 
-def test_with_json_one_file_has_its_name_too(api, create):
+def test_json_export_includes_the_filename(api, create):
     create("shop")
 
     answer = api.get("/clusters/shop/export/", Accept="application/json")
@@ -108,19 +108,19 @@ def test_with_json_one_file_has_its_name_too(api, create):
     assert answer.json()["files"].keys() == {"compose.yml"}
 
 
-def test_a_form_or_a_cluster_that_is_none(api, create):
+def test_unknown_format_or_cluster_is_rejected(api, create):
     create("shop")
 
-    errors = problem(api.get("/clusters/shop/export/?format=x"), 400, "invalid")
+    errors = assert_problem(api.get("/clusters/shop/export/?format=x"), 400, "invalid")
     assert errors["errors"].keys() == {"format"}
     for name in ("nix", "A%20B"):
-        problem(api.get(f"/clusters/{name}/export/"), 404, "no_such_cluster")
+        assert_problem(api.get(f"/clusters/{name}/export/"), 404, "no_such_cluster")
 
 
 # In
 
 
-def test_a_file_becomes_a_cluster(api, engine):
+def test_import_creates_a_cluster(api, engine):
     answer = api.post("/clusters/import/", body())
 
     assert answer.status_code == 202, answer.content
@@ -135,7 +135,7 @@ def test_a_file_becomes_a_cluster(api, engine):
     ]
 
 
-def test_a_file_may_be_pasted_with_what_stood_around_it(api, engine):
+def test_import_tolerates_text_around_a_pasted_file(api, engine):
     text = compose().replace("  image", "\u00a0\u00a0image").replace("\n", "\r\n")
     pasted = f"The file:\r\n```yaml\r\n\ufeff{text}```\r\n"
 
@@ -144,9 +144,7 @@ def test_a_file_may_be_pasted_with_what_stood_around_it(api, engine):
     assert answer.status_code == 202, answer.content
 
 
-def test_variables_come_from_a_env_file_of_which_the_rest_is_forgotten(
-    api, engine, caplog
-):
+def test_env_file_supplies_variables_and_is_not_stored(api, engine, caplog):
     caplog.set_level("DEBUG")
     sent = body() | {"compose": secrets.SERVICES, "env_file": secrets.ENV_FILE}
 
@@ -166,7 +164,7 @@ def test_variables_come_from_a_env_file_of_which_the_rest_is_forgotten(
     assert secrets.PASSWORD not in shown + secrets.everything_stored() + caplog.text
 
 
-def test_twice_with_one_key_is_once(api, engine):
+def test_import_is_idempotent_per_key(api, engine):
     first, again = (
         api.post("/clusters/import/", body(), Idempotency_Key="k").json() for _ in "12"
     )
@@ -175,7 +173,7 @@ def test_twice_with_one_key_is_once(api, engine):
     assert Cluster.objects.count() == 1
 
 
-def test_a_dry_run_tells_what_it_understood_and_writes_no_definition(api, engine):
+def test_dry_run_reports_parsed_settings_and_creates_nothing(api, engine):
     answer = api.post("/clusters/import/?dry_run=true", body())
 
     found = answer.json()
@@ -189,7 +187,7 @@ def test_a_dry_run_tells_what_it_understood_and_writes_no_definition(api, engine
     assert (found["discovery"], found["needs_renewal"]) == ("keep", False)
 
 
-def test_the_request_of_a_dry_run_makes_the_same(api, engine):
+def test_dry_run_request_reproduces_the_plan(api, engine):
     found = api.post("/clusters/import/?dry_run=true", body()).json()
 
     plan = api.post("/clusters/?dry_run=true", found["request"]).json()
@@ -197,14 +195,14 @@ def test_the_request_of_a_dry_run_makes_the_same(api, engine):
     assert plan["fingerprint"] == found["plan"]["fingerprint"]
 
 
-def test_a_host_that_is_left_out_is_chosen_and_told(api, engine):
+def test_omitted_host_is_chosen_and_reported(api, engine):
     found = api.post("/clusters/import/?dry_run=true", body(hosts=[])).json()
     assert found["request"]["hosts"] == ["engine"]
 
     assert api.post("/clusters/import/", body(hosts=[])).json()["hosts"] == ["engine"]
 
 
-def test_what_was_exported_is_understood_again(api, engine):
+def test_exported_file_can_be_imported(api, engine):
     api.post("/clusters/import/", body())
     Operation.objects.update(state="succeeded")
     text = api.get("/clusters/shop/export/").content.decode()
@@ -217,7 +215,7 @@ def test_what_was_exported_is_understood_again(api, engine):
     assert found["request"]["bootstrap"] == "static"
 
 
-def test_a_dry_run_tells_what_stands_in_the_way_beside_what_it_understood(api, engine):
+def test_dry_run_reports_problems_with_the_parsed_settings(api, engine):
     found = api.post("/clusters/import/?dry_run=true", body(PUBLIC)).json()
 
     assert found["problems"]
@@ -238,7 +236,7 @@ def test_a_used_or_unset_token_can_be_renewed(api, engine):
 
 
 @pytest.mark.parametrize("text", ["", "services: [", "services: {}", "hello"])
-def test_a_text_that_is_no_compose_file_is_refused_at_its_field(api, engine, text):
+def test_invalid_compose_file_is_a_field_error(api, engine, text):
     answer = api.post("/clusters/import/", body() | {"compose": text})
 
     assert answer.status_code == 400
@@ -256,7 +254,7 @@ def test_a_text_that_is_no_compose_file_is_refused_at_its_field(api, engine, tex
         ({"size": 3}, "size"),
     ],
 )
-def test_what_is_wrong_beside_the_file_stands_at_its_field(api, engine, wrong, field):
+def test_invalid_import_setting_is_a_field_error(api, engine, wrong, field):
     answer = api.post("/clusters/import/", body() | wrong)
 
     assert answer.status_code == 400
@@ -264,11 +262,11 @@ def test_what_is_wrong_beside_the_file_stands_at_its_field(api, engine, wrong, f
     assert not Cluster.objects.exists()
 
 
-def test_there_is_no_cluster_of_this_name(api):
-    problem(api.get("/clusters/import/"), 405, "method_not_allowed")
+def test_import_path_is_not_treated_as_a_cluster_name(api):
+    assert_problem(api.get("/clusters/import/"), 405, "method_not_allowed")
 
 
-def test_one_of_several_clusters_is_chosen_by_a_service(api, docker):
+def test_service_selects_one_of_several_clusters(api, docker):
     one = "{image: 'quay.io/coreos/etcd:v3.6.17'}"
     compose = f"services: {{a: {one}, b: {one}}}"
     body = {"compose": compose, "name": "x", "service": "b"}

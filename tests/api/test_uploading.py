@@ -14,7 +14,7 @@ def home(settings, tmp_path):
     return tmp_path
 
 
-def test_the_answer_is_the_snapshot(api):
+def test_upload_returns_the_snapshot(api):
     answer = api.post("/snapshots/?name=shop", sample())
     told = answer.json()
     assert answer.status_code == 201, told
@@ -34,7 +34,7 @@ def test_the_answer_is_the_snapshot(api):
         ("/snapshots/?nme=a", sample(), "nme", "unknown_field"),
     ],
 )
-def test_a_refusal_stands_at_its_field(api, home, path, content, field, code):
+def test_invalid_upload_is_a_field_error(api, home, path, content, field, code):
     answer = api.post(path, content)
     assert answer.status_code == 400
     (problem,) = answer.json()["errors"][field]
@@ -43,13 +43,13 @@ def test_a_refusal_stands_at_its_field(api, home, path, content, field, code):
     assert not list(home.rglob("data"))
 
 
-def test_who_may_only_look_uploads_nothing(api, user):
+def test_viewer_cannot_upload(api, user):
     Restriction.objects.create(user=user)
     answer = api.post("/snapshots/", sample())
     assert (answer.status_code, answer.json()["code"]) == (403, "only_looks")
 
 
-def test_a_new_cluster_takes_a_version_size_ports_and_options(api, docker):
+def test_restore_as_new_accepts_version_size_ports_and_options(api, docker):
     row = api.post("/snapshots/", sample("3.5")).json()
     path = f"/snapshots/{row['id']}/restore/"
     body = {

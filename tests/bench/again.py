@@ -6,13 +6,13 @@ from collections.abc import Callable
 from typing import Any
 
 from clusters.core.errors import BackendError
-from tests.bench.rest import PATIENCE
+from tests.bench.rest import TIMEOUT
 
 PAUSE = 0.05
 
 
-def again(call: Callable[[], Any]) -> Any:
-    ends = time.monotonic() + PATIENCE
+def retry_call(call: Callable[[], Any]) -> Any:
+    ends = time.monotonic() + TIMEOUT
     while True:
         try:
             return call()

@@ -14,7 +14,7 @@ STORES = "discovery/stores"
 REFERENCE = " (reference)"
 
 
-class Creates:
+class TimedCreates:
     """What is made here is gone again before the next is timed."""
 
     def __init__(self, door: Door, host: str, version: str) -> None:
@@ -25,7 +25,7 @@ class Creates:
     def timed(self, body: dict[str, Any]) -> Timed:
         """Submit to the end on the stream, and the seconds of its steps."""
         took, operation = self.door.timed("/clusters/", body)
-        parts = spans(self.door.rest.get(f"/operations/{operation}/"))
+        parts = step_durations(self.door.rest.get(f"/operations/{operation}/"))
         self.door.delete(body["name"])
         return took, parts
 
@@ -54,12 +54,12 @@ class Creates:
         }
         took, operation = self.door.timed(f"/{STORES}/", body)
         try:
-            yield took, spans(self.door.rest.get(f"/operations/{operation}/"))
+            yield took, step_durations(self.door.rest.get(f"/operations/{operation}/"))
         finally:
             self.door.delete(name, STORES)
 
 
-def spans(operation: dict[str, Any]) -> dict[str, float]:
+def step_durations(operation: dict[str, Any]) -> dict[str, float]:
     """Seconds from the first begin to the last end of each kind of step; kinds overlap.
 
     Before the first comes the plan, after the last the look at what was made.
@@ -80,7 +80,7 @@ def spans(operation: dict[str, Any]) -> dict[str, float]:
     }
 
 
-def in_steps(ours: str, theirs: str, parts: dict[str, float]) -> list[str]:
+def format_step_medians(ours: str, theirs: str, parts: dict[str, float]) -> list[str]:
     """A line for each side: the medians of its steps."""
     own = {kind: took for kind, took in parts.items() if REFERENCE not in kind}
     others = {
@@ -88,9 +88,9 @@ def in_steps(ours: str, theirs: str, parts: dict[str, float]) -> list[str]:
         for kind, took in parts.items()
         if kind.endswith(REFERENCE)
     }
-    return [f"{ours}: {_told(own)}", f"{theirs}: {_told(others)}"]
+    return [f"{ours}: {_format_steps(own)}", f"{theirs}: {_format_steps(others)}"]
 
 
-def _told(parts: dict[str, float]) -> str:
+def _format_steps(parts: dict[str, float]) -> str:
     steps = (f"{kind} {seconds * 1000:.0f}" for kind, seconds in parts.items())
     return f"{', '.join(steps)} ms"

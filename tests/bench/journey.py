@@ -17,7 +17,7 @@ EVERY = 0.01
 OWNED = "SELECT owner, fence FROM clusters_operation WHERE cluster_name = '{}'"
 
 
-class Journey:
+class TakeoverTimeline:
     """Looks at the operation's row, and at the file that goes when one is killed."""
 
     def __init__(

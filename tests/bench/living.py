@@ -12,13 +12,13 @@ from tests.bench.outcome import Outcome
 from tests.bench.rest import Door
 from tests.ports import free_ports
 from tests.up.panels import Panel
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 SIZE = 3
 PAUSE, PAUSE_OF_SCRIPT = "pause", "pause (reference)"
 
 
-class Living:
+class LiveClusterBenchmark:
     """A panel, and how many writes were answered and lost in all runs."""
 
     def __init__(self, panel: Panel, door: Door, version: str) -> None:
@@ -47,8 +47,8 @@ class Living:
         self.door.delete(name)
 
     @contextmanager
-    def writes(self, endpoints: list[str]) -> Iterator[Writes]:
-        with Writes(endpoints).going_on() as writes:
+    def writes(self, endpoints: list[str]) -> Iterator[ContinuousWriter]:
+        with ContinuousWriter(endpoints).going_on() as writes:
             yield writes
         self.written += len(writes.kept)
         self.missing += len(writes.missing(endpoints[0]))
@@ -58,7 +58,7 @@ class Living:
         return f"{self.written} writes meanwhile, {self.missing} lost"
 
 
-def above(
+def overhead_outcome(
     figure: str, target: float, found: list[pairs.Pair], notes: list[str]
 ) -> Outcome:
     """By how many milliseconds the panel took longer than the script."""

@@ -29,7 +29,7 @@ class Pair:
 Timed = tuple[float, dict[str, float]]
 
 
-def in_turn(
+def measure_pairs(
     count: int, ours: Callable[[int], Timed], theirs: Callable[[int], Timed]
 ) -> list[Pair]:
     """Every pair is kept, whatever it shows; who begins changes from pair to pair."""

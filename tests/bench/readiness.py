@@ -11,11 +11,11 @@ from clusters.core.health import POLL_SECONDS
 from clusters.etcd.client import probe
 
 PROBE_SECONDS = 1.0
-PATIENCE = 60.0
+TIMEOUT = 60.0
 
 
 def await_all(endpoints: list[str], every: float = POLL_SECONDS) -> None:
-    ends, pause = time.monotonic() + PATIENCE, threading.Event()
+    ends, pause = time.monotonic() + TIMEOUT, threading.Event()
     with ThreadPoolExecutor(max_workers=len(endpoints)) as threads:
         while True:
             reports = threads.map(lambda e: probe(e, PROBE_SECONDS), endpoints)

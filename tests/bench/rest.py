@@ -10,7 +10,7 @@ from typing import Any
 
 from etcdpanel.up.rest import ApiClient
 
-PATIENCE = 120.0
+TIMEOUT = 120.0
 
 
 class Door:
@@ -23,7 +23,7 @@ class Door:
 
     def usable_host(self, name: str) -> dict[str, Any]:
         """The host, once the worker has looked at it."""
-        ends = time.monotonic() + PATIENCE
+        ends = time.monotonic() + TIMEOUT
         while True:
             hosts = {host["name"]: host for host in self.rest.results("/hosts/")}
             if hosts.get(name, {}).get("usable"):
@@ -64,7 +64,7 @@ class Door:
 
     @contextlib.contextmanager
     def stream(self, operation: str) -> Iterator[http.client.HTTPResponse]:
-        wire = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE)
+        wire = http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT)
         headers = {
             "Authorization": f"Bearer {self.token}",
             "Accept": "text/event-stream",

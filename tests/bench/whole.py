@@ -12,7 +12,7 @@ import docker
 
 from tests import parts
 from tests.bench.rest import Door
-from tests.scenarios.panels import containers_of, remove_containers
+from tests.scenarios.panels import find_containers, remove_containers
 from tests.up.panels import Panel
 
 # etcd says so once in each life of a process.
@@ -20,7 +20,7 @@ BEGINS = "Initialize and start etcd server"
 MADE = ("create", "start")
 
 
-def told_faults(door: Door, operation: str) -> Iterator[str]:
+def journal_faults(door: Door, operation: str) -> Iterator[str]:
     """What the operation itself tells of steps left out or done twice."""
     progress = door.rest.get(f"/operations/{operation}/")
     if progress["state"] != "succeeded":
@@ -81,7 +81,7 @@ class Containers:
                 decode=True,
             )
             seen = [(e["Actor"]["Attributes"]["name"], e["Action"]) for e in events]
-            found = containers_of(client, f"^/{name}-")
+            found = find_containers(client, f"^/{name}-")
         done = Counter(action for who, action in seen if who.startswith(f"{name}-"))
         if done != Counter(dict.fromkeys(MADE, size)) or len(found) != size:
             yield f"{len(found)} containers; the engine did {dict(done)}"

@@ -25,7 +25,7 @@ CHILDREN = 2
 DATABASES = range(1, 16)
 
 
-class Second:
+class SecondWorker:
     """One more worker in the environment of a panel."""
 
     def __init__(self, panel: Panel) -> None:
@@ -58,7 +58,7 @@ class Stage:
     """The panel, its workers, and the places where one of them may be killed."""
 
     def __init__(
-        self, panel: Panel, door: Door, places: Path, second: Second | None
+        self, panel: Panel, door: Door, places: Path, second: SecondWorker | None
     ) -> None:
         self.panel = panel
         self.door = door
@@ -104,7 +104,9 @@ class Stage:
 
 
 @contextlib.contextmanager
-def alone(host: str, failpoints: dict[str, str], **settings: str) -> Iterator[Stage]:
+def one_worker(
+    host: str, failpoints: dict[str, str], **settings: str
+) -> Iterator[Stage]:
     """The one worker of `make run`, on SQLite and the embedded broker."""
     with (
         scratch("places") as places,
@@ -121,11 +123,11 @@ def two_workers(
     """The panel's own and a second one, on PostgreSQL and Redis."""
     with (
         scratch("places") as places,
-        outside() as servers,
+        external_services() as servers,
         running(**settings, **servers, **_armed(failpoints, places)) as (panel, door),
     ):
         door.usable_host(host)
-        second = Second(panel)
+        second = SecondWorker(panel)
         try:
             yield Stage(panel, door, places, second)
         finally:
@@ -133,7 +135,7 @@ def two_workers(
 
 
 @contextlib.contextmanager
-def outside() -> Iterator[dict[str, str]]:
+def external_services() -> Iterator[dict[str, str]]:
     """A database of its own on PostgreSQL, and one that nobody uses on Redis."""
     server, name = parts.postgres_url(), f"bench_{os.getpid()}"
     with psycopg.connect(server, autocommit=True) as wire:

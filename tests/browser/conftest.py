@@ -10,13 +10,13 @@ from django.test import Client
 from playwright.sync_api import Error, expect, sync_playwright
 
 from tests import parts
-from tests.browser.steady import steady
-from tests.browser.web import Web
+from tests.browser.steady import write_launcher
+from tests.browser.web import WebServer
 from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, home_of, remove_members
 from tests.up.panels import Panel, until
 
-ARGUMENTS = [
+CHROMIUM_ARGUMENTS = [
     "--no-sandbox",
     "--disable-gpu",
     "--disable-background-networking",
@@ -24,21 +24,23 @@ ARGUMENTS = [
     "--disable-sync",
     "--no-first-run",
 ]
-LINE = "3.6"
-PATIENCE = 90_000
+ETCD_MINOR_VERSION = "3.6"
+TIMEOUT_MS = 90_000
 # Of one try to load a page: something of its own may come between.
-SCRIPTS = 20_000
-LONGEST_LOAD = 300.0
+SCRIPT_TIMEOUT_MS = 20_000
+LOAD_TIMEOUT_SECONDS = 300.0
 
 
 @pytest.fixture(scope="session")
 def chromium(tmp_path_factory):
-    binary = steady(parts.chromium(), tmp_path_factory.mktemp("chromium"))
+    binary = write_launcher(parts.chromium(), tmp_path_factory.mktemp("chromium"))
     # Playwright's own loop makes Django believe that the tests are asynchronous.
     with pytest.MonkeyPatch.context() as patch, sync_playwright() as playwright:
         patch.setitem(os.environ, "DJANGO_ALLOW_ASYNC_UNSAFE", "1")
-        browser = playwright.chromium.launch(executable_path=binary, args=ARGUMENTS)
-        expect.set_options(timeout=PATIENCE)
+        browser = playwright.chromium.launch(
+            executable_path=binary, args=CHROMIUM_ARGUMENTS
+        )
+        expect.set_options(timeout=TIMEOUT_MS)
         yield browser
         browser.close()
 
@@ -48,7 +50,7 @@ def _server(tmp_path_factory, django_db_setup, django_db_blocker):
     with django_db_blocker.unblock():
         database = connection.settings_dict
     home = tmp_path_factory.mktemp("web")
-    server = Web(home, database)
+    server = WebServer(home, database)
     server.prepare()
     server.start()
     yield server
@@ -73,7 +75,7 @@ class Tab:
         self.web = web
         self.has_script = look.get("java_script_enabled", True)
         self.context = chromium.new_context(**look)
-        self.context.set_default_timeout(PATIENCE)
+        self.context.set_default_timeout(TIMEOUT_MS)
         if user is not None:
             self.context.add_cookies([_session(web, user)])
         self.page = self.context.new_page()
@@ -87,14 +89,14 @@ class Tab:
 
     def open(self, path):
         """Load a page until its scripts run."""
-        until(lambda: self._loads(path), LONGEST_LOAD)
+        until(lambda: self._loads(path), LOAD_TIMEOUT_SECONDS)
         return self.page
 
     def _loads(self, path):
         with contextlib.suppress(Error):
             self.page.goto(f"{self.web.url}{path}", wait_until="domcontentloaded")
             if self.has_script:
-                self.page.wait_for_selector("html.scripted", timeout=SCRIPTS)
+                self.page.wait_for_selector("html.scripted", timeout=SCRIPT_TIMEOUT_MS)
             return True
         return False
 
@@ -137,7 +139,7 @@ def panel(tmp_path_factory):
     panel = Panel(
         home_of(tmp_path_factory.mktemp("panel")),
         free_port(),
-        ETCDPANEL_ETCD_DIRS=str(parts.etcd_dir(LINE)),
+        ETCDPANEL_ETCD_DIRS=str(parts.etcd_dir(ETCD_MINOR_VERSION)),
         ETCDPANEL_ADMIN_PASSWORD=PASSWORD,
         DOCKER_HOST=parts.engine("old"),
     )

@@ -8,7 +8,7 @@ from clusters.models.event import LogLine
 from tests import builders
 
 
-class Running:
+class FakeOperation:
     """What a worker would write, written by the test."""
 
     def __init__(self, name="demo", **columns):

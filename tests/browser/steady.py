@@ -20,7 +20,7 @@ ALLOW, REFUSE = 0x7FFF0000, 0x00050000
 NO_SUCH_FAMILY = 97
 AF_NETLINK = 16
 # Of a machine: how the kernel names it, and the number of `socket`.
-CALLS = {"x86_64": (0xC000003E, 41), "aarch64": (0xC00000B7, 198)}
+SYSCALLS_BY_MACHINE = {"x86_64": (0xC000003E, 41), "aarch64": (0xC00000B7, 198)}
 
 
 class Instruction(ctypes.Structure):
@@ -43,7 +43,7 @@ class Program(ctypes.Structure):
     )
 
 
-def steady(binary: Path, folder: Path) -> Path:
+def write_launcher(binary: Path, folder: Path) -> Path:
     """A file that starts the binary so."""
     script = folder / "steady-browser"
     script.write_text(f'#!/bin/sh\nexec {sys.executable} {__file__} {binary} "$@"\n')
@@ -51,9 +51,9 @@ def steady(binary: Path, folder: Path) -> Path:
     return script
 
 
-def refuse_netlink() -> None:
+def block_netlink() -> None:
     """For this process and all that it becomes or starts."""
-    machine, socket = CALLS[platform.machine()]
+    machine, socket = SYSCALLS_BY_MACHINE[platform.machine()]
     rules = (
         Instruction(LOAD, 0, 0, ARCHITECTURE),
         Instruction(EQUAL, 0, 5, machine),
@@ -76,5 +76,5 @@ def refuse_netlink() -> None:
 
 
 if __name__ == "__main__":
-    refuse_netlink()
+    block_netlink()
     os.execv(sys.argv[1], sys.argv[1:])

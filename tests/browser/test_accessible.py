@@ -23,17 +23,17 @@ from clusters.queries.exports import FORMATS
 from clusters.web.old_paths import OLD_PATHS
 from tests import builders
 from tests.browser.conftest import Tab
-from tests.browser.running import Running
-from tests.kept import keep
+from tests.browser.running import FakeOperation
+from tests.kept import store_snapshot
 from tests.sampling import chosen, is_sampled, seed
 from tests.web import discovering
-from tests.web.test_cluster import seen
+from tests.web.test_cluster import record_degraded
 from tests.web.test_role_matrix import ROUTES, routes
 
-ASKED = re.compile(r"<(?:\w+:)?(\w+)>")
-FOR_PROGRAMS = ("new", "api/")
+URL_PARAMETER = re.compile(r"<(?:\w+:)?(\w+)>")
+API_PREFIXES = ("new", "api/")
 FILE = "<str:file>"  # a download, without a page
-PAGES = [r for r in ROUTES if not r.startswith(FOR_PROGRAMS) and FILE not in r]
+PAGES = [r for r in ROUTES if not r.startswith(API_PREFIXES) and FILE not in r]
 PAGES = [r for r in PAGES if r not in OLD_PATHS.values()]  # the same pages again
 PAGES += ["api/v1/docs/"]
 # Patterns are for lists of models and for what is not there; one is a redirect.
@@ -58,13 +58,13 @@ def root(web):
 @pytest.fixture
 def samples(root, docker, tmp_path):
     """What addresses ask for, with something to see on each page."""
-    running = Running("demo")
+    running = FakeOperation("demo")
     running.plan(("create_member", "etcd1"), ("pull_image", "3.7.4"))
     running.step("3.7.4", "running", progress={"current": 1, "total": 2})
     running.say("a line")
     running.say("a worse one", level="error")
     cluster = running.operation.cluster
-    seen(cluster)
+    record_degraded(cluster)
     failed = builders.operation_row("other")
     why = say("Port 2379 is already in use.").as_json()
     builders.end(failed, "failed", explanation=why, evidence=["one", "two"])
@@ -78,7 +78,7 @@ def samples(root, docker, tmp_path):
         Place.objects.create(name=name, where={"address": "s3://backups"})
     actions.create_token("root", "script")
     other = User.objects.create_user("other")
-    number, link = password_link(builders.asker(root), other.pk)
+    number, link = password_link(builders.make_actor(root), other.pk)
     return {
         "name": ["demo", "etcd-discovery"],
         "member": ["etcd1"],
@@ -87,7 +87,7 @@ def samples(root, docker, tmp_path):
         "form": list(FORMATS),
         "token_id": [tokens[0].pk],
         "key": [ApiToken.objects.get().token_key],
-        "snapshot_id": [keep(tmp_path, cluster_uuid=str(cluster.pk)).pk],
+        "snapshot_id": [store_snapshot(tmp_path, cluster_uuid=str(cluster.pk)).pk],
         "user_id": [other.pk],
         "id": [other.pk],
         "uidb64": [number],
@@ -97,13 +97,15 @@ def samples(root, docker, tmp_path):
 
 def addresses(route, samples):
     """The route with each sample of what it asks for."""
-    asked = ASKED.findall(route)
+    asked = URL_PARAMETER.findall(route)
     if "object_id" in asked:
         row = _first(route)
         samples = {"object_id": [quote(row.pk)] if row else []}
     for number in range(max((len(samples[name]) for name in asked), default=1)):
         values = {name: samples[name][number % len(samples[name])] for name in asked}
-        yield "/" + ASKED.sub(lambda found, now=values: str(now[found[1]]), route)
+        yield "/" + URL_PARAMETER.sub(
+            lambda found, now=values: str(now[found[1]]), route
+        )
 
 
 def _first(route):
@@ -124,7 +126,7 @@ def pages(user, routes, samples):
     return list(found.values())
 
 
-def some(routes, samples):
+def sample_admin_routes(routes, samples):
     """One of each model and one of each kind: the admin site has few templates."""
     rows = {}
     for route in routes:
@@ -147,10 +149,12 @@ def findings(tab, address):
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("look", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
-def test_nothing_serious_is_found_on_any_page(chromium, web, root, samples, look):
+def test_no_page_has_serious_accessibility_violations(
+    chromium, web, root, samples, look
+):
     routes = PAGES + ADMIN
     if is_sampled():  # every fifth page in one look, and others next time
-        routes = (PAGES + some(ADMIN, samples))[seed() // 2 % 5 :: 5]
+        routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 5 :: 5]
     judged = [*pages(root, routes, samples), "/nothing/here/"]
     assert len(judged) > len(routes) / 2
     tab = Tab(chromium, web, root, **look)

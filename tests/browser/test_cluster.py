@@ -9,11 +9,11 @@ from clusters.core.health import MemberStatus
 from clusters.core.text import say
 from clusters.models import Observation
 from tests import builders
-from tests.web.test_clusters import watched
+from tests.web.test_clusters import record_summary
 
 WIDE, PHONE = {"width": 1440, "height": 900}, {"width": 390, "height": 844}
 # Addresses of which a port is in more than one line.
-BROKEN = """() => [...document.querySelectorAll("#members code")].flatMap((code) => {
+WRAPPED_PORTS_JS = """() => [...document.querySelectorAll("#members code")].flatMap((code) => {
   const text = code.lastChild, port = text?.data?.match(/:[0-9]+$/);
   if (!port) return [];
   const range = new Range();
@@ -57,19 +57,19 @@ def ill(docker):
         serves = status == MemberStatus.STARTED
         facts = builders.member_facts(definition, row.name) if serves else ended
         Observation.keep(status.value, facts, member=row)
-    watched(cluster, statuses, 2)
+    record_summary(cluster, statuses, 2)
     return cluster
 
 
 @pytest.mark.parametrize("size", [WIDE, PHONE], ids=["wide", "phone"])
-def test_the_next_act_is_on_the_first_screen_and_no_port_is_broken(tab_with, ill, size):
+def test_next_step_is_above_the_fold_and_ports_do_not_wrap(tab_with, ill, size):
     page = tab_with(viewport=size).open("/clusters/demo/members/")
     expect(page.get_by_role("button", name="Resume").first).to_be_in_viewport(ratio=1)
-    assert page.evaluate(BROKEN) == []
+    assert page.evaluate(WRAPPED_PORTS_JS) == []
     assert page.evaluate("document.documentElement.scrollWidth") <= size["width"]
 
 
-def test_a_menu_opens_within_the_page_of_a_phone(tab_with, ill):
+def test_menus_fit_on_a_phone_screen(tab_with, ill):
     page = tab_with(viewport=PHONE).open("/clusters/demo/")
     for menu in ("#settings-menu", "#account-menu", "#more-tabs", "#actions-menu"):
         page.locator(f"{menu} summary").click()
@@ -77,14 +77,14 @@ def test_a_menu_opens_within_the_page_of_a_phone(tab_with, ill):
         page.keyboard.press("Escape")
 
 
-def test_the_next_act_is_done_with_one_press(tab, ill):
+def test_next_step_takes_one_click(tab, ill):
     page = tab.open("/clusters/demo/")
     page.locator("#next").get_by_role("button").click()
     expect(page.get_by_text("Automatic repair of demo is on again.")).to_be_visible()
     expect(page.locator("#next")).to_have_count(0)
 
 
-def test_the_last_lines_open_at_the_newest_and_are_copied_raw(tab, ill):
+def test_log_opens_at_the_newest_line_and_is_copied_raw(tab, ill):
     tab.context.grant_permissions(["clipboard-read", "clipboard-write"])
     page = tab.open("/clusters/demo/members/")
     page.get_by_text("Last log lines").click()
@@ -98,7 +98,7 @@ def test_the_last_lines_open_at_the_newest_and_are_copied_raw(tab, ill):
     assert copied.splitlines() == lines(60)
 
 
-def test_raw_lines_are_there_without_a_script(tab_with, ill):
+def test_raw_log_lines_work_without_javascript(tab_with, ill):
     page = tab_with(java_script_enabled=False).open("/clusters/demo/members/")
     page.get_by_text("Last log lines").click()
     page.get_by_text("Raw lines").click()

@@ -36,7 +36,7 @@ def test_without_scripts_the_new_plan_is_shown_first(tab_with, demo):
     assert confirm(page, "Resize to 1")["size"] == 1
 
 
-def test_the_last_quota_runs_and_a_typo_keeps_the_ticked_box(tab, demo):
+def test_latest_quota_is_submitted_and_a_typo_keeps_the_checkbox(tab, demo):
     page = tab.open(f"{DEMO}options/")
     quota = page.get_by_label("--quota-backend-bytes")
     quota.fill("32MiB")

@@ -13,11 +13,11 @@ from tests.up.panels import until
 pytestmark = [pytest.mark.usefixtures("web", "docker"), pytest.mark.siblings]
 
 # Milliseconds, as in the script of the page.
-TYPING = 300
-QUIET = 1000
+TYPING_DELAY_MS = 300
+CHECK_DELAY_MS = 1000
 
 
-class Losing:
+class CheckRequestDropper:
     """Loses as many of a page's looks at the hosts as it is told, and counts them."""
 
     def __init__(self, page):
@@ -38,7 +38,7 @@ class Losing:
         route.abort()
 
 
-class Holding:
+class PreviewGate:
     """Keeps the page's plans back until each is let go, and counts its looks."""
 
     def __init__(self, page):
@@ -73,7 +73,9 @@ def standing(tab):
     page.clock.pause_at(page.evaluate("Date.now()") + 60_000)
 
     def has_looked():
-        page.clock.run_for(QUIET)  # its script may only now set the time of its look
+        page.clock.run_for(
+            CHECK_DELAY_MS
+        )  # its script may only now set the time of its look
         return Check.objects.exists()
 
     until(has_looked)
@@ -84,7 +86,7 @@ def plan(page):
     return page.locator("#plan")
 
 
-def test_the_plan_follows_what_is_typed(page):
+def test_plan_updates_while_typing(page):
     expect(plan(page)).to_contain_text("cluster-1-net")
     page.fill("#id_name", "orders")
     expect(plan(page)).to_contain_text("orders-net")
@@ -93,7 +95,7 @@ def test_the_plan_follows_what_is_typed(page):
     assert not Cluster.objects.exists()
 
 
-def test_a_problem_stands_beside_its_field_as_one_types(page):
+def test_field_error_appears_while_typing(page):
     page.fill("#id_name", "Not Good")
     notes = page.locator("#notes-name")
     expect(notes).to_contain_text("a-z, 0-9 and hyphens")
@@ -105,7 +107,7 @@ def test_a_problem_stands_beside_its_field_as_one_types(page):
     expect(page.locator("#id_name")).not_to_have_attribute("aria-invalid", "true")
 
 
-def test_typing_is_never_disturbed(page):
+def test_updates_do_not_interrupt_typing(page):
     field = page.locator("#id_name")
     field.fill("")
     field.press_sequentially("slowly-typed-name", delay=90)
@@ -114,7 +116,7 @@ def test_typing_is_never_disturbed(page):
     expect(field).to_be_focused()
 
 
-def test_an_even_size_wants_its_box_and_then_is_made(page):
+def test_even_size_requires_accepting_the_warning(page):
     page.get_by_text("Even sizes").click()
     page.get_by_text("4 members").click()
     box = page.get_by_label("I accept: an even number of members")
@@ -145,7 +147,7 @@ def test_versions_follow_the_chosen_host(page):
     expect(plan(page)).to_contain_text("http://127.0.0.1:23801")
 
 
-def test_the_hosts_are_looked_at_when_typing_has_stopped(page):
+def test_hosts_are_checked_when_typing_stops(page):
     page.fill("#id_name", "orders")
     check = until(lambda: Check.objects.filter(spec__name="orders").first())
     look = page.locator("#check")
@@ -164,8 +166,8 @@ def test_the_hosts_are_looked_at_when_typing_has_stopped(page):
     until(lambda: Check.objects.filter(spec__name="orders").exclude(pk__in=known))
 
 
-def test_a_look_at_the_hosts_goes_on_when_answers_are_lost(page):
-    losing = Losing(page)
+def test_host_check_survives_dropped_requests(page):
+    losing = CheckRequestDropper(page)
     losing.left = 2
     page.fill("#id_name", "orders")
     begun = Check.objects.filter(spec__name="orders")
@@ -180,45 +182,45 @@ def test_a_look_at_the_hosts_goes_on_when_answers_are_lost(page):
     assert begun.count() == 1
 
 
-def test_a_half_typed_plan_is_never_looked_at(standing):
+def test_half_typed_plan_is_never_checked(standing):
     """More is typed before the look, then before the answer; the last one is slow."""
-    page, holding = standing, Holding(standing)
+    page, holding = standing, PreviewGate(standing)
     page.fill("#id_name", "ord")
-    page.clock.run_for(TYPING)
+    page.clock.run_for(TYPING_DELAY_MS)
     holding.let_go()
     expect(plan(page)).to_contain_text("ord-net")
-    page.clock.run_for(QUIET - TYPING / 2)
+    page.clock.run_for(CHECK_DELAY_MS - TYPING_DELAY_MS / 2)
     page.fill("#id_name", "orders")
-    page.clock.run_for(TYPING)
+    page.clock.run_for(TYPING_DELAY_MS)
     page.fill("#id_name", "orders-2")
     holding.let_go()
     expect(plan(page)).to_contain_text("orders-net")
-    page.clock.run_for(TYPING)
-    page.clock.run_for(QUIET)
+    page.clock.run_for(TYPING_DELAY_MS)
+    page.clock.run_for(CHECK_DELAY_MS)
     holding.let_go()
     expect(plan(page)).to_contain_text("orders-2-net")
     assert holding.looks == 0
-    page.clock.run_for(QUIET)
+    page.clock.run_for(CHECK_DELAY_MS)
     begun = Check.objects.filter(spec__name="orders-2")
     until(lambda: page.evaluate("true") and begun.exists())
     assert holding.looks == 1
 
 
-def test_create_pressed_twice_is_one_operation(page):
+def test_double_click_creates_one_operation(page):
     page.fill("#id_name", "orders")
     page.get_by_role("button", name="Create orders").dblclick()
     page.wait_for_url("**/operations/**", wait_until="domcontentloaded")
     assert Operation.objects.count() == 1
 
 
-def test_return_creates_what_was_typed_last(page):
+def test_enter_submits_the_latest_input(page):
     page.fill("#id_name", "hasty")
     page.keyboard.press("Enter")
     page.wait_for_url("**/operations/**", wait_until="domcontentloaded")
     assert Cluster.objects.get().name == "hasty"
 
 
-def test_a_plan_that_changed_meanwhile_is_told_and_everything_typed_stays(page, ann):
+def test_changed_plan_is_reported_and_input_is_kept(page, ann):
     page.fill("#id_name", "orders")
     open_settings(page)
     page.fill("#id_cluster_token", "keep-me")
@@ -244,7 +246,7 @@ def test_hosts_that_appear_later_are_offered_without_a_reload(tab, web):
     expect(plan(page)).to_contain_text("3 members of etcd")
 
 
-def test_the_theme_changes_without_losing_what_was_typed(page):
+def test_theme_change_keeps_the_input(page):
     page.fill("#id_name", "orders")
     with page.expect_response("**/theme/"):
         page.get_by_role("button", name="Switch to dark theme").click()

@@ -14,7 +14,7 @@ def page(tab):
     return tab.page
 
 
-def test_a_missing_variable_is_given_by_the_env_file(page):
+def test_env_file_supplies_a_missing_variable(page):
     page.get_by_label("Compose file").fill(secrets.SERVICES)
     notes = page.locator("#notes-compose")
     expect(notes).to_contain_text("The variable ETCD_TAG has no value.")
@@ -24,7 +24,7 @@ def test_a_missing_variable_is_given_by_the_env_file(page):
     assert secrets.PASSWORD in page.get_by_label("Variables (.env)").input_value()
 
 
-def test_both_are_files_of_this_computer(page, tmp_path):
+def test_compose_and_env_files_can_be_uploaded(page, tmp_path):
     file, variables = tmp_path / "compose.yml", tmp_path / ".env"
     file.write_text(secrets.SERVICES, encoding="utf-16")
     variables.write_text(secrets.ENV_FILE)

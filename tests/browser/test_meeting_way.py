@@ -11,15 +11,15 @@ import pytest
 from playwright.sync_api import expect
 
 from tests import parts
-from tests.browser.conftest import LINE, Tab
+from tests.browser.conftest import ETCD_MINOR_VERSION, Tab
 from tests.browser.filling import create, open_settings, open_tab
 from tests.browser.test_whole_way import (
-    MINUTES,
-    Door,
+    LONG_TIMEOUT_MS,
+    PanelAddress,
     etcdctl,
     log_in,
-    see_hosts,
-    succeed,
+    wait_for_host_checks,
+    wait_for_success,
 )
 from tests.ports import free_port
 from tests.scenarios.panels import (
@@ -35,9 +35,9 @@ pytestmark = pytest.mark.siblings
 
 @pytest.fixture
 def tab(chromium, panel):
-    tab = Tab(chromium, Door(panel), None)
+    tab = Tab(chromium, PanelAddress(panel), None)
     log_in(tab)
-    see_hosts(tab)
+    wait_for_host_checks(tab)
     yield tab
     tab.close()
 
@@ -91,11 +91,11 @@ def make_store(tab, name, network):
     page.fill("#id_network", network)
     expect(page.locator("#plan")).to_contain_text(network)
     create(page, name)
-    succeed(page, f"Create {name}")
+    wait_for_success(page, f"Create {name}")
     return client
 
 
-def on_docker(tab, name):
+def open_docker_form(tab, name):
     page = tab.open("/clusters/new/")
     page.get_by_role("checkbox", name="local").uncheck()
     page.get_by_role("checkbox", name="docker").check()
@@ -103,16 +103,18 @@ def on_docker(tab, name):
     return page
 
 
-def with_ports(page, numbers):
+def fill_ports(page, numbers):
     open_settings(page)
     for field, given in numbers.items():
         page.fill(f"#id_{field}", ", ".join(map(str, given)))
 
 
-def all_healthy(page, line):
+def assert_all_healthy(page, line):
     """What the page says is what the real etcdctl says."""
     page.get_by_role("link", name="Open the cluster").click()
-    expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(timeout=MINUTES)
+    expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(
+        timeout=LONG_TIMEOUT_MS
+    )
     open_tab(page, "Members")
     endpoint = page.locator("#endpoints").text_content().split(",")[0]
     listed = etcdctl(line, endpoint)
@@ -120,20 +122,20 @@ def all_healthy(page, line):
     assert {row.locator("td code").first.inner_text() for row in shown} == set(listed)
 
 
-def ask_for(tab, name, network, url):
+def fill_discovery_form(tab, name, network, url):
     """A cluster on a network that is there, with a discovery URL of one's own."""
-    page = on_docker(tab, name)
+    page = open_docker_form(tab, name)
     open_settings(page)
     choose(page, "Own discovery store, v2")
     page.get_by_text("Use your own token or URL").click()
     page.fill("#id_discovery\\.url", url)
-    with_ports(page, ports())
+    fill_ports(page, ports())
     page.fill("#id_network", network)
     expect(page.locator("#plan")).to_contain_text(url)
     return page
 
 
-def test_members_join_through_a_store_with_a_token_of_ones_own(
+def test_members_join_through_a_store_with_a_user_supplied_token(
     tab, names, network, tmp_path
 ):
     """As tutorials have it: a store on a network, and /v2/keys/discovery/UUID."""
@@ -142,13 +144,13 @@ def test_members_join_through_a_store_with_a_token_of_ones_own(
     token = uuid.uuid4().hex
     until(lambda: put(port, f"discovery/{token}/_config/size", "3"))
     url = f"http://{store}:2379/v2/keys/discovery/{token}"
-    page = ask_for(tab, cluster, network, url)
+    page = fill_discovery_form(tab, cluster, network, url)
     expect(page.locator("#check")).to_contain_text("The hosts are ready")
     page.screenshot(path=tmp_path / "form.png", full_page=True)
     create(page, cluster)
-    succeed(page, f"Create {cluster}")
+    wait_for_success(page, f"Create {cluster}")
     page.screenshot(path=tmp_path / "created.png", full_page=True)
-    all_healthy(page, "3.6")
+    assert_all_healthy(page, "3.6")
     open_tab(page, "Settings")
     expect(
         page.locator("section", has=page.locator("#discovery-title"))
@@ -158,17 +160,17 @@ def test_members_join_through_a_store_with_a_token_of_ones_own(
     expect(page.locator("#tokens tbody tr").first).to_contain_text("used")
     page.screenshot(path=tmp_path / "store.png", full_page=True)
     # A used token is refused before anything starts.
-    page = ask_for(tab, names("late"), network, url)
+    page = fill_discovery_form(tab, names("late"), network, url)
     expect(page.locator("#check")).to_contain_text("The hosts are not ready")
-    gone(tab, "clusters", cluster, "Delete the cluster and its data")
-    gone(tab, "stores", store, "Delete the store")
+    delete_resource(tab, "clusters", cluster, "Delete the cluster and its data")
+    delete_resource(tab, "stores", store, "Delete the store")
 
 
-def gone(tab, kind, name, words):
+def delete_resource(tab, kind, name, words):
     page = tab.open(f"/{kind}/{name}/delete/")
     page.get_by_label(f"Type {name} to confirm").fill(name)
     page.get_by_role("button", name=words).click()
-    succeed(page, f"Delete {name}")
+    wait_for_success(page, f"Delete {name}")
 
 
 def get_token(page):
@@ -181,22 +183,22 @@ def get_token(page):
             break
 
 
-def test_one_click_makes_a_store_and_a_cluster_meets_there(tab, names):
+def test_cluster_bootstraps_through_a_one_click_store(tab, names):
     cluster = names("clicked")
     page = tab.open("/clusters/new/")
     page.get_by_role("checkbox", name="docker").uncheck()
     page.get_by_role("checkbox", name="local").check()
     page.get_by_label("Name", exact=True).fill(cluster)
-    with_ports(page, ports())
+    fill_ports(page, ports())
     choose(page, "Own discovery store, v3")
     page.get_by_role("button", name="Create one now").click()
     ready = page.locator("#store-choice").get_by_text("is ready.")
-    expect(ready).to_be_visible(timeout=MINUTES)
+    expect(ready).to_be_visible(timeout=LONG_TIMEOUT_MS)
     expect(page.get_by_label("Name", exact=True)).to_have_value(cluster)
     expect(page.locator("#check")).to_contain_text("The hosts are ready")
     create(page, cluster)
-    succeed(page, f"Create {cluster}")
-    all_healthy(page, LINE)
+    wait_for_success(page, f"Create {cluster}")
+    assert_all_healthy(page, ETCD_MINOR_VERSION)
     open_tab(page, "Settings")
     store = page.locator("section", has=page.locator("#discovery-title")).get_by_role(
         "link"
@@ -208,27 +210,27 @@ def test_one_click_makes_a_store_and_a_cluster_meets_there(tab, names):
     expect(page.locator("#fresh-token")).not_to_be_empty()
     page.get_by_role("button", name="Revoke").first.click()
     expect(page.locator("#tokens tbody tr").first).to_contain_text("revoked")
-    gone(tab, "clusters", cluster, "Delete the cluster and its data")
-    gone(tab, "stores", name, "Delete the store")
+    delete_resource(tab, "clusters", cluster, "Delete the cluster and its data")
+    delete_resource(tab, "stores", name, "Delete the store")
 
 
-def test_the_panels_own_name_server_leads_members_to_one_another(tab, names):
+def test_members_find_each_other_through_managed_dns(tab, names):
     parts.coredns_image("old")
     cluster = names("zoned")
-    page = on_docker(tab, cluster)
+    page = open_docker_form(tab, cluster)
     open_settings(page)
     choose(page, "DNS SRV records")
     page.fill("#id_discovery\\.domain", "etcd.test")
-    with_ports(page, ports())
+    fill_ports(page, ports())
     expect(page.locator("#zone")).to_contain_text(f"{cluster}-dns")
     expect(page.locator("#check")).to_contain_text("The hosts are ready")
     create(page, cluster)
-    succeed(page, f"Create {cluster}")
-    all_healthy(page, LINE)
-    gone(tab, "clusters", cluster, "Delete the cluster and its data")
+    wait_for_success(page, f"Create {cluster}")
+    assert_all_healthy(page, ETCD_MINOR_VERSION)
+    delete_resource(tab, "clusters", cluster, "Delete the cluster and its data")
 
 
-def test_the_example_of_tutorials_is_imported_and_leaves_again(tab, names, tmp_path):
+def test_tutorial_compose_file_is_imported_exported_and_deleted(tab, names, tmp_path):
     """Its ports are those of everybody; here each test has its own."""
     cluster = names("imported")
     published = [port for pair in zip(*ports().values(), strict=True) for port in pair]
@@ -240,17 +242,17 @@ def test_the_example_of_tutorials_is_imported_and_leaves_again(tab, names, tmp_p
     page.fill("#id_compose", text)
     page.get_by_label("Name", exact=True).fill(cluster)
     open_settings(page)
-    page.get_by_label("Version").fill(parts.etcd_dir(LINE).name)
+    page.get_by_label("Version").fill(parts.etcd_dir(ETCD_MINOR_VERSION).name)
     page.select_option("#id_host", "docker")
     expect(page.locator("#plan")).to_contain_text(f"127.0.0.1:{published[0]}")
     expect(page.locator("#plan")).to_contain_text("ade526d28b1f92f7")
     page.screenshot(path=tmp_path / "import.png", full_page=True)
     create(page, cluster)
-    succeed(page, f"Create {cluster}")
-    all_healthy(page, LINE)
+    wait_for_success(page, f"Create {cluster}")
+    assert_all_healthy(page, ETCD_MINOR_VERSION)
     page.locator("#actions-menu summary").click()
     page.get_by_role("link", name="Export…").click()
     expect(page.locator("#text-1")).to_contain_text(
         "--initial-cluster-token=etcd-cluster"
     )
-    gone(tab, "clusters", cluster, "Delete the cluster and its data")
+    delete_resource(tab, "clusters", cluster, "Delete the cluster and its data")

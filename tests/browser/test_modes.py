@@ -33,7 +33,7 @@ def fields(page):
     return {field.get_attribute("name") for field in shown.all()}
 
 
-def test_each_mode_shows_its_own_fields_at_once(page):
+def test_each_mode_shows_only_its_own_fields(page):
     assert fields(page) == set()
     choose(page, "Own discovery store, v2")
     expect(page.locator("#id_discovery\\.store")).to_be_visible()
@@ -47,7 +47,7 @@ def test_each_mode_shows_its_own_fields_at_once(page):
     expect(page.locator("#id_discovery\\.domain")).to_be_hidden()
 
 
-def test_a_token_of_ones_own_is_asked_where_the_mode_has_one(page):
+def test_token_or_url_field_depends_on_the_mode(page):
     choose(page, "Own discovery store, v3")
     page.get_by_text("Use your own token or URL").click()
     expect(page.locator("#id_discovery\\.token")).to_be_visible()
@@ -66,7 +66,7 @@ def test_modes_can_be_chosen_with_the_keyboard_alone(page):
     )
 
 
-def test_the_plan_of_a_v2_store_follows_the_token(page):
+def test_v2_store_plan_follows_the_token(page):
     discovering.managed()
     choose(page, "Own discovery store, v2")
     expect(plan(page)).to_contain_text("Get a token from etcd-discovery")
@@ -77,7 +77,7 @@ def test_the_plan_of_a_v2_store_follows_the_token(page):
     expect(plan(page)).not_to_contain_text("once the token exists")
 
 
-def test_the_plan_of_a_v3_store(page):
+def test_v3_store_plan(page):
     discovering.external()
     choose(page, "Own discovery store, v3")
     expect(plan(page)).to_contain_text("Get a token from prod")
@@ -87,14 +87,14 @@ def test_the_plan_of_a_v3_store(page):
     )
 
 
-def test_the_plan_of_the_public_service(page):
+def test_public_service_plan(page):
     choose(page, "Public discovery service")
     expect(plan(page)).to_contain_text("https://discovery.etcd.io")
     page.fill("#id_discovery\\.service", "http://discovery.example.com")
     expect(plan(page)).to_contain_text("http://discovery.example.com")
 
 
-def test_the_lines_of_a_zone_come_as_soon_as_there_is_a_domain(page):
+def test_zone_records_appear_once_a_domain_is_entered(page):
     choose(page, "DNS SRV records")
     expect(page.locator("#notes-discovery\\.domain")).to_contain_text(
         "Enter the domain"
@@ -112,7 +112,7 @@ def test_the_lines_of_a_zone_come_as_soon_as_there_is_a_domain(page):
     assert copied.splitlines()[0].startswith("_etcd-server._tcp.etcd.example.com.")
 
 
-def test_a_version_rules_modes_out_and_back_in(page):
+def test_version_disables_unsupported_modes(page):
     page.select_option("#id_version", "3.5.36")
     v3 = page.locator("#mode-discovery_v3")
     expect(v3).to_be_disabled()
@@ -123,7 +123,7 @@ def test_a_version_rules_modes_out_and_back_in(page):
     expect(v3).to_be_enabled()
 
 
-def test_what_was_typed_for_one_mode_is_still_there_after_another(page):
+def test_input_is_kept_when_switching_modes(page):
     choose(page, "DNS SRV records")
     page.fill("#id_discovery\\.domain", "etcd.example.com")
     choose(page, "Static member list")
@@ -132,7 +132,7 @@ def test_what_was_typed_for_one_mode_is_still_there_after_another(page):
     expect(page.locator("#id_discovery\\.domain")).to_have_value("etcd.example.com")
 
 
-def test_one_click_makes_a_store_and_the_form_goes_on(page):
+def test_one_click_creates_a_store_and_keeps_the_form(page):
     page.fill("#id_name", "orders")
     choose(page, "Own discovery store, v2")
     page.get_by_role("button", name="Create one now").click()
@@ -161,7 +161,7 @@ def test_one_click_makes_a_store_and_the_form_goes_on(page):
     assert Cluster.objects.get(name="orders-2").ticket["store"] == "etcd-discovery"
 
 
-def test_return_makes_a_cluster_and_never_a_store(page):
+def test_enter_never_creates_a_store(page):
     choose(page, "Own discovery store, v2")
     expect(page.get_by_role("button", name="Create one now")).to_be_visible()
     page.locator("#id_name").focus()
@@ -170,7 +170,7 @@ def test_return_makes_a_cluster_and_never_a_store(page):
     assert not Store.objects.exists()
 
 
-def test_modes_are_chosen_without_a_script_too(tab_with):
+def test_modes_work_without_javascript(tab_with):
     page = tab_with(java_script_enabled=False).open("/clusters/new/")
     open_settings(page)
     choose(page, "DNS SRV records")
@@ -180,7 +180,7 @@ def test_modes_are_chosen_without_a_script_too(tab_with):
     expect(plan(page)).to_contain_text("3 members of etcd")
 
 
-def test_the_form_of_a_store_follows_what_is_typed(tab):
+def test_store_form_updates_while_typing(tab):
     page = tab.open("/stores/new/")
     page.fill("#id_name", "meet")
     expect(plan(page)).to_contain_text("meet-net")
@@ -196,7 +196,7 @@ def test_the_form_of_a_store_follows_what_is_typed(tab):
     assert Store.objects.get().member_url == "http://10.1.2.3:2379"
 
 
-def test_a_store_shows_who_registers_while_one_looks(tab):
+def test_store_page_shows_registrations_live(tab):
     store = discovering.managed()
     token = discovering.token(store, "in_use", "etcd1")
     page = tab.open("/stores/etcd-discovery/")
@@ -211,7 +211,7 @@ def test_a_store_shows_who_registers_while_one_looks(tab):
     expect(tokens).to_contain_text("http://etcd3:2380")
 
 
-def test_a_compose_file_is_read_as_it_is_pasted(tab):
+def test_pasted_compose_file_is_parsed(tab):
     page = tab.open("/clusters/import/")
     page.fill("#id_compose", compose())
     page.fill("#id_name", "orders")
@@ -222,7 +222,7 @@ def test_a_compose_file_is_read_as_it_is_pasted(tab):
     assert Cluster.objects.get().name == "orders"
 
 
-def test_a_compose_file_of_this_computer_is_read(tab, tmp_path):
+def test_uploaded_compose_file_is_parsed(tab, tmp_path):
     file = tmp_path / "compose.yml"
     file.write_text(compose())
     page = tab.open("/clusters/import/")
@@ -234,7 +234,7 @@ def test_a_compose_file_of_this_computer_is_read(tab, tmp_path):
     assert Cluster.objects.get().version == "3.6.17"
 
 
-def test_a_file_is_downloaded_as_it_is_shown(tab):
+def test_export_can_be_viewed_and_downloaded(tab):
     builders.cluster_row("demo")
     page = tab.open("/clusters/demo/")
     page.locator("#actions-menu summary").click()
@@ -261,7 +261,7 @@ def test_a_file_is_downloaded_as_it_is_shown(tab):
         "/clusters/demo/export/compose/",
     ],
 )
-def test_no_page_is_wider_than_a_telephone(tab_with, path):
+def test_no_page_is_wider_than_a_phone(tab_with, path):
     store = discovering.managed()
     discovering.token(store, "in_use", "etcd1", "etcd2")
     builders.cluster_row("demo", first_port=22_000)

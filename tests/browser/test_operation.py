@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from clusters.core.text import say
-from tests.browser.running import Running
+from tests.browser.running import FakeOperation
 from tests.up.panels import until
 
 pytestmark = pytest.mark.siblings
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.siblings
 
 @pytest.fixture
 def running(web, docker):
-    operation = Running()
+    operation = FakeOperation()
     operation.plan(("create_member", "etcd1"), ("create_member", "etcd2"))
     operation.say("planned")
     return operation
@@ -27,7 +27,7 @@ def line(page, words):
     return page.locator("#log li", has_text=words)
 
 
-def test_lines_and_steps_arrive_while_one_looks(tab, running):
+def test_lines_and_steps_update_live(tab, running):
     page = tab.open(running.path)
     expect(line(page, "planned")).to_be_visible()
     running.step("etcd1", "running")
@@ -55,7 +55,7 @@ def test_the_end_is_shown_and_announced(tab, running):
     expect(page.get_by_text("Open the cluster")).to_be_visible()
 
 
-def test_a_gauge_moves(tab, running):
+def test_progress_bar_updates(tab, running):
     page = tab.open(running.path)
     running.step("etcd1", "running", progress={"current": 1, "total": 4})
     bar = page.locator(".step-gauge progress")
@@ -65,7 +65,7 @@ def test_a_gauge_moves(tab, running):
     expect(page.locator(".step-gauge")).to_contain_text("3 of 4")
 
 
-def test_a_reload_loses_no_line_and_doubles_none(tab, running):
+def test_reload_neither_loses_nor_duplicates_lines(tab, running):
     page = tab.open(running.path)
     running.say("two", "three")
     expect(line(page, "three")).to_be_visible()
@@ -75,7 +75,7 @@ def test_a_reload_loses_no_line_and_doubles_none(tab, running):
     assert numbers(page) == [1, 2, 3, 4]
 
 
-def test_a_lost_connection_is_told_and_made_good(tab, running, web):
+def test_lost_connection_is_reported_and_recovered(tab, running, web):
     page = tab.open(running.path)
     expect(line(page, "planned")).to_be_visible()
     web.stop()
@@ -92,7 +92,7 @@ def test_a_lost_connection_is_told_and_made_good(tab, running, web):
     tab.complaints.clear()  # that a server is away is heard in the console too
 
 
-def test_without_a_stream_the_page_asks_by_itself(tab, running):
+def test_page_polls_if_the_stream_fails(tab, running):
     tab.page.route("**/events/**", lambda route: route.abort())
     page = tab.open(running.path)
     running.say("by asking")
@@ -101,7 +101,7 @@ def test_without_a_stream_the_page_asks_by_itself(tab, running):
     expect(page.locator(".step.is-running")).to_contain_text("Create etcd1")
 
 
-def test_the_log_follows_its_end_until_one_scrolls_away(tab, running):
+def test_log_autoscrolls_until_the_user_scrolls_away(tab, running):
     running.say(*[f"early {n}" for n in range(200)])
     page = tab.open(running.path)
     log = page.locator("#log")
@@ -122,7 +122,7 @@ def test_the_log_follows_its_end_until_one_scrolls_away(tab, running):
     expect(line(page, "late 2")).to_be_in_viewport()
 
 
-def test_the_log_is_searched_and_sifted_also_as_lines_arrive(tab, running):
+def test_log_search_and_level_filter_apply_to_new_lines(tab, running):
     page = tab.open(running.path)
     running.say("wrong turn", level="warn")
     running.say("all lost", level="error")
@@ -149,7 +149,7 @@ def test_the_log_can_be_copied(tab, running):
     assert copied.endswith("  planned")
 
 
-def test_what_is_open_stays_open_while_the_page_changes(tab, running):
+def test_open_details_and_focus_survive_updates(tab, running):
     page = tab.open(running.path)
     page.click("summary:has-text('Cancel')")
     sure = page.get_by_text("Cancel the operation")
@@ -164,7 +164,7 @@ def test_what_is_open_stays_open_while_the_page_changes(tab, running):
     assert running.operation.cancel_requested_at
 
 
-def test_words_from_outside_are_text_when_they_arrive_live(tab, running):
+def test_external_text_is_escaped_in_live_updates(tab, running):
     page = tab.open(running.path)
     payload = '<img src=x onerror="window.__xss=1"><script>window.__xss=1</script>'
     running.say(payload, level="error")
@@ -175,7 +175,7 @@ def test_words_from_outside_are_text_when_they_arrive_live(tab, running):
     assert page.locator("main img").count() == 0
 
 
-def test_what_was_seen_opens_at_its_newest_line_without_the_heading(tab, running):
+def test_evidence_opens_at_the_last_line_without_the_heading(tab, running):
     heading = say("Port 2379 of 127.0.0.1 is already in use.").as_json()
     seen = [heading, *(f"line {number} of etcd" for number in range(60))]
     running.end("failed", explanation=heading, evidence=seen)

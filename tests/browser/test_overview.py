@@ -28,7 +28,7 @@ NAMES = (
 pytestmark = pytest.mark.siblings
 
 
-def look(cluster, statuses, serving, **said):
+def record_health(cluster, statuses, serving, **said):
     """What a worker keeps; it holds for as long as the test takes."""
     spec = cluster.to_spec()
     reports = {
@@ -36,7 +36,7 @@ def look(cluster, statuses, serving, **said):
         for name in ("etcd1", "etcd2", "etcd3")[:serving]
     }
     members, found = (
-        builders.members_now(statuses, serving),
+        builders.member_states(statuses, serving),
         list(find_alarm_issues(spec, reports)),
     )
     judged = summarize_health(members, found, restarts=False)
@@ -56,13 +56,15 @@ def thirty(docker, web):
     for number, name in enumerate(NAMES):
         cluster = builders.cluster_row(name, first_port=10_000 + 20 * number)
         if name == "vault":
-            look(cluster, [STARTED, STOPPED, STOPPED], 1)
+            record_health(cluster, [STARTED, STOPPED, STOPPED], 1)
         elif name == "staging":
-            look(cluster, [STARTED] * 3, 3, alarms=("NOSPACE",), quota=300_000_000)
+            record_health(
+                cluster, [STARTED] * 3, 3, alarms=("NOSPACE",), quota=300_000_000
+            )
         elif name == "payments":
-            look(cluster, [STARTED, STARTED, MemberStatus.LOST], 2)
+            record_health(cluster, [STARTED, STARTED, MemberStatus.LOST], 2)
         else:
-            look(cluster, [STARTED] * 3, 3)
+            record_health(cluster, [STARTED] * 3, 3)
     for name in ("demo", "test-1", "test-2"):
         why = say("etcd2 exited.").as_json()
         builders.end(builders.operation_row(name), "failed", explanation=why)
@@ -79,7 +81,7 @@ def bottom(locator):
     ("locale", "language"), [("en-US", "en"), ("zh-CN", "zh-hans")]
 )
 @pytest.mark.parametrize("screen", [WIDE, PHONE], ids=["wide", "phone"])
-def test_three_ill_of_thirty_are_seen_at_once_with_cause_and_next_step(
+def test_unhealthy_clusters_are_on_top_with_cause_and_next_step(
     tab_with, thirty, screen, locale, language, scheme
 ):
     page = tab_with(viewport=screen, locale=locale, color_scheme=scheme).open("/")
@@ -94,12 +96,12 @@ def test_three_ill_of_thirty_are_seen_at_once_with_cause_and_next_step(
             assert words
             told = line.get_by_text(words, exact=True)
             expect(told).to_be_visible()
-            assert told.evaluate(WHOLE), words
+            assert told.evaluate(FITS_CELL_JS), words
     assert page.evaluate("document.documentElement.scrollWidth") <= screen["width"]
 
 
 # Nothing of it is cut off by the cell that it stands in.
-WHOLE = """(element) => {
+FITS_CELL_JS = """(element) => {
   const cell = element.closest("td").getBoundingClientRect();
   const { right, bottom } = element.getBoundingClientRect();
   return right <= cell.right + 1 && bottom <= cell.bottom + 1;
@@ -117,7 +119,7 @@ def test_the_list_uses_a_large_screen(tab_with, thirty):
     assert page.locator("#clusters").bounding_box()["width"] > 1800
 
 
-def test_the_tab_counts_the_ill_while_nobody_looks_at_the_page(tab, thirty):
+def test_page_title_counts_unhealthy_clusters_live(tab, thirty):
     page = tab.open("/")
     expect(page).to_have_title("(3) Clusters · etcdpanel")
     Observation.objects.filter(cluster__name="staging").update(status="healthy")
@@ -125,9 +127,7 @@ def test_the_tab_counts_the_ill_while_nobody_looks_at_the_page(tab, thirty):
     expect(page.locator("tbody tr").nth(1)).to_have_attribute("data-key", "payments")
 
 
-def test_failures_are_one_line_that_opens_stays_open_and_can_be_dismissed(
-    tab_with, thirty
-):
+def test_failures_banner_expands_stays_open_and_can_be_dismissed(tab_with, thirty):
     page = tab_with(viewport=PHONE).open("/")
     line = page.locator("#failures")
     assert line.bounding_box()["height"] < 60
@@ -141,7 +141,7 @@ def test_failures_are_one_line_that_opens_stays_open_and_can_be_dismissed(
     expect(line).to_be_empty()
 
 
-def test_filter_search_and_order_go_together_by_keyboard_and_mouse(tab, thirty):
+def test_filter_search_and_sort_can_be_combined(tab, thirty):
     page = tab.open("/")
     page.get_by_role("link", name="27 healthy").click()
     page.get_by_role("link", name="Name").click()

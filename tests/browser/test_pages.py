@@ -8,9 +8,9 @@ from clusters.models import Cluster, Observation
 from clusters.web.cluster_tabs import TABS
 from tests import builders
 from tests.browser.filling import open_settings
-from tests.browser.running import Running
+from tests.browser.running import FakeOperation
 from tests.up.panels import until
-from tests.web.test_cluster import seen
+from tests.web.test_cluster import record_degraded
 
 pytestmark = pytest.mark.siblings
 
@@ -21,12 +21,12 @@ def paths(web, docker):
     builders.host_row(
         "local", "process", usable=False, versions=(), reason=quote("no etcd " * 9)
     )
-    operation = Running("a" * 40)
+    operation = FakeOperation("a" * 40)
     operation.plan(("create_member", "etcd1"), ("pull_image", "3.7.4"))
     operation.step("3.7.4", "running", progress={"current": 3, "total": 9, "layers": 2})
     operation.say("word" * 60)
     cluster = Cluster.objects.get()
-    seen(cluster)
+    record_degraded(cluster)
     advice = quote("etcdctl --endpoints=" + "127.0.0.1:20000," * 9).as_json()
     silent = Observation.objects.get(member__name="etcd3")
     Observation.keep(
@@ -48,7 +48,7 @@ def paths(web, docker):
 
 
 # So wide at most is a page whose tables are lists: nobody scrolls them sideways.
-FOLDED = 896
+MAX_STACKED_WIDTH = 896
 # What is wider than its place.
 TOO_WIDE = """() => [...document.querySelectorAll("main *")].filter((element) => {
   const { overflowX, textOverflow } = getComputedStyle(element);
@@ -58,9 +58,9 @@ TOO_WIDE = """() => [...document.querySelectorAll("main *")].filter((element) =>
 }).map((element) => element.outerHTML.slice(0, 200))"""
 
 
-@pytest.mark.sampled(rows=[lambda test: test["width"] > FOLDED])
+@pytest.mark.sampled(rows=[lambda test: test["width"] > MAX_STACKED_WIDTH])
 @pytest.mark.parametrize("width", [360, 768, 1024, 1280])
-def test_nothing_sticks_out_at_any_width(tab_with, paths, width):
+def test_nothing_overflows_at_any_width(tab_with, paths, width):
     tab = tab_with(viewport={"width": width, "height": 800})
     for path in paths:
         page = tab.open(path)
@@ -68,10 +68,10 @@ def test_nothing_sticks_out_at_any_width(tab_with, paths, width):
             open_settings(page)
         inside = page.evaluate("document.documentElement.scrollWidth")
         assert inside <= width, path
-        assert width > FOLDED or page.evaluate(TOO_WIDE) == [], path
+        assert width > MAX_STACKED_WIDTH or page.evaluate(TOO_WIDE) == [], path
 
 
-def contrast_of(page):
+def worst_contrast(page):
     """The worst contrast of text against what is behind it, with the text."""
     return page.evaluate(
         """() => {
@@ -115,20 +115,20 @@ def contrast_of(page):
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_every_word_can_be_read(tab_with, paths, scheme):
+def test_all_text_has_sufficient_contrast(tab_with, paths, scheme):
     tab = tab_with(color_scheme=scheme)
     for path in paths:
-        ratio, text = contrast_of(tab.open(path))
+        ratio, text = worst_contrast(tab.open(path))
         assert ratio >= 4.5, (path, ratio, text)
 
 
-FOCUS_IS_SEEN = """() => {
+FOCUS_IS_VISIBLE = """() => {
   const here = document.activeElement;
   return getComputedStyle(here.closest(".choice") ?? here).outlineStyle !== "none";
 }"""
 
 
-def test_the_form_can_be_filled_in_by_keyboard_with_its_focus_seen(tab, web, docker):
+def test_form_works_by_keyboard_with_visible_focus(tab, web, docker):
     page = tab.open("/clusters/new/")
     page.keyboard.press("Tab")
     expect(page.get_by_text("Skip to content")).to_be_focused()
@@ -136,12 +136,12 @@ def test_the_form_can_be_filled_in_by_keyboard_with_its_focus_seen(tab, web, doc
     while "intent" not in walked and len(walked) < 40:
         page.keyboard.press("Tab")
         walked.append(page.evaluate("document.activeElement.name ?? ''"))
-        assert page.evaluate(FOCUS_IS_SEEN), walked
+        assert page.evaluate(FOCUS_IS_VISIBLE), walked
     wanted = ["name", "size", "hosts", "intent"]
     assert [name for name in walked if name in wanted] == wanted
 
 
-def test_a_menu_closes_with_escape_and_gives_the_focus_back(tab, web):
+def test_escape_closes_a_menu_and_restores_focus(tab, web):
     page = tab.open("/")
     menu = page.locator("#account-menu")
     menu.locator("summary").focus()
@@ -156,21 +156,21 @@ def test_a_menu_closes_with_escape_and_gives_the_focus_back(tab, web):
     page.wait_for_url("**/accounts/login/**", wait_until="domcontentloaded")
 
 
-def test_the_list_changes_while_one_looks(tab, web, docker):
+def test_cluster_list_updates_live(tab, web, docker):
     page = tab.open("/")
     expect(page.get_by_text("No clusters yet")).to_be_visible()
     cluster = builders.cluster_row("demo")
     expect(page.locator("tr[data-key=demo]")).to_contain_text("unknown")
-    seen(cluster)
+    record_degraded(cluster)
     expect(page.locator("tr[data-key=demo]")).to_contain_text("2 of 3")
 
 
-def test_a_cluster_changes_while_one_looks(tab, web, docker):
+def test_cluster_page_updates_live(tab, web, docker):
     cluster = builders.cluster_row("demo")
     page = tab.open("/clusters/demo/members/")
     expect(page.locator("tr[data-key=etcd2]")).to_contain_text("not checked yet")
     page.evaluate("window.stays = document.getElementById('members')")
-    seen(cluster)
+    record_degraded(cluster)
     expect(page.locator("tr[data-key=etcd2]")).to_contain_text("leader")
     expect(page.locator("tr[data-key=etcd3]")).to_contain_text("unreachable")
     assert page.evaluate("window.stays === document.getElementById('members')")
@@ -178,15 +178,15 @@ def test_a_cluster_changes_while_one_looks(tab, web, docker):
     expect(page.locator("h1 + span")).to_contain_text("healthy")
 
 
-def test_a_cluster_that_went_away_is_said_to_be_gone(tab, web, docker):
+def test_deleted_cluster_is_reported_live(tab, web, docker):
     cluster = builders.cluster_row("demo")
     page = tab.open("/clusters/demo/")
     cluster.delete()
     expect(page.get_by_text("There is no cluster named demo.")).to_be_visible()
 
 
-def test_ages_grow_by_themselves(tab, web, docker):
-    seen(builders.cluster_row("demo"))
+def test_ages_advance_without_server_updates(tab, web, docker):
+    record_degraded(builders.cluster_row("demo"))
     page = tab.open("/clusters/demo/")
     page.route("**/*part=live*", lambda route: route.abort())
     first = age(page)
@@ -199,13 +199,13 @@ def age(page):
     return int(page.locator(".heading time").inner_text().removesuffix(" s ago"))
 
 
-def test_who_was_logged_out_elsewhere_is_led_to_the_login(tab, web, docker):
+def test_ended_session_redirects_to_login(tab, web, docker):
     page = tab.open("/")
     tab.context.clear_cookies()
     page.wait_for_url("**/accounts/login/**", wait_until="domcontentloaded")
 
 
-def test_everything_can_be_done_without_a_script(tab_with, web, docker):
+def test_create_and_cancel_work_without_javascript(tab_with, web, docker):
     tab = tab_with(java_script_enabled=False)
     page = tab.open("/clusters/new/")
     page.fill("#id_name", "Bad")

@@ -23,7 +23,7 @@ def homes():
     return set(Path(tempfile.gettempdir()).glob("etcdpanel-screenshots-*"))
 
 
-def test_the_pictures_of_the_readme_are_taken_by_a_command(tmp_path):
+def test_command_produces_the_readme_screenshots(tmp_path):
     parts.chromium()
     before = homes()
     done = subprocess.run(

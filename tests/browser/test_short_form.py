@@ -37,7 +37,7 @@ def named(page, name):
 @pytest.mark.sampled
 @pytest.mark.parametrize("screen", [PHONE, LAPTOP])
 @pytest.mark.parametrize("has_script", [True, False])
-def test_name_size_place_and_create_are_on_the_first_screen(
+def test_name_size_host_and_create_are_on_the_first_screen(
     tab_with, screen, has_script
 ):
     builders.host_row("local", "process")
@@ -61,7 +61,7 @@ def test_the_button_of_the_other_forms_is_on_the_first_screen_too(tab_with, path
     assert is_in_view(page, button(page))
 
 
-def test_the_button_leads_to_what_blocks_in_place_of_sending(page):
+def test_blocked_button_focuses_the_problem_instead_of_submitting(page):
     page.fill("#id_name", "Bad")
     expect(named(page, "Fix 1 problem to create")).to_be_visible()
     page.locator("#id_name").blur()
@@ -73,7 +73,7 @@ def test_the_button_leads_to_what_blocks_in_place_of_sending(page):
     assert Cluster.objects.get().name == "shop"
 
 
-def test_a_warning_that_blocks_is_accepted_where_the_button_leads(page):
+def test_blocked_button_focuses_the_warning_checkbox(page):
     page.get_by_text("Even sizes").click()
     page.get_by_text("4 members").click()
     button(page).filter(has_text="Fix 1 problem").click()
@@ -83,7 +83,7 @@ def test_a_warning_that_blocks_is_accepted_where_the_button_leads(page):
     expect(named(page, "Create cluster-1")).to_be_visible()
 
 
-def test_what_the_checks_find_is_said_by_the_button(page):
+def test_button_reflects_failed_host_checks(page):
     check = until(lambda: page.evaluate("true") and Check.objects.first())
     full = Finding(code="disk_low", level=FindingLevel.BLOCK, text=say("Disk full."))
     Check.objects.filter(pk=check.pk).update(state="done", lines=[full.as_json()])

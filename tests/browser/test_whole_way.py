@@ -8,21 +8,21 @@ import pytest
 from playwright.sync_api import expect
 
 from tests import parts
-from tests.browser.conftest import LINE, Tab
+from tests.browser.conftest import ETCD_MINOR_VERSION, Tab
 from tests.browser.filling import create, open_settings, open_tab
 from tests.scenarios.panels import (
     PASSWORD,
     etcdctl,
-    etcds_of,
+    find_member_processes,
     ports,
     remove_containers,
     unique,
 )
 
-MINUTES = 300_000
+LONG_TIMEOUT_MS = 300_000
 
 
-class Door:
+class PanelAddress:
     """Where a tab finds the whole panel."""
 
     def __init__(self, panel):
@@ -38,7 +38,7 @@ def name():
 
 @pytest.fixture
 def tab(chromium, panel):
-    tab = Tab(chromium, Door(panel), None)
+    tab = Tab(chromium, PanelAddress(panel), None)
     yield tab
     tab.close()
 
@@ -51,7 +51,7 @@ def log_in(tab):
     expect(page.get_by_role("heading", name="Clusters", exact=True)).to_be_visible()
 
 
-def see_hosts(tab):
+def wait_for_host_checks(tab):
     """Wait until the panel has looked at each of its hosts."""
     page = tab.open("/hosts/")
     for host in ("local", "docker"):
@@ -67,7 +67,7 @@ def fill_in(tab, name, host):
     page.get_by_role("checkbox", name=host).check()
     page.get_by_label("Name", exact=True).fill(name)
     open_settings(page)
-    page.select_option("#id_version", parts.etcd_dir(LINE).name)
+    page.select_option("#id_version", parts.etcd_dir(ETCD_MINOR_VERSION).name)
     page.get_by_label("Cluster token").fill("etcd-cluster")
     for field, numbers in ports().items():
         page.fill(f"#id_{field}", ", ".join(map(str, numbers)))
@@ -81,24 +81,26 @@ def shown_members(page):
     return {row.locator("td code").first.inner_text(): row for row in rows}
 
 
-def succeed(page, title):
+def wait_for_success(page, title):
     """Watch an operation to its good end."""
     expect(page.get_by_role("heading", name=title)).to_be_visible()
     over = page.locator("#operation[data-state=succeeded]")
-    expect(over).to_be_visible(timeout=MINUTES)
+    expect(over).to_be_visible(timeout=LONG_TIMEOUT_MS)
     expect(page.locator("#log li").last).to_contain_text("succeeded")
     expect(page.locator(".step.is-running, .step.is-queued")).to_have_count(0)
 
 
 def compare_members(page, predicted):
     """What was planned, what the page shows, and what the real etcdctl says."""
-    expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(timeout=MINUTES)
+    expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(
+        timeout=LONG_TIMEOUT_MS
+    )
     open_tab(page, "Members")
     expect(page.locator("#members .badge", has_text="started")).to_have_count(3)
     expect(page.locator("#members .tag", has_text="leader")).to_have_count(1)
     members = shown_members(page)
     endpoint = page.locator("#endpoints").text_content().split(",")[0]
-    listed = etcdctl(LINE, endpoint)
+    listed = etcdctl(ETCD_MINOR_VERSION, endpoint)
     assert set(members) == set(listed) == predicted
     for identity, row in members.items():
         expect(row.locator("th")).to_contain_text(listed[identity])
@@ -123,17 +125,15 @@ def delete(page, name):
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", ["local", "docker"])
-def test_from_login_to_a_healthy_cluster_and_to_its_end(
-    tab, panel, name, host, tmp_path
-):
+def test_log_in_create_and_delete_a_cluster(tab, panel, name, host, tmp_path):
     log_in(tab)
-    see_hosts(tab)
+    wait_for_host_checks(tab)
     page = fill_in(tab, name, host)
     planned = page.locator(".plan-members li").all()
     predicted = {row.locator("code").first.inner_text() for row in planned}
     page.screenshot(path=tmp_path / "form.png", full_page=True)
     create(page, name)
-    succeed(page, f"Create {name}")
+    wait_for_success(page, f"Create {name}")
     created = page.url.removeprefix(tab.web.url)
     page.screenshot(path=tmp_path / "created.png", full_page=True)
     page.get_by_role("link", name="Open the cluster").click()
@@ -141,27 +141,27 @@ def test_from_login_to_a_healthy_cluster_and_to_its_end(
     put_and_get(page, host)
     page.screenshot(path=tmp_path / "cluster.png", full_page=True)
     delete(page, name)
-    succeed(page, f"Delete {name}")
-    assert not etcds_of(panel, name)
+    wait_for_success(page, f"Delete {name}")
+    assert not find_member_processes(panel, name)
     page = tab.open(f"/clusters/{name}/")
     expect(page.get_by_text(f"There is no cluster named {name}.")).to_be_visible()
     page = tab.open(created)
     expect(page.locator("#log li").last).to_contain_text("succeeded")
 
 
-def test_a_create_that_can_not_be_done_says_why_and_leaves_nothing(tab, panel, name):
+def test_rejected_create_shows_the_reason_and_leaves_nothing(tab, panel, name):
     """The port is taken by a stranger after the plan was shown."""
     log_in(tab)
-    see_hosts(tab)
+    wait_for_host_checks(tab)
     page = fill_in(tab, name, "local")
     taken = int(page.locator("#id_client_ports").input_value().split(",")[1])
     with socket.create_server(("127.0.0.1", taken)):
         create(page, name)
         expect(page.locator("#operation[data-state=rejected]")).to_be_visible(
-            timeout=MINUTES
+            timeout=LONG_TIMEOUT_MS
         )
     expect(page.locator("#operation")).to_contain_text(f"Port {taken}")
     expect(page.get_by_role("button", name="Try again")).to_be_visible()
     page = tab.open("/")
     expect(page.locator("#failures")).to_contain_text(f"Create {name}")
-    assert not etcds_of(panel, name)
+    assert not find_member_processes(panel, name)

@@ -15,7 +15,7 @@ from tests.ports import free_port
 from tests.up.panels import until
 
 
-class Web:
+class WebServer:
     """A real server: pages with an event stream hang under Django's live server."""
 
     def __init__(self, home: Path, database: dict) -> None:

@@ -7,7 +7,7 @@ import pytest
 from clusters.etcd.compat import open_client
 from tests.clients.kubernetes import ETCD_PREFIX, api_server
 from tests.clients.patroni import LEADER_KEY, patroni
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.meeting import version
 from tests.up.panels import until
@@ -83,24 +83,26 @@ def assert_patroni_follows_etcd(postgres, members, work_mem):
 
 def test_clients_follow_two_restores_and_an_undo(driven, members, kubernetes, postgres):
     in_snapshot = kubernetes.create("snapshot", 5)
-    ask(driven, "POST", f"/clusters/{NAME}/snapshots/")
+    submit_and_wait(driven, "POST", f"/clusters/{NAME}/snapshots/")
     snapshot = driven.get(f"/clusters/{NAME}/snapshots/")["results"][0]["id"]
     restore = f"/snapshots/{snapshot}/restore/", {"in_place": True, "confirm": NAME}
     kubernetes.create("original", 20)
 
-    ask(driven, "POST", *restore)
+    submit_and_wait(driven, "POST", *restore)
     assert_lists_match_etcd(kubernetes, members, in_snapshot)
     assert_patroni_follows_etcd(postgres, members, "5MB")
     after_first = in_snapshot | kubernetes.create("first", 20)
     assert_lists_match_etcd(kubernetes, members, after_first)
 
-    ask(driven, "POST", *restore)
+    submit_and_wait(driven, "POST", *restore)
     assert_lists_match_etcd(kubernetes, members, in_snapshot)
     assert_patroni_follows_etcd(postgres, members, "6MB")
     after_second = in_snapshot | kubernetes.create("second", 40)
     assert_lists_match_etcd(kubernetes, members, after_second)
 
-    ask(driven, "POST", f"/clusters/{NAME}/undo-restore/", {"confirm": NAME})
+    submit_and_wait(
+        driven, "POST", f"/clusters/{NAME}/undo-restore/", {"confirm": NAME}
+    )
     assert_lists_match_etcd(kubernetes, members, after_first)
     assert_patroni_follows_etcd(postgres, members, "7MB")
     after_undo = after_first | kubernetes.create("undone", 5)

@@ -18,7 +18,7 @@ from tests.ports import free_ports
 SECONDS = 60
 
 
-class Leaving:
+class ExportedCluster:
     """One cluster of the panel, and the file it is left with."""
 
     def __init__(self, world, folder, definition):
@@ -136,7 +136,7 @@ class Leaving:
         assert self.identities() == self.planned()
 
 
-def definition(world, size=3, **asked):
+def build_spec(world, size=3, **asked):
     count = size + asked.get("extra_members", 0)
     ports = free_ports(2 * count)
     return spec(

@@ -7,7 +7,7 @@ from pathlib import Path
 from tests.meeting.program import Program, clean_environment
 
 # What a unit names is put over the machine's own folders, for this process alone.
-PRIVATE = (
+PRIVATE_MOUNTS = (
     "unshare",
     "--mount",
     "sh",
@@ -25,7 +25,7 @@ class Unit:
         self.environment = environment
         (start,) = self.values("ExecStart")
         log = file.with_suffix(".log")
-        self.program = Program([*before, *words(start)], log, **environment)
+        self.program = Program([*before, *split_command(start)], log, **environment)
 
     def values(self, key: str) -> list[str]:
         lines = self.file.read_text().splitlines()
@@ -45,7 +45,7 @@ class Unit:
 
     def _run(self, line: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [*map(str, self.before), *words(line)],
+            [*map(str, self.before), *split_command(line)],
             env={**clean_environment(), **self.environment},
             capture_output=True,
             text=True,
@@ -53,12 +53,12 @@ class Unit:
         )
 
 
-def words(line: str) -> list[str]:
+def split_command(line: str) -> list[str]:
     """What systemd makes of a command: no shell, `%%` and `$$` for one of them."""
     return [word.replace("%%", "%").replace("$$", "$") for word in shlex.split(line)]
 
 
-def complaints(files: list[Path], *before: str | Path) -> str:
+def verify_units(files: list[Path], *before: str | Path) -> str:
     """What systemd itself says of unit files; nothing of good ones."""
     done = subprocess.run(
         [*map(str, before), "systemd-analyze", "verify", *map(str, files)],

@@ -177,13 +177,13 @@ GOOD = (
 )
 
 
-def test_the_corpus_is_large_enough_and_says_nothing_twice():
+def test_corpus_is_large_and_has_no_duplicates():
     assert len(HOSTILE) >= 100
     assert len(set(HOSTILE)) == len(HOSTILE)
 
 
 @pytest.mark.parametrize("text", HOSTILE)
-def test_what_could_be_read_in_two_ways_is_refused_with_a_reason(text):
+def test_ambiguous_url_is_rejected_with_a_reason(text):
     assert parse_url(text) is None
     assert str(url_problem(text)).endswith(".")
 
@@ -216,14 +216,14 @@ def test_the_reason_names_what_is_wrong(text, word):
     "address",
     ["169.254.1.1", "0.0.0.0", "::", "fe80::1", "ff02::1", "::ffff:169.254.169.254"],
 )
-def test_what_a_name_may_not_lead_to(address):
+def test_forbidden_resolved_addresses(address):
     assert address_problem(address) is not None
 
 
 @pytest.mark.parametrize(
     "address", ["127.0.0.1", "10.0.0.1", "::1", "fd00::1", "::ffff:10.0.0.1", "8.8.8.8"]
 )
-def test_where_stores_live_may_be_dialled(address):
+def test_allowed_resolved_addresses(address):
     assert address_problem(address) is None
 
 
@@ -250,11 +250,11 @@ def test_an_origin_is_scheme_host_and_port():
         ("nothing", "nothing", False),
     ],
 )
-def test_two_addresses_share_an_origin_or_not(one, other, same):
+def test_same_origin(one, other, same):
     assert same_origin(one, other) is same
 
 
 @given(st.text(max_size=60))
-def test_whatever_is_typed_is_read_or_refused_and_never_both(text):
+def test_any_text_is_either_parsed_or_rejected(text):
     for address in (text, f"http://{text}"):
         assert (parse_url(address) is None) is (url_problem(address) is not None)

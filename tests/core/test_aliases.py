@@ -5,7 +5,7 @@ import pytest
 from clusters.core.errors import SpecError
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec
-from tests.builders import offer, processes, request, spec
+from tests.builders import host_candidate, process_host, request, spec
 
 NAMES = {"etcd1": ("store", "kv_1", "Kv.example.test"), "etcd2": ("store",)}
 
@@ -16,7 +16,7 @@ def codes(*hosts, **asked):
     return [(problem.field, problem.code) for problem in refused.value.problems]
 
 
-def test_members_have_the_names_that_were_asked():
+def test_members_get_the_requested_aliases():
     members = spec(member_aliases=NAMES).members
     assert [member.aliases for member in members] == [*NAMES.values(), ()]
 
@@ -37,22 +37,22 @@ def test_members_have_the_names_that_were_asked():
         ({"etcd1": tuple(f"n{n}" for n in range(17))}, "aliases_too_many"),
     ],
 )
-def test_a_name_that_leads_nowhere_or_elsewhere_is_refused(names, code):
+def test_invalid_or_conflicting_alias_is_rejected(names, code):
     assert codes(member_aliases=names) == [("member_aliases", code)]
 
 
-def test_processes_have_no_network_on_which_they_could_have_names():
-    assert codes(processes(), member_aliases=NAMES) == [
+def test_aliases_are_rejected_for_processes():
+    assert codes(process_host(), member_aliases=NAMES) == [
         ("member_aliases", "aliases_on_processes")
     ]
 
 
-def test_a_request_and_a_definition_are_read_back_whole():
+def test_aliases_round_trip_through_json():
     asked = request(member_aliases=NAMES)
     assert ClusterRequest.from_json(asked.as_json()) == asked
-    definition = spec(offer(), member_aliases=NAMES)
+    definition = spec(host_candidate(), member_aliases=NAMES)
     assert ClusterSpec.from_json(definition.as_json()) == definition
 
 
-def test_without_names_a_request_is_written_as_it_was_before_there_were_any():
+def test_empty_aliases_are_omitted_from_json():
     assert "member_aliases" not in request().as_json()

@@ -76,7 +76,7 @@ def test_other_addresses_are_unchanged(address):
         ("s3://bee", f"https://{R2}/wasp", "endpoint_conflict"),
     ],
 )
-def test_an_unclear_address_is_refused(address, endpoint, code):
+def test_ambiguous_address_is_rejected(address, endpoint, code):
     with pytest.raises(SpecError) as refused:
         parse_address(DestinationAddress(address=address, endpoint=endpoint))
     assert [problem.code for problem in refused.value.problems] == [code]

@@ -10,7 +10,7 @@ import clusters
 from clusters.core.capabilities import HostCapabilities
 from clusters.core.request import capabilities_of
 from clusters.core.spec import HostKind
-from tests.builders import offer, processes, spec
+from tests.builders import host_candidate, process_host, spec
 
 APP = Path(clusters.__file__).parent
 
@@ -25,12 +25,14 @@ def test_no_capability_has_a_default():
 
 
 def test_in_containers_keeps_its_released_values():
-    found = {kind.value: spec(offer("h", kind)).in_containers for kind in HostKind}
+    found = {
+        kind.value: spec(host_candidate("h", kind)).in_containers for kind in HostKind
+    }
     assert found == {"memory": True, "process": False, "docker": True}
 
 
 def test_a_request_with_mixed_hosts_is_validated_as_processes():
-    assert not capabilities_of([offer(), processes()]).containers
+    assert not capabilities_of([host_candidate(), process_host()]).containers
     assert capabilities_of([]).containers
 
 

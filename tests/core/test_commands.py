@@ -4,7 +4,7 @@ from dataclasses import replace
 from clusters.core.commands import export_commands
 from clusters.core.meeting import DiscoveryConfig
 from clusters.core.spec import BootstrapMode
-from tests.builders import offer, processes, spec
+from tests.builders import host_candidate, process_host, spec
 
 
 def lines(definition):
@@ -48,20 +48,20 @@ def test_containers_are_made_with_their_network_and_volumes():
     ]
 
 
-def test_a_network_that_is_there_is_not_made():
+def test_existing_network_is_not_created():
     written = lines(spec(network="etcd-net"))
     assert not any("network create" in line for line in written)
     assert all("--network=etcd-net" in line for line in written[3:])
 
 
-def test_every_engine_has_its_own_lines():
-    definition = spec(offer("one"), offer("two"), network="overlay")
+def test_commands_are_grouped_by_host():
+    definition = spec(host_candidate("one"), host_candidate("two"), network="overlay")
     hosts = [x for x in export_commands(definition) if x.startswith("# on ")]
     assert hosts == ["# on one:", "# on two:"]
 
 
-def test_processes_are_plain_etcd_lines():
-    assert lines(spec(processes(), size=1)) == [
+def test_processes_are_plain_etcd_commands():
+    assert lines(spec(process_host(), size=1)) == [
         (
             "etcd --name=etcd1 --listen-client-urls=http://127.0.0.1:23791"
             " --advertise-client-urls=http://127.0.0.1:23791"
@@ -81,7 +81,7 @@ def by_srv_records(dns, **ticket):
     return replace(definition, bootstrap=mode, ticket=found, members=members)
 
 
-def test_a_zone_that_others_keep_goes_on_naming_the_members():
+def test_external_dns_keeps_addresses_and_name_servers():
     written = lines(by_srv_records("external", name_servers=("10.9.9.9",)))
     assert "docker network create --subnet=10.9.0.0/24 a-net" in written[0]
     words = shlex.split(written[2])
@@ -94,7 +94,7 @@ def test_a_zone_that_others_keep_goes_on_naming_the_members():
     } <= {*words}
 
 
-def test_nothing_names_the_name_server_that_goes_with_the_panel():
+def test_managed_name_server_is_not_exported():
     address = "10.9.0.2"
     definition = by_srv_records("managed", name_servers=(address,), dns_address=address)
     written = "\n".join(lines(definition))
@@ -104,7 +104,7 @@ def test_nothing_names_the_name_server_that_goes_with_the_panel():
     assert "--subnet=" not in written
 
 
-def test_a_member_keeps_the_other_names_that_it_is_known_by():
+def test_member_keeps_its_aliases():
     definition = spec(size=1)
     (member,) = definition.members
     known = replace(member, aliases=("db", "etcd1"))

@@ -59,14 +59,14 @@ def cells(**given):
     }
 
 
-def test_the_grid_has_five_modes_and_four_lines():
+def test_grid_has_five_modes_and_four_minor_versions():
     found = cells()
     assert len(found) == 20
     assert {mode for mode, _ in found} == {mode.value for mode in BootstrapMode}
     assert {line for _, line in found} == {"3.4", "3.5", "3.6", "3.7"}
 
 
-def test_exactly_five_cells_refuse_each_with_its_code_and_sentence():
+def test_five_combinations_are_rejected_with_distinct_messages():
     said = {
         cell: (found.code, str(found.text)) for cell, found in cells().items() if found
     }
@@ -74,7 +74,7 @@ def test_exactly_five_cells_refuse_each_with_its_code_and_sentence():
     assert len({text for _, text in said.values()}) == 5
 
 
-def test_with_tls_records_work_in_every_line():
+def test_srv_with_tls_works_in_every_version():
     refused = {cell for cell, found in cells(with_tls=True).items() if found}
     assert refused == set(REFUSED) - {("dns_srv", "3.4")}
 
@@ -83,15 +83,13 @@ def test_with_tls_records_work_in_every_line():
     ("mode", "last_bad", "first_good"),
     [(V3, "3.5.99", "3.6.0"), ("dns_srv", "3.4.99", "3.5.0")],
 )
-def test_what_came_with_a_line_begins_with_its_first_release(
-    mode, last_bad, first_good
-):
+def test_new_mode_is_supported_from_the_first_patch(mode, last_bad, first_good):
     assert check_mode_support(BootstrapMode(mode), Version.parse(last_bad)) is not None
     assert check_mode_support(BootstrapMode(mode), Version.parse(first_good)) is None
 
 
 @pytest.mark.parametrize("mode", [V2, PUBLIC])
-def test_what_left_with_a_line_is_there_until_its_last_release(mode):
+def test_removed_mode_is_supported_until_the_last_patch(mode):
     assert check_mode_support(BootstrapMode(mode), Version.parse("3.6.99")) is None
     assert check_mode_support(BootstrapMode(mode), Version.parse("3.7.0")) is not None
 
@@ -108,7 +106,7 @@ def test_what_left_with_a_line_is_there_until_its_last_release(mode):
         ("v3", "3.7.4", None),
     ],
 )
-def test_a_store_of_v2_is_an_older_etcd_and_one_of_v3_any(protocol, version, code):
+def test_v2_store_needs_old_etcd_and_v3_store_any(protocol, version, code):
     found = check_store_support(StoreProtocol(protocol), Version.parse(version))
     assert (found and found.code) == code
 
@@ -126,6 +124,6 @@ def test_a_store_of_v2_is_an_older_etcd_and_one_of_v3_any(protocol, version, cod
         ("dns_srv", "3.6.17", "proxies_gone"),
     ],
 )
-def test_members_beyond_the_size_are_proxies_of_older_releases(mode, version, code):
+def test_extra_members_need_proxy_support(mode, version, code):
     found = check_proxy_support(BootstrapMode(mode), Version.parse(version))
     assert (found and found.code) == code

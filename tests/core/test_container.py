@@ -61,7 +61,7 @@ WRITERS = {
 }
 # The name of a container and of a network stand beside the body, the service, or are
 # Compose's own; a restart policy stands before the words of `docker run`.
-ELSEWHERE = {
+RENDERED_ELSEWHERE = {
     ("engine", "name"),
     ("docker run", "restart"),
     ("compose", "name"),
@@ -71,7 +71,7 @@ ELSEWHERE = {
 
 
 @pytest.mark.parametrize("writer", WRITERS)
-def test_every_writer_writes_every_part(writer):
+def test_every_writer_renders_every_field(writer):
     write = WRITERS[writer]
     changed = {
         field.name: replace(MADE, **{field.name: OTHER[field.name]})
@@ -87,11 +87,11 @@ def test_every_writer_writes_every_part(writer):
     }
     left_out = {name for name, made in changed.items() if write(made) == write(MADE)}
     assert {(writer, name) for name in left_out} == {
-        (where, name) for where, name in ELSEWHERE if where == writer
+        (where, name) for where, name in RENDERED_ELSEWHERE if where == writer
     }
 
 
-def test_a_member_answers_to_its_name_that_of_its_zone_and_those_it_is_known_by():
+def test_network_aliases_include_name_fqdn_and_custom_aliases():
     definition = replace(
         spec(size=1),
         bootstrap=BootstrapMode.DNS_SRV,

@@ -11,7 +11,7 @@ from clusters.core.container_settings import (
 )
 from clusters.core.errors import SpecError
 from clusters.core.snapshots import build_create_body
-from tests.builders import offer, offers, processes, request, spec
+from tests.builders import host_candidate, host_candidates, process_host, request, spec
 
 GIB = 1024**3
 MIB = 1024**2
@@ -34,7 +34,7 @@ def test_a_size_is_read_as_docker_reads_it(written, count, tidy):
     assert (memory_bytes(written), normalize_memory(written)) == (count, tidy)
 
 
-def test_the_same_number_is_always_written_alike():
+def test_cpu_counts_are_normalized():
     assert [normalize_cpus(text) for text in ("2.0", "0.50", "x")] == ["2", "0.5", ""]
 
 
@@ -60,22 +60,26 @@ def refused(*hosts, **asked):
         ({"labels": {f"l{n}": "" for n in range(51)}}, "labels_too_many"),
     ],
 )
-def test_what_cannot_be_is_refused_at_its_field(asked, code):
+def test_invalid_settings_are_rejected_by_field(asked, code):
     (field,) = asked
     assert refused(**asked) == [(field, code)]
 
 
-def test_a_host_cannot_give_more_processors_than_it_has():
-    assert refused(offer(processors=2), cpus="4") == [("cpus", "cpus_too_many")]
-    assert spec(offer(processors=4), cpus="4").cpus == "4"
+def test_cpu_limit_cannot_exceed_the_hosts_cpus():
+    assert refused(host_candidate(processors=2), cpus="4") == [
+        ("cpus", "cpus_too_many")
+    ]
+    assert spec(host_candidate(processors=4), cpus="4").cpus == "4"
 
 
-def test_processes_have_neither():
+def test_settings_are_rejected_for_processes():
     asked = {"memory": "1g", "cpus": "1", "labels": {"a": "b"}}
-    assert refused(processes(), **asked) == [(name, "no_container") for name in asked]
+    assert refused(process_host(), **asked) == [
+        (name, "no_container") for name in asked
+    ]
 
 
-def test_a_request_without_them_has_the_hash_that_it_had():
+def test_unset_settings_are_omitted_from_json():
     assert not {"memory", "cpus", "labels"} & request().as_json().keys()
     asked = request(memory="1g", labels={"a": "b"})
     assert type(asked).from_json(asked.as_json()) == asked
@@ -84,7 +88,7 @@ def test_a_request_without_them_has_the_hash_that_it_had():
 # While the cluster runs
 
 
-def test_only_what_is_named_changes():
+def test_only_given_settings_change():
     now = spec(memory="1g", cpus="2", labels={"a": "1", "b": "2"})
     then = with_settings(now, {"memory": None, "labels": {"a": None, "c": "3"}})
     assert (then.memory, then.cpus, dict(then.labels)) == (
@@ -97,11 +101,13 @@ def test_only_what_is_named_changes():
 
 
 def problems(db_size=0, **changes):
-    found = setting_problems(spec(version="3.6.17"), changes, offers(), db_size)
+    found = setting_problems(
+        spec(version="3.6.17"), changes, host_candidates(), db_size
+    )
     return [(problem.code, problem.can_accept) for problem in found]
 
 
-def test_a_limit_leaves_room_for_the_database_that_is_there():
+def test_memory_limit_must_fit_the_database():
     assert problems(memory="1g", db_size=900 * MIB) == []
     assert problems(memory="1g", db_size=GIB) == [("memory_too_small", False)]
 
@@ -117,11 +123,11 @@ def test_a_limit_leaves_room_for_the_database_that_is_there():
         ("no image", [("image_invalid", False)]),
     ],
 )
-def test_another_image_must_have_the_release_that_runs(image, found):
+def test_new_image_must_match_the_running_version(image, found):
     assert problems(image=image) == found
 
 
-def test_a_snapshot_describes_a_cluster_with_the_same_containers():
+def test_snapshot_records_container_settings():
     settings = {"memory": "1g", "cpus": "0.5", "labels": {"team": "storage"}}
     assert settings.items() <= build_create_body(spec(**settings)).items()
     assert not settings.keys() & build_create_body(spec()).keys()

@@ -9,7 +9,7 @@ ZONE = Zone(
 )
 
 
-def test_it_answers_for_the_domain_and_asks_others_for_the_rest():
+def test_corefile_serves_the_domain_and_forwards_the_rest():
     assert corefile("ex.test") == (
         "ex.test:53 {\n"
         "    file /etc/coredns/zone\n"
@@ -22,7 +22,7 @@ def test_it_answers_for_the_domain_and_asks_others_for_the_rest():
     )
 
 
-def test_the_zone_has_a_name_server_whose_name_no_member_can_have():
+def test_zone_ns_name_cannot_collide_with_a_member():
     assert zone_file(ZONE, 7, "10.213.7.2") == (
         "ex.test. 30 IN SOA ns.dns.ex.test. hostmaster.ex.test. 7 3600 600 86400 30\n"
         "ex.test. 30 IN NS ns.dns.ex.test.\n"

@@ -5,7 +5,13 @@ import pytest
 from clusters.core.default_host import choose_default_host, with_default_host
 from clusters.core.drafting import build_spec
 from clusters.core.errors import SpecError
-from tests.builders import offer, offers, processes, request, unusable
+from tests.builders import (
+    host_candidate,
+    host_candidates,
+    process_host,
+    request,
+    unusable_host,
+)
 
 BARE = request(hosts=())
 
@@ -13,34 +19,48 @@ BARE = request(hosts=())
 @pytest.mark.parametrize(
     ("there", "name"),
     [
-        ([processes("a"), offer("b")], "b"),
-        ([unusable("a"), processes("b")], "b"),
-        ([offer("a", facts=None), processes("b")], "b"),
-        ([offer("b"), offer("a")], "a"),
-        ([offer("a", versions=(), pullable=("3.7.4",)), offer("b")], "b"),
-        ([offer("a", versions=()), offer("b", versions=(), pullable=("3.7.4",))], "b"),
-        ([unusable("a"), offer("b", facts=None)], ""),
+        ([process_host("a"), host_candidate("b")], "b"),
+        ([unusable_host("a"), process_host("b")], "b"),
+        ([host_candidate("a", facts=None), process_host("b")], "b"),
+        ([host_candidate("b"), host_candidate("a")], "a"),
+        (
+            [
+                host_candidate("a", versions=(), pullable=("3.7.4",)),
+                host_candidate("b"),
+            ],
+            "b",
+        ),
+        (
+            [
+                host_candidate("a", versions=()),
+                host_candidate("b", versions=(), pullable=("3.7.4",)),
+            ],
+            "b",
+        ),
+        ([unusable_host("a"), host_candidate("b", facts=None)], ""),
         ([], ""),
     ],
 )
-def test_it_is_the_first_usable_one_and_containers_come_first(there, name):
+def test_first_usable_host_wins_and_docker_is_preferred(there, name):
     assert choose_default_host(there) == name
 
 
-def test_a_definition_has_all_members_there():
-    definition = build_spec(BARE, offers(processes("local"), offer("docker")))
+def test_all_members_go_to_the_default_host():
+    definition = build_spec(
+        BARE, host_candidates(process_host("local"), host_candidate("docker"))
+    )
 
     assert {member.host for member in definition.members} == {"docker"}
 
 
-def test_a_host_that_was_named_stays():
+def test_explicit_host_is_kept():
     asked = request(hosts=("local",))
 
-    assert with_default_host(asked, offers()) == asked
+    assert with_default_host(asked, host_candidates()) == asked
 
 
-def test_without_a_usable_host_each_is_told_with_its_reason():
-    there = offers(unusable("docker"), offer("far", facts=None))
+def test_error_lists_why_each_host_is_unusable():
+    there = host_candidates(unusable_host("docker"), host_candidate("far", facts=None))
 
     with pytest.raises(SpecError) as refused:
         build_spec(BARE, there)
@@ -57,7 +77,7 @@ def test_without_a_usable_host_each_is_told_with_its_reason():
     assert "far has not been checked yet." in said
 
 
-def test_without_any_host_it_says_how_to_get_one():
+def test_error_explains_how_to_add_a_host():
     with pytest.raises(SpecError) as refused:
         build_spec(BARE, {})
 

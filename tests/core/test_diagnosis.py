@@ -64,7 +64,7 @@ def line(level="fatal", **fields):
         ("open /d/member: read-only file system", "data_read_only"),
     ],
 )
-def test_the_error_of_a_last_line_names_its_cause(error, code):
+def test_error_in_the_last_lines_gives_the_cause(error, code):
     misleading = line(msg="do not reuse discovery token; generate a new one")
     last = line(msg="discovery failed", error=error)
     found = explain_log([line("info", msg="starting"), last, misleading])
@@ -88,14 +88,14 @@ def test_a_variable_that_is_ignored_is_named(words):
     assert "ETCD_NO_SUCH_THING" in str(found.cause)
 
 
-def test_nothing_is_made_up():
+def test_unrecognized_lines_have_no_diagnosis():
     assert explain_log([]) is None
     assert explain_log(["", "   "]) is None
     assert explain_log([line("info", msg="ready to serve client requests")]) is None
     assert explain_log(["{broken json", '{"no": "msg"}', "[1, 2]", "null"]) is None
 
 
-def test_what_ended_an_earlier_run_does_not_count():
+def test_errors_from_an_earlier_run_are_ignored():
     old = line(error="listen tcp 127.0.0.1:1: bind: address already in use", msg="x")
     start = line("info", msg="Running: ", args=["etcd", "--name=found duplicate id"])
     assert explain_log([old, start, line("info", msg="ready")]) is None
@@ -103,7 +103,7 @@ def test_what_ended_an_earlier_run_does_not_count():
     assert explain_log([old, start, new]).code == "name_not_in_initial_cluster"
 
 
-def test_the_last_word_counts_before_earlier_ones_and_before_warnings():
+def test_last_fatal_line_wins_over_earlier_ones_and_warnings():
     warning = line(
         "warn", msg="dial tcp", error="dial tcp 127.0.0.1:1: connect: cluster"
     )
@@ -112,7 +112,7 @@ def test_the_last_word_counts_before_earlier_ones_and_before_warnings():
     assert explain_log([warning, first, last]).code == "disk_full"
 
 
-def test_time_that_an_engine_puts_before_a_line_does_not_hide_it():
+def test_docker_timestamp_prefix_is_ignored():
     stamped = "2026-11-22T18:00:00Z " + line(msg="m", error="x has duplicate url")
     assert explain_log([stamped]).code == "duplicate_peer_url"
 
@@ -124,7 +124,7 @@ def test_a_panic_in_plain_text_is_read_too():
     assert found.code == "data_damaged"
 
 
-def test_registered_members_are_counted_for_people():
+def test_registered_members_are_counted():
     waiting = line(
         "info",
         msg="found peers from discovery server; waiting for more",
@@ -133,7 +133,7 @@ def test_registered_members_are_counted_for_people():
     assert str(explain_log([waiting]).cause).startswith("Registered members: 1; 2 more")
 
 
-def test_every_cause_has_a_code_words_and_advice():
+def test_every_cause_has_a_code_message_and_advice():
     for cause in ALL_CAUSES:
         assert cause.code.replace("_", "").isalnum()
         assert str(cause.text).endswith(".")
@@ -143,7 +143,7 @@ def test_every_cause_has_a_code_words_and_advice():
     assert repeated == {"discovery_waiting"}
 
 
-def test_values_of_a_message_survive_being_stored():
+def test_message_parameters_round_trip_through_json():
     found = explain_log(
         [line(msg="m", error="listen tcp [::1]:1: bind: address already in use")]
     )
@@ -151,7 +151,7 @@ def test_values_of_a_message_survive_being_stored():
     assert str(stored) == "Another program is listening on [::1]:1."
 
 
-def test_the_stack_of_a_panic_is_no_evidence_but_may_name_its_cause():
+def test_panic_stack_is_diagnosed_but_not_shown():
     told = [
         line("info", msg="starting an etcd server"),
         "panic: runtime error: invalid memory address or nil pointer dereference",
@@ -168,14 +168,14 @@ def test_the_stack_of_a_panic_is_no_evidence_but_may_name_its_cause():
     assert without_stacks([*told, again]) == (*told[:3], again)
 
 
-def test_what_is_said_where_all_goes_well_too_counts_only_as_the_last_word():
+def test_harmless_warning_counts_only_if_fatal():
     error = "error querying DNS SRV records for _etcd-server-ssl lookup …"
     warned = line("warn", msg="failed to resolve during SRV discovery", error=error)
     assert explain_log([warned]) is None
     assert explain_log([warned, line(msg="x", error=error)]).code == "srv_not_found"
 
 
-def dialled(words, address="h:1"):
+def grpc_dial_error(words, address="h:1"):
     return (
         "2026/11/22 21:46:09 WARNING: [core] [Channel #1] grpc: "
         "addrConn.createTransport failed to connect to"
@@ -183,31 +183,31 @@ def dialled(words, address="h:1"):
     )
 
 
-def test_what_etcds_own_client_tries_again_is_not_why_a_member_ended():
-    tried = dialled("x509: bad")
+def test_grpc_retries_are_not_the_exit_cause():
+    tried = grpc_dial_error("x509: bad")
     ended = line(msg="discovery failed", error="discovery: cluster is full")
     assert explain_log([ended, tried]).code == "discovery_full"
     assert explain_log([tried]).code == "discovery_certificate_refused"
 
 
-def test_of_tries_at_one_address_the_last_says_how_it_is_now():
+def test_last_attempt_per_address_wins():
     """A store that dies while it is dialled resets; then nobody is there."""
-    reset = dialled("error reading server preface: connection reset by peer")
-    refused = dialled("dial tcp: connect: connection refused")
+    reset = grpc_dial_error("error reading server preface: connection reset by peer")
+    refused = grpc_dial_error("dial tcp: connect: connection refused")
     assert explain_log([reset]).code == "discovery_wants_tls"
     assert explain_log([reset, refused]).code == "discovery_unreachable"
     assert explain_log([refused, reset]).code == "discovery_wants_tls"
-    elsewhere = dialled("dial tcp: connect: connection refused", "h:2")
+    elsewhere = grpc_dial_error("dial tcp: connect: connection refused", "h:2")
     assert explain_log([reset, elsewhere]).code == "discovery_wants_tls"
 
 
-def test_an_older_client_names_both_ends_of_a_connection_that_was_reset():
+def test_reset_is_recognized_in_the_older_client_format():
     ends = "read tcp 127.0.0.1:50000->127.0.0.1:2379: read: "
     reset = f"error reading server preface: {ends}connection reset by peer"
-    assert explain_log([dialled(reset)]).code == "discovery_wants_tls"
+    assert explain_log([grpc_dial_error(reset)]).code == "discovery_wants_tls"
 
 
-def ended_without_an_answer(token):
+def timeout_exit_lines(token):
     error = "failed to join discovery cluster (context deadline exceeded)"
     fields = {"discovery-token": token, "error": error}
     return [
@@ -216,23 +216,23 @@ def ended_without_an_answer(token):
     ]
 
 
-def test_a_service_that_gives_no_answer_to_a_registration_broke_off():
-    found = explain_log(ended_without_an_answer("http://s/v2/keys/t"))
+def test_registration_timeout_means_discovery_broke_off():
+    found = explain_log(timeout_exit_lines("http://s/v2/keys/t"))
     assert found.code == "discovery_broke_off"
     assert "context deadline exceeded" in str(found.cause)
 
 
 @pytest.mark.parametrize("token", ["", "t"])
-def test_a_login_without_an_answer_is_explained_by_why_the_store_was_not_reached(token):
-    ended = ended_without_an_answer(token)
-    assert explain_log([dialled("x509: bad"), *ended]).code == (
+def test_auth_timeout_is_explained_by_the_dial_error(token):
+    ended = timeout_exit_lines(token)
+    assert explain_log([grpc_dial_error("x509: bad"), *ended]).code == (
         "discovery_certificate_refused"
     )
-    refused = dialled("dial tcp: connect: connection refused")
+    refused = grpc_dial_error("dial tcp: connect: connection refused")
     assert explain_log([refused, *ended]).code == "discovery_unreachable"
 
 
-def test_of_several_members_the_one_that_ended_says_why():
+def test_exited_member_explains_the_cluster_failure():
     waits = line("warn", msg="retry connecting to discovery service", url="http://s")
     ended = line(msg="discovery failed", error="discovery: cluster is full")
     assert explain_logs([[waits], [ended], []]).code == "discovery_full"
@@ -240,7 +240,7 @@ def test_of_several_members_the_one_that_ended_says_why():
     assert explain_logs([[], []]) is None
 
 
-def test_evidence_is_the_last_lines_and_always_the_one_that_says_the_cause():
+def test_evidence_has_the_last_lines_and_the_cause_line():
     first = line(msg="discovery failed", error="discovery: cluster is full")
     later = [line("info", msg=f"closing {number}") for number in range(60)]
     shown = select_evidence([first, *later], explain_log([first, *later]))

@@ -13,8 +13,8 @@ import pytest
 
 from clusters.core.diagnosis import explain_log
 from tests import parts
-from tests.drivers.conftest import of_processes
-from tests.drivers.place import Site, cluster_of, until
+from tests.drivers.conftest import process_host
+from tests.drivers.place import Site, build_cluster_spec, until
 from tests.ports import free_ports
 
 pytestmark = pytest.mark.sampled(one_of=["run"])
@@ -92,14 +92,14 @@ def run(request, tmp_path):
     return Run(request.param, tmp_path)
 
 
-def test_a_client_port_that_a_stranger_holds(run):
+def test_client_port_in_use(run):
     with socket.create_server(("127.0.0.1", run.client)):
         found = run.explained()
     assert found.code == "port_in_use"
     assert f"127.0.0.1:{run.client}" in str(found.cause)
 
 
-def test_a_peer_port_that_a_stranger_holds(run):
+def test_peer_port_in_use(run):
     with socket.create_server(("127.0.0.1", run.peer)):
         found = run.explained()
     assert found.code == "port_in_use"
@@ -153,7 +153,7 @@ def test_two_members_with_one_peer_url(run):
     assert found.code == "duplicate_peer_url"
 
 
-def test_a_variable_beside_the_option_of_the_same_name(run):
+def test_variable_conflicts_with_flag(run):
     found = run.explained(environment={"ETCD_NAME": "b"})
     assert found.code == "environment_conflicts"
     assert "ETCD_NAME" in str(found.cause)
@@ -166,7 +166,7 @@ def test_a_data_folder_that_is_a_file(run):
     assert str(run.folder / "data") in str(found.cause)
 
 
-def test_a_data_folder_of_somebody_else(run):
+def test_data_folder_is_not_writable(run):
     if os.geteuid() != 0:
         (run.folder / "data").mkdir(mode=0)
         assert run.explained().code == "data_not_writable"
@@ -193,7 +193,7 @@ def test_a_data_folder_of_somebody_else(run):
     assert str(data) in str(found.cause)
 
 
-def test_a_damaged_log_of_writes(run):
+def test_corrupt_wal(run):
     assert explain_log(run.lines(heard=serves)) is None  # a healthy start
     (wal,) = run.folder.glob("data/member/wal/0*.wal")
     content = bytearray(wal.read_bytes())
@@ -202,26 +202,26 @@ def test_a_damaged_log_of_writes(run):
     assert run.explained().code == "data_damaged"
 
 
-def test_a_database_that_was_cut_off(run):
+def test_truncated_database(run):
     run.lines(heard=serves)
     os.truncate(run.folder / "data/member/snap/db", 5000)
     assert run.explained().code == "data_damaged"
 
 
-def test_a_variable_that_this_version_ignores_is_not_taken_for_the_cause_of_an_end(run):
+def test_ignored_variable_is_not_the_exit_cause(run):
     found = run.explained(environment={"ETCD_NO_SUCH_THING": "1"}, name="stranger")
     assert found.code == "name_not_in_initial_cluster"
 
 
 @pytest.mark.parametrize("line", ["3.5", "3.6"])
-def test_an_old_discovery_service_that_does_not_answer(tmp_path, line):
+def test_v2_discovery_service_unreachable(tmp_path, line):
     run = Run(line, tmp_path)
     url = f"http://127.0.0.1:{run.other}/v2/keys/token"
     found = run.explained(discovery=url, initial_cluster=None, heard=explain_log)
     assert found.code == "discovery_unreachable"
 
 
-def test_a_discovery_store_that_does_not_answer(tmp_path):
+def test_v3_discovery_store_unreachable(tmp_path):
     run = Run("3.7", tmp_path)
     found = run.explained(
         discovery_token="token",
@@ -236,18 +236,18 @@ def test_a_discovery_store_that_does_not_answer(tmp_path):
 @pytest.fixture
 def three(tmp_path):
     with ExitStack() as stack:
-        place = of_processes(tmp_path, "3.7")
-        site = Site(place, cluster_of(place, 3), place.open())
+        place = process_host(tmp_path, "3.7")
+        site = Site(place, build_cluster_spec(place, 3), place.open())
         stack.callback(site.clear)
         yield site
 
 
-def said(site, member):
+def member_log(site, member):
     return site.driver.log_tail(site.spec.instance(member), 200)
 
 
-def explained(site, member):
-    return explain_log(said(site, member))
+def diagnose_member(site, member):
+    return explain_log(member_log(site, member))
 
 
 def test_a_member_that_lost_its_data(three):
@@ -258,10 +258,10 @@ def test_a_member_that_lost_its_data(three):
     three.make(lost)
     three.start(lost)
     three.await_exit(lost)
-    assert explained(three, lost).code == "already_bootstrapped"
+    assert diagnose_member(three, lost).code == "already_bootstrapped"
 
 
-def test_members_of_two_clusters_at_each_others_addresses(three):
+def test_cluster_id_mismatch(three):
     first, second, third = three.spec.members
     for member, token in ((first, "one"), (second, "two"), (third, "two")):
         flags = three.launch(member).flags
@@ -269,11 +269,14 @@ def test_members_of_two_clusters_at_each_others_addresses(three):
         three.make(member, flags=(*kept, f"--initial-cluster-token={token}"))
         three.start(member)
     # Before the others listen, the first one says that nobody does.
-    until(lambda: said(three, first), lambda lines: "cluster ID mismatch" in str(lines))
-    assert explained(three, first).code == "cluster_id_mismatch"
+    until(
+        lambda: member_log(three, first),
+        lambda lines: "cluster ID mismatch" in str(lines),
+    )
+    assert diagnose_member(three, first).code == "cluster_id_mismatch"
 
 
-def test_a_member_that_is_killed_is_not_explained_by_its_healthy_lines(three):
+def test_killed_member_is_not_diagnosed_from_healthy_lines(three):
     three.build()
     member = three.spec.members[0]
     data = f"--data-dir={three.driver.data_dir(three.spec.volume(member))}"
@@ -281,5 +284,5 @@ def test_a_member_that_is_killed_is_not_explained_by_its_healthy_lines(three):
         if data in (process.info["cmdline"] or ()):
             process.kill()
     three.await_exit(member)
-    found = explained(three, member)
+    found = diagnose_member(three, member)
     assert found is None or found.code == "peers_unreachable"

@@ -6,7 +6,7 @@ from clusters.core.drafting import build_spec, default_version
 from clusters.core.errors import SpecError
 from clusters.core.releases import NEWEST, Version
 from clusters.core.spec import HostKind
-from tests.builders import offer, offers, processes, request, spec
+from tests.builders import host_candidate, host_candidates, process_host, request, spec
 
 
 def ports(made):
@@ -15,12 +15,12 @@ def ports(made):
 
 def refused(asked, *hosts):
     with pytest.raises(SpecError) as error:
-        build_spec(asked, offers(*hosts))
+        build_spec(asked, host_candidates(*hosts))
     return [f"{problem.field}: {problem.code}" for problem in error.value.problems]
 
 
-def test_a_name_and_a_host_make_a_whole_definition():
-    made = spec(offer(), name="orders")
+def test_name_and_host_give_a_complete_spec():
+    made = spec(host_candidate(), name="orders")
     assert [member.name for member in made.members] == ["etcd1", "etcd2", "etcd3"]
     assert ports(made) == [
         ("docker", 23791, 23801),
@@ -31,7 +31,7 @@ def test_a_name_and_a_host_make_a_whole_definition():
     assert (made.bind_address, made.network, made.image) == ("127.0.0.1", "", "")
 
 
-def test_what_was_asked_is_taken_as_it_is():
+def test_requested_values_are_kept():
     made = spec(
         size=1,
         cluster_token="t",
@@ -49,13 +49,13 @@ def test_what_was_asked_is_taken_as_it_is():
 
 
 def test_every_problem_of_a_bad_request_is_raised_at_once():
-    assert refused(request(name="A", size=2), offer()) == [
+    assert refused(request(name="A", size=2), host_candidate()) == [
         "name: name_invalid",
         "size: size_even",
     ]
 
 
-def test_an_accepted_warning_is_built():
+def test_accepted_warning_does_not_block():
     assert spec(size=4, accept=("size_even",)).size == 4
 
 
@@ -65,40 +65,47 @@ def test_an_accepted_warning_is_built():
 @pytest.mark.parametrize(
     ("chosen", "version"),
     [
-        ([offer(versions=("3.6.17", "3.7.4"))], "3.7.4"),
-        ([offer(versions=("3.5.36",), pullable=("3.6.17",))], "3.6.17"),
-        ([offer(versions=("v3.6.17", "3.99.0", "latest"))], "3.6.17"),
-        ([offer(versions=("3.6.17", "3.7.99"))], "3.7.99"),
-        ([offer(versions=("3.5.36", "3.7.4")), offer(versions=("3.5.36",))], "3.5.36"),
-        ([offer(versions=()), offer(versions=("3.5.36",))], str(NEWEST)),
-        ([offer(versions=())], str(NEWEST)),
-        ([offer(facts=None)], str(NEWEST)),
-        ([offer(facts=None), offer(versions=("3.5.36",))], "3.5.36"),
-        ([processes(versions=("3.5.1",))], "3.5.1"),
-        ([processes(versions=("3.5.36",), pullable=("3.7.4",))], "3.5.36"),
-        ([processes(versions=(), pullable=("3.7.4", "3.6.17"))], "3.7.4"),
+        ([host_candidate(versions=("3.6.17", "3.7.4"))], "3.7.4"),
+        ([host_candidate(versions=("3.5.36",), pullable=("3.6.17",))], "3.6.17"),
+        ([host_candidate(versions=("v3.6.17", "3.99.0", "latest"))], "3.6.17"),
+        ([host_candidate(versions=("3.6.17", "3.7.99"))], "3.7.99"),
+        (
+            [
+                host_candidate(versions=("3.5.36", "3.7.4")),
+                host_candidate(versions=("3.5.36",)),
+            ],
+            "3.5.36",
+        ),
+        (
+            [host_candidate(versions=()), host_candidate(versions=("3.5.36",))],
+            str(NEWEST),
+        ),
+        ([host_candidate(versions=())], str(NEWEST)),
+        ([host_candidate(facts=None)], str(NEWEST)),
+        ([host_candidate(facts=None), host_candidate(versions=("3.5.36",))], "3.5.36"),
+        ([process_host(versions=("3.5.1",))], "3.5.1"),
+        ([process_host(versions=("3.5.36",), pullable=("3.7.4",))], "3.5.36"),
+        ([process_host(versions=(), pullable=("3.7.4", "3.6.17"))], "3.7.4"),
         ([], str(NEWEST)),
     ],
 )
-def test_the_default_is_the_newest_release_that_every_host_has_or_can_get(
-    chosen, version
-):
+def test_default_is_the_newest_version_on_all_hosts(chosen, version):
     assert default_version(chosen) == Version.parse(version)
 
 
-def test_an_engine_may_be_asked_for_a_version_that_it_must_pull():
-    assert spec(offer(versions=()), version="3.6.17").version == "3.6.17"
+def test_docker_host_accepts_a_version_it_must_pull():
+    assert spec(host_candidate(versions=()), version="3.6.17").version == "3.6.17"
 
 
 @pytest.mark.parametrize("written", ["v3.6.99", " 3.6.99 ", "３.６.99"])  # noqa: RUF001
-def test_a_patch_that_came_out_after_the_panel_is_taken(written):
+def test_patch_newer_than_the_panel_is_accepted(written):
     assert spec(version=written).version == "3.6.99"
     assert spec(image="etcd:v3.6.99").version == "3.6.99"
-    assert spec(processes(versions=("3.6.99",)), version=written).version == "3.6.99"
+    assert spec(process_host(versions=("3.6.99",)), version=written).version == "3.6.99"
 
 
 def test_processes_run_what_is_installed():
-    host = processes(versions=("3.5.36", "3.6.17"))
+    host = process_host(versions=("3.5.36", "3.6.17"))
     assert spec(host).version == "3.6.17"
     assert spec(host, version="v3.5.36").version == "3.5.36"
     with pytest.raises(SpecError) as error:
@@ -110,42 +117,42 @@ def test_processes_run_what_is_installed():
 
 
 def test_processes_may_run_what_can_be_fetched():
-    host = processes(versions=("3.5.36",), pullable=("3.7.4",))
+    host = process_host(versions=("3.5.36",), pullable=("3.7.4",))
     assert spec(host).version == "3.5.36"
     assert spec(host, version="3.6.15").version == "3.6.15"
 
 
 def test_a_dangerous_default_must_be_accepted_too():
-    host = processes(versions=("3.5.1",))
+    host = process_host(versions=("3.5.1",))
     asked = request(hosts=("local",))
     assert refused(asked, host) == ["version: release_corrupting"]
     assert spec(host, accept=("release_corrupting",)).version == "3.5.1"
 
 
 def test_a_dangerous_version_of_an_image_must_be_accepted_too():
-    assert refused(request(image="etcd:v3.5.2"), offer()) == [
+    assert refused(request(image="etcd:v3.5.2"), host_candidate()) == [
         "version: release_corrupting"
     ]
 
 
 def test_an_unknown_version_of_an_image_is_refused():
-    assert refused(request(image="etcd:v9.9.9"), offer()) == [
+    assert refused(request(image="etcd:v9.9.9"), host_candidate()) == [
         "version: version_unknown"
     ]
 
 
-def test_options_are_judged_by_the_version_that_is_chosen():
-    old = processes(versions=("3.5.36",))
+def test_options_are_validated_against_the_chosen_version():
+    old = process_host(versions=("3.5.36",))
     asked = request(hosts=("local",), options={"max_learners": 2})
     assert refused(asked, old) == ["options.max_learners: option_invalid"]
-    assert spec(processes(), options={"max_learners": 2}).version == "3.7.4"
+    assert spec(process_host(), options={"max_learners": 2}).version == "3.7.4"
 
 
 # Hosts and ports
 
 
-def test_members_go_to_the_hosts_in_turn_and_each_host_lends_its_own_block():
-    engines = offer(), offer("engine-2", leased={23791: "other"})
+def test_members_are_placed_round_robin_with_ports_per_host():
+    engines = host_candidate(), host_candidate("engine-2", leased={23791: "other"})
     made = spec(*engines, network="overlay", size=5)
     assert ports(made) == [
         ("docker", 23791, 23801),
@@ -160,10 +167,10 @@ def test_members_go_to_the_hosts_in_turn_and_each_host_lends_its_own_block():
 
 def test_blocks_with_a_leased_port_are_skipped():
     leased = {23793: "x", 23821: "y"}
-    assert ports(spec(offer(leased=leased)))[0] == ("docker", 23831, 23841)
+    assert ports(spec(host_candidate(leased=leased)))[0] == ("docker", 23831, 23841)
 
 
-def test_a_port_that_was_named_is_not_lent_a_second_time():
+def test_explicit_port_is_not_allocated_again():
     made = spec(client_ports=(23801, 23802, 23803))
     assert [peer for _, _, peer in ports(made)] == [23821, 23822, 23823]
 
@@ -174,13 +181,13 @@ def test_peer_ports_may_be_named_alone():
 
 
 def test_a_host_without_free_ports_is_refused():
-    full = offer(leased=dict.fromkeys(range(1024, 32768), "x"))
+    full = host_candidate(leased=dict.fromkeys(range(1024, 32768), "x"))
     assert refused(request(), full) == ["hosts: ports_used_up"]
 
 
-def test_hosts_give_the_definition_its_kind():
-    assert spec(processes()).host_kind is HostKind.PROCESS
-    assert spec(offer("w", HostKind.MEMORY)).in_containers
+def test_spec_takes_its_kind_from_the_hosts():
+    assert spec(process_host()).host_kind is HostKind.PROCESS
+    assert spec(host_candidate("w", HostKind.MEMORY)).in_containers
 
 
 leases = st.sets(st.integers(min_value=23791, max_value=24100), max_size=40)
@@ -191,9 +198,9 @@ leases = st.sets(st.integers(min_value=23791, max_value=24100), max_size=40)
     leased=leases,
     hosts=st.integers(min_value=1, max_value=3),
 )
-def test_no_port_is_lent_twice_whatever_is_taken(size, leased, hosts):
+def test_no_port_is_allocated_twice(size, leased, hosts):
     lent = dict.fromkeys(leased, "other")
-    there = [offer(f"engine-{n}", leased=lent) for n in range(hosts)]
+    there = [host_candidate(f"engine-{n}", leased=lent) for n in range(hosts)]
     made = spec(*there, size=size, network="overlay")
     pairs = [
         (member.host, port)
@@ -208,5 +215,5 @@ def test_no_port_is_lent_twice_whatever_is_taken(size, leased, hosts):
     size=st.sampled_from([1, 3, 5, 7]),
     name=st.from_regex(r"[a-m]{1,9}", fullmatch=True),
 )
-def test_drafting_twice_gives_the_same_definition(size, name):
+def test_building_a_spec_is_deterministic(size, name):
     assert spec(name=name, size=size) == spec(name=name, size=size)

@@ -36,7 +36,7 @@ def instances(spec):
     }
 
 
-def seen(spec, there):
+def observe_cluster(spec, there):
     facts = HostFacts(usable=True)
     hosts = {
         name: ObservedHost(name=name, facts=facts, instances=there)
@@ -75,11 +75,12 @@ def lines(spec, there=None, said=None, *, known_id=0, found_id=0):
     )
     known_id = known_id or spec.predicted_cluster_id()
     return [
-        str(line) for line in describe_drift(spec, seen(spec, there), heard, known_id)
+        str(line)
+        for line in describe_drift(spec, observe_cluster(spec, there), heard, known_id)
     ]
 
 
-def test_a_cluster_as_it_was_planned_has_no_drift(spec):
+def test_cluster_matching_its_spec_has_no_drift(spec):
     assert lines(spec) == []
 
 
@@ -101,7 +102,7 @@ def test_a_container_that_was_taken_off_the_network_is_named(spec):
     )
 
 
-def test_a_member_that_somebody_added_to_etcd_is_named(spec):
+def test_member_added_outside_the_panel_is_reported(spec):
     stranger = ListedMember(id=0xABC, name="new", peer_urls=(), client_urls=())
     said = reports(spec, extra=(stranger,))
     assert lines(spec, said=said) == [
@@ -112,7 +113,7 @@ def test_a_member_that_somebody_added_to_etcd_is_named(spec):
     ]
 
 
-def test_a_member_that_somebody_removed_from_etcd_is_named(spec):
+def test_member_removed_outside_the_panel_is_reported(spec):
     said = reports(spec, without=("etcd2",))
     assert lines(spec, said=said) == [
         "add etcd2: it is missing from etcd's member list."
@@ -127,12 +128,12 @@ def test_a_member_of_another_version_is_named(spec):
     ]
 
 
-def test_members_that_say_nothing_are_no_drift(spec):
+def test_unreachable_members_are_not_drift(spec):
     silent = MemberReport(endpoint="", reachable=False)
     assert lines(spec, said=dict.fromkeys(reports(spec), silent)) == []
 
 
-def test_the_list_of_another_cluster_is_not_compared_before_its_id_is_accepted(spec):
+def test_member_list_is_skipped_until_a_new_id_is_accepted(spec):
     strangers = tuple(
         ListedMember(id=number, name="x", peer_urls=(), client_urls=())
         for number in range(3)
@@ -144,7 +145,7 @@ def test_the_list_of_another_cluster_is_not_compared_before_its_id_is_accepted(s
     ]
 
 
-def test_members_of_a_restored_cluster_are_told_by_their_peer_urls(spec):
+def test_restored_members_are_matched_by_peer_url(spec):
     said = reports(spec)
     for name, report in said.items():
         renumbered = [replace(m, id=m.id + 1) for m in report.members]

@@ -34,18 +34,18 @@ def ended(**given):
         (255, "It stopped together with its engine or machine."),
     ],
 )
-def test_an_exit_code_that_says_more_than_a_number_is_translated(code, words):
+def test_exit_codes_are_explained(code, words):
     assert str(describe_exit(ended(exit_code=code))) == words
 
 
-def test_an_engine_knows_whether_memory_was_short():
+def test_out_of_memory_kill_is_reported():
     seen = ended(exit_code=137, is_out_of_memory=True)
     assert str(describe_exit(seen)) == (
         "It was killed (SIGKILL) because it ran out of memory."
     )
 
 
-def test_the_moment_is_told_to_the_second():
+def test_exit_time_has_second_precision():
     assert format_exit_time(ended(ended_at="2026-01-02T03:04:05.678+00:00")) == (
         "2026-01-02 03:04:05"
     )

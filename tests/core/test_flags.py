@@ -1,7 +1,7 @@
 import pytest
 
 from clusters.core.flags import member_flags, relocate_flag_paths
-from tests.builders import processes, spec
+from tests.builders import process_host, spec
 
 BOOTSTRAP = ("--initial-cluster=etcd1=http://etcd1:2380", "--initial-cluster-state=new")
 
@@ -10,7 +10,7 @@ def flags(definition, bootstrap=BOOTSTRAP):
     return member_flags(definition, definition.members[0], "/data", bootstrap)
 
 
-def test_a_container_listens_everywhere_inside_and_is_called_by_its_name():
+def test_container_listens_on_all_addresses_and_advertises_its_name():
     assert flags(spec(client_ports=(1111, 1112, 1113))) == (
         "--name=etcd1",
         "--listen-client-urls=http://0.0.0.0:2379",
@@ -23,7 +23,7 @@ def test_a_container_listens_everywhere_inside_and_is_called_by_its_name():
 
 
 def test_a_process_listens_at_its_own_ports_on_the_loopback():
-    assert flags(spec(processes()))[:5] == (
+    assert flags(spec(process_host()))[:5] == (
         "--name=etcd1",
         "--listen-client-urls=http://127.0.0.1:23791",
         "--advertise-client-urls=http://127.0.0.1:23791",
@@ -32,9 +32,9 @@ def test_a_process_listens_at_its_own_ports_on_the_loopback():
     )
 
 
-def test_a_process_that_listens_everywhere_advertises_where_it_is_dialled():
+def test_process_on_all_addresses_advertises_loopback():
     everywhere = spec(
-        processes(), bind_address="0.0.0.0", accept=("published_beyond_loopback",)
+        process_host(), bind_address="0.0.0.0", accept=("published_beyond_loopback",)
     )
     assert flags(everywhere)[1:3] == (
         "--listen-client-urls=http://0.0.0.0:23791",
@@ -42,7 +42,7 @@ def test_a_process_that_listens_everywhere_advertises_where_it_is_dialled():
     )
 
 
-def test_options_follow_in_the_order_of_their_names():
+def test_option_flags_are_sorted_by_name():
     asked = {
         "snapshot_count": 1000,
         "pre_vote": False,
@@ -58,7 +58,7 @@ def test_options_follow_in_the_order_of_their_names():
 @pytest.mark.parametrize(
     ("version", "needs_it"), [("3.4.45", True), ("3.5.36", False), ("3.7.4", False)]
 )
-def test_only_the_old_line_is_told_to_log_as_the_others_do(version, needs_it):
+def test_only_3_4_gets_the_zap_logger_flag(version, needs_it):
     assert ("--logger=zap" in flags(spec(version=version))) == needs_it
 
 
@@ -69,7 +69,7 @@ def test_everything_is_a_flag_with_its_value():
         assert "=" in flag
 
 
-def test_paths_below_a_folder_that_has_moved_are_named_where_they_are():
+def test_paths_follow_a_moved_folder():
     made = (
         "--name=/old",
         "--data-dir=/old/volumes/a-etcd1-data/data",

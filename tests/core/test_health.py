@@ -5,7 +5,7 @@ import pytest
 from clusters.core.health import MemberStatus, check_formation, member_status
 from clusters.core.observed import MemberReport, RunState
 from clusters.core.outcome import Done, Failed, NotYet
-from tests.builders import instance, report, reports, silence, spec
+from tests.builders import instance, report, reports, spec, unreachable_report
 
 SPEC = spec(cluster_token="etcd-cluster")
 STARTED = MemberStatus.STARTED
@@ -14,7 +14,7 @@ STARTED = MemberStatus.STARTED
 # Has it formed?
 
 
-def test_a_cluster_has_formed_when_every_member_serves_and_lists_the_others():
+def test_cluster_is_formed_when_all_serve_and_list_each_other():
     outcome = check_formation(SPEC, reports(SPEC))
     assert isinstance(outcome, Done)
     assert str(outcome.message) == "3 of 3 members healthy; survives 1 more failure."
@@ -23,7 +23,7 @@ def test_a_cluster_has_formed_when_every_member_serves_and_lists_the_others():
 @pytest.mark.parametrize(
     "less",
     [
-        silence(SPEC, "etcd2"),
+        unreachable_report(SPEC, "etcd2"),
         report(SPEC, "etcd2", linearizable=False),
         report(SPEC, "etcd2", members=()),
         report(SPEC, "etcd2", members=report(SPEC, "etcd1").members[:2]),
@@ -38,7 +38,7 @@ def test_a_cluster_waits_for_the_member_that_is_not_ready(less):
     assert 0 < outcome.retry_in < 0.1
 
 
-def test_who_lacks_only_names_is_asked_again_sooner_than_who_does_not_serve():
+def test_incomplete_member_list_is_polled_sooner():
     unlisted = reports(SPEC, etcd2=report(SPEC, "etcd2", members=()))
     leaderless = reports(SPEC, etcd2=report(SPEC, "etcd2", linearizable=False))
     assert (
@@ -47,7 +47,7 @@ def test_who_lacks_only_names_is_asked_again_sooner_than_who_does_not_serve():
     )
 
 
-def test_a_member_that_does_not_know_its_own_name_yet_is_waited_for():
+def test_formation_waits_for_an_unnamed_member():
     listed = report(SPEC, "etcd1").members
     unnamed = (listed[0], listed[1], replace(listed[2], name=""))
     outcome = check_formation(
@@ -56,19 +56,19 @@ def test_a_member_that_does_not_know_its_own_name_yet_is_waited_for():
     assert isinstance(outcome, NotYet)
 
 
-def test_a_cluster_with_a_stranger_in_its_list_is_waited_for():
+def test_formation_waits_if_an_unknown_member_is_listed():
     stranger = replace(report(SPEC, "etcd1").members[0], id=7, name="stranger")
     more = report(SPEC, "etcd1", members=(*report(SPEC, "etcd1").members, stranger))
     assert isinstance(check_formation(SPEC, reports(SPEC, etcd1=more)), NotYet)
 
 
-def test_nothing_said_yet_is_no_failure():
+def test_no_reports_yet_is_not_a_failure():
     outcome = check_formation(SPEC, {})
     assert isinstance(outcome, NotYet)
     assert str(outcome.why) == "0 of 3 serving; waiting for etcd1, etcd2, etcd3"
 
 
-def test_another_member_id_than_predicted_is_a_failure_with_evidence():
+def test_unexpected_member_id_fails_with_evidence():
     stranger = report(SPEC, "etcd2", member_id=0xABC, linearizable=False)
     outcome = check_formation(SPEC, reports(SPEC, etcd2=stranger))
     assert isinstance(outcome, Failed)
@@ -80,7 +80,7 @@ def test_another_member_id_than_predicted_is_a_failure_with_evidence():
     assert outcome.evidence == (outcome.why,)
 
 
-def test_another_cluster_id_than_predicted_is_a_failure_too():
+def test_unexpected_cluster_id_fails():
     all_alien = {m.name: report(SPEC, m.name, cluster_id=1) for m in SPEC.members}
     outcome = check_formation(SPEC, all_alien)
     assert isinstance(outcome, Failed)
@@ -88,7 +88,7 @@ def test_another_cluster_id_than_predicted_is_a_failure_too():
     assert len(outcome.evidence) == 3
 
 
-def test_a_member_that_does_not_say_who_it_is_is_waited_for():
+def test_formation_waits_for_a_member_without_ids():
     silent = report(SPEC, "etcd2", member_id=0, cluster_id=0, linearizable=False)
     assert isinstance(check_formation(SPEC, reports(SPEC, etcd2=silent)), NotYet)
 
@@ -110,13 +110,13 @@ def test_a_member_that_does_not_say_who_it_is_is_waited_for():
         (instance(state=RunState.EXITED, restarts=9), True, "crash_loop"),
     ],
 )
-def test_a_silent_member_is_what_its_host_says(seen, has_data, status):
-    for said in (None, silence(SPEC, "etcd1")):
+def test_unresponsive_member_takes_its_status_from_the_host(seen, has_data, status):
+    for said in (None, unreachable_report(SPEC, "etcd1")):
         assert member_status(seen, has_data=has_data, report=said) == status
 
 
 @pytest.mark.parametrize("seen", [None, instance(), instance(restarts=9)])
-def test_a_member_that_answers_is_started_whatever_its_host_says(seen):
+def test_responding_member_is_started_regardless_of_the_host(seen):
     said = report(SPEC, "etcd1", linearizable=False)
     assert member_status(seen, has_data=False, report=said) == STARTED
 

@@ -18,11 +18,11 @@ identities = st.lists(
 
 
 @pytest.mark.parametrize(("url", "identity"), TUTORIAL.items())
-def test_members_of_the_tutorial_have_the_ids_that_etcd_gave_them(url, identity):
+def test_member_ids_match_real_etcd(url, identity):
     assert as_hex(member_id([url], "etcd-cluster")) == identity
 
 
-def test_the_cluster_of_the_tutorial_has_the_id_that_etcd_gave_it():
+def test_cluster_id_matches_real_etcd():
     members = [member_id([url], "etcd-cluster") for url in TUTORIAL]
     assert as_hex(cluster_id(members)) == "8f2a2ec5c0087dcb"
 
@@ -39,18 +39,18 @@ def test_the_order_of_members_makes_no_difference(members, data):
 
 
 @given(url=url)
-def test_another_token_is_another_member(url):
+def test_token_changes_the_member_id(url):
     assert member_id([url], "a") != member_id([url], "b")
 
 
 @given(members=identities, one_more=st.integers(min_value=0, max_value=2**64 - 1))
-def test_another_member_is_another_cluster(members, one_more):
+def test_extra_member_changes_the_cluster_id(members, one_more):
     if one_more not in members:
         assert cluster_id(members) != cluster_id([*members, one_more])
 
 
 @given(identity=st.integers(min_value=0, max_value=2**64 - 1))
-def test_identities_are_written_as_etcdctl_writes_them(identity):
+def test_ids_are_formatted_like_etcdctl(identity):
     written = as_hex(identity)
     assert int(written, 16) == identity
     assert written == written.lower()

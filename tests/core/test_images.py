@@ -36,7 +36,7 @@ LONG_DIGEST = "sha512:" + "0" * 128
         ),
     ],
 )
-def test_references_are_taken_apart(reference, parts):
+def test_references_are_split(reference, parts):
     assert split_reference(reference) == parts
 
 
@@ -65,7 +65,7 @@ def test_references_are_taken_apart(reference, parts):
         "a-" * 5000,
     ],
 )
-def test_what_is_not_a_reference_is_refused(reference):
+def test_invalid_reference_is_rejected(reference):
     assert split_reference(reference) is None
 
 
@@ -92,7 +92,7 @@ def test_the_tag_names_the_version(reference, version):
         (f"etcd@{DIGEST}", f"etcd@{DIGEST}"),
     ],
 )
-def test_what_is_pulled_always_has_a_tag_or_a_digest(image, pulled):
+def test_full_reference_has_a_tag_or_digest(image, pulled):
     assert full_reference(image, "quay.io/coreos/etcd", "3.7.4") == pulled
 
 
@@ -113,7 +113,7 @@ def test_what_is_pulled_always_has_a_tag_or_a_digest(image, pulled):
         (f"etcd@{DIGEST}", "", ["version: version_missing"]),
     ],
 )
-def test_an_image_must_be_one_and_fit_the_version(image, version, found):
+def test_image_must_be_valid_and_match_the_version(image, version, found):
     problems = image_problems(image, version)
     assert [f"{problem.field}: {problem.code}" for problem in problems] == found
 

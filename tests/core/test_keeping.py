@@ -20,7 +20,7 @@ dropped = partial(keeping.select_expired, now=NOW)
 surplus = partial(keeping.select_over_cap, now=NOW)
 
 
-def every(hours, count, now=NOW):
+def snapshots_every(hours, count, now=NOW):
     return [
         Taken(key=f"{n:05}", at=now - n * hours * HOUR, size=10) for n in range(count)
     ]
@@ -41,25 +41,25 @@ RULES = st.builds(
 )
 
 
-def left(taken, going):
+def remaining(taken, going):
     gone = set(going)
     return [one for one in taken if one not in gone]
 
 
-def test_a_year_of_hours_becomes_a_day_a_week_and_a_month():
-    taken = every(1, 365 * 24)
-    stay = left(taken, dropped(taken, RetentionRule()))
+def test_hourly_snapshots_thin_out_to_hourly_daily_weekly():
+    taken = snapshots_every(1, 365 * 24)
+    stay = remaining(taken, dropped(taken, RetentionRule()))
     assert len(stay) <= 24 + 7 + 4
     assert {one.at for one in taken[:24]} <= {one.at for one in stay}
     assert min(one.at for one in stay) < NOW - 14 * DAY
 
 
-def test_taken_and_thinned_out_each_hour_it_covers_the_same():
+def test_pruning_every_hour_keeps_the_same_coverage():
     """What one hour drops, a later one does not miss."""
     kept = []
     for hour in range(60 * 24):
         kept.append(Taken(key=str(hour), at=NOW + hour * HOUR))
-        kept = left(kept, dropped(kept, RetentionRule()))
+        kept = remaining(kept, dropped(kept, RetentionRule()))
     days = {one.at // DAY for one in kept}
     assert len(days) >= 7 + 2
     assert max(one.at for one in kept) - min(one.at for one in kept) > 14 * DAY
@@ -71,18 +71,18 @@ def test_the_newest_and_pinned_ones_stay(taken, rule):
     assert not [one for one in going if one.pinned]
     if taken:
         newest = max(one.at for one in taken)
-        assert newest in {one.at for one in left(taken, going)}
-    free = [one for one in left(taken, going) if not one.pinned]
+        assert newest in {one.at for one in remaining(taken, going)}
+    free = [one for one in remaining(taken, going) if not one.pinned]
     assert len(free) <= max(rule.hourly + rule.daily + rule.weekly, 1)
 
 
 @given(SETS, RULES)
-def test_the_same_rule_lets_nothing_more_go(taken, rule):
-    assert dropped(left(taken, dropped(taken, rule)), rule) == ()
+def test_retention_is_idempotent(taken, rule):
+    assert dropped(remaining(taken, dropped(taken, rule)), rule) == ()
 
 
 @given(SETS, RULES, st.integers(0, 10))
-def test_a_larger_rule_lets_no_other_go(taken, rule, more):
+def test_larger_rule_deletes_no_additional_snapshots(taken, rule, more):
     larger = RetentionRule(
         hourly=rule.hourly + more, daily=rule.daily + more, weekly=rule.weekly + more
     )
@@ -90,16 +90,16 @@ def test_a_larger_rule_lets_no_other_go(taken, rule, more):
 
 
 @given(st.lists(SETS, max_size=3), st.integers(0, 2000))
-def test_the_oldest_go_first_until_the_rest_has_room(several, most):
+def test_size_cap_deletes_the_oldest_first(several, most):
     clusters = {
         str(n): [Taken(key=f"{n}/{o.key}", at=o.at, size=o.size) for o in taken]
         for n, taken in enumerate(several)
     }
     everything = [one for taken in clusters.values() for one in taken]
     going = surplus(clusters, most)
-    rest = left(everything, going)
+    rest = remaining(everything, going)
     for taken in clusters.values():
-        assert not taken or left(taken, going)
+        assert not taken or remaining(taken, going)
     for taken in clusters.values():
         lost = [one for one in going if one in taken]
         assert lost == sorted(taken, key=lambda o: (o.at, o.key))[: len(lost)]
@@ -115,7 +115,7 @@ def history(name, size, count, **known):
     ]
 
 
-def test_the_cap_takes_from_the_largest_user():
+def test_size_cap_deletes_from_the_largest_cluster():
     clusters = {"small": history("s", 1, 30), "large": history("l", 134, 10)}
     assert [one.key for one in surplus(clusters, 1000)] == ["l9", "l8", "l7"]
 
@@ -123,7 +123,7 @@ def test_the_cap_takes_from_the_largest_user():
 @pytest.mark.parametrize(
     "reason", sorted(set(SnapshotReason) - {SnapshotReason.SCHEDULED})
 )
-def test_a_cap_filled_by_other_snapshots_costs_a_small_cluster_nothing(reason):
+def test_unscheduled_snapshots_do_not_evict_a_small_cluster(reason):
     large = history("l", 134, 10, reason=reason)
     assert surplus({"small": history("s", 1, 30), "large": large}, 1000) == ()
 
@@ -152,12 +152,12 @@ def test_the_last_one_before_a_drop_in_keys_stays_thirty_days():
 @pytest.mark.parametrize(
     "rule", [RetentionRule(), NOTHING, RetentionRule(hourly=0, daily=2, weekly=1)]
 )
-def test_the_expiry_that_is_shown_is_when_retention_deletes(hours, rule):
-    kept = every(hours, 300)
+def test_predicted_expiry_matches_deletion(hours, rule):
+    kept = snapshots_every(hours, 300)
     predicted, deleted, now = predict_expiry(kept, rule, hours, NOW), {}, NOW
     while now <= max(predicted.values()):
         going = dropped(kept, rule, now=now)
         deleted |= {one.key: now for one in going if one.key in predicted}
         now += hours * HOUR
-        kept = [*left(kept, going), Taken(key=str(now), at=now)]
+        kept = [*remaining(kept, going), Taken(key=str(now), at=now)]
     assert deleted == predicted

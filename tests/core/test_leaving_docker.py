@@ -15,11 +15,11 @@ from clusters.core.spec import BootstrapMode
 from clusters.core.subnets import allocate_addresses
 from clusters.core.units import export_units
 from clusters.etcd.client import probe
-from tests.builders import processes, spec
-from tests.core.leaving import Leaving, definition
+from tests.builders import process_host, spec
+from tests.core.leaving import ExportedCluster, build_spec
 from tests.core.systemd import Unit
 from tests.drivers.docker_world import docker_world
-from tests.drivers.place import make_network_apart
+from tests.drivers.place import create_network_on_free_subnet
 from tests.meeting.program import Program, await_true
 from tests.parts import compose_binary, etcd_dir
 from tests.ports import free_ports
@@ -28,7 +28,7 @@ from tests.ports import free_ports
 DOMAIN = "etcd.production.eu-central-1.compute.internal.example-company.test"
 
 
-class Shell(Leaving):
+class Shell(ExportedCluster):
     """The lines, run by a shell."""
 
     def start(self):
@@ -63,7 +63,7 @@ class Compose(Shell):
         return f"{self.spec.instance(member)}-1"
 
 
-class Units(Leaving):
+class Units(ExportedCluster):
     """The units, each started as systemd would."""
 
     def start(self):
@@ -117,8 +117,8 @@ def settings(left, name):
 
 
 @pytest.mark.sampled(one_of=["world"])
-def test_the_containers_are_set_like_those_of_the_panel(world, leaves):
-    left = leaves(definition(world, size=1))
+def test_exported_containers_match_the_panels_settings(world, leaves):
+    left = leaves(build_spec(world, size=1))
     (member,) = left.spec.members
     left.form(static_bootstrap)
     name = left.spec.instance(member)
@@ -134,9 +134,9 @@ def test_the_containers_are_set_like_those_of_the_panel(world, leaves):
 
 
 @pytest.mark.sampled(rows=())
-def test_members_of_a_long_domain_go_on_at_the_addresses_of_its_zone(world, leaves):
-    planned = definition(world)
-    make_network_apart(world.driver, planned.network_name, world.labels)
+def test_members_with_a_long_domain_keep_their_addresses(world, leaves):
+    planned = build_spec(world)
+    create_network_on_free_subnet(world.driver, planned.network_name, world.labels)
     subnet = world.driver.network_subnet(planned.network_name)
     _, addresses = allocate_addresses(subnet, 3)
     members = tuple(
@@ -163,9 +163,9 @@ def test_members_of_a_long_domain_go_on_at_the_addresses_of_its_zone(world, leav
         assert {met.host_name(member), *member.aliases} <= {*network["Aliases"]}
 
 
-def test_a_unit_takes_back_the_container_of_a_client_that_was_killed(tmp_path):
+def test_unit_replaces_the_container_of_a_killed_docker_client(tmp_path):
     with docker_world("old") as world:
-        left = Units(world, tmp_path, definition(world, size=1))
+        left = Units(world, tmp_path, build_spec(world, size=1))
         try:
             left.start()
             left.await_health()
@@ -181,21 +181,21 @@ def test_a_unit_takes_back_the_container_of_a_client_that_was_killed(tmp_path):
             left.end()
 
 
-def test_processes_begin_anew_as_containers_on_the_network_of_the_host(tmp_path):
+def test_processes_bootstrap_as_host_network_containers(tmp_path):
     with docker_world("old") as world:
         ports = free_ports(6)
         asked = {"client_ports": tuple(ports[:3]), "peer_ports": tuple(ports[3:])}
-        planned = spec(processes(), name=world.name, version="3.6.17", **asked)
+        planned = spec(process_host(), name=world.name, version="3.6.17", **asked)
         left = Compose(world, tmp_path, planned)
         left.start()
         left.await_health()
         assert left.identities() == left.planned()
 
 
-def test_processes_begin_anew_by_the_lines_of_their_commands(tmp_path):
+def test_processes_bootstrap_from_exported_commands(tmp_path):
     ports = free_ports(6)
     asked = {"client_ports": tuple(ports[:3]), "peer_ports": tuple(ports[3:])}
-    planned = spec(processes(), version="3.6.17", **asked)
+    planned = spec(process_host(), version="3.6.17", **asked)
     lines = [line for line in export_commands(planned) if not line.startswith("#")]
     path = f"{etcd_dir('3.6')}:{os.environ['PATH']}"
     started = [

@@ -34,7 +34,7 @@ def test_every_line_of_etcd_has_a_time_a_level_and_a_message(path):
 
 
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
-def test_the_error_of_a_line_is_part_of_what_it_says(line):
+def test_error_field_is_appended_to_the_message(line):
     last = read(line)[-1]
     assert (last.level, last.severity, last.is_utc) == ("fatal", "error", True)
     assert last.message == (
@@ -43,7 +43,7 @@ def test_the_error_of_a_line_is_part_of_what_it_says(line):
     )
 
 
-def test_the_old_format_tells_the_same():
+def test_old_text_format_is_parsed():
     *_, last, warning = read("3.4-text")
     assert (last.level, last.severity) == ("fatal", "error")
     assert last.message == (
@@ -52,7 +52,7 @@ def test_the_old_format_tells_the_same():
     assert (warning.level, warning.severity, warning.time) == ("warn", "warn", "")
 
 
-def test_other_fields_follow_and_are_cut_when_they_are_long():
+def test_other_fields_become_truncated_details():
     line = read_line('{"level":"info","ts":1.5,"msg":"a","n":3,"l":["b"],"e":"c d"}')
     assert (line.message, line.details) == ("a", 'n=3 l=["b"] e=c d')
     assert (line.time, line.day) == ("", "")
@@ -77,12 +77,12 @@ def test_other_fields_follow_and_are_cut_when_they_are_long():
         ("", "", ""),
     ],
 )
-def test_what_is_not_of_etcds_logger_is_shown_as_it_is(raw, level, message):
+def test_lines_from_other_loggers_are_passed_through(raw, level, message):
     line = read_line(raw)
     assert (line.level, line.message, line.raw) == (level, message, raw)
 
 
-def test_an_engine_may_have_put_its_time_before():
+def test_docker_timestamp_prefix_is_ignored():
     line = read_line(
         '2026-12-18T05:30:00Z {"level":"warn","ts":"2026-12-18T05:29:59Z","msg":"slow"}'
     )

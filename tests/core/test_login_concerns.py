@@ -4,28 +4,30 @@ import pytest
 
 from clusters.core.login_concerns import find_auth_issues
 from clusters.core.verdict import summarize_health
-from tests.builders import members_now
-from tests.core.test_concerns import each
+from tests.builders import member_states
+from tests.core.test_concerns import uniform_reports
 
 
-def told(*, has_login=False, is_lost=False, **said):
+def auth_issue(*, has_login=False, is_lost=False, **said):
     (found,) = find_auth_issues(
-        each(**said), has_login=has_login, is_undecryptable=is_lost
+        uniform_reports(**said), has_login=has_login, is_undecryptable=is_lost
     )
     assert not found.is_threat
     return found
 
 
-def test_without_authentication_there_is_nothing_to_say():
-    assert not [*find_auth_issues(each(), has_login=True, is_undecryptable=False)]
+def test_no_issue_without_authentication():
+    assert not [
+        *find_auth_issues(uniform_reports(), has_login=True, is_undecryptable=False)
+    ]
 
 
 @pytest.mark.parametrize("is_let_in", [True, False])
-def test_a_panel_with_a_login_has_nothing_against_the_cluster(is_let_in):
+def test_cluster_is_healthy_if_the_panel_has_credentials(is_let_in):
     """Nor if a busy member has not answered it yet."""
-    found = told(wants_login=True, has_login=True, is_authenticated=is_let_in)
+    found = auth_issue(wants_login=True, has_login=True, is_authenticated=is_let_in)
     assert found.code == "logged_in"
-    judged = summarize_health(members_now(["started"] * 3, 3), (found,))
+    judged = summarize_health(member_states(["started"] * 3, 3), (found,))
     assert (judged.state, judged.code) == ("healthy", "")
 
 
@@ -41,11 +43,11 @@ def test_a_panel_with_a_login_has_nothing_against_the_cluster(is_let_in):
         ({"is_lost": True}, "secret key has changed", "SECRET_KEY_FALLBACKS"),
     ],
 )
-def test_a_panel_that_is_shut_out_says_why_and_what_to_do(said, what, do):
-    found = told(wants_login=True, **said)
+def test_missing_or_rejected_credentials_come_with_advice(said, what, do):
+    found = auth_issue(wants_login=True, **said)
     assert found.code == "auth_on"
     assert what in str(found.what)
     assert do in str(found.do)
     assert (
-        summarize_health(members_now(["started"] * 3, 3), (found,)).state == "healthy"
+        summarize_health(member_states(["started"] * 3, 3), (found,)).state == "healthy"
     )

@@ -22,11 +22,11 @@ from clusters.core.lost import (
         (5, 0, 3, DataLossRemedy.RECOVER),
     ],
 )
-def test_the_cure_depends_on_the_other_members(voters, serving, lost, cure):
+def test_remedy_depends_on_the_other_members(voters, serving, lost, cure):
     assert choose_data_loss_remedy(voters=voters, serving=serving, lost=lost) == cure
 
 
-def test_a_start_is_promised_only_where_the_panel_may_start():
+def test_start_is_promised_only_if_repair_is_not_paused():
     assert (
         str(describe_next_start(is_repair_paused=False))
         == "The panel then starts the member."

@@ -14,7 +14,7 @@ from clusters.core.request import (
     StoreCandidate,
 )
 from clusters.core.spec import BootstrapMode, ClusterSpec, HostKind, Role
-from tests.builders import offer, offers, processes, request
+from tests.builders import host_candidate, host_candidates, process_host, request
 
 TOKEN = "0f" * 16
 STORE = StoreCandidate(
@@ -29,7 +29,7 @@ STORE = StoreCandidate(
 V3 = StoreCandidate(
     name="three", protocol="v3", panel_url="http://s:1", member_url="http://s:1"
 )
-NEAR = StoreCandidate(
+PROCESS_STORE = StoreCandidate(
     name="near",
     protocol="v2",
     panel_url="http://127.0.0.1:23790",
@@ -37,7 +37,7 @@ NEAR = StoreCandidate(
     host_kind=HostKind.PROCESS,
     client_port=23790,
 )
-FITTING = {
+VERSION_BY_MODE = {
     "static": "3.7.4",
     "discovery_v2": "3.5.36",
     "discovery_public": "3.6.17",
@@ -46,7 +46,7 @@ FITTING = {
 }
 
 
-def places(*stores):
+def discovery_stores(*stores):
     return DiscoveryResources(stores={one.name: one for one in stores})
 
 
@@ -54,8 +54,8 @@ def problems(mode, *stores, at=None, network="", **given):
     asked = {
         name: given.pop(name) for name in ("size", "extra_members") if name in given
     }
-    version = given.pop("version", FITTING[mode])
-    there = offers(at or offer())
+    version = given.pop("version", VERSION_BY_MODE[mode])
+    there = host_candidates(at or host_candidate())
     wanted = request(
         bootstrap=mode,
         hosts=tuple(there),
@@ -64,7 +64,7 @@ def problems(mode, *stores, at=None, network="", **given):
         discovery=DiscoveryRequest(**given),
         **asked,
     )
-    found = discovery_problems(wanted, there, places(*stores))
+    found = discovery_problems(wanted, there, discovery_stores(*stores))
     return [f"{problem.field}: {problem.code}" for problem in found]
 
 
@@ -81,7 +81,7 @@ def test_a_field_that_the_mode_does_not_use_is_refused(mode):
 
 
 @pytest.mark.parametrize("mode", list(BootstrapMode))
-def test_the_wrong_version_is_refused_at_the_mode(mode):
+def test_incompatible_version_is_reported_on_the_mode_field(mode):
     wrong = {
         "discovery_v2": ("3.7.4", "v2_discovery_gone"),
         "discovery_public": ("3.7.4", "public_discovery_gone"),
@@ -103,7 +103,7 @@ def test_the_wrong_version_is_refused_at_the_mode(mode):
         (99, ["extra_members: extra_members_invalid"]),
     ],
 )
-def test_so_many_members_may_be_asked_beyond_the_size(extra, found):
+def test_extra_members_are_bounded(extra, found):
     assert problems("discovery_v2", STORE, extra_members=extra) == found
 
 
@@ -135,7 +135,7 @@ def test_so_many_members_may_be_asked_beyond_the_size(extra, found):
             ["discovery.store: store_protocol"],
         ),
         ("discovery_v3", (V3,), {}, []),
-        ("discovery_v2", (NEAR,), {}, ["discovery.store: store_out_of_reach"]),
+        ("discovery_v2", (PROCESS_STORE,), {}, ["discovery.store: store_out_of_reach"]),
         ("discovery_v2", (STORE,), {"token": "mine"}, []),
         (
             "discovery_v2",
@@ -157,14 +157,14 @@ def test_so_many_members_may_be_asked_beyond_the_size(extra, found):
         ),
     ],
 )
-def test_a_store_must_be_there_of_the_right_kind_and_in_reach(
+def test_store_must_exist_match_the_protocol_and_be_reachable(
     mode, stores, given, found
 ):
     assert problems(mode, *stores, **given) == found
 
 
 def test_processes_reach_a_store_of_processes():
-    assert problems("discovery_v2", NEAR, at=processes()) == []
+    assert problems("discovery_v2", PROCESS_STORE, at=process_host()) == []
 
 
 # URLs of one's own
@@ -190,16 +190,16 @@ def test_processes_reach_a_store_of_processes():
         ("http://169.254.169.254/v2/keys/t", ["discovery.url: discovery_url_invalid"]),
     ],
 )
-def test_a_whole_url_of_ones_own_is_read_strictly(url, found):
+def test_custom_url_is_validated_strictly(url, found):
     assert problems("discovery_v2", url=url) == found
 
 
-def test_processes_may_meet_at_loopback():
+def test_processes_may_use_a_loopback_url():
     url = "http://127.0.0.1:1/v2/keys/t"
-    assert problems("discovery_v2", at=processes(), url=url) == []
+    assert problems("discovery_v2", at=process_host(), url=url) == []
 
 
-def test_a_url_says_what_a_store_and_a_token_say():
+def test_url_conflicts_with_store_and_token():
     url = "http://s:2379/v2/keys/t"
     found = problems("discovery_v2", STORE, url=url, store="meet", token="t")
     assert found == [
@@ -227,7 +227,7 @@ def test_a_url_says_what_a_store_and_a_token_say():
         ),
     ],
 )
-def test_a_public_service_is_an_address_and_gives_tokens_of_its_own(given, found):
+def test_public_service_and_its_token_url_are_validated(given, found):
     assert problems("discovery_public", **given) == found
 
 
@@ -235,9 +235,9 @@ def test_a_public_service_is_an_address_and_gives_tokens_of_its_own(given, found
 
 
 def drafted(mode, *stores, at=None, **asked):
-    there = offers(at or offer())
+    there = host_candidates(at or host_candidate())
     wanted = request(bootstrap=mode, hosts=tuple(there), **asked)
-    return build_spec(wanted, there, places(*stores))
+    return build_spec(wanted, there, discovery_stores(*stores))
 
 
 @pytest.mark.parametrize(
@@ -260,12 +260,12 @@ def test_proxies_choose_an_older_version_and_so_do_v2_stores():
     assert drafted("discovery_v2", STORE, extra_members=1).version == "3.5.36"
     assert drafted("static", size=1, serves="v2").version == "3.5.36"
     assert drafted("static", size=1, serves="v3").version == "3.7.4"
-    only = offer(versions=("3.7.4",))
+    only = host_candidate(versions=("3.7.4",))
     asked = request(bootstrap="discovery_v2")
     assert default_version([only], asked) == Version.parse("3.6.17")
 
 
-def test_members_beyond_the_size_come_last_as_proxies():
+def test_extra_members_come_last_as_proxies():
     made = drafted("discovery_v2", STORE, size=3, extra_members=2)
     assert [m.name for m in made.voters] == ["etcd1", "etcd2", "etcd3"]
     assert [m.name for m in made.proxies] == ["etcd4", "etcd5"]
@@ -273,7 +273,7 @@ def test_members_beyond_the_size_come_last_as_proxies():
     assert len({p for m in made.members for p in (m.client_port, m.peer_port)}) == 10
 
 
-def test_names_and_ports_are_named_for_proxies_too():
+def test_member_names_must_cover_proxies_too():
     names = ("a", "b", "c", "d")
     made = drafted("discovery_v2", STORE, extra_members=1, member_names=names)
     assert made.proxies[0].name == "d"
@@ -282,7 +282,7 @@ def test_names_and_ports_are_named_for_proxies_too():
     assert error.value.code == "member_names_count"
 
 
-def test_equal_names_are_refused_before_anything_starts():
+def test_duplicate_names_are_rejected_up_front():
     """A v3 store does not notice, and the cluster dies."""
     with pytest.raises(SpecError) as error:
         drafted("discovery_v3", V3, member_names=("a", "b", "a"))
@@ -292,7 +292,7 @@ def test_equal_names_are_refused_before_anything_starts():
 # Identities
 
 
-def test_the_whole_url_is_the_token_of_v2():
+def test_v2_ids_derive_from_the_full_url():
     url = "http://meet:2379/v2/keys/discovery/t"
     made = drafted("discovery_v2", STORE, discovery=DiscoveryRequest(url=url))
     ids = [member_id([f"http://etcd{n}:2380"], url) for n in (1, 2, 3)]
@@ -300,19 +300,19 @@ def test_the_whole_url_is_the_token_of_v2():
     assert made.predicted_cluster_id() == cluster_id(ids)
 
 
-def test_the_bare_token_is_that_of_v3():
+def test_v3_ids_derive_from_the_token():
     made = drafted("discovery_v3", V3, discovery=DiscoveryRequest(token="t"))
     ids = [member_id([f"http://etcd{n}:2380"], "t") for n in (1, 2, 3)]
     assert made.predicted_cluster_id() == cluster_id(ids)
 
 
-def test_a_cluster_found_by_records_keeps_its_own_token_and_full_names():
+def test_srv_ids_derive_from_the_cluster_token_and_fqdns():
     made = drafted("dns_srv", discovery=DiscoveryRequest(domain="ex.test"))
     ids = [member_id([f"http://etcd{n}.ex.test:2380"], "a") for n in (1, 2, 3)]
     assert made.predicted_cluster_id() == cluster_id(ids)
 
 
-def test_identities_are_not_known_before_the_token_and_proxies_have_none():
+def test_ids_are_unknown_without_a_token_and_for_proxies():
     made = drafted("discovery_v2", STORE, extra_members=1)
     assert made.predicted_cluster_id() == 0
     own = DiscoveryRequest(token="t")
@@ -324,7 +324,7 @@ def test_identities_are_not_known_before_the_token_and_proxies_have_none():
 # What the database keeps
 
 
-def test_definitions_and_requests_of_every_mode_survive_the_database():
+def test_specs_and_requests_round_trip_in_every_mode():
     asked = {
         "discovery_v2": {"discovery": DiscoveryRequest(token="t"), "extra_members": 1},
         "dns_srv": {
@@ -349,7 +349,7 @@ def _srv(mode):
     return {"discovery": DiscoveryRequest(domain="ex.test")} if is_srv else {}
 
 
-def test_rows_that_were_kept_before_there_were_tickets_are_read():
+def test_rows_without_discovery_fields_are_still_read():
     made = drafted("static")
     old = made.as_json()
     for name in ("ticket", "serves", "store_volume"):

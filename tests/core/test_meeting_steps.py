@@ -13,7 +13,15 @@ from clusters.core.plan.planner import (
 )
 from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCandidate
 from clusters.core.spec import HostKind
-from tests.builders import instance, offer, offers, request, seen, seen_host, thing
+from tests.builders import (
+    host_candidate,
+    host_candidates,
+    instance,
+    observed_cluster,
+    observed_host,
+    observed_resource,
+    request,
+)
 
 STORE = StoreCandidate(
     name="meet",
@@ -48,7 +56,7 @@ def drafted(mode, network="", extra=0, size=1, **discovery):
         network=network,
         discovery=DiscoveryRequest(**discovery),
     )
-    return build_spec(asked, offers(offer()), places)
+    return build_spec(asked, host_candidates(host_candidate()), places)
 
 
 def lines(plan):
@@ -68,8 +76,8 @@ NETWORK = "create_network a-net@docker: members reach one another by name"
 END = [f"await_health a: {READ}", f"set_restart_policy etcd1@docker: {POLICY}"]
 
 
-def test_v2_attaches_the_store_while_members_meet():
-    assert lines(plan_create(drafted("discovery_v2"), seen())) == [
+def test_v2_attaches_the_store_during_discovery():
+    assert lines(plan_create(drafted("discovery_v2"), observed_cluster())) == [
         HOST,
         NETWORK,
         f"check_discovery meet: {FIND}",
@@ -83,7 +91,9 @@ def test_v2_attaches_the_store_while_members_meet():
 
 
 def test_on_the_stores_own_network_nothing_is_attached():
-    assert lines(plan_create(drafted("discovery_v2", "meet-net"), seen())) == [
+    assert lines(
+        plan_create(drafted("discovery_v2", "meet-net"), observed_cluster())
+    ) == [
         HOST,
         f"check_discovery meet: {FIND}",
         f"prepare_ticket meet: {REGISTER}",
@@ -97,8 +107,8 @@ def test_on_the_stores_own_network_nothing_is_attached():
     ("mode", "place"),
     [("discovery_v3", "three"), ("discovery_public", "https://discovery.etcd.io")],
 )
-def test_v3_and_public_members_register_elsewhere(mode, place):
-    assert lines(plan_create(drafted(mode), seen())) == [
+def test_v3_and_public_discovery_attach_no_store(mode, place):
+    assert lines(plan_create(drafted(mode), observed_cluster())) == [
         HOST,
         NETWORK,
         f"check_discovery {place}: {FIND}",
@@ -109,9 +119,9 @@ def test_v3_and_public_members_register_elsewhere(mode, place):
     ]
 
 
-def test_a_managed_zone_has_its_name_server_first():
+def test_managed_dns_starts_the_name_server_first():
     made = drafted("dns_srv", domain="ex.test")
-    assert lines(plan_create(made, seen())) == [
+    assert lines(plan_create(made, observed_cluster())) == [
         HOST,
         NETWORK,
         f"check_discovery ex.test: {FIND}",
@@ -124,15 +134,15 @@ def test_a_managed_zone_has_its_name_server_first():
     ]
 
 
-def test_an_image_of_the_name_server_that_is_there_is_not_pulled():
-    world = seen(seen_host(dns_image=IMAGE))
+def test_existing_name_server_image_is_not_pulled():
+    world = observed_cluster(observed_host(dns_image=IMAGE))
     kinds = [s.kind for s in plan_create(drafted("dns_srv", domain="ex.test"), world)]
     assert StepKind.PULL_IMAGE not in kinds
 
 
 def test_an_external_zone_is_only_checked():
     made = drafted("dns_srv", domain="ex.test", dns="external")
-    assert lines(plan_create(made, seen())) == [
+    assert lines(plan_create(made, observed_cluster())) == [
         HOST,
         NETWORK,
         f"check_discovery ex.test: {FIND}",
@@ -142,7 +152,7 @@ def test_an_external_zone_is_only_checked():
 
 
 def test_a_proxy_starts_when_the_cluster_has_formed():
-    plan = plan_create(drafted("discovery_v2", extra=1), seen())
+    plan = plan_create(drafted("discovery_v2", extra=1), observed_cluster())
     assert lines(plan)[-6:] == [
         f"await_health a: {READ}",
         "start_proxy etcd2@docker: a proxy starts once the cluster has formed",
@@ -164,8 +174,8 @@ def test_a_proxy_starts_when_the_cluster_has_formed():
         (plan_create_rollback, "the create is being rolled back"),
     ],
 )
-def test_a_removal_takes_the_store_off_the_network_before_that_goes(plan, cause):
-    steps = plan(drafted("discovery_v2", extra=1), seen())
+def test_removal_detaches_the_store_before_the_network(plan, cause):
+    steps = plan(drafted("discovery_v2", extra=1), observed_cluster())
     assert lines(steps) == [
         f"remove_member etcd1@docker: {cause}",
         f"remove_volume etcd1@docker: {cause}",
@@ -179,8 +189,8 @@ def test_a_removal_takes_the_store_off_the_network_before_that_goes(plan, cause)
     assert any("detach_store" in need for need in network.needs)
 
 
-def test_a_removal_takes_the_name_server_too():
-    steps = plan_removal(drafted("dns_srv", domain="ex.test"), seen())
+def test_removal_includes_the_name_server():
+    steps = plan_removal(drafted("dns_srv", domain="ex.test"), observed_cluster())
     assert lines(steps) == [
         f"remove_member etcd1@docker: {GONE}",
         f"remove_volume etcd1@docker: {GONE}",
@@ -195,13 +205,15 @@ def test_a_removal_takes_the_name_server_too():
 # Repair
 
 
-def whole(*away, dns=None):
+def observed_without(*away, dns=None):
     names = [name for name in ("etcd1", "etcd2") if name not in away]
-    return seen(
-        seen_host(
+    return observed_cluster(
+        observed_host(
             network="a-net",
             instances=[instance(f"a-{name}") for name in names],
-            volumes=[thing(f"a-{name}-data") for name in ("etcd1", "etcd2")],
+            volumes=[
+                observed_resource(f"a-{name}-data") for name in ("etcd1", "etcd2")
+            ],
             dns_image=IMAGE,
             dns=dns,
         )
@@ -209,7 +221,7 @@ def whole(*away, dns=None):
 
 
 def test_a_proxy_is_repaired_as_a_proxy():
-    plan = plan_repair(drafted("discovery_v2", extra=1), whole("etcd2"))
+    plan = plan_repair(drafted("discovery_v2", extra=1), observed_without("etcd2"))
     assert lines(plan) == [
         "create_member etcd2@docker: missing, but its data is intact",
         "start_proxy etcd2@docker: stopped, but its data is intact",
@@ -237,11 +249,11 @@ def test_a_proxy_is_repaired_as_a_proxy():
 )
 def test_a_name_server_is_repaired_too(dns, planned):
     made = drafted("dns_srv", domain="ex.test", subnet="10.213.7.0/24")
-    assert lines(plan_repair(made, whole(dns=dns))) == planned
+    assert lines(plan_repair(made, observed_without(dns=dns))) == planned
 
 
 def test_a_repair_needs_neither_store_nor_token():
-    plan = plan_repair(drafted("discovery_v2", size=3), whole("etcd2"))
+    plan = plan_repair(drafted("discovery_v2", size=3), observed_without("etcd2"))
     kinds = {step.kind for step in plan}
     assert not kinds & {
         StepKind.CHECK_DISCOVERY,
@@ -252,15 +264,19 @@ def test_a_repair_needs_neither_store_nor_token():
 
 
 def test_members_that_register_all_start_at_once():
-    plan = plan_create(drafted("discovery_v2", size=3), seen())
+    plan = plan_create(drafted("discovery_v2", size=3), observed_cluster())
     starts = [step for step in plan if step.kind == StepKind.START_MEMBER]
     assert not any("start_member" in need for s in starts for need in s.needs)
 
 
-def test_a_member_that_was_made_for_an_earlier_token_is_made_anew():
+def test_member_created_for_an_old_token_is_recreated():
     made = instance("a-etcd1", RunState.CREATED)
-    world = seen(
-        seen_host(network="a-net", instances=[made], volumes=[thing("a-etcd1-data")])
+    world = observed_cluster(
+        observed_host(
+            network="a-net",
+            instances=[made],
+            volumes=[observed_resource("a-etcd1-data")],
+        )
     )
     plan = lines(plan_create(drafted("discovery_v2"), world))
     assert [line for line in plan if "etcd1" in line][:2] == [

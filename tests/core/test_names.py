@@ -25,17 +25,17 @@ def test_dns_labels_are_names(name):
     "name",
     ["", "A", "1a", "-a", "a-", "a_b", "a.b", "a b", "a\n", "é", "x" * 41, "a/../b"],
 )
-def test_everything_else_is_not(name):
+def test_other_names_are_not_labels(name):
     assert not is_dns_label(name)
 
 
 @given(name=st.text(max_size=60))
-def test_a_label_is_what_rfc_1123_says_within_forty_characters(name):
+def test_label_follows_rfc_1123_up_to_40_characters(name):
     rfc = re.fullmatch(r"[a-z](?:[a-z0-9-]*[a-z0-9])?", name) is not None
     assert is_dns_label(name) == (rfc and len(name) <= 40)
 
 
-def test_what_a_cluster_owns_on_an_engine_carries_its_name():
+def test_docker_resource_names_start_with_the_cluster_name():
     assert instance_name("orders", "etcd1") == "orders-etcd1"
     assert network_name("orders") == "orders-net"
     assert volume_name("orders", "etcd1") == "orders-etcd1-data"

@@ -17,7 +17,7 @@ SPACE = "Compact and defragment the database"
 
 def cluster(*statuses, processes=False, **given):
     """Three voters; those that are not named are started and serve."""
-    offer = builders.processes() if processes else builders.offer()
+    offer = builders.process_host() if processes else builders.host_candidate()
     spec = builders.spec(offer)
     assert spec.in_containers == (offer.kind != HostKind.PROCESS)
     causes = given.pop("causes", {})
@@ -37,29 +37,29 @@ def cluster(*statuses, processes=False, **given):
     )
 
 
-def act(*statuses, **given):
+def recommend(*statuses, **given):
     return recommend_action(cluster(*statuses, **given))
 
 
 @pytest.mark.parametrize("state", ["healthy", "unknown"])
-def test_what_is_well_or_not_known_asks_for_nothing(state):
-    assert act(STARTED, STARTED, STARTED, state=state) is None
+def test_healthy_or_unknown_cluster_needs_no_action(state):
+    assert recommend(STARTED, STARTED, STARTED, state=state) is None
 
 
 @pytest.mark.parametrize("kind", ["create", "delete", "repair"])
-def test_what_runs_is_watched(kind):
-    found = act(STARTED, STARTED, UNSTARTED, running=kind)
+def test_running_operation_is_watched(kind):
+    found = recommend(STARTED, STARTED, UNSTARTED, running=kind)
     assert (found.offer, str(found.words)) == (ActionKind.WATCH, f"Watch the {kind}")
 
 
 def test_a_stopped_member_is_started_by_the_panel():
-    found = act(STARTED, STARTED, UNSTARTED)
+    found = recommend(STARTED, STARTED, UNSTARTED)
     assert found.offer == ActionKind.NOTHING
     assert str(found.words) == "Wait: the panel starts etcd3 again"
 
 
-def test_while_repair_is_paused_the_act_is_to_resume_it():
-    found = act(UNSTARTED, STARTED, UNSTARTED, is_paused=True, state="no_quorum")
+def test_paused_repair_recommends_resuming():
+    found = recommend(UNSTARTED, STARTED, UNSTARTED, is_paused=True, state="no_quorum")
     assert (found.offer, str(found.words)) == (
         ActionKind.RESUME,
         "Resume automatic repair",
@@ -67,34 +67,34 @@ def test_while_repair_is_paused_the_act_is_to_resume_it():
     assert str(found.does) == "The panel then starts etcd1, etcd3 again."
 
 
-def test_a_panel_that_has_tried_often_enough_promises_no_start():
-    found = act(STARTED, STARTED, UNSTARTED, repairs=3)
+def test_no_restart_is_promised_after_the_repair_limit():
+    found = recommend(STARTED, STARTED, UNSTARTED, repairs=3)
     assert (found.offer, found.member) == (ActionKind.MEMBER, "etcd3")
     assert str(found.words) == "Find out why etcd3 stops"
-    found = act(STARTED, STARTED, UNSTARTED, repairs=3, unfinished="repair")
+    found = recommend(STARTED, STARTED, UNSTARTED, repairs=3, unfinished="repair")
     assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the repair")
     assert "tried 3 times in ten minutes" in str(found.does)
 
 
 def test_a_lost_member_is_replaced_while_the_others_have_a_quorum():
-    found = act(STARTED, STARTED, LOST, is_paused=True)
+    found = recommend(STARTED, STARTED, LOST, is_paused=True)
     assert (found.offer, found.member) == (ActionKind.REPLACE, "etcd3")
     assert str(found.words) == "Replace etcd3"
 
 
 def test_a_cluster_that_lost_most_of_its_data_is_recovered():
-    found = act(STARTED, LOST, LOST, state="no_quorum")
+    found = recommend(STARTED, LOST, LOST, state="no_quorum")
     assert found.offer == ActionKind.RECOVER
     assert str(found.words) == "Recover the cluster from etcd1"
-    found = act(LOST, LOST, LOST, state="no_quorum")
+    found = recommend(LOST, LOST, LOST, state="no_quorum")
     assert (found.offer, str(found.words)) == (
         ActionKind.RECOVER,
         "Recover the cluster",
     )
 
 
-def test_damaged_data_is_as_good_as_lost():
-    found = act(STARTED, STARTED, CRASH_LOOP, causes={"etcd3": "data_damaged"})
+def test_damaged_data_is_treated_as_lost():
+    found = recommend(STARTED, STARTED, CRASH_LOOP, causes={"etcd3": "data_damaged"})
     assert str(found.words) == "Replace etcd3"
 
 
@@ -123,8 +123,8 @@ def test_damaged_data_is_as_good_as_lost():
         ),
     ],
 )
-def test_a_known_cause_has_its_own_line(cause, processes, words, commands):
-    found = act(
+def test_known_cause_has_its_own_command(cause, processes, words, commands):
+    found = recommend(
         STARTED, STARTED, UNREACHABLE, causes={"etcd3": cause}, processes=processes
     )
     assert (found.offer, str(found.words)) == (ActionKind.TYPE, words)
@@ -132,26 +132,28 @@ def test_a_known_cause_has_its_own_line(cause, processes, words, commands):
     assert str(found.does)
 
 
-def test_a_host_that_is_away_is_checked_before_its_members():
+def test_unreachable_host_is_checked_before_its_members():
     silent = [UNREACHABLE] * 3
-    found = act(*silent, usable=False, state="unreachable")
+    found = recommend(*silent, usable=False, state="unreachable")
     assert (found.offer, str(found.words)) == (
         ActionKind.HOSTS,
         "Check the host docker",
     )
-    found = act(*silent, state="unreachable")
+    found = recommend(*silent, state="unreachable")
     assert str(found.words) == "Find out why etcd1 does not serve"
 
 
 def test_a_cluster_that_never_formed_is_created_again():
-    found = act(STARTED, STARTED, UNSTARTED, has_formed=False, unfinished="create")
+    found = recommend(
+        STARTED, STARTED, UNSTARTED, has_formed=False, unfinished="create"
+    )
     assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the create")
-    found = act(STARTED, STARTED, UNSTARTED, has_formed=False)
+    found = recommend(STARTED, STARTED, UNSTARTED, has_formed=False)
     assert found.offer == ActionKind.DELETE
 
 
-def test_half_a_delete_is_finished_first():
-    found = act(LOST, STARTED, STARTED, unfinished="delete")
+def test_unfinished_delete_is_retried_first():
+    found = recommend(LOST, STARTED, STARTED, unfinished="delete")
     assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the delete")
 
 
@@ -165,10 +167,10 @@ def test_half_a_delete_is_finished_first():
         (IssueCode.DATA_RESET, "Accept the data"),
     ],
 )
-def test_what_a_person_may_have_meant_is_accepted(code, words):
-    found = act(STARTED, STARTED, STARTED, code=code, can_accept=True)
+def test_possibly_intended_changes_can_be_accepted(code, words):
+    found = recommend(STARTED, STARTED, STARTED, code=code, can_accept=True)
     assert (found.offer, str(found.words)) == (ActionKind.ACCEPT, words)
-    assert act(STARTED, STARTED, STARTED, code=code) is None, "accepted just now"
+    assert recommend(STARTED, STARTED, STARTED, code=code) is None, "accepted just now"
 
 
 @pytest.mark.parametrize(
@@ -181,21 +183,21 @@ def test_what_a_person_may_have_meant_is_accepted(code, words):
         (IssueCode.QUOTA_NEAR, ("compact", "defrag"), "free_space", SPACE),
     ],
 )
-def test_the_lines_that_mend_it_are_the_act(code, commands, offer, words):
-    found = act(STARTED, STARTED, STARTED, code=code, commands=commands)
+def test_repair_commands_become_the_action(code, commands, offer, words):
+    found = recommend(STARTED, STARTED, STARTED, code=code, commands=commands)
     assert (found.offer, str(found.words)) == (offer, words)
     assert found.commands == commands
 
 
-def test_where_etcd_wants_a_login_a_person_types_the_lines():
+def test_user_runs_the_commands_if_the_panel_has_no_access():
     lines = ("compact", "disarm")
     seen = {"code": IssueCode.NO_SPACE, "commands": lines, "lacks_credentials": True}
-    found = act(STARTED, STARTED, STARTED, **seen)
+    found = recommend(STARTED, STARTED, STARTED, **seen)
     assert (found.offer, found.commands) == (ActionKind.TYPE, lines)
 
 
-def test_a_stranger_is_found_by_its_port():
-    found = act(
+def test_foreign_process_is_looked_up_by_port():
+    found = recommend(
         STARTED,
         UNREACHABLE,
         STARTED,
@@ -206,8 +208,8 @@ def test_a_stranger_is_found_by_its_port():
     assert found.commands == ("sudo ss -ltnp 'sport = :23792'",)
 
 
-def test_of_one_that_runs_without_its_files_a_snapshot_is_saved():
-    found = act(
+def test_snapshot_is_recommended_if_data_files_were_removed():
+    found = recommend(
         STARTED,
         STARTED,
         STARTED,
@@ -221,10 +223,10 @@ def test_of_one_that_runs_without_its_files_a_snapshot_is_saved():
     )
 
 
-def test_each_concern_that_makes_a_cluster_ill_has_an_act():
+def test_every_threat_has_an_action():
     causes = {"etcd1": IssueCode.FOREIGN_PROCESS, "etcd2": "data_removed"}
     for code in set(IssueCode) - {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}:
-        found = act(
+        found = recommend(
             UNREACHABLE,
             STARTED,
             STARTED,

@@ -73,7 +73,7 @@ CASES = [
 ]
 
 
-def told(move):
+def describe_move(move):
     match move:
         case Continue():
             return "goes on"
@@ -86,21 +86,21 @@ def told(move):
 
 
 @pytest.mark.parametrize(("kind", "standing", "failed", "done", "left"), CASES)
-def test_what_follows(kind, standing, failed, done, left):
+def test_transitions(kind, standing, failed, done, left):
     now = OperationStatus(rules=OPERATIONS[kind], **standing)
     assert [
-        told(decide_transition(now, BROKEN, is_complete=False)),
-        told(decide_transition(now, None, is_complete=True)),
-        told(decide_transition(now, None, is_complete=False)),
+        describe_move(decide_transition(now, BROKEN, is_complete=False)),
+        describe_move(decide_transition(now, None, is_complete=True)),
+        describe_move(decide_transition(now, None, is_complete=False)),
     ] == [failed, done, left]
 
 
-def test_a_failure_is_told_as_the_step_told_it():
+def test_failure_keeps_the_steps_reason():
     now = OperationStatus(rules=OPERATIONS["create"], touched=True)
     assert decide_transition(now, BROKEN, is_complete=False).why == BROKEN
 
 
-def test_a_rollback_that_fails_says_so_and_why():
+def test_failed_rollback_reports_its_reason():
     now = OperationStatus(rules=OPERATIONS["create"], ending=EndState.CANCELLED)
     why = decide_transition(now, BROKEN, is_complete=False).why
     assert (why.code, str(why.why)) == (
@@ -116,7 +116,7 @@ def test_a_rollback_that_fails_says_so_and_why():
         (RETRY, "Everything that exi"),
     ],
 )
-def test_a_cancel_says_who_and_what_became_of_it(standing, advice):
+def test_cancellation_reports_the_actor_and_the_result(standing, advice):
     now = OperationStatus(rules=OPERATIONS["create"], **standing, **CANCELLED)
     why = decide_transition(now, None, is_complete=False).why
     assert str(why.why) == "ann cancelled it."

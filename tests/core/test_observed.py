@@ -2,7 +2,7 @@ from clusters.core.observed import HostFacts
 from clusters.core.text import say
 
 
-def test_facts_come_back_as_they_were_kept():
+def test_host_facts_round_trip_through_json():
     facts = HostFacts(
         usable=True,
         versions=("3.6.17",),
@@ -14,7 +14,7 @@ def test_facts_come_back_as_they_were_kept():
     assert HostFacts.from_json(facts.as_json()) == facts
 
 
-def test_facts_that_were_kept_before_clocks_were_compared_are_still_read():
+def test_facts_without_clock_offset_are_still_read():
     kept = HostFacts(usable=True, versions=("3.6.17",)).as_json()
     del kept["clock_ahead"]
     assert HostFacts.from_json(kept).clock_ahead is None

@@ -19,11 +19,11 @@ def timing(heartbeat, election):
         (timing(1500, 15_000), timing(10, 500), timing(10, 15_000)),
     ],
 )
-def test_no_member_waits_less_long_than_another_takes(now, then, between):
+def test_election_timeout_covers_every_heartbeat_in_each_round(now, then, between):
     assert plan_option_rounds(now, then) == ((between, then) if between else (then,))
 
 
-def test_none_is_the_default_of_etcd():
+def test_none_resets_an_option_to_the_etcd_default():
     now = {"log_level": "warn", "max_wals": 3}
     assert apply_option_changes(now, {"max_wals": None}) == {"log_level": "warn"}
     assert apply_option_changes(now, {"quota_backend_bytes": 0}) == now

@@ -36,7 +36,7 @@ def test_a_value_is_read_as_etcd_reads_it(name, written, value):
     read = parse_flag_value(OPTIONS[name], written)
     assert (read, type(read)) == (value, type(value))
     assert [*option_problems({name: read}, NEWEST)] == []
-    assert "invalid" not in _said_by_etcd(name, written.strip())
+    assert "invalid" not in _etcd_error_line(name, written.strip())
 
 
 @pytest.mark.parametrize(
@@ -51,14 +51,14 @@ def test_a_value_is_read_as_etcd_reads_it(name, written, value):
         ("snapshot_count", "1.5"),
     ],
 )
-def test_what_etcd_can_not_read_stays_and_is_refused(name, written):
+def test_value_that_etcd_cannot_parse_is_rejected(name, written):
     read = parse_flag_value(OPTIONS[name], written)
     assert read == written
     assert [p.code for p in option_problems({name: read}, NEWEST)] == ["option_invalid"]
-    assert "invalid" in _said_by_etcd(name, written)
+    assert "invalid" in _etcd_error_line(name, written)
 
 
-def test_a_long_value_is_cut_not_counted():
+def test_long_value_is_truncated_not_converted():
     assert parse_flag_value(OPTIONS["snapshot_count"], "9" * 5000) == "9" * 80
 
 
@@ -70,7 +70,7 @@ def test_a_zero_that_means_the_default_is_not_set():
     }
 
 
-def _said_by_etcd(name, written):
+def _etcd_error_line(name, written):
     """etcd reads every flag before it finds that the last is none."""
     command = [parts.etcd_dir("3.7") / "etcd", f"{OPTIONS[name].flag}={written}"]
     done = subprocess.run(

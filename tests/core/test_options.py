@@ -16,12 +16,12 @@ def found(values, version=NEWEST):
     return [f"{problem.field}: {problem.code}" for problem in problems]
 
 
-def said(values, version=NEWEST):
+def problem_message(values, version=NEWEST):
     (problem,) = option_problems(values, version)
     return str(problem.text)
 
 
-def beside(option, value):
+def with_compatible_timing(option, value):
     """A heartbeat is judged beside an election timeout that suits it."""
     suited = {"heartbeat_interval": 50_000, "election_timeout": 10_000}
     if option.name == "heartbeat_interval":
@@ -32,22 +32,22 @@ def beside(option, value):
 
 
 @pytest.mark.parametrize("option", WHOLE_NUMBERS, ids=lambda option: option.name)
-def test_a_number_is_good_from_its_lowest_to_its_highest(option):
+def test_integer_is_valid_at_both_bounds(option):
     for value in (option.low, option.high):
-        assert found(beside(option, value)) == []
+        assert found(with_compatible_timing(option, value)) == []
 
 
 @pytest.mark.parametrize("option", WHOLE_NUMBERS, ids=lambda option: option.name)
-def test_a_number_is_wrong_outside_of_its_bounds_or_when_it_is_none(option):
+def test_out_of_range_or_non_integer_value_is_rejected(option):
     field = f"options.{option.name}: option_invalid"
     lowest = min([option.low, *option.special_values])
     wrong = (lowest - 1, option.high + 1, str(option.low), 1.5, None, True, [1])
     for value in wrong:
-        assert field in found(beside(option, value))
+        assert field in found(with_compatible_timing(option, value))
 
 
 @pytest.mark.parametrize("option", CHOICES, ids=lambda option: option.name)
-def test_a_choice_is_one_of_its_words(option):
+def test_choice_must_be_a_listed_value(option):
     for word in option.choices:
         assert found({option.name: word}) == []
     for value in ("", "other", option.choices[0].upper(), None, 1, [], {}):
@@ -55,12 +55,12 @@ def test_a_choice_is_one_of_its_words(option):
 
 
 @pytest.mark.parametrize("value", [True, False])
-def test_a_switch_is_on_or_off(value):
+def test_boolean_accepts_true_and_false(value):
     assert found({"pre_vote": value}) == []
 
 
 @pytest.mark.parametrize("value", ["true", 1, 0, None, ""])
-def test_a_switch_is_nothing_else(value):
+def test_boolean_rejects_other_values(value):
     assert found({"pre_vote": value}) == ["options.pre_vote: option_invalid"]
 
 
@@ -80,8 +80,8 @@ def test_the_election_timeout_is_five_heartbeats_at_least(values, good):
     assert found(values) == ([] if good else [code])
 
 
-def test_the_timing_sentence_has_both_numbers():
-    assert said({"heartbeat_interval": 300}) == (
+def test_timing_error_has_both_numbers():
+    assert problem_message({"heartbeat_interval": 300}) == (
         "The election timeout (1000 ms) must be at least five times the heartbeat"
         " interval (300 ms)."
     )
@@ -93,13 +93,15 @@ def test_the_timing_sentence_has_both_numbers():
 )
 def test_flags_that_are_not_on_the_list_are_refused(name):
     assert found({name: "x"}) == [f"options.{name}: option_invalid"]
-    assert "is not a supported option. Choose from: auto_compac" in said({name: "x"})
+    assert "is not a supported option. Choose from: auto_compac" in problem_message(
+        {name: "x"}
+    )
 
 
-def test_a_number_out_of_bounds_is_told_its_bounds():
+def test_range_error_states_the_bounds():
     sentence = "Use a size from 16 MiB to 1 TiB"
-    assert said({"quota_backend_bytes": 1}).startswith(sentence)
-    assert "limits set by the panel" in said({"quota_backend_bytes": 1})
+    assert problem_message({"quota_backend_bytes": 1}).startswith(sentence)
+    assert "limits set by the panel" in problem_message({"quota_backend_bytes": 1})
 
 
 @pytest.mark.parametrize(
@@ -116,7 +118,7 @@ def test_a_number_out_of_bounds_is_told_its_bounds():
     ],
     ids=str,
 )
-def test_what_etcd_documents_is_taken_and_etcd_starts_with_it(values, tmp_path):
+def test_documented_values_are_accepted_by_panel_and_etcd(values, tmp_path):
     assert found(values) == []
     ((name, value),) = values.items()
     command = [parts.etcd_dir("3.7") / "etcd", f"{OPTIONS[name].flag}={value}"]
@@ -129,10 +131,10 @@ def test_what_etcd_documents_is_taken_and_etcd_starts_with_it(values, tmp_path):
     assert OPTIONS[name].flag not in done.stderr
 
 
-def test_an_option_is_refused_for_releases_before_it_came():
+def test_option_is_rejected_before_its_first_version():
     assert found({"max_learners": 2}, Version(3, 6, 0)) == []
     assert found({"max_learners": 2}, None) == []
-    assert said({"max_learners": 2}, Version(3, 5, 35)) == (
+    assert problem_message({"max_learners": 2}, Version(3, 5, 35)) == (
         "--max-learners requires etcd 3.6.0 or newer."
     )
 
@@ -150,8 +152,8 @@ def test_every_option_is_a_flag_of_the_real_etcd(line):
         assert (option.flag in words) == is_there, option.flag
 
 
-def test_an_option_is_refused_for_releases_after_it_went():
+def test_option_is_rejected_after_its_removal():
     assert found({"max_snapshots": 5}, Version(3, 7, 99)) == []
-    assert said({"max_snapshots": 5}, Version(3, 8, 0)) == (
+    assert problem_message({"max_snapshots": 5}, Version(3, 8, 0)) == (
         "--max-snapshots was removed in etcd 3.8.0."
     )

@@ -15,15 +15,25 @@ from clusters.core.plan.planner import (
 )
 from clusters.core.spec import HostKind
 from clusters.core.text import say
-from tests.builders import instance, offer, processes, seen, seen_host, spec, thing
+from tests.builders import (
+    host_candidate,
+    instance,
+    observed_cluster,
+    observed_host,
+    observed_resource,
+    process_host,
+    spec,
+)
 
-VOLUMES = [thing(f"a-etcd{n}-data") for n in (1, 2, 3)]
+VOLUMES = [observed_resource(f"a-etcd{n}-data") for n in (1, 2, 3)]
 STOPPED = [instance(f"a-etcd{n}", RunState.EXITED) for n in (1, 2, 3)]
 DEFINITIONS = {
     "one engine": spec(),
     "an existing network": spec(network="theirs"),
-    "processes": spec(processes()),
-    "two hosts": spec(offer("w1", HostKind.MEMORY), offer("w2", HostKind.MEMORY)),
+    "processes": spec(process_host()),
+    "two hosts": spec(
+        host_candidate("w1", HostKind.MEMORY), host_candidate("w2", HostKind.MEMORY)
+    ),
 }
 WORLDS = {
     "empty": {"image": False},
@@ -37,11 +47,11 @@ CASES = list(itertools.product(PLANNERS, DEFINITIONS, WORLDS))
 
 def planned(planner, definition, world):
     definition = DEFINITIONS[definition]
-    hosts = [seen_host(name, **WORLDS[world]) for name in definition.hosts]
-    return planner(definition, seen(*hosts))
+    hosts = [observed_host(name, **WORLDS[world]) for name in definition.hosts]
+    return planner(definition, observed_cluster(*hosts))
 
 
-def before(plan, key):
+def prerequisites(plan, key):
     """Everything that must be done before a step, near or far."""
     needs = {step.key: set(step.needs) for step in plan}
     found, open_keys = set(), [key]
@@ -56,7 +66,7 @@ def keys(plan, *kinds):
     return {step.key for step in plan if step.kind in kinds}
 
 
-def test_every_kind_of_step_has_its_place():
+def test_every_step_kind_is_in_the_order_table():
     assert set(PREREQUISITES) == set(StepKind)
 
 
@@ -68,9 +78,7 @@ def test_the_table_has_no_cycle():
 
 
 @pytest.mark.parametrize(("planner", "definition", "world"), CASES)
-def test_every_need_is_a_step_of_the_plan_and_every_step_is_there_once(
-    planner, definition, world
-):
+def test_steps_are_unique_and_depend_only_on_plan_steps(planner, definition, world):
     plan = planned(planner, definition, world)
     names = [step.key for step in plan]
     assert len(names) == len(set(names))
@@ -85,60 +93,62 @@ def test_nothing_is_touched_before_every_host_was_checked(definition, world):
     checks = keys(plan, StepKind.CHECK_HOST)
     for step in plan:
         if step.kind not in (StepKind.CHECK_HOST, StepKind.AWAIT_HEALTH):
-            assert checks <= before(plan, step.key), step.key
+            assert checks <= prerequisites(plan, step.key), step.key
 
 
-def test_members_are_made_side_by_side():
+def test_members_are_created_in_parallel():
     plan = planned(plan_create, "one engine", "empty")
     made = keys(plan, StepKind.CREATE_MEMBER)
     for key in made:
-        assert not made & before(plan, key)
+        assert not made & prerequisites(plan, key)
 
 
-def test_the_first_starts_while_the_others_are_made_and_those_when_all_are():
+def test_first_member_starts_early_and_the_rest_after_creation():
     plan = planned(plan_create, "one engine", "empty")
     made = keys(plan, StepKind.CREATE_MEMBER)
     for key in keys(plan, StepKind.START_MEMBER):
         is_lead = key == "start_member etcd1@docker"
         expected = {"create_member etcd1@docker"} if is_lead else made
-        assert made & before(plan, key) == expected
+        assert made & prerequisites(plan, key) == expected
 
 
 @pytest.mark.parametrize("definition", DEFINITIONS)
-def test_whom_all_others_ask_starts_first_and_the_others_side_by_side(definition):
+def test_first_contacted_peer_starts_before_the_others(definition):
     plan = planned(plan_create, definition, "empty")
     first = DEFINITIONS[definition].asked_first
     lead = f"start_member {first.name}@{first.host}"
     starts = keys(plan, StepKind.START_MEMBER)
     for key in starts:
         expected = set() if key == lead else {lead}
-        assert starts & before(plan, key) == expected
+        assert starts & prerequisites(plan, key) == expected
 
 
-def test_without_the_first_among_them_members_start_side_by_side():
+def test_members_start_in_parallel_if_the_first_is_running():
     running = [instance("a-etcd1", RunState.RUNNING), *STOPPED[1:]]
-    plan = plan_create(spec(), seen(seen_host(volumes=VOLUMES, instances=running)))
+    plan = plan_create(
+        spec(), observed_cluster(observed_host(volumes=VOLUMES, instances=running))
+    )
     starts = keys(plan, StepKind.START_MEMBER)
     assert len(starts) == 2
     for key in starts:
-        assert not starts & before(plan, key)
+        assert not starts & prerequisites(plan, key)
 
 
-def test_a_repair_starts_members_side_by_side_so_that_none_holds_up_another():
+def test_repair_starts_members_in_parallel():
     plan = planned(plan_repair, "one engine", "all stopped")
     starts = keys(plan, StepKind.START_MEMBER)
     assert len(starts) == 3
     for key in starts:
-        assert not starts & before(plan, key)
+        assert not starts & prerequisites(plan, key)
 
 
-def test_etcd_asks_in_the_order_of_letters_not_of_numbers():
+def test_first_contacted_peer_is_chosen_by_string_order():
     definition = replace(
-        spec(processes()),
+        spec(process_host()),
         members=tuple(
             replace(member, peer_port=port)
             for member, port in zip(
-                spec(processes()).members, (30002, 30001, 4000), strict=True
+                spec(process_host()).members, (30002, 30001, 4000), strict=True
             )
         ),
     )
@@ -147,49 +157,49 @@ def test_etcd_asks_in_the_order_of_letters_not_of_numbers():
 
 def test_a_member_is_made_after_its_own_volume_and_its_hosts_network():
     plan = planned(plan_create, "two hosts", "empty")
-    needs = before(plan, "create_member etcd2@w2")
+    needs = prerequisites(plan, "create_member etcd2@w2")
     assert "create_volume etcd2@w2" in needs
     assert "create_network a-net@w2" in needs
     assert "create_volume etcd1@w1" not in needs
     assert "create_network a-net@w1" not in needs
 
 
-def test_health_is_asked_for_after_all_started_and_the_panel_is_on_the_network():
+def test_health_check_follows_starts_and_network_join():
     plan = planned(plan_create, "one engine", "the panel inside")
-    needs = before(plan, "await_health a")
+    needs = prerequisites(plan, "await_health a")
     assert keys(plan, StepKind.START_MEMBER, StepKind.JOIN_NETWORK) <= needs
 
 
-def test_members_restart_by_themselves_only_after_the_first_quorum():
+def test_restart_policy_is_set_after_the_first_quorum():
     plan = planned(plan_create, "one engine", "empty")
     for key in keys(plan, StepKind.SET_RESTART_POLICY):
-        assert "await_health a" in before(plan, key)
+        assert "await_health a" in prerequisites(plan, key)
 
 
 @pytest.mark.parametrize("world", WORLDS)
 @pytest.mark.parametrize("definition", DEFINITIONS)
-def test_the_definition_goes_after_everything_else(definition, world):
+def test_cluster_row_is_removed_last(definition, world):
     plan = planned(plan_removal, definition, world)
     names = {step.key for step in plan}
-    assert before(plan, "forget_cluster a") == names - {"forget_cluster a"}
+    assert prerequisites(plan, "forget_cluster a") == names - {"forget_cluster a"}
 
 
-def test_data_goes_after_its_member_and_the_network_after_all_of_its_host():
+def test_volumes_and_network_are_removed_after_their_members():
     plan = planned(plan_removal, "two hosts", "the panel inside")
-    assert before(plan, "remove_volume etcd1@w1") == {"remove_member etcd1@w1"}
-    assert before(plan, "remove_network a-net@w1") == {
+    assert prerequisites(plan, "remove_volume etcd1@w1") == {"remove_member etcd1@w1"}
+    assert prerequisites(plan, "remove_network a-net@w1") == {
         "remove_member etcd1@w1",
         "remove_member etcd3@w1",
         "leave_network a-net@w1",
     }
 
 
-def test_linking_leaves_everything_but_the_needs_as_it_was():
+def test_linking_is_idempotent():
     plan = planned(plan_repair, "one engine", "all stopped")
     assert with_dependencies(plan) == plan
 
 
-def test_a_row_of_steps_waits_for_what_is_before_it_and_may_repeat_one():
+def test_sequential_steps_are_chained_and_may_repeat():
     member = spec().members[0]
     checks = with_dependencies(
         [member_step(member, StepKind.CHECK_HOST, say("first of all"))]

@@ -32,7 +32,7 @@ def problems(name="offsite", address="/mnt/nas", passphrase="", **said):
         ("s3://backups", {**KEY, "endpoint": "https://s3.example.com:9000"}),
     ],
 )
-def test_usual_places_are_taken(address, said):
+def test_common_destinations_are_accepted(address, said):
     assert problems(address=address, **said) == set()
 
 
@@ -52,7 +52,7 @@ def test_usual_places_are_taken(address, said):
         ("s3://backups/a?b", "folder_invalid"),
     ],
 )
-def test_an_address_that_cannot_be_one(address, code):
+def test_invalid_address_is_rejected(address, code):
     said = KEY if address.startswith("s3://") else {}
     assert problems(address=address, **said) == {("address", code)}
 
@@ -70,11 +70,11 @@ def test_an_address_that_cannot_be_one(address, code):
         ({"name": "Off Site"}, ("name", "name_invalid")),
     ],
 )
-def test_a_mistake_is_told_beside_its_field(said, wrong):
+def test_error_is_reported_on_its_field(said, wrong):
     assert problems(**{"address": "s3://backups", **KEY, **said}) == {wrong}
 
 
-def test_a_folder_takes_nothing_that_is_for_buckets():
+def test_folder_rejects_bucket_settings():
     said = {"endpoint": "http://127.0.0.1:1", "region": "x"}
     assert problems(**said) == {
         ("endpoint", "only_for_buckets"),
@@ -82,7 +82,7 @@ def test_a_folder_takes_nothing_that_is_for_buckets():
     }
 
 
-def test_the_bucket_stands_where_its_server_wants_it():
+def test_bucket_goes_into_the_path_or_the_hostname():
     where = DestinationAddress(address="s3://b/c/d", endpoint="https://s3.example.com/")
     assert (where.bucket, where.prefix) == ("b", "c/d")
     assert where.server == "https://s3.example.com"

@@ -1,6 +1,6 @@
 from clusters.core.ports import can_reallocate_ports, reallocate_ports
 from clusters.core.spec import HostKind
-from tests.builders import offer, request, spec
+from tests.builders import host_candidate, request, spec
 
 EVERY_PORT = range(1024, 32768)
 
@@ -9,7 +9,7 @@ def ports(made):
     return [(m.host, m.client_port, m.peer_port) for m in made.members]
 
 
-def test_ports_that_the_panel_chose_may_change_and_named_ones_stay():
+def test_allocated_ports_may_move_but_explicit_ones_stay():
     assert can_reallocate_ports(request())
     assert can_reallocate_ports(request(client_ports=(1, 2, 3)))
     assert not can_reallocate_ports(
@@ -27,7 +27,7 @@ def test_members_move_to_the_next_free_block():
 
 
 def test_only_the_host_with_taken_ports_moves():
-    hosts = offer("w1", HostKind.MEMORY), offer("w2", HostKind.MEMORY)
+    hosts = host_candidate("w1", HostKind.MEMORY), host_candidate("w2", HostKind.MEMORY)
     moved = reallocate_ports(spec(*hosts), request(), {"w2": {23792}})
     assert ports(moved) == [
         ("w1", 23791, 23801),
@@ -42,13 +42,13 @@ def test_named_client_ports_stay_when_peer_ports_move():
     assert ports(moved)[0] == ("docker", 2001, 23821)
 
 
-def test_a_moved_port_is_not_one_that_was_named():
+def test_moved_port_avoids_explicit_ports():
     named = {"peer_ports": (23811, 23812, 23813)}
     moved = reallocate_ports(spec(**named), request(**named), {"docker": {23791}})
     assert ports(moved)[0] == ("docker", 23831, 23811)
 
 
-def test_nothing_else_changes():
+def test_moving_ports_changes_nothing_else():
     asked = request(options={"pre_vote": True})
     before = spec(options={"pre_vote": True})
     after = reallocate_ports(before, asked, {"docker": {23791}})

@@ -59,14 +59,14 @@ def line(level, msg, **fields):
         ),
     ],
 )
-def test_a_refusal_names_the_processor_and_what_to_do(log, code, words, advice):
+def test_diagnosis_names_the_architecture_and_gives_advice(log, code, words, advice):
     found = explain_log(log)
     assert found.code == code
     assert all(word in str(found.cause) for word in words)
     assert advice in str(found.advice)
 
 
-def test_who_runs_on_such_a_processor_all_the_same_is_not_refused():
+def test_tolerated_unsupported_architecture_is_not_a_failure():
     said = f"running {SINCE} set".replace("since", '"arm64" since')
     assert explain_log([said, line("info", "ready to serve")]) is None
     assert explain_log([line("info", f"running {SINCE} set", arch="arm64")]) is None

@@ -8,7 +8,7 @@ from clusters.core.options import option_problems
 from clusters.core.quantities import DAY, HOUR, MINUTE, parse_duration, parse_size
 from clusters.core.retention import auto_compacts
 from clusters.core.version_choice import resolve_version
-from tests.builders import offer
+from tests.builders import host_candidate
 
 QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"
 
@@ -88,8 +88,8 @@ def test_other_option_values_are_refused(name, text):
 
 
 def test_a_minor_version_is_the_newest_patch_that_can_run():
-    old = offer(versions=("3.5.1", "3.6.9", "3.6.10"))
-    online = offer(versions=("3.6.9",), pullable=("3.6.17",))
+    old = host_candidate(versions=("3.5.1", "3.6.9", "3.6.10"))
+    online = host_candidate(versions=("3.6.9",), pullable=("3.6.17",))
     assert resolve_version("v3.6") == resolve_version("3.6", [online]) == "3.6.17"
     assert resolve_version("3.6", [old]) == "3.6.10"
     assert resolve_version("3.6", [online], running="3.6.20") == "3.6.20"

@@ -8,7 +8,7 @@ BEFORE = RevisionWatermark(revision=4711, seen_at="14:03")
 FELL = RevisionWatermark(revision=4711, seen_at="14:03", fell_to=12, fell_at="14:05")
 
 
-def test_a_revision_that_rises_is_followed():
+def test_watermark_follows_a_rising_revision():
     assert RevisionWatermark().advance(1, "14:00") == RevisionWatermark(
         revision=1, seen_at="14:00"
     )
@@ -20,18 +20,18 @@ def test_a_revision_that_rises_is_followed():
     )
 
 
-def test_while_nobody_tells_a_revision_the_last_one_is_kept():
+def test_watermark_is_kept_if_no_revision_is_reported():
     assert BEFORE.advance(0, "14:04") == BEFORE
 
 
-def test_data_that_went_back_stay_so_however_much_is_written_to_them():
+def test_regression_persists_despite_later_writes():
     assert not BEFORE.went_back
     assert BEFORE.advance(12, "14:05") == FELL
     assert FELL.went_back
     assert FELL.advance(9000, "15:00") == FELL
 
 
-def test_data_that_a_person_accepted_are_the_cluster_s_own():
+def test_accepting_a_regression_resets_the_watermark():
     accepted = FELL.accepted()
     assert not accepted.went_back
     assert accepted.advance(13, "14:06") == RevisionWatermark(
@@ -58,10 +58,10 @@ def test_data_that_a_person_accepted_are_the_cluster_s_own():
         (FELL, RevisionWatermark(revision=13), RevisionWatermark(revision=13)),
     ],
 )
-def test_of_two_looks_at_once_none_takes_back_what_the_other_kept(mine, latest, kept):
+def test_concurrent_checks_do_not_undo_each_other(mine, latest, kept):
     assert mine.merge(latest, BEFORE) == kept
 
 
-def test_it_is_kept_among_the_facts_and_older_facts_have_none():
+def test_watermark_is_stored_in_facts_and_optional():
     assert RevisionWatermark.from_facts(FELL.as_facts()) == FELL
     assert RevisionWatermark.from_facts({"serving": 1}) == RevisionWatermark()

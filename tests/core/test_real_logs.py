@@ -22,16 +22,16 @@ from tests.core.provoking import (
     v2_scenes,
     v3_scenes,
 )
-from tests.core.provoking.bench import Bench
-from tests.core.provoking.scenes import LINES, SCENES
+from tests.core.provoking.bench import Harness
+from tests.core.provoking.scenes import LINES, SCENARIOS
 from tests.core.provoking.stores import Stores
 
-AT_ONCE = 4
-PLAYED = (dns_scenes, public_scenes, static_scenes, v2_scenes, v3_scenes)
+MAX_PARALLEL = 4
+SCENARIO_MODULES = (dns_scenes, public_scenes, static_scenes, v2_scenes, v3_scenes)
 CASES = [
     pytest.param(line, scene, id=f"{line}-{scene.name}")
     for line in LINES
-    for scene in SCENES.values()
+    for scene in SCENARIOS.values()
     if line in scene.lines
 ]
 
@@ -43,35 +43,37 @@ def heard(request, tmp_path_factory):
     wanted = {
         (item.callspec.params["line"], item.callspec.params["scene"].name)
         for item in request.session.items
-        if item.function is test_what_a_member_says_leads_to_its_cause
+        if item.function is test_member_log_yields_the_expected_cause
     }
 
     def listen(line, scene):
         if line not in played:
             names = [name for where, name in wanted if where == line]
-            played[line] = play(line, sorted(names), tmp_path_factory.mktemp(line))
+            played[line] = run_scenarios(
+                line, sorted(names), tmp_path_factory.mktemp(line)
+            )
         return played[line][scene.name].result()
 
     return listen
 
 
-def play(line, names, folder):
+def run_scenarios(line, names, folder):
     """What became of each scene; one that went wrong is told by the test of it."""
-    with ExitStack() as stack, ThreadPoolExecutor(AT_ONCE) as threads:
-        stores = Stores(Bench(line, folder, stack))
+    with ExitStack() as stack, ThreadPoolExecutor(MAX_PARALLEL) as threads:
+        stores = Stores(Harness(line, folder, stack))
 
         def one(name):
             own = folder / f"{name}-{secrets.token_hex(2)}"
             own.mkdir()
             with ExitStack() as ends:
-                return SCENES[name].play(Bench(line, own, ends), stores)
+                return SCENARIOS[name].play(Harness(line, own, ends), stores)
 
         return {name: threads.submit(one, name) for name in names}
 
 
 @pytest.mark.sampled
 @pytest.mark.parametrize(("line", "scene"), CASES)
-def test_what_a_member_says_leads_to_its_cause(line, scene, heard):
+def test_member_log_yields_the_expected_cause(line, scene, heard):
     parts.etcd_dir(line)
     member = heard(line, scene)
     found = explain_log(member.lines)
@@ -87,13 +89,13 @@ def test_what_a_member_says_leads_to_its_cause(line, scene, heard):
         assert word in str(found.cause)
 
 
-def test_no_cause_is_without_a_member_that_says_it():
-    here = {scene.code for scene in SCENES.values()}
+def test_every_cause_is_covered_by_a_test():
+    here = {scene.code for scene in SCENARIOS.values()}
     files = ("test_diagnosis_of_real_logs.py", "test_processor_causes.py")
     beside = "".join(Path(__file__).with_name(name).read_text() for name in files)
     for cause in ALL_CAUSES:
         assert cause.code in here or f'"{cause.code}"' in beside, cause.code
 
 
-def test_each_remedy_is_of_some_cause():
+def test_every_remedy_is_used_by_a_cause():
     assert {cause.remedy for cause in ALL_CAUSES} == set(Remedy)

@@ -23,7 +23,7 @@ def codes(version):
     "written",
     ["3.6.17", "v3.6.17", "V3.6.17", " 3.6.17 ", "３．６．１７"],  # noqa: RUF001
 )
-def test_a_version_is_read_as_people_write_it(written):
+def test_common_version_spellings_are_parsed(written):
     assert Version.parse(written) == Version(3, 6, 17)
 
 
@@ -52,20 +52,20 @@ def test_versions_are_ordered_as_releases_are(one, other):
 
 
 @given(parts=numbers)
-def test_a_version_prints_as_it_is_read(parts):
+def test_version_round_trips_through_str(parts):
     assert Version.parse(str(Version(*parts))) == Version(*parts)
 
 
 @pytest.mark.parametrize(
     "written", ["3.4.45", "3.5.0", "v3.5.1", "3.5.36", "3.6.17", "3.7.4"]
 )
-def test_releases_of_known_lines_are_known(written):
+def test_releases_of_supported_minors_are_known(written):
     assert known_version(written) == Version.parse(written)
     assert newest_known(known_version(written)) is None
 
 
 @pytest.mark.parametrize("line", MINOR_RELEASES.values(), ids=str)
-def test_a_patch_that_comes_out_tomorrow_is_known_too(line):
+def test_future_patch_of_a_supported_minor_is_known(line):
     tomorrow = line.newest.next_patch
     assert known_version(str(tomorrow)) == tomorrow
     assert newest_known(tomorrow) == line.newest
@@ -73,11 +73,11 @@ def test_a_patch_that_comes_out_tomorrow_is_known_too(line):
 
 
 @pytest.mark.parametrize("written", ["3.3.27", "3.8.0", "4.0.0", "2.3.8", "x"])
-def test_releases_of_other_lines_are_unknown(written):
+def test_releases_of_other_minors_are_unknown(written):
     assert known_version(written) is None
 
 
-def test_the_newest_release_is_the_newest_of_all_lines():
+def test_newest_release():
     assert Version(3, 7, 4) == NEWEST
 
 
@@ -121,7 +121,7 @@ def test_the_newest_release_is_the_newest_of_all_lines():
         ("3.9.0", []),
     ],
 )
-def test_each_release_comes_with_what_one_must_know_of_it(version, expected):
+def test_advisories_per_release(version, expected):
     assert codes(version) == expected
 
 
@@ -149,6 +149,6 @@ def test_every_advisory_has_a_source_and_a_range():
         assert advisory.first <= advisory.last
 
 
-def test_the_newest_of_each_line_is_above_its_security_floor():
+def test_newest_patches_meet_their_security_floor():
     for line in MINOR_RELEASES.values():
         assert line.security_floor is None or line.newest >= line.security_floor

@@ -9,16 +9,18 @@ from clusters.core.relocation_rules import relocation_problems
 from clusters.core.spec import BootstrapMode, Role
 from tests import builders
 
-OFFERS = {name: builders.offer(name) for name in ("one", "two", "three", "four")}
+CANDIDATES = {
+    name: builders.host_candidate(name) for name in ("one", "two", "three", "four")
+}
 
 
-def asked(*away, hosts=(), spec=None, **given):
+def make_relocation(*away, hosts=(), spec=None, **given):
     """A cluster on the hosts one, two and three, with a network that spans them."""
-    there = [OFFERS[name] for name in ("one", "two", "three")]
+    there = [CANDIDATES[name] for name in ("one", "two", "three")]
     spec = spec or builders.spec(*there, network="overlay")
     offers = {
-        name: builders.unusable(name) if name in away else offer
-        for name, offer in OFFERS.items()
+        name: builders.unusable_host(name) if name in away else offer
+        for name, offer in CANDIDATES.items()
     }
     return Relocation(
         **{
@@ -31,7 +33,7 @@ def asked(*away, hosts=(), spec=None, **given):
     )
 
 
-def places(question):
+def target_hosts(question):
     return [member.host for member in relocate_members(question).members]
 
 
@@ -39,53 +41,59 @@ def codes(question):
     return [problem.code for problem in relocation_problems(question)]
 
 
-def test_members_spread_over_the_hosts_that_are_known_to_do():
-    both = asked("two", "three", connected=("four", "two"))
-    assert places(both) == ["one", "four", "four"]
-    assert places(asked("two", "three")) == ["one", "one", "one"]
-    assert places(asked("two", "three", hosts=("four",))) == ["one", "four", "four"]
+def test_members_spread_over_hosts_known_to_work():
+    both = make_relocation("two", "three", connected=("four", "two"))
+    assert target_hosts(both) == ["one", "four", "four"]
+    assert target_hosts(make_relocation("two", "three")) == ["one", "one", "one"]
+    assert target_hosts(make_relocation("two", "three", hosts=("four",))) == [
+        "one",
+        "four",
+        "four",
+    ]
 
 
-def test_ports_stay_unless_somebody_has_them():
-    question = asked("three", hosts=("four",))
+def test_ports_are_kept_unless_leased():
+    question = make_relocation("three", hosts=("four",))
     before = question.spec.member("etcd3")
     assert relocate_members(question).member("etcd3").client_port == before.client_port
     leased = {before.client_port: "b"}
-    taken = builders.offer("four", leased=leased)
+    taken = builders.host_candidate("four", leased=leased)
     question = replace(question, candidates={**question.candidates, "four": taken})
     after = relocate_members(question).member("etcd3")
     assert after.client_port != before.client_port
     assert after.client_port not in leased
 
 
-def test_members_on_a_bridge_go_together():
-    alone = builders.spec(OFFERS["one"])
-    assert places(asked("one", spec=alone)) == ["four"] * 3
-    assert places(asked("one", spec=alone, hosts=("two",))) == ["two"] * 3
-    several = asked("one", spec=alone, hosts=("two", "three"))
+def test_members_on_a_bridge_network_move_together():
+    alone = builders.spec(CANDIDATES["one"])
+    assert target_hosts(make_relocation("one", spec=alone)) == ["four"] * 3
+    assert (
+        target_hosts(make_relocation("one", spec=alone, hosts=("two",))) == ["two"] * 3
+    )
+    several = make_relocation("one", spec=alone, hosts=("two", "three"))
     assert codes(several) == ["network_missing"]
 
 
-def test_members_are_published_on_the_machine_where_they_are():
-    alone = builders.spec(OFFERS["one"])
+def test_bind_address_follows_the_target_machine():
+    alone = builders.spec(CANDIDATES["one"])
     far = {"two": "10.0.0.2"}
-    question = asked("one", spec=alone, hosts=("two",), machines=far)
+    question = make_relocation("one", spec=alone, hosts=("two",), machines=far)
     assert relocate_members(question).bind_address == "10.0.0.2"
     assert codes(question) == ["published_beyond_loopback"]
     before = replace(alone, bind_address="10.0.0.1")
     known = far | {"one": "10.0.0.1"}
-    question = asked("one", spec=before, hosts=("two",), machines=known)
+    question = make_relocation("one", spec=before, hosts=("two",), machines=known)
     assert relocate_members(question).bind_address == "10.0.0.2"
     assert codes(question) == []
-    back = asked("one", spec=before, hosts=("three",), machines=known)
+    back = make_relocation("one", spec=before, hosts=("three",), machines=known)
     assert relocate_members(back).bind_address == "127.0.0.1"
-    named = asked("one", spec=alone, hosts=("two",), machines={"two": "db2"})
+    named = make_relocation("one", spec=alone, hosts=("two",), machines={"two": "db2"})
     assert codes(named) == ["address_unknown"]
 
 
-def test_several_machines_have_no_address_in_common():
+def test_relocation_across_several_machines_is_rejected():
     far = {"four": "10.0.0.4"}
-    question = asked("three", hosts=("four",), machines=far)
+    question = make_relocation("three", hosts=("four",), machines=far)
     assert codes(question) == ["several_machines"]
 
 
@@ -96,22 +104,22 @@ def test_several_machines_have_no_address_in_common():
         ({"bootstrap": BootstrapMode.DNS_SRV}, "places_in_dns"),
     ],
 )
-def test_what_is_known_by_its_place_cannot_move(change, code):
-    question = asked("two")
+def test_members_with_a_fixed_address_cannot_move(change, code):
+    question = make_relocation("two")
     spec = replace(question.spec, **change)
     assert codes(replace(question, spec=spec)) == [code]
 
 
 def test_a_proxy_cannot_move():
-    question = asked("two")
+    question = make_relocation("two")
     proxy = replace(question.spec.member("etcd2"), name="etcd4", role=Role.PROXY)
     spec = replace(question.spec, members=(*question.spec.members, proxy))
     assert codes(replace(question, spec=spec)) == ["proxy_away"]
 
 
-def test_without_any_host_that_is_known_to_do_a_person_must_name_one():
-    question = asked("one", "two", "three")
+def test_target_host_is_required_if_none_is_known_to_work():
+    question = make_relocation("one", "two", "three")
     (problem,) = relocation_problems(question)
     assert problem.code == "host_missing"
     assert "no other known host has the network overlay" in str(problem.text)
-    assert codes(asked("one", "two", "three", hosts=("four",))) == []
+    assert codes(make_relocation("one", "two", "three", hosts=("four",))) == []

@@ -31,7 +31,7 @@ def found(value, **others):
         "87600h",
     ],
 )
-def test_it_is_a_time_or_a_number(value):
+def test_durations_and_numbers_are_accepted(value):
     assert found(value) == []
 
 
@@ -54,23 +54,23 @@ def test_it_is_a_time_or_a_number(value):
         1.5,
     ],
 )
-def test_it_is_nothing_else(value):
+def test_other_values_are_rejected(value):
     assert found(value) == ["option_invalid"]
 
 
 @pytest.mark.parametrize("value", ["87601", 100_000, "5124096", "87601h", "9" * 18])
 @pytest.mark.parametrize("mode", [{}, {"auto_compaction_mode": "periodic"}], ids=str)
-def test_hours_that_no_one_means_are_refused(value, mode):
+def test_implausibly_long_retention_is_rejected(value, mode):
     assert found(value, **mode) == ["retention_too_long"]
 
 
-def test_the_sentence_says_what_the_number_would_be():
+def test_error_explains_that_the_number_means_hours():
     (problem,) = option_problems({FIELD: "1000000"}, NEWEST)
     assert "keep 1000000 hours" in str(problem.text)
     assert "choose the mode revision" in str(problem.text)
 
 
-def test_by_revisions_it_is_their_number():
+def test_revision_mode_requires_a_number():
     for value in ("1000", 1000, "5124096", 10**12):
         assert found(value, **BY_REVISION) == []
     for value in ("1h", "1.5h"):

@@ -5,7 +5,13 @@ import pytest
 from clusters.core.request import ClusterRequest
 from clusters.core.rules import request_problems, unaccepted_problems
 from clusters.core.text import say
-from tests.builders import offer, offers, processes, request, unusable
+from tests.builders import (
+    host_candidate,
+    host_candidates,
+    process_host,
+    request,
+    unusable_host,
+)
 
 LABEL = (
     "Use at most 40 characters: a-z, 0-9 and hyphens. Begin with a letter and do not "
@@ -254,12 +260,12 @@ GOOD = {
 
 @pytest.fixture(scope="module")
 def there():
-    return offers(
-        offer(leased={23791: "orders"}),
-        offer("engine-2", leased={9000: "orders"}),
-        processes(),
-        unusable("broken"),
-        offer("unseen", facts=None),
+    return host_candidates(
+        host_candidate(leased={23791: "orders"}),
+        host_candidate("engine-2", leased={9000: "orders"}),
+        process_host(),
+        unusable_host("broken"),
+        host_candidate("unseen", facts=None),
     )
 
 
@@ -268,7 +274,7 @@ def found(asked, there):
 
 
 @pytest.mark.parametrize(("asked", "where", "sentence"), BAD.values(), ids=BAD)
-def test_a_bad_request_is_refused_at_its_field_with_a_sentence(
+def test_bad_request_is_rejected_with_field_code_and_message(
     asked, where, sentence, there
 ):
     (only,) = found(asked, there)
@@ -282,7 +288,7 @@ def test_a_good_request_has_no_problem(asked, there):
     assert unaccepted_problems(found(asked, there), asked.get("accept", ())) == ()
 
 
-def test_every_problem_is_named_at_once(there):
+def test_all_problems_are_reported_at_once(there):
     asked = {
         "name": "A",
         "size": 0,
@@ -299,7 +305,7 @@ def test_every_problem_is_named_at_once(there):
 @pytest.mark.parametrize("code", sorted(WARNINGS))
 def test_a_warning_passes_when_its_code_is_accepted(code):
     asked = next(asked for asked, where, _ in BAD.values() if where.endswith(code))
-    problems = found(asked, offers())
+    problems = found(asked, host_candidates())
     assert [problem.code for problem in problems] == [code]
     assert unaccepted_problems(problems, ()) == problems
     assert unaccepted_problems(problems, ("other",)) == problems
@@ -307,29 +313,31 @@ def test_a_warning_passes_when_its_code_is_accepted(code):
 
 
 def test_an_error_can_not_be_accepted():
-    problems = found({"size": 0}, offers())
+    problems = found({"size": 0}, host_candidates())
     assert unaccepted_problems(problems, ("size_invalid",)) == problems
 
 
 @pytest.mark.parametrize(("size", "fewer", "more"), [(2, 1, 3), (4, 3, 5), (6, 5, 7)])
-def test_an_even_size_is_told_its_better_neighbours(size, fewer, more):
-    (problem,) = found({"size": size}, offers())
+def test_even_size_suggests_the_adjacent_odd_sizes(size, fewer, more):
+    (problem,) = found({"size": size}, host_candidates())
     assert f"Choose {fewer} or {more}" in str(problem.text)
 
 
-def test_a_host_named_twice_is_told_once():
+def test_duplicate_host_is_reported_once():
     asked = {"hosts": ("docker", "docker", "moon", "moon")}
-    problems = found(asked, offers(unusable()))
+    problems = found(asked, host_candidates(unusable_host()))
     assert [problem.code for problem in problems] == ["host_unknown", "socket_absent"]
 
 
-def test_a_host_named_twice_does_not_shift_the_hosts_of_ports():
+def test_duplicate_host_does_not_shift_port_assignment():
     asked = {
         **SEVERAL,
         "hosts": ("docker", "docker", "engine-2"),
         "client_ports": (2000, 2001, 2002),
     }
-    there = offers(offer(), offer("engine-2", leased={2001: "orders"}))
+    there = host_candidates(
+        host_candidate(), host_candidate("engine-2", leased={2001: "orders"})
+    )
     (problem,) = found(asked, there)
     assert str(problem.text) == (
         "The cluster orders already uses port 2001 on engine-2."
@@ -337,11 +345,13 @@ def test_a_host_named_twice_does_not_shift_the_hosts_of_ports():
 
 
 def test_a_host_without_a_reason_still_has_a_code():
-    there = offers(offer(usable=False, reason=say("No."), cure=say("Do.")))
+    there = host_candidates(
+        host_candidate(usable=False, reason=say("No."), cure=say("Do."))
+    )
     assert found({}, there)[0].code == "host_unusable"
 
 
-def test_sentences_do_not_repeat_endless_input():
+def test_messages_truncate_long_input():
     asked = ClusterRequest(
         name="n" * 10_000,
         hosts=("h" * 10_000,),
@@ -350,5 +360,5 @@ def test_sentences_do_not_repeat_endless_input():
         member_names=("M" * 10_000,) * 3,
         options={"o" * 10_000: 1},
     )
-    for problem in request_problems(asked, offers()):
+    for problem in request_problems(asked, host_candidates()):
         assert len(str(problem.text)) < 450

@@ -19,7 +19,7 @@ def grown(*sizes, every=DAY.every):
     ]
 
 
-def test_steady_growth_is_carried_on():
+def test_steady_growth_is_extrapolated():
     day = grown(*range(100, 388))  # a MB in five minutes
     left = seconds_until_full(day, QUOTA)
     assert left == (2_000 - 387) * DAY.every
@@ -35,7 +35,7 @@ def test_steady_growth_is_carried_on():
         ([100 + n / 100 for n in range(50)], "it would take a year, seen for hours"),
     ],
 )
-def test_without_a_steady_pace_nothing_is_foretold(sizes, why):
+def test_no_forecast_without_steady_growth(sizes, why):
     assert seconds_until_full(grown(*sizes), QUOTA) is None, why
 
 
@@ -44,7 +44,7 @@ def test_growth_counts_from_the_last_defragmentation_on():
     assert seconds_until_full(samples, QUOTA) == (2_000 - 390) / 10 * DAY.every
 
 
-def test_members_that_differ_a_little_are_no_defragmentation():
+def test_small_size_differences_are_not_a_defragmentation():
     samples = grown(*(100 + n - n % 3 for n in range(60)))
     assert seconds_until_full(samples, 200 * MB) is not None
 
@@ -59,7 +59,7 @@ def test_the_database_nearest_to_its_quota_counts():
         definition,
         etcd1=builders.report(definition, "etcd1", db_size=9 * MB, quota=900 * MB),
         etcd2=builders.report(definition, "etcd2", db_size=8 * MB, quota=10 * MB),
-        etcd3=builders.silence(definition, "etcd3"),
+        etcd3=builders.unreachable_report(definition, "etcd3"),
     )
     space = get_space_usage(definition, said)
     assert space is not None
@@ -73,7 +73,7 @@ def test_no_limit_is_no_quota():
     assert space.quota is None
 
 
-def test_a_slot_begins_at_the_same_moment_for_all():
+def test_time_slots_are_aligned():
     minute, hour = 60, 3600
     late = BEGIN + 4 * hour + 58 * minute + 3.5
     assert DAY.slot(late) == BEGIN + 4 * hour + 55 * minute

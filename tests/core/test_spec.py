@@ -11,15 +11,15 @@ from clusters.core.observed import HostFacts
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
-from tests.builders import facts, instance, labels, processes, request, spec
+from tests.builders import facts, instance, labels, process_host, request, spec
 
 
 def through_json(value):
     return json.loads(json.dumps(value))
 
 
-@pytest.mark.parametrize("hosts", [(), (processes(),)])
-def test_a_definition_survives_the_database(hosts):
+@pytest.mark.parametrize("hosts", [(), (process_host(),)])
+def test_spec_round_trips_through_json(hosts):
     made = spec(*hosts, options={"pre_vote": True, "snapshot_count": 100})
     kept = ClusterSpec.from_json(through_json(made.as_json()))
     assert kept == made
@@ -42,7 +42,7 @@ def test_every_change_changes_the_fingerprint():
     assert len(prints | {made.fingerprint()}) == len(changes) + 1
 
 
-def test_a_request_survives_the_database():
+def test_request_round_trips_through_json():
     asked = request(
         member_names=("x", "y", "z"), client_ports=(1, 2, 3), accept=("size_even",)
     )
@@ -51,7 +51,7 @@ def test_a_request_survives_the_database():
     assert ClusterRequest.from_json({"name": "a"}) == ClusterRequest(name="a")
 
 
-def test_facts_of_a_host_survive_the_database():
+def test_host_facts_round_trip_through_json():
     seen = facts(
         usable=False, code="x", reason=say("{n} no", n=1), cure=say("do"), disk_free=9
     )
@@ -59,7 +59,7 @@ def test_facts_of_a_host_survive_the_database():
 
 
 def test_containers_reach_one_another_by_name_and_processes_by_port():
-    inside, outside = spec(), spec(processes())
+    inside, outside = spec(), spec(process_host())
     first = inside.members[0]
     assert inside.peer_url(first) == "http://etcd1:2380"
     assert inside.client_url(first) == "http://etcd1:2379"
@@ -72,19 +72,19 @@ def test_containers_reach_one_another_by_name_and_processes_by_port():
     ("bound", "dialled"),
     [("127.0.0.1", "127.0.0.1"), ("0.0.0.0", "127.0.0.1"), ("10.0.0.5", "10.0.0.5")],
 )
-def test_members_are_dialled_where_they_are_published(bound, dialled):
+def test_endpoint_uses_the_published_address(bound, dialled):
     made = spec(bind_address=bound, accept=("published_beyond_loopback",))
     assert made.endpoint(made.members[0]) == f"{dialled}:23791"
 
 
-def test_the_tutorial_has_the_identities_that_etcd_will_give_it():
+def test_predicted_ids_match_real_etcd():
     made = spec(cluster_token="etcd-cluster")
     ids = [as_hex(made.predicted_member_id(member)) for member in made.members]
     assert ids == ["ade526d28b1f92f7", "d282ac2ce600c1ce", "bd388e7810915853"]
     assert as_hex(made.predicted_cluster_id()) == "8f2a2ec5c0087dcb"
 
 
-def test_a_member_that_is_replaced_leaves_the_identity_of_the_cluster_as_it_was():
+def test_replacing_a_member_keeps_the_cluster_id():
     made = spec()
     learner = replace(made.members[2], role=Role.LEARNER)
     with_learner = replace(made, members=(*made.members[:2], learner))
@@ -97,7 +97,7 @@ def test_an_existing_network_is_used_and_not_owned():
     assert (named.network_name, named.owns_network) == ("theirs", False)
 
 
-def test_labels_say_whose_a_thing_is():
+def test_labels_identify_the_owner():
     marks = object_labels(installation="me", cluster="a", operation="7", fence=2)
     assert marks == {
         "io.etcdpanel.installation": "me",
@@ -107,7 +107,7 @@ def test_labels_say_whose_a_thing_is():
     }
 
 
-def test_only_our_label_of_this_cluster_makes_a_thing_ours():
+def test_ownership_requires_installation_and_cluster_labels():
     ours = instance(labels=labels("a", member="etcd1", spec="f00"))
     assert ours.belongs_to("this-panel", "a")
     assert not ours.belongs_to("this-panel", "b")
@@ -121,7 +121,7 @@ def test_the_hash_of_settings_does_not_depend_on_their_order():
     assert spec_hash({"a": 1}) != spec_hash({"a": 2})
 
 
-def test_a_finding_survives_the_database():
+def test_finding_serializes_to_json():
     kept = Finding(code="x", level=FindingLevel.WARN, text=say("{n}", n=1), host="h")
     assert through_json(kept.as_json()) == {
         "code": "x",
@@ -133,7 +133,7 @@ def test_a_finding_survives_the_database():
     }
 
 
-def test_an_impossible_request_is_told_by_its_first_problem():
+def test_spec_error_reports_its_first_problem():
     first = Problem(field="size", code="size_even", text=say("No."))
     second = Problem(field="name", code="name_taken", text=say("Taken."))
     error = SpecError(iter([first, second]))

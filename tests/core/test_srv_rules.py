@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.meeting_rules import discovery_problems
 from clusters.core.request import DiscoveryRequest, DiscoveryResources
-from tests.builders import offer, offers, processes, request
+from tests.builders import host_candidate, host_candidates, process_host, request
 
 DOMAIN = {"domain": "ex.test"}
 THREE = ("10.213.7.21", "10.213.7.22", "10.213.7.23")
@@ -12,7 +12,7 @@ NET = "10.213.7.0/24"
 
 
 def problems(*hosts, network="", size=3, **given):
-    there = offers(*hosts or (offer(),))
+    there = host_candidates(*hosts or (host_candidate(),))
     wanted = request(
         bootstrap="dns_srv",
         hosts=tuple(there),
@@ -80,7 +80,7 @@ def test_a_zone_for_containers(given, found):
     ],
 )
 def test_a_zone_for_processes(given, found):
-    assert problems(processes(), **given) == found
+    assert problems(process_host(), **given) == found
 
 
 @pytest.mark.parametrize(
@@ -98,6 +98,8 @@ def test_a_zone_on_an_existing_network(given, found):
     assert problems(network="etcd-net", **given) == found
 
 
-def test_the_panels_own_name_server_runs_on_one_engine():
-    found = problems(offer(), offer("docker-2"), dns="managed", subnet=NET)
+def test_managed_dns_requires_a_single_engine():
+    found = problems(
+        host_candidate(), host_candidate("docker-2"), dns="managed", subnet=NET
+    )
     assert found == ["network: dns_managed_elsewhere"]

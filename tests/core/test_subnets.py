@@ -29,12 +29,12 @@ subnets = st.builds(
 )
 
 
-def test_a_cluster_finds_the_same_subnet_again():
+def test_subnet_choice_is_deterministic():
     assert free_subnet((), "orders") == "10.213.219.0/24"
     assert free_subnet((), "orders") == free_subnet((), "orders")
 
 
-def test_two_clusters_begin_at_different_places():
+def test_different_clusters_start_at_different_subnets():
     assert free_subnet((), "billing") != free_subnet((), "orders")
 
 
@@ -43,19 +43,19 @@ def test_the_next_one_is_taken_when_the_first_is_in_use():
     assert free_subnet([first], "orders") == "10.213.220.0/24"
 
 
-def test_a_wide_network_takes_all_that_lies_inside():
+def test_wide_network_blocks_all_subnets_inside_it():
     found = free_subnet(["10.0.0.0/8"], "orders")
     assert found == "172.30.0.0/24"
     assert free_subnet(["10.0.0.0/8", "172.16.0.0/12"], "orders") is None
 
 
-def test_an_engine_may_also_name_what_is_no_subnet_of_ipv4():
+def test_non_ipv4_entries_are_ignored():
     taken = ["", "fd00:dead::/64", "nonsense", "10.213.219.9/24"]
     assert free_subnet(taken, "orders") == "10.213.220.0/24"
 
 
 @given(taken=st.lists(subnets, max_size=12), seed=st.text(max_size=40))
-def test_what_is_found_overlaps_nothing(taken, seed):
+def test_allocated_subnet_overlaps_nothing(taken, seed):
     found = free_subnet(taken, seed)
     used = [IPv4Network(text) for text in taken]
     free = [net for net in NETWORKS if not _overlaps(net, used)]
@@ -73,7 +73,7 @@ def _overlaps(net, taken):
     return any(net.overlaps(other) for other in taken)
 
 
-def test_the_name_server_and_the_members_leave_the_gateway_alone():
+def test_allocated_addresses_skip_the_gateway():
     assert allocate_addresses("10.213.7.0/24", 3) == (
         "10.213.7.2",
         ("10.213.7.11", "10.213.7.12", "10.213.7.13"),
@@ -95,7 +95,7 @@ def test_a_small_subnet_is_filled_from_below():
     ),
     count=st.integers(1, 60),
 )
-def test_addresses_are_distinct_and_free_wherever_there_is_room(subnet, count):
+def test_addresses_are_distinct_and_valid_if_they_fit(subnet, count):
     if subnet_problem(subnet, count):
         return
     dns, members = allocate_addresses(subnet, count)
@@ -108,7 +108,7 @@ def test_addresses_are_distinct_and_free_wherever_there_is_room(subnet, count):
 @pytest.mark.parametrize(
     "subnet", ["10.213.7.0/24", "192.168.1.0/24", "172.20.0.0/16", "10.0.0.0/28"]
 )
-def test_these_subnets_hold_a_cluster(subnet):
+def test_valid_subnets(subnet):
     assert subnet_problem(subnet, 7) is None
 
 
@@ -153,18 +153,18 @@ def test_these_subnets_hold_a_cluster(subnet):
         ),
     ],
 )
-def test_these_subnets_hold_none(subnet, sentence):
+def test_invalid_subnets(subnet, sentence):
     assert str(subnet_problem(subnet, 3)) == sentence
 
 
-def test_a_subnet_holds_as_many_as_it_says():
+def test_subnet_capacity_is_exact():
     assert subnet_problem("10.213.7.0/29", 4) is None
     assert str(subnet_problem("10.213.7.0/29", 5)).startswith(
         "10.213.7.0/29 has room for 4 members"
     )
 
 
-def test_every_wrong_address_is_told_by_itself():
+def test_each_invalid_address_is_reported():
     wrong = ["10.213.7.1", "10.213.7.2", "10.213.7.0", "10.213.7.255", "10.0.0.9"]
     wrong += ["x", "10.213.7.20", "10.213.7.20", "10.213.7.021"]
     assert [str(text) for text in address_problems("10.213.7.0/24", wrong, 9)] == [
@@ -199,5 +199,5 @@ def test_each_member_needs_an_address():
         ("fd00::/64", False),
     ],
 )
-def test_a_subnet_that_the_panel_may_have_chosen_is_known(subnet, proposed):
+def test_panel_allocated_subnet_is_recognized(subnet, proposed):
     assert is_auto_subnet(subnet) is proposed

@@ -20,55 +20,55 @@ values = st.recursive(
 )
 
 
-def test_a_sentence_prints_with_its_values():
+def test_text_is_formatted_with_its_parameters():
     assert str(say("{count} of {size}", count=2, size=3)) == "2 of 3"
 
 
-def test_a_sentence_may_be_a_value_of_another():
+def test_texts_can_be_nested():
     assert str(NESTED) == "docker cannot be used: 2 errors"
 
 
-def test_a_sentence_without_values_may_hold_braces():
+def test_text_without_parameters_may_contain_braces():
     assert str(say("use {a,b}")) == "use {a,b}"
 
 
-def test_the_empty_sentence_is_false_and_every_other_is_true():
+def test_only_empty_text_is_falsy():
     assert not NOTHING
     assert not Text.from_json(NOTHING.as_json())
     assert say("x")
 
 
-def test_a_sentence_survives_the_database():
+def test_nested_text_round_trips_through_json():
     kept = json.loads(json.dumps(NESTED.as_json()))
     assert Text.from_json(kept) == NESTED
 
 
 @given(value=values)
-def test_every_sentence_survives_the_database(value):
+def test_any_text_round_trips_through_json(value):
     text = Text("{value}", {"value": value})
     assert Text.from_json(json.loads(json.dumps(text.as_json()))) == text
 
 
-def test_what_was_never_said_reads_as_nothing():
+def test_missing_text_reads_as_empty():
     assert Text.from_json(None) == Text.from_json({}) == NOTHING
     assert translate_stored(None) == translate_stored({}) == translate(NOTHING) == ""
 
 
-def test_words_from_outside_are_shown_as_they_are():
+def test_quoted_text_is_sanitized_and_not_formatted():
     words = quote("level=fatal {not} a\x1b[31m template\nsecond line")
     assert str(words) == "level=fatal {not} a [31m template second line"
     assert translate(words) == str(words)
 
 
-def test_words_from_outside_are_cut():
+def test_quoted_text_is_truncated():
     assert len(str(quote("x" * 10_000))) == 400
 
 
-def test_words_of_another_tongue_are_kept():
+def test_quoted_text_keeps_non_latin_characters():
     assert str(quote("磁盘已满")) == "磁盘已满"
 
 
-def test_sentences_are_translated_at_the_desk_with_their_parts():
+def test_nested_texts_are_translated_on_display():
     """Django's own catalogue stands in: it has these words in every language."""
     text = say("Yes")
     both = say("{one}, {two}", one=text, two=say("{word}", word="Yes"))
@@ -78,7 +78,7 @@ def test_sentences_are_translated_at_the_desk_with_their_parts():
     assert translate(both) == "Yes, Yes"
 
 
-def test_one_is_counted_in_other_words_than_many():
+def test_singular_and_plural_forms():
     def count(number):
         one, many = "{count} of {size} member", "{count} of {size} members"
         return str(say_count(number, one, many, size=3))

@@ -16,7 +16,7 @@ from clusters.core.ticketing import (
     v2_url,
     with_token,
 )
-from tests.builders import offer, processes, request
+from tests.builders import host_candidate, process_host, request
 
 TOKEN = "0f" * 16
 BY_NAME = "http://meet:2379"
@@ -40,15 +40,17 @@ def external(name="far", url="http://s.test:2379", **given):
     return StoreCandidate(name=name, **asked)
 
 
-def places(*stores, **given):
+def discovery_stores(*stores, **given):
     return DiscoveryResources(stores={one.name: one for one in stores}, **given)
 
 
-def ticket(mode, *stores, at=None, network="", **discovery):
+def build_config(mode, *stores, at=None, network="", **discovery):
     asked = request(
         bootstrap=mode, network=network, discovery=DiscoveryRequest(**discovery)
     )
-    return build_discovery_config(asked, [at or offer()], places(*stores))
+    return build_discovery_config(
+        asked, [at or host_candidate()], discovery_stores(*stores)
+    )
 
 
 # Where members reach a managed store
@@ -86,11 +88,11 @@ OTHER = "docker-2"
         (PROCESS, "10.0.0.5", "docker", "", "http://10.0.0.5:23790", False),
     ],
 )
-def test_members_reach_a_managed_store_by_the_nearest_way(
+def test_members_reach_a_managed_store_by_the_shortest_route(
     kind, bind, at, network, address, attached
 ):
     there = store(kind=kind, bind_address=bind)
-    chosen = [processes() if at == "local" else offer(at)]
+    chosen = [process_host() if at == "local" else host_candidate(at)]
     asked = request(hosts=(at,), network=network)
     assert store_url_for_members(there, asked, chosen) == address
     assert attach_host(there, asked, chosen) == (there.host if attached else "")
@@ -108,7 +110,7 @@ def test_members_reach_a_managed_store_by_the_nearest_way(
     ],
 )
 def test_members_reach_an_external_store_at_its_own_address(url, at, address):
-    chosen = [processes() if at == "local" else offer(at)]
+    chosen = [process_host() if at == "local" else host_candidate(at)]
     there = external(url=url, protocol="v3")
     assert store_url_for_members(there, request(hosts=(at,)), chosen) == address
     assert attach_host(there, request(hosts=(at,)), chosen) == ""
@@ -123,12 +125,14 @@ def test_a_store_on_the_same_host_that_is_ready_comes_first():
     near = store("c")
     v3 = store("d", protocol="v3")
     asked = request(bootstrap="discovery_v2")
-    assert select_store(asked, "v2", places(far, asleep, near, v3)).name == "c"
-    assert select_store(asked, "v2", places(far, asleep)).name == "b"
-    assert select_store(asked, "v3", places(far, v3)).name == "d"
-    assert select_store(asked, "v3", places(far)) is None
+    assert (
+        select_store(asked, "v2", discovery_stores(far, asleep, near, v3)).name == "c"
+    )
+    assert select_store(asked, "v2", discovery_stores(far, asleep)).name == "b"
+    assert select_store(asked, "v3", discovery_stores(far, v3)).name == "d"
+    assert select_store(asked, "v3", discovery_stores(far)) is None
     named = request(discovery=DiscoveryRequest(store="a"))
-    assert select_store(named, "v2", places(far, near)).name == "a"
+    assert select_store(named, "v2", discovery_stores(far, near)).name == "a"
 
 
 @pytest.mark.parametrize(
@@ -140,61 +144,64 @@ def test_a_store_on_the_same_host_that_is_ready_comes_first():
         "http://10.0.0.5:23790",
     ],
 )
-def test_a_url_of_ones_own_is_known_by_any_address_of_its_store(origin):
+def test_custom_url_matches_any_address_of_its_store(origin):
     there = store(bind_address="10.0.0.5")
     url = f"{origin}/v2/keys/discovery/{TOKEN}"
-    assert find_store_by_url(url, places(there)) is there
+    assert find_store_by_url(url, discovery_stores(there)) is there
 
 
 @pytest.mark.parametrize(
     "origin", ["http://meet:2380", "https://meet:2379", "http://meet", "http://a:2379"]
 )
-def test_a_url_of_another_place_is_a_strangers(origin):
-    assert find_store_by_url(f"{origin}/v2/keys/t", places(store())) is None
+def test_url_of_another_origin_matches_no_store(origin):
+    assert find_store_by_url(f"{origin}/v2/keys/t", discovery_stores(store())) is None
 
 
 # Tickets of each mode
 
 
-def test_static_members_need_no_ticket():
-    assert ticket("static", store()) == DiscoveryConfig()
+def test_static_bootstrap_has_an_empty_config():
+    assert build_config("static", store()) == DiscoveryConfig()
 
 
-def test_a_fresh_token_is_not_chosen_with_the_draft():
-    assert ticket("discovery_v2", store()) == DiscoveryConfig(
+def test_token_is_not_generated_when_building_the_spec():
+    assert build_config("discovery_v2", store()) == DiscoveryConfig(
         store="meet", attach_on="docker", endpoints=(BY_NAME,)
     )
 
 
-def test_a_token_of_ones_own_makes_the_url():
-    made = ticket("discovery_v2", store(), token="mine")
+def test_custom_token_determines_the_url():
+    made = build_config("discovery_v2", store(), token="mine")
     assert made.url == f"{BY_NAME}/v2/keys/_etcd/registry/mine"
     assert made.is_own
 
 
 @pytest.mark.parametrize("path", ["/v2/keys/discovery/t", "/v2/keys/_etcd/registry/t"])
-def test_a_whole_url_of_ones_own_stays_to_the_letter(path):
-    made = ticket("discovery_v2", store(), url=f"{BY_NAME}{path}")
+def test_custom_url_is_kept_verbatim(path):
+    made = build_config("discovery_v2", store(), url=f"{BY_NAME}{path}")
     assert (made.url, made.store, made.is_own) == (f"{BY_NAME}{path}", "meet", True)
     assert made.attach_on == "docker"
-    alone = ticket("discovery_v2", url=f"http://x.test{path}")
+    alone = build_config("discovery_v2", url=f"http://x.test{path}")
     assert (alone.store, alone.attach_on, alone.is_own) == ("", "", True)
 
 
-def test_the_public_service_is_the_configured_one_unless_another_is_named():
+def test_public_service_defaults_to_the_configured_one():
     public = DiscoveryResources(public_service="https://d.test")
     asked = request(bootstrap="discovery_public")
-    assert build_discovery_config(asked, [offer()], public).service == "https://d.test"
-    made = ticket("discovery_public", service="http://p.test/")
+    assert (
+        build_discovery_config(asked, [host_candidate()], public).service
+        == "https://d.test"
+    )
+    made = build_config("discovery_public", service="http://p.test/")
     assert (made.service, made.url, made.is_own) == ("http://p.test", "", False)
     url = f"http://q.test:8087/{TOKEN}"
-    made = ticket("discovery_public", url=url)
+    made = build_config("discovery_public", url=url)
     assert (made.service, made.url, made.is_own) == ("http://q.test:8087", url, True)
 
 
 def test_v3_has_a_token_and_endpoints():
     there = external(url="http://a:1,http://b:2", protocol="v3")
-    made = ticket("discovery_v3", there, token="mine")
+    made = build_config("discovery_v3", there, token="mine")
     assert made == DiscoveryConfig(
         store="far",
         token="mine",
@@ -204,7 +211,7 @@ def test_v3_has_a_token_and_endpoints():
 
 
 def test_a_managed_zone_has_a_subnet_and_a_name_server():
-    made = ticket("dns_srv", domain="Ex.Test.", subnet="10.213.7.0/24")
+    made = build_config("dns_srv", domain="Ex.Test.", subnet="10.213.7.0/24")
     assert made == DiscoveryConfig(
         domain="ex.test",
         dns="managed",
@@ -214,18 +221,20 @@ def test_a_managed_zone_has_a_subnet_and_a_name_server():
     )
 
 
-def test_an_external_zone_has_the_name_servers_of_its_keeper():
-    made = ticket("dns_srv", domain="ex.test", name_servers=("10.0.0.53",))
+def test_external_zone_uses_the_given_name_servers():
+    made = build_config("dns_srv", domain="ex.test", name_servers=("10.0.0.53",))
     assert (made.dns, made.name_servers) == ("external", ("10.0.0.53",))
     assert made.dns_address == ""
-    here = ticket("dns_srv", at=processes(), domain="ex.test", service_name="blue")
+    here = build_config(
+        "dns_srv", at=process_host(), domain="ex.test", service_name="blue"
+    )
     assert (here.dns, here.subnet, here.service_name) == ("external", "", "blue")
 
 
 # Tokens
 
 
-def test_a_token_of_this_attempt_is_in_the_url_or_beside_the_endpoints():
+def test_token_goes_into_the_v2_url_or_the_v3_field():
     fresh = DiscoveryConfig(store="meet", endpoints=(BY_NAME,))
     v2 = with_token(fresh, BootstrapMode.DISCOVERY_V2, "t")
     assert (v2.url, v2.token) == (f"{BY_NAME}/v2/keys/_etcd/registry/t", "")
@@ -233,7 +242,7 @@ def test_a_token_of_this_attempt_is_in_the_url_or_beside_the_endpoints():
     assert (v3.url, v3.token) == ("", "t")
 
 
-def test_a_registry_knows_a_url_by_its_path():
+def test_v2_url_and_its_path():
     assert v2_url(f"{BY_NAME}/", "t") == f"{BY_NAME}/v2/keys/_etcd/registry/t"
     assert discovery_url_path(v2_url(BY_NAME, "t")) == "/v2/keys/_etcd/registry/t"
     assert discovery_url_path("nonsense") == ""
@@ -243,5 +252,5 @@ def test_a_registry_knows_a_url_by_its_path():
     ("leased", "pair"),
     [((), (23790, 23800)), ((23790,), None), ((23800,), None), ((1,), (23790, 23800))],
 )
-def test_a_store_gets_the_ports_of_the_tutorials_when_they_are_free(leased, pair):
+def test_store_gets_the_default_ports_if_free(leased, pair):
     assert default_port_pair(dict.fromkeys(leased, "a")) == pair

@@ -20,12 +20,12 @@ def test_a_quorum_is_more_than_half(voters, needed, survived):
     assert failures_survived(voters) == survived
 
 
-def test_the_first_block_is_the_one_of_the_tutorial():
+def test_first_port_block_starts_at_23791():
     assert free_block(3, ()) == ((23791, 23801), (23792, 23802), (23793, 23803))
 
 
 @given(size=st.integers(min_value=1, max_value=7))
-def test_no_two_blocks_share_a_port_and_all_stay_below_the_ephemeral_range(size):
+def test_blocks_are_disjoint_and_below_the_ephemeral_range(size):
     ports = [port for block in port_blocks(size) for pair in block for port in pair]
     assert len(ports) == len(set(ports))
     assert max(ports) <= LAST_PORT
@@ -36,7 +36,7 @@ def test_a_block_with_one_taken_port_is_skipped(port):
     assert free_block(3, {port})[0] == (23811, 23821)
 
 
-def test_a_port_between_the_members_ports_is_nobodys_business():
+def test_taken_port_outside_the_block_is_ignored():
     assert free_block(3, {23794, 23800})[0] == (23791, 23801)
 
 

@@ -32,7 +32,7 @@ def course(plan):
     return lambda begun, done: RolloutProgress(turns=turns, begun=begun, done=done)
 
 
-def test_all_steps_of_a_member_are_its_turn(course):
+def test_steps_are_grouped_into_one_turn_per_member(course):
     turns = [(turn.member, turn.first, turn.last) for turn in course(0, 0).turns]
     assert turns == [("etcd2", 1, 2), ("etcd1", 3, 4)]
 
@@ -50,7 +50,9 @@ def test_all_steps_of_a_member_are_its_turn(course):
         (6, 6, False, [None, None, "etcd1"]),
     ],
 )
-def test_between_two_turns_everybody_is_there(course, begun, done, is_between, turns):
+def test_progress_identifies_the_gaps_between_turns(
+    course, begun, done, is_between, turns
+):
     """The turn that is under way, the next one, and the one that began last."""
     now = course(begun, done)
     found = (now.active_turn, now.next, now.latest)
@@ -58,7 +60,7 @@ def test_between_two_turns_everybody_is_there(course, begun, done, is_between, t
     assert [turn and turn.member for turn in found] == turns
 
 
-def test_who_has_two_turns_is_changed_after_the_second(plan):
+def test_member_with_two_turns_is_changed_after_the_second(plan):
     twice = [*plan, *plan[1:]]
     turns = split_into_turns(twice, {"etcd1", "etcd2"})
     assert [turn.number for turn in turns] == [1, 1, 2, 2]
@@ -67,11 +69,11 @@ def test_who_has_two_turns_is_changed_after_the_second(plan):
     assert RolloutProgress(turns=turns, begun=8, done=8).changed == {"etcd2"}
 
 
-def test_a_member_with_the_name_of_the_cluster_is_told_from_it(plan):
+def test_member_named_like_the_cluster_gets_no_cluster_steps(plan):
     """What is done to the whole cluster has no host."""
     assert all(turn.member != "a" for turn in split_into_turns(plan, {"a", "etcd1"}))
 
 
-def test_how_far_it_is_counts_members(course):
+def test_progress_message_counts_members(course):
     told = OPERATIONS["restart"].describe_progress(course(3, 3))
     assert str(told) == "Restarted members: 1 of 2."

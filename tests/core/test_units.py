@@ -1,11 +1,11 @@
 import pytest
 
 from clusters.core.units import export_units, format_exec_line
-from tests.builders import offer, processes, spec
+from tests.builders import host_candidate, process_host, spec
 
 
-def test_a_process_has_a_user_and_a_folder_of_its_own():
-    units = export_units(spec(processes(), size=1, version="3.6.17"))
+def test_process_unit_has_its_own_user_and_state_directory():
+    units = export_units(spec(process_host(), size=1, version="3.6.17"))
     assert units == {
         "a-etcd1.service": "\n".join(
             [
@@ -72,7 +72,7 @@ def test_a_container_is_restarted_by_systemd_alone():
     assert "--restart" not in text
 
 
-def test_members_that_start_together_make_one_network():
+def test_units_are_ordered_so_the_network_is_created_once():
     units = export_units(spec())
     after = [
         line
@@ -87,14 +87,14 @@ def test_members_that_start_together_make_one_network():
     ]
 
 
-@pytest.mark.parametrize("host", [offer(), processes()])
+@pytest.mark.parametrize("host", [host_candidate(), process_host()])
 def test_the_unit_says_how_to_start_the_members_together(host):
     for text in export_units(spec(host)).values():
         assert "#   systemctl enable --now a-etcd1 a-etcd2 a-etcd3\n" in text
 
 
-def test_a_machine_starts_the_members_that_it_has():
-    definition = spec(offer("one"), offer("two"), network="overlay")
+def test_start_command_lists_only_members_of_that_host():
+    definition = spec(host_candidate("one"), host_candidate("two"), network="overlay")
     text = export_units(definition)["a-etcd3.service"]
     assert "#   systemctl enable --now a-etcd1 a-etcd3\n" in text
 

@@ -7,8 +7,8 @@ from contextlib import suppress
 import pytest
 
 from clusters.core.units import export_units
-from tests.builders import offer, processes, spec
-from tests.core.systemd import PRIVATE, Unit, complaints
+from tests.builders import host_candidate, process_host, spec
+from tests.core.systemd import PRIVATE_MOUNTS, Unit, verify_units
 from tests.meeting.program import await_true
 from tests.parts import etcd_dir, require
 from tests.ports import free_ports
@@ -19,28 +19,28 @@ def place(tmp_path):
     """Where etcd is the program and /var/lib the folder that a unit names."""
     data = tmp_path / "lib"
     data.mkdir()
-    return (*PRIVATE, etcd_dir("3.6"), data)
+    return (*PRIVATE_MOUNTS, etcd_dir("3.6"), data)
 
 
 @pytest.fixture
 def files(tmp_path):
     ports = free_ports(6)
     definition = spec(
-        processes(),
+        process_host(),
         version="3.6.17",
         client_ports=tuple(ports[:3]),
         peer_ports=tuple(ports[3:]),
     )
-    return written(definition, tmp_path)
+    return write_units(definition, tmp_path)
 
 
-def written(definition, folder):
+def write_units(definition, folder):
     for name, text in export_units(definition).items():
         (folder / name).write_text(text)
     return [folder / name for name in export_units(definition)]
 
 
-class Notified:
+class NotifySocket:
     """What a member tells the systemd that started it."""
 
     def __init__(self, path):
@@ -59,12 +59,12 @@ class Notified:
 
 def test_systemd_finds_nothing_wrong_with_any_unit(files, place, tmp_path):
     require(shutil.which("systemd-analyze"), "no systemd", "apt-get install systemd")
-    others = written(spec(offer(), name="b"), tmp_path)
-    assert complaints([*files, *others], *place) == ""
+    others = write_units(spec(host_candidate(), name="b"), tmp_path)
+    assert verify_units([*files, *others], *place) == ""
 
 
-def test_a_member_is_ready_when_a_quorum_runs_however_late(files, place, tmp_path):
-    heard = [Notified(tmp_path / f"notify-{n}") for n in range(3)]
+def test_member_reports_ready_only_once_there_is_a_quorum(files, place, tmp_path):
+    heard = [NotifySocket(tmp_path / f"notify-{n}") for n in range(3)]
     units = [
         Unit(file, *place, NOTIFY_SOCKET=str(one.path))
         for file, one in zip(files, heard, strict=True)

@@ -14,7 +14,7 @@ PLAIN = re.compile(r"[\w ,:/#'-]+")
 OTHERS = ()
 
 
-def plain_words():
+def literal_patterns():
     """Each alternative that is nothing but words."""
     for cause in ALL_CAUSES:
         if "(" in cause.regex.replace("(?:", ""):
@@ -29,6 +29,6 @@ def binaries():
     return [(parts.etcd_dir(line) / "etcd").read_bytes() for line in LINES]
 
 
-@pytest.mark.parametrize("words", list(plain_words()))
-def test_a_line_of_etcd_has_these_words(words):
+@pytest.mark.parametrize("words", list(literal_patterns()))
+def test_pattern_occurs_in_an_etcd_binary(words):
     assert any(words.encode() in binary for binary in binaries())

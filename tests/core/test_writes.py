@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.core.writes import CORRUPT, NOSPACE, Alarm, obsolete_alarms
-from tests.core.test_concerns import MIB, SPEC, each, told
+from tests.core.test_concerns import MIB, SPEC, detect, uniform_reports
 
 pytestmark = pytest.mark.guarantee
 
@@ -23,11 +23,11 @@ MEMBER = SPEC.predicted_member_id(SPEC.member("etcd2"))
     ],
 )
 def test_an_alarm_stays_while_it_applies(alarm, size, hashes_match, is_obsolete):
-    reports = each(db_size=size * MIB, quota=16 * MIB)
+    reports = uniform_reports(db_size=size * MIB, quota=16 * MIB)
     found = obsolete_alarms(SPEC, reports, [alarm], hashes_match=hashes_match)
     assert (alarm in found) == is_obsolete
 
 
 def test_the_corrupt_alarm_of_a_former_member_only_needs_disarming():
-    (concern,) = told(each(alarms=(CORRUPT,), corrupt=(7,)))
+    (concern,) = detect(uniform_reports(alarms=(CORRUPT,), corrupt=(7,)))
     assert str(concern.do) == "Disarm the alarm."

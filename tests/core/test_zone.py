@@ -57,7 +57,7 @@ def test_a_member_is_named_below_the_domain():
     assert cluster.host_name(cluster.members[0]) == "etcd1.ex.test"
 
 
-def test_a_domain_is_kept_without_its_last_dot_and_in_lower_case():
+def test_domain_is_lowercased_without_trailing_dot():
     assert normalize_domain(" Example.COM. ") == "example.com"
     assert normalize_domain("example.com") == "example.com"
 
@@ -76,7 +76,7 @@ def test_a_domain_is_kept_without_its_last_dot_and_in_lower_case():
         ".".join(["a" * 60] * 3),
     ],
 )
-def test_these_domains_may_hold_the_records(domain):
+def test_valid_domains(domain):
     assert domain_problem(domain) is None
 
 
@@ -91,7 +91,7 @@ def test_these_domains_may_hold_the_records(domain):
         ("localhost", "“localhost” is a host. Enter a domain."),
     ],
 )
-def test_these_are_no_domains(domain, sentence):
+def test_hosts_and_empty_values_are_not_domains(domain, sentence):
     assert str(domain_problem(domain)) == sentence
 
 
@@ -112,7 +112,7 @@ def test_these_are_no_domains(domain, sentence):
         ("ex\n.test", "ex\n"),
     ],
 )
-def test_a_part_that_is_none_is_named(domain, label):
+def test_invalid_domain_label_is_named(domain, label):
     words = f"“{label}” is not a valid part of a domain. Use a-z, 0-9 and hyphens"
     assert str(domain_problem(domain)).startswith(words)
 
@@ -131,12 +131,12 @@ def test_a_domain_leaves_room_for_the_longest_name_below_it():
 
 
 @pytest.mark.parametrize("name", ["", "blue", "a", "7", "sslx", "my-ssl", "b" * 46])
-def test_these_service_names_are_fine(name):
+def test_valid_service_names(name):
     assert service_name_problem(name) is None
 
 
 @pytest.mark.parametrize("name", ["Blue", "a_b", "-a", "a-", "b" * 47, "a.b", "a\n"])
-def test_these_are_no_service_names(name):
+def test_invalid_service_names(name):
     assert str(service_name_problem(name)) == (
         "Use at most 46 characters: a-z, 0-9 and hyphens. Begin and end with a letter "
         "or a digit."
@@ -144,7 +144,7 @@ def test_these_are_no_service_names(name):
 
 
 @pytest.mark.parametrize("name", ["ssl", "ssl-blue"])
-def test_a_service_name_is_not_taken_for_that_of_https_peers(name):
+def test_service_name_cannot_collide_with_ssl_records(name):
     assert str(service_name_problem(name)) == (
         f"etcd looks for https peers under _etcd-server-{name}. Choose a name that "
         "does not begin with “ssl”."
@@ -157,20 +157,20 @@ def test_a_name_server_is_an_address(server):
 
 
 @pytest.mark.parametrize("server", ["", "ns.ex.test", "10.0.0.53:5353", "[::1]:53"])
-def test_members_can_not_be_given_another_name_server_than_an_address(server):
+def test_name_server_must_be_an_ip_address(server):
     assert str(name_server_problem(server)) == (
         f"“{server}” is not an IP address. Members use port 53 of a name server's "
         "address, such as 10.0.0.53."
     )
 
 
-def test_peers_are_found_by_one_name_and_clients_by_another():
+def test_srv_names_for_peers_and_clients():
     assert ZONE.server_name == "_etcd-server._tcp.ex.test"
     assert ZONE.https_name == "_etcd-server-ssl._tcp.ex.test"
     assert ZONE.client_name == "_etcd-client._tcp.ex.test"
 
 
-def test_a_service_name_keeps_the_clusters_of_one_domain_apart():
+def test_service_name_is_part_of_the_srv_names():
     assert ONE_MACHINE.server_name == "_etcd-server-blue._tcp.ex.test"
     assert ONE_MACHINE.https_name == "_etcd-server-ssl-blue._tcp.ex.test"
     assert ONE_MACHINE.client_name == "_etcd-client-blue._tcp.ex.test"
@@ -197,7 +197,7 @@ def test_each_name_has_one_address_record():
     )
 
 
-def test_the_lines_fit_any_zone_file():
+def test_zone_lines_use_absolute_names():
     assert zone_lines(ZONE) == (
         "_etcd-server._tcp.ex.test. 60 IN SRV 0 0 2380 etcd1.ex.test.",
         "_etcd-server._tcp.ex.test. 60 IN SRV 0 0 2380 etcd2.ex.test.",

@@ -15,7 +15,7 @@ HTTPS = "_etcd-server-ssl._tcp.ex.test"
 CLIENTS = "_etcd-client._tcp.ex.test"
 SERVER = "10.0.0.53"
 OTHER = "10.0.0.54"
-APART = "Remove it, or use a different service name for this cluster."
+REMOVE_ADVICE = "Remove it, or use a different service name for this cluster."
 
 ZONE = Zone(
     domain="ex.test",
@@ -35,7 +35,7 @@ def peers(*ends, name=PEERS):
     )
 
 
-RIGHT = ObservedZone(
+CORRECT_ZONE = ObservedZone(
     srv={
         PEERS: peers(("n1.ex.test", 2380), ("n2.ex.test", 2380)),
         HTTPS: (),
@@ -45,17 +45,17 @@ RIGHT = ObservedZone(
 )
 
 
-def seen(*ends, addresses=(), **fields):
+def observed_zone(*ends, addresses=(), **fields):
     """The right zone, with other SRV records of peers and more or other addresses."""
     return replace(
-        RIGHT,
-        srv={**RIGHT.srv, PEERS: peers(*ends)},
+        CORRECT_ZONE,
+        srv={**CORRECT_ZONE.srv, PEERS: peers(*ends)},
         addresses={**ADDRESSES, **dict(addresses)},
         **fields,
     )
 
 
-def told(findings):
+def finding_fields(findings):
     return [(f.code, f.level.value, str(f.text), str(f.advice)) for f in findings]
 
 
@@ -63,8 +63,8 @@ def codes(findings):
     return [f"{finding.level.value} {finding.code}" for finding in findings]
 
 
-def test_a_zone_that_is_right_is_told_with_every_address_and_port():
-    assert told(compare_zone(ZONE, RIGHT, SERVER)) == [
+def test_correct_zone_lists_every_address_and_port():
+    assert finding_fields(compare_zone(ZONE, CORRECT_ZONE, SERVER)) == [
         (
             "zone_complete",
             "pass",
@@ -78,12 +78,14 @@ def test_a_zone_that_is_right_is_told_with_every_address_and_port():
 
 
 def test_priority_and_weight_make_no_difference():
-    said = seen(("n2.ex.test", 2380, 20), ("n1.ex.test", 2380, 10))
+    said = observed_zone(("n2.ex.test", 2380, 20), ("n1.ex.test", 2380, 10))
     assert codes(compare_zone(ZONE, said, SERVER)) == ["pass zone_complete"]
 
 
 def test_a_missing_record_is_named_with_its_target_and_port():
-    assert told(compare_zone(ZONE, seen(("n1.ex.test", 2380)), SERVER)) == [
+    assert finding_fields(
+        compare_zone(ZONE, observed_zone(("n1.ex.test", 2380)), SERVER)
+    ) == [
         (
             "srv_missing",
             "block",
@@ -110,14 +112,14 @@ def test_without_any_record_each_is_missing():
     ]
 
 
-def test_a_record_that_leads_to_nobody_would_be_counted():
-    said = seen(
+def test_srv_record_for_a_non_member_blocks():
+    said = observed_zone(
         ("n1.ex.test", 2380),
         ("n2.ex.test", 2380),
         ("n9.ex.test", 2380),
         addresses={"n9.ex.test": ("10.213.7.19",)},
     )
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_extra",
             "block",
@@ -126,13 +128,15 @@ def test_a_record_that_leads_to_nobody_would_be_counted():
                 "n9.ex.test:2380, which is not a member of this cluster. etcd would "
                 "wait for this additional member."
             ),
-            APART,
+            REMOVE_ADVICE,
         )
     ]
 
 
-def test_a_record_whose_target_has_no_address_is_passed_over():
-    said = seen(("n1.ex.test", 2380), ("n2.ex.test", 2380), ("gone.ex.test", 2380))
+def test_srv_target_without_an_address_only_warns():
+    said = observed_zone(
+        ("n1.ex.test", 2380), ("n2.ex.test", 2380), ("gone.ex.test", 2380)
+    )
     found = compare_zone(ZONE, said, SERVER)
     assert codes(found) == ["pass zone_complete", "warn srv_extra"]
     assert str(found[1].text) == (
@@ -142,9 +146,9 @@ def test_a_record_whose_target_has_no_address_is_passed_over():
     )
 
 
-def test_a_wrong_port_is_told_beside_the_right_one():
-    said = seen(("n1.ex.test", 2380), ("n2.ex.test", 2390))
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+def test_wrong_port_is_reported_with_the_expected_one():
+    said = observed_zone(("n1.ex.test", 2380), ("n2.ex.test", 2390))
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_wrong_port",
             "block",
@@ -158,12 +162,12 @@ def test_a_wrong_port_is_told_beside_the_right_one():
 
 
 def test_another_name_of_the_same_address_is_a_wrong_target():
-    said = seen(
+    said = observed_zone(
         ("n1.ex.test", 2380),
         ("box.ex.test", 2380),
         addresses={"box.ex.test": ("10.213.7.12",)},
     )
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_wrong_target",
             "block",
@@ -177,8 +181,8 @@ def test_another_name_of_the_same_address_is_a_wrong_target():
     ]
 
 
-def test_another_name_beside_the_right_one_is_one_too_many():
-    said = seen(
+def test_additional_name_for_a_member_is_an_extra_record():
+    said = observed_zone(
         ("n1.ex.test", 2380),
         ("n2.ex.test", 2380),
         ("box.ex.test", 2380),
@@ -187,8 +191,8 @@ def test_another_name_beside_the_right_one_is_one_too_many():
     assert codes(compare_zone(ZONE, said, SERVER)) == ["block srv_extra"]
 
 
-def test_a_record_to_another_machine_is_missing_here_and_too_much_there():
-    said = seen(
+def test_record_for_another_machine_is_missing_and_extra():
+    said = observed_zone(
         ("n1.ex.test", 2380),
         ("n9.ex.test", 2380),
         addresses={"n9.ex.test": ("10.213.7.19",)},
@@ -199,7 +203,7 @@ def test_a_record_to_another_machine_is_missing_here_and_too_much_there():
     ]
 
 
-def test_one_wrong_record_is_not_the_mistake_of_two_members():
+def test_one_wrong_record_is_attributed_to_one_member():
     alike = Zone(
         domain="ex.test",
         members=tuple(
@@ -217,9 +221,11 @@ def test_one_wrong_record_is_not_the_mistake_of_two_members():
     ]
 
 
-def test_the_same_record_twice_stops_every_member():
-    said = seen(("n1.ex.test", 2380), ("n2.ex.test", 2380), ("n2.ex.test", 2380, 10))
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+def test_duplicate_record_blocks():
+    said = observed_zone(
+        ("n1.ex.test", 2380), ("n2.ex.test", 2380), ("n2.ex.test", 2380, 10)
+    )
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_twice",
             "block",
@@ -232,12 +238,15 @@ def test_the_same_record_twice_stops_every_member():
     ]
 
 
-def test_records_of_https_peers_are_added_up():
+def test_ssl_records_count_as_extra_members():
     said = replace(
-        RIGHT,
-        srv={**RIGHT.srv, HTTPS: peers(("n1.ex.test", 2380), ("x", 1), name=HTTPS)},
+        CORRECT_ZONE,
+        srv={
+            **CORRECT_ZONE.srv,
+            HTTPS: peers(("n1.ex.test", 2380), ("x", 1), name=HTTPS),
+        },
     )
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "srv_https_too",
             "block",
@@ -246,22 +255,24 @@ def test_records_of_https_peers_are_added_up():
                 "total, 1 with an address. etcd counts each one with an address as "
                 "another member and waits for it."
             ),
-            APART,
+            REMOVE_ADVICE,
         )
     ]
 
 
-def test_records_of_https_peers_that_lead_nowhere_only_warn():
-    said = replace(RIGHT, srv={**RIGHT.srv, HTTPS: peers(("x", 1), name=HTTPS)})
+def test_ssl_records_without_addresses_only_warn():
+    said = replace(
+        CORRECT_ZONE, srv={**CORRECT_ZONE.srv, HTTPS: peers(("x", 1), name=HTTPS)}
+    )
     assert codes(compare_zone(ZONE, said, SERVER)) == [
         "pass zone_complete",
         "warn srv_https_too",
     ]
 
 
-def test_a_missing_address_is_told_with_the_one_that_is_wanted():
-    said = replace(RIGHT, addresses={"n1.ex.test": ("10.213.7.11",)})
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+def test_missing_address_is_reported_with_the_expected_one():
+    said = replace(CORRECT_ZONE, addresses={"n1.ex.test": ("10.213.7.11",)})
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "address_missing",
             "block",
@@ -282,9 +293,9 @@ def test_a_missing_address_is_told_with_the_one_that_is_wanted():
     ],
     ids=["another", "two"],
 )
-def test_a_wrong_address_is_told_beside_the_right_one(got, told_as):
-    said = replace(RIGHT, addresses={**ADDRESSES, "n2.ex.test": got})
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+def test_wrong_address_is_reported_with_the_expected_one(got, told_as):
+    said = replace(CORRECT_ZONE, addresses={**ADDRESSES, "n2.ex.test": got})
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "address_wrong",
             "block",
@@ -298,13 +309,13 @@ def test_a_wrong_address_is_told_beside_the_right_one(got, told_as):
     ]
 
 
-def test_a_name_that_the_server_would_not_speak_of_is_not_called_missing():
+def test_failed_lookup_is_not_reported_as_missing():
     said = replace(
-        RIGHT,
+        CORRECT_ZONE,
         addresses={"n1.ex.test": ("10.213.7.11",)},
         refused={"n2.ex.test": "SERVFAIL"},
     )
-    assert told(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
         (
             "dns_failed",
             "block",
@@ -314,20 +325,20 @@ def test_a_name_that_the_server_would_not_speak_of_is_not_called_missing():
     ]
 
 
-def test_no_word_on_https_peers_is_no_fault():
-    said = replace(RIGHT, refused={HTTPS: "REFUSED"})
+def test_refused_ssl_lookup_is_not_a_fault():
+    said = replace(CORRECT_ZONE, refused={HTTPS: "REFUSED"})
     assert codes(compare_zone(ZONE, said, SERVER)) == ["pass zone_complete"]
 
 
 def test_records_of_clients_are_only_noted():
     said = replace(
-        RIGHT,
+        CORRECT_ZONE,
         srv={
-            **RIGHT.srv,
+            **CORRECT_ZONE.srv,
             CLIENTS: peers(("n1.ex.test", 2379), ("n9.ex.test", 2379), name=CLIENTS),
         },
     )
-    assert told(compare_zone(ZONE, said, SERVER))[1:] == [
+    assert finding_fields(compare_zone(ZONE, said, SERVER))[1:] == [
         (
             "client_srv_missing",
             "note",
@@ -347,15 +358,17 @@ def test_every_finding_names_the_server_and_the_name():
         assert finding.data["name"].endswith("ex.test")
 
 
-def test_servers_that_agree_are_told_once():
-    found = zone_findings(ZONE, {SERVER: RIGHT, OTHER: RIGHT})
+def test_agreeing_servers_are_reported_once():
+    found = zone_findings(ZONE, {SERVER: CORRECT_ZONE, OTHER: CORRECT_ZONE})
     assert codes(found) == ["pass zone_complete"]
     assert str(found[0].text).startswith("10.0.0.53, 10.0.0.54: _etcd-server._tcp")
 
 
-def test_servers_that_differ_are_told_apart_and_stop_a_create():
-    stale = seen(("n1.ex.test", 2380))
-    found = zone_findings(ZONE, {SERVER: RIGHT, OTHER: stale, "10.0.0.55": RIGHT})
+def test_disagreeing_servers_are_listed_and_block():
+    stale = observed_zone(("n1.ex.test", 2380))
+    found = zone_findings(
+        ZONE, {SERVER: CORRECT_ZONE, OTHER: stale, "10.0.0.55": CORRECT_ZONE}
+    )
     assert codes(found) == [
         "block dns_disagree",
         "pass zone_complete",
@@ -369,25 +382,25 @@ def test_servers_that_differ_are_told_apart_and_stop_a_create():
     assert found[2].data["server"] == OTHER
 
 
-def test_servers_may_differ_in_what_members_do_not_need():
-    without_clients = replace(RIGHT, srv={**RIGHT.srv, CLIENTS: ()})
-    found = zone_findings(ZONE, {SERVER: RIGHT, OTHER: without_clients})
+def test_servers_may_differ_in_client_records():
+    without_clients = replace(CORRECT_ZONE, srv={**CORRECT_ZONE.srv, CLIENTS: ()})
+    found = zone_findings(ZONE, {SERVER: CORRECT_ZONE, OTHER: without_clients})
     assert codes(found) == ["pass zone_complete"]
 
 
-SILENT = ObservedZone(
+UNREACHABLE_ZONE = ObservedZone(
     code="dns_unreachable", why=say("It is silent."), advice=say("Wake it.")
 )
 
 
-def test_a_silent_server_beside_one_that_answers_only_warns():
-    found = zone_findings(ZONE, {SERVER: SILENT, OTHER: RIGHT})
+def test_one_unreachable_server_only_warns():
+    found = zone_findings(ZONE, {SERVER: UNREACHABLE_ZONE, OTHER: CORRECT_ZONE})
     assert codes(found) == ["warn dns_unreachable", "pass zone_complete"]
-    assert told(found)[0][2:] == ("It is silent.", "Wake it.")
+    assert finding_fields(found)[0][2:] == ("It is silent.", "Wake it.")
     assert found[0].data == {"server": SERVER}
 
 
-def test_without_any_answer_nothing_can_start():
-    found = zone_findings(ZONE, {SERVER: SILENT, OTHER: SILENT})
+def test_all_servers_unreachable_blocks():
+    found = zone_findings(ZONE, {SERVER: UNREACHABLE_ZONE, OTHER: UNREACHABLE_ZONE})
     assert codes(found) == ["block dns_unreachable", "block dns_unreachable"]
     assert all(finding.level == FindingLevel.BLOCK for finding in found)

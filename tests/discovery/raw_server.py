@@ -47,7 +47,7 @@ class RawServer:
                 return
 
 
-def answer(
+def http_response(
     body: bytes | str,
     status: str = "200 OK",
     kind: str = "text/plain",
@@ -63,7 +63,7 @@ def answer(
     return "\r\n".join(head).encode() + b"\r\n\r\n" + content
 
 
-def says(reply: bytes) -> Handler:
+def replies_with(reply: bytes) -> Handler:
     """The same to every request, over one connection as often as it is asked."""
 
     def handle(connection, _request, _is_over):
@@ -72,7 +72,7 @@ def says(reply: bytes) -> Handler:
     return handle
 
 
-def says_and_closes(reply: bytes) -> Handler:
+def replies_and_closes(reply: bytes) -> Handler:
     def handle(connection, _request, _is_over):
         connection.sendall(reply)
         raise ConnectionAbortedError
@@ -80,7 +80,7 @@ def says_and_closes(reply: bytes) -> Handler:
     return handle
 
 
-def drips(reply: bytes, pause: float = 0.05) -> Handler:
+def replies_slowly(reply: bytes, pause: float = 0.05) -> Handler:
     """One byte at a time, for ever: the last one is repeated."""
 
     def handle(connection, _request, is_over):
@@ -92,7 +92,7 @@ def drips(reply: bytes, pause: float = 0.05) -> Handler:
     return handle
 
 
-def pours(reply: bytes) -> Handler:
+def replies_endlessly(reply: bytes) -> Handler:
     """The reply, and then a body without an end."""
 
     def handle(connection, _request, is_over):
@@ -103,7 +103,7 @@ def pours(reply: bytes) -> Handler:
     return handle
 
 
-def is_silent(_connection: socket.socket, _request: bytes, over: threading.Event):
+def never_replies(_connection: socket.socket, _request: bytes, over: threading.Event):
     over.wait(120)
 
 

@@ -27,7 +27,7 @@ from clusters.core.errors import Unavailable
 from clusters.core.meeting import AddressRecord, SrvRecord
 from clusters.core.subnets import allocate_addresses
 from clusters.discovery.dns import Resolver
-from tests.meeting.name_server import Mood, name_server
+from tests.meeting.name_server import ServerBehavior, name_server
 from tests.meeting.program import Program, await_true
 from tests.meeting.resolver import resolver_of
 from tests.parts import coredns_binary
@@ -36,9 +36,9 @@ from tests.ports import free_port
 LOOPBACK = "127.0.0.1"
 SUBNET = "10.213.7.0/24"
 # Beside a server that stays silent on purpose.
-IMPATIENT = 0.2
+SHORT_TIMEOUT = 0.2
 # A question is asked twice, and one server may cost 20 s in all.
-PATIENCE = 10.0
+TIMEOUT = 10.0
 
 
 def zone_of(count, domain="ex.test"):
@@ -56,21 +56,21 @@ RECORDS = (*server_records(ZONE), *client_records(ZONE), *address_records(ZONE))
 FIRST = server_records(ZONE)[0]
 
 
-def at(server):
+def address_of(server):
     return f"{server.address}:{server.port}"
 
 
-def look(server, zone=ZONE):
-    return Resolver((at(server),), PATIENCE).inspect(zone)[at(server)]
+def lookup_zone(server, zone=ZONE):
+    return Resolver((address_of(server),), TIMEOUT).inspect(zone)[address_of(server)]
 
 
 def codes(zone, seen):
     return [f"{f.level.value} {f.code}" for f in zone_findings(zone, seen)]
 
 
-def test_a_zone_is_seen_as_it_is():
+def test_lookup_returns_the_zones_records():
     with name_server("ex.test", RECORDS) as server:
-        assert look(server) == ObservedZone(
+        assert lookup_zone(server) == ObservedZone(
             srv={
                 "_etcd-server._tcp.ex.test": server_records(ZONE),
                 "_etcd-server-ssl._tcp.ex.test": (),
@@ -84,16 +84,16 @@ def test_a_zone_is_seen_as_it_is():
         )
 
 
-def test_the_order_of_an_answer_says_nothing():
+def test_record_order_is_irrelevant():
     with name_server("ex.test", RECORDS) as server:
-        seen = look(server)
+        seen = lookup_zone(server)
         server.records.reverse()
-        assert look(server) == seen
+        assert lookup_zone(server) == seen
 
 
-def test_nothing_is_kept_between_two_looks():
+def test_lookups_are_not_cached():
     with name_server("ex.test", RECORDS) as server:
-        resolver = Resolver((at(server),), PATIENCE)
+        resolver = Resolver((address_of(server),), TIMEOUT)
         assert codes(ZONE, resolver.inspect(ZONE)) == ["pass zone_complete"]
         server.records.remove(FIRST)
         assert codes(ZONE, resolver.inspect(ZONE)) == ["block srv_missing"]
@@ -161,10 +161,10 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize(("gone", "more", "found"), MISTAKES.values(), ids=MISTAKES)
-def test_a_mistake_in_a_zone_is_found_by_asking(gone, more, found):
+def test_zone_mistakes_are_detected(gone, more, found):
     records = [record for record in RECORDS if record not in gone]
     with name_server("ex.test", [*records, *more]) as server:
-        assert codes(ZONE, {"it": look(server)}) == found
+        assert codes(ZONE, {"it": lookup_zone(server)}) == found
 
 
 def test_names_are_compared_without_regard_to_case():
@@ -173,67 +173,67 @@ def test_names_are_compared_without_regard_to_case():
         *(record for record in RECORDS if record != FIRST),
     ]
     with name_server("ex.test", loud) as server:
-        assert codes(ZONE, {"it": look(server)}) == ["pass zone_complete"]
+        assert codes(ZONE, {"it": lookup_zone(server)}) == ["pass zone_complete"]
 
 
 def test_an_empty_zone_is_no_error():
     with name_server("ex.test") as server:
-        seen = look(server)
+        seen = lookup_zone(server)
     assert not any(seen.srv.values())
     assert not any(seen.addresses.values())
     assert seen.refused == {}
 
 
-def test_a_server_that_cuts_its_answers_short_is_asked_over_tcp():
+def test_truncated_response_is_retried_over_tcp():
     with name_server("ex.test", RECORDS) as server:
-        server.behavior = Mood.TRUNCATED
-        assert codes(ZONE, {"it": look(server)}) == ["pass zone_complete"]
+        server.behavior = ServerBehavior.TRUNCATED
+        assert codes(ZONE, {"it": lookup_zone(server)}) == ["pass zone_complete"]
         ways = {way for kind, _, way in server.asked if kind == "SRV"}
     assert ways == {"udp", "tcp"}
 
 
-def test_the_longest_names_of_the_largest_cluster_are_read_whole():
+def test_largest_cluster_with_longest_names_is_read_completely():
     domain = ".".join(["a" * 60, "b" * 60, "c" * (MAX_DOMAIN_LENGTH - 122)])
     zone = zone_of(7, domain)
     records = (*server_records(zone), *client_records(zone), *address_records(zone))
     with name_server(domain, records) as server:
-        assert codes(zone, {"it": look(server, zone)}) == ["pass zone_complete"]
+        assert codes(zone, {"it": lookup_zone(server, zone)}) == ["pass zone_complete"]
         assert ("SRV", zone.server_name, "tcp") in server.asked
 
 
-def test_a_silent_server_is_named():
+def test_unresponsive_server_is_named():
     with name_server("ex.test", RECORDS) as server:
-        server.behavior = Mood.SILENT
+        server.behavior = ServerBehavior.SILENT
         with pytest.raises(Unavailable) as caught:
-            Resolver((at(server),), IMPATIENT).inspect(ZONE)
+            Resolver((address_of(server),), SHORT_TIMEOUT).inspect(ZONE)
         await_true(lambda: len(server.asked) == 2)  # a datagram may be lost
         assert server.count("SRV", FIRST.name) == 2
     assert caught.value.code == "dns_unreachable"
     assert str(caught.value.text).startswith(
-        f"The name server {at(server)} does not answer within "
+        f"The name server {address_of(server)} does not answer within "
     )
     assert str(caught.value.advice) == (
         "Check its address and that port 53 is open for UDP and TCP."
     )
 
 
-def test_a_port_where_nobody_listens_is_as_silent():
+def test_closed_port_counts_as_unreachable():
     server = f"{LOOPBACK}:{free_port()}"
     with pytest.raises(Unavailable) as caught:
-        Resolver((server,), IMPATIENT).inspect(ZONE)
+        Resolver((server,), SHORT_TIMEOUT).inspect(ZONE)
     assert caught.value.code == "dns_unreachable"
     assert server in str(caught.value)
 
 
-@pytest.mark.parametrize("mood", [Mood.SERVFAIL, Mood.REFUSED])
+@pytest.mark.parametrize("mood", [ServerBehavior.SERVFAIL, ServerBehavior.REFUSED])
 def test_a_server_that_will_not_serve_the_domain_is_named(mood):
     with name_server("ex.test", RECORDS) as server:
         server.behavior = mood
         with pytest.raises(Unavailable) as caught:
-            look(server)
+            lookup_zone(server)
     assert caught.value.code == "dns_failed"
     assert str(caught.value) == (
-        f"The name server {at(server)} answered {mood.upper()} for "
+        f"The name server {address_of(server)} answered {mood.upper()} for "
         "_etcd-server._tcp.ex.test."
     )
     assert str(caught.value.advice) == (
@@ -241,13 +241,13 @@ def test_a_server_that_will_not_serve_the_domain_is_named(mood):
     )
 
 
-def test_servers_are_asked_each_by_itself_and_their_differences_seen():
+def test_each_server_is_queried_and_differences_are_reported():
     with (
         name_server("ex.test", RECORDS) as newest,
         name_server("ex.test", RECORDS[1:]) as stale,
     ):
-        seen = Resolver((at(newest), at(stale)), PATIENCE).inspect(ZONE)
-    assert list(seen) == [at(newest), at(stale)]
+        seen = Resolver((address_of(newest), address_of(stale)), TIMEOUT).inspect(ZONE)
+    assert list(seen) == [address_of(newest), address_of(stale)]
     assert codes(ZONE, seen) == [
         "block dns_disagree",
         "pass zone_complete",
@@ -255,39 +255,39 @@ def test_servers_are_asked_each_by_itself_and_their_differences_seen():
     ]
 
 
-def test_a_silent_server_does_not_keep_back_what_others_say():
+def test_unresponsive_server_does_not_hide_other_results():
     with (
         name_server("ex.test", RECORDS) as silent,
         name_server("ex.test", RECORDS) as lively,
     ):
-        silent.behavior = Mood.SILENT
-        seen = Resolver((at(silent), at(lively)), 3.0).inspect(ZONE)
+        silent.behavior = ServerBehavior.SILENT
+        seen = Resolver((address_of(silent), address_of(lively)), 3.0).inspect(ZONE)
     assert codes(ZONE, seen) == ["warn dns_unreachable", "pass zone_complete"]
 
 
 def test_one_resolver_serves_many_threads():
     with name_server("ex.test", RECORDS) as server:
-        resolver = Resolver((at(server),), 10.0)
+        resolver = Resolver((address_of(server),), 10.0)
         with ThreadPoolExecutor(8) as pool:
             looks = list(pool.map(lambda _: resolver.inspect(ZONE), range(24)))
     assert all(seen == looks[0] for seen in looks)
     assert codes(ZONE, looks[0]) == ["pass zone_complete"]
 
 
-def test_without_a_server_those_of_the_machine_are_asked():
+def test_system_name_servers_are_the_default():
     address = "127.0.53.7"
     with (
         name_server("ex.test", RECORDS, also=(address, 53)) as server,
         resolver_of(address),
     ):
-        seen = Resolver((), PATIENCE).inspect(ZONE)
+        seen = Resolver((), TIMEOUT).inspect(ZONE)
         assert server.asked
     assert list(seen) == [address]
     assert codes(ZONE, seen) == ["pass zone_complete"]
 
 
 @contextmanager
-def answering(reply, port=0):
+def udp_server(reply, port=0):
     """A server over UDP alone that sends what `reply` makes of each message."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as ear:
         ear.bind((LOOPBACK, port or free_port()))
@@ -311,28 +311,28 @@ def answering(reply, port=0):
             thread.join(60)
 
 
-def test_an_answer_that_is_none_is_told_as_one():
+def test_invalid_response_is_reported():
     said = b"HTTP/1.1 400 Bad Request\r\n\r\n"
-    with answering(lambda _: said) as server, pytest.raises(Unavailable) as caught:
-        Resolver((server,), PATIENCE).inspect(ZONE)
+    with udp_server(lambda _: said) as server, pytest.raises(Unavailable) as caught:
+        Resolver((server,), TIMEOUT).inspect(ZONE)
     assert caught.value.code == "dns_failed"
     assert str(caught.value).startswith(
         f"The name server {server} sent an invalid answer: "
     )
 
 
-def test_an_answer_to_another_question_is_not_taken():
+def test_response_to_another_query_is_rejected():
     def other(wire):
         query = dns.message.from_wire(wire)
         wrong = dns.message.make_query("other.test", "SRV", id=query.id)
         return dns.message.make_response(wrong).to_wire()
 
-    with answering(other) as server, pytest.raises(Unavailable) as caught:
-        Resolver((server,), PATIENCE).inspect(ZONE)
+    with udp_server(other) as server, pytest.raises(Unavailable) as caught:
+        Resolver((server,), TIMEOUT).inspect(ZONE)
     assert caught.value.code == "dns_failed"
 
 
-def test_a_server_that_hangs_up_over_tcp_gives_no_usable_answer():
+def test_closed_tcp_connection_is_an_invalid_response():
     def hang_up():
         connection, _ = ear.accept()
         connection.close()
@@ -341,8 +341,11 @@ def test_a_server_that_hangs_up_over_tcp_gives_no_usable_answer():
     with socket.create_server((LOOPBACK, port)) as ear:
         thread = threading.Thread(target=hang_up)
         thread.start()
-        with answering(cut_short, port) as server, pytest.raises(Unavailable) as caught:
-            Resolver((server,), PATIENCE).inspect(ZONE)
+        with (
+            udp_server(truncated_response, port) as server,
+            pytest.raises(Unavailable) as caught,
+        ):
+            Resolver((server,), TIMEOUT).inspect(ZONE)
         thread.join(60)
     assert caught.value.code in {"dns_failed", "dns_unreachable"}
     assert str(caught.value).startswith(
@@ -350,22 +353,22 @@ def test_a_server_that_hangs_up_over_tcp_gives_no_usable_answer():
     )
 
 
-def cut_short(wire):
+def truncated_response(wire):
     answer = dns.message.make_response(dns.message.from_wire(wire))
     answer.flags |= dns.flags.TC
     return answer.to_wire()
 
 
-def test_a_server_without_tcp_is_told_when_it_needs_it():
-    with answering(cut_short) as server, pytest.raises(Unavailable) as caught:
-        Resolver((server,), PATIENCE).inspect(ZONE)
+def test_missing_tcp_support_is_reported():
+    with udp_server(truncated_response) as server, pytest.raises(Unavailable) as caught:
+        Resolver((server,), TIMEOUT).inspect(ZONE)
     assert caught.value.code == "dns_unreachable"
     assert str(caught.value.advice) == (
         "Check its address and that port 53 is open for UDP and TCP."
     )
 
 
-def records_of(query):
+def correct_response(query):
     """The answer of a server that knows the zone."""
     question = query.question[0]
     name = question.name.to_text(omit_final_dot=True)
@@ -383,32 +386,32 @@ def records_of(query):
     return answer
 
 
-def test_an_old_server_that_knows_no_extensions_is_asked_in_its_own_way():
+def test_server_without_edns_is_queried_without_it():
     def old(wire):
         query = dns.message.from_wire(wire)
         if query.edns < 0:
-            return records_of(query).to_wire()
+            return correct_response(query).to_wire()
         answer = dns.message.make_response(query)
         answer.set_rcode(dns.rcode.FORMERR)
         return answer.to_wire()
 
-    with answering(old) as server:
-        seen = Resolver((server,), PATIENCE).inspect(ZONE)
+    with udp_server(old) as server:
+        seen = Resolver((server,), TIMEOUT).inspect(ZONE)
     assert codes(ZONE, seen) == ["pass zone_complete"]
 
 
-def test_a_name_that_a_server_will_not_speak_of_is_told_apart_from_a_missing_one():
+def test_servfail_is_distinguished_from_a_missing_name():
     def partial(wire):
         query = dns.message.from_wire(wire)
         name = query.question[0].name.to_text()
-        answer = records_of(query)
+        answer = correct_response(query)
         if name in {"n2.ex.test.", "_etcd-server-ssl._tcp.ex.test."}:
             answer = dns.message.make_response(query)
             answer.set_rcode(dns.rcode.SERVFAIL)
         return answer.to_wire()
 
-    with answering(partial) as server:
-        seen = Resolver((server,), PATIENCE).inspect(ZONE)
+    with udp_server(partial) as server:
+        seen = Resolver((server,), TIMEOUT).inspect(ZONE)
     assert codes(ZONE, seen) == ["block dns_failed"]
     assert seen[server].refused == {
         "_etcd-server-ssl._tcp.ex.test": "SERVFAIL",
@@ -416,33 +419,33 @@ def test_a_name_that_a_server_will_not_speak_of_is_told_apart_from_a_missing_one
     }
 
 
-def test_a_circle_of_aliases_leads_nowhere():
+def test_cname_loop_gives_no_address():
     def circle(wire):
         query = dns.message.from_wire(wire)
-        answer = records_of(query)
+        answer = correct_response(query)
         name = query.question[0].name.to_text()
         if name.endswith("n1.ex.test."):
             alias = "n1.ex.test." if name != "n1.ex.test." else "a.n1.ex.test."
             answer.answer = [dns.rrset.from_text(name, 5, "IN", "CNAME", alias)]
         return answer.to_wire()
 
-    with answering(circle) as server:
-        seen = Resolver((server,), PATIENCE).inspect(ZONE)
+    with udp_server(circle) as server:
+        seen = Resolver((server,), TIMEOUT).inspect(ZONE)
     assert codes(ZONE, seen) == ["block address_missing"]
 
 
-def test_a_flood_of_records_is_cut():
+def test_record_count_is_capped():
     def flood(wire):
         query = dns.message.from_wire(wire)
-        answer = records_of(query)
+        answer = correct_response(query)
         if query.question[0].rdtype.name == "A":
             texts = [f"10.0.{n}.1" for n in range(70)]
             name = query.question[0].name.to_text()
             answer.answer = [dns.rrset.from_text(name, 5, "IN", "A", *texts)]
         return answer.to_wire()
 
-    with answering(flood) as server:
-        seen = Resolver((server,), PATIENCE).inspect(ZONE)[server]
+    with udp_server(flood) as server:
+        seen = Resolver((server,), TIMEOUT).inspect(ZONE)[server]
     assert {len(addresses) for addresses in seen.addresses.values()} == {64}
 
 
@@ -474,9 +477,9 @@ def coredns(tmp_path, zone, text):
     ],
     ids=["three", "a service of its own", "the largest", "one label"],
 )
-def test_the_files_of_the_panel_make_coredns_answer_as_planned(tmp_path, zone):
+def test_coredns_serves_the_zone_from_the_panels_files(tmp_path, zone):
     with coredns(tmp_path, zone, zone_file(zone, 1, "10.213.7.2")) as server:
-        assert codes(zone, Resolver((server,), PATIENCE).inspect(zone)) == [
+        assert codes(zone, Resolver((server,), TIMEOUT).inspect(zone)) == [
             "pass zone_complete"
         ]
 
@@ -493,16 +496,16 @@ def test_aliases_are_followed_to_their_address(tmp_path):
         "",
     ]
     with coredns(tmp_path, ZONE, "\n".join(lines)) as server:
-        seen = Resolver((server,), PATIENCE).inspect(ZONE)
+        seen = Resolver((server,), TIMEOUT).inspect(ZONE)
     assert codes(ZONE, seen) == ["pass zone_complete"]
     assert seen[server].addresses["n1.ex.test"] == ("10.213.7.11",)
 
 
-def test_a_name_server_that_is_a_name_of_the_zone_file_is_known(tmp_path):
+def test_name_servers_own_record_resolves(tmp_path):
     zone = replace(
         ZONE,
         members=(ZoneMember(name="x", fqdn="ns.dns.ex.test", address="10.213.7.2"),),
     )
     with coredns(tmp_path, ZONE, zone_file(ZONE, 1, "10.213.7.2")) as server:
-        seen = Resolver((server,), PATIENCE).inspect(zone)[server]
+        seen = Resolver((server,), TIMEOUT).inspect(zone)[server]
     assert seen.addresses["ns.dns.ex.test"] == ("10.213.7.2",)

@@ -6,7 +6,7 @@ import pytest
 
 from clusters.core.meeting import ANONYMOUS_ACCESS, DiscoveryConfig, StoreAccess
 from clusters.discovery.flags import proxy_flags, srv_flags, v2_flags, v3_flags
-from tests.meeting.hand import hand
+from tests.meeting.hand import manual_cluster
 from tests.meeting.program import await_true
 from tests.meeting.stores import v2_store, v3_store
 from tests.parts import etcd_dir
@@ -20,7 +20,7 @@ PLAIN = DiscoveryConfig(token="t0", endpoints=("http://a:2379", "http://b:2379")
 SECURE = DiscoveryConfig(token="t0", endpoints=("https://a:2379", "https://b:2379"))
 
 
-def test_v2_is_told_its_url_and_what_to_do_when_the_cluster_is_full():
+def test_v2_flags_have_the_url_and_the_fallback():
     assert v2_flags(DiscoveryConfig(url=URL)) == (
         f"--discovery={URL}",
         "--discovery-fallback=exit",
@@ -34,7 +34,7 @@ def test_v3_over_plain_http_is_a_token_and_endpoints():
     )
 
 
-def test_v3_over_tls_by_the_roots_of_the_machine():
+def test_v3_over_tls_with_system_roots():
     assert v3_flags(SECURE, ANONYMOUS_ACCESS, {})[2:] == (
         "--discovery-insecure-transport=false",
     )
@@ -52,7 +52,7 @@ def test_v3_over_tls_with_everything():
     )
 
 
-def test_v3_with_a_login_and_no_tls():
+def test_v3_with_credentials_and_no_tls():
     access = StoreAccess(user="u", password="p")
     assert v3_flags(PLAIN, access, {})[2:] == (
         "--discovery-user=u",
@@ -60,7 +60,7 @@ def test_v3_with_a_login_and_no_tls():
     )
 
 
-def test_a_file_that_is_missing_is_noticed_before_a_member_is():
+def test_missing_certificate_file_raises():
     with pytest.raises(KeyError):
         v3_flags(SECURE, StoreAccess(ca="CA"), {})
 
@@ -79,7 +79,7 @@ def test_srv_names_its_service_only_when_there_is_one():
     )
 
 
-def test_a_proxy_finds_the_members_or_is_told_of_them():
+def test_proxy_flags_use_discovery_or_an_initial_cluster():
     assert proxy_flags(URL) == ("--proxy=on", f"--discovery={URL}")
     assert proxy_flags(initial_cluster="a=http://a:2380") == (
         "--proxy=on",
@@ -87,7 +87,7 @@ def test_a_proxy_finds_the_members_or_is_told_of_them():
     )
 
 
-def known(flags, line):
+def accepts_flags(flags, line):
     """Whether this etcd reads the flags: its help of 3.7 names some that it refuses."""
     done = subprocess.run(
         [etcd_dir(line) / "etcd", *flags, "--version"], capture_output=True, check=False
@@ -111,13 +111,13 @@ def known(flags, line):
     ],
 )
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
-def test_the_lines_that_know_every_flag_are_the_lines_of_the_mode(flags, lines, line):
-    assert known(flags, line) is (line in lines)
+def test_flags_are_accepted_only_by_supported_versions(flags, lines, line):
+    assert accepts_flags(flags, line) is (line in lines)
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
-def test_members_meet_by_the_flags_of_v2(line):
-    with v2_store() as store, hand(line) as members:
+def test_cluster_forms_with_v2_flags(line):
+    with v2_store() as store, manual_cluster(line) as members:
         ticket = DiscoveryConfig(url=store.discovery_url(store.new_token(2)))
         for name in ("hand1", "hand2"):
             members.start(name, *v2_flags(ticket))
@@ -126,8 +126,8 @@ def test_members_meet_by_the_flags_of_v2(line):
 
 @pytest.mark.parametrize("line", ["3.4", "3.5"])
 @pytest.mark.parametrize("by_url", [True, False])
-def test_a_proxy_beside_the_members_keeps_no_data_of_a_member(line, by_url):
-    with v2_store() as store, hand(line) as members:
+def test_proxy_stores_no_member_data(line, by_url):
+    with v2_store() as store, manual_cluster(line) as members:
         url = store.discovery_url(store.new_token(1))
         voter = members.start("hand1", *v2_flags(DiscoveryConfig(url=url)))
         members.await_healthy()
@@ -156,8 +156,8 @@ def test_a_proxy_beside_the_members_keeps_no_data_of_a_member(line, by_url):
     ],
     ids=lambda asks: "-".join(asks) or "open",
 )
-def test_members_meet_by_the_flags_of_v3(line, asks, tmp_path):
-    with v3_store("3.6", **asks) as store, hand(line) as members:
+def test_cluster_forms_with_v3_flags(line, asks, tmp_path):
+    with v3_store("3.6", **asks) as store, manual_cluster(line) as members:
         texts = {name: getattr(store.access, name) for name in FILES}
         files = {name: str(tmp_path / f"{name}.pem") for name in FILES}
         for name, text in texts.items():
@@ -170,8 +170,8 @@ def test_members_meet_by_the_flags_of_v3(line, asks, tmp_path):
         members.await_healthy()
 
 
-def test_members_meet_at_a_store_whose_certificate_nobody_checks(tmp_path):
-    with v3_store("3.6", tls=True) as store, hand("3.6") as members:
+def test_cluster_forms_with_tls_verification_skipped(tmp_path):
+    with v3_store("3.6", tls=True) as store, manual_cluster("3.6") as members:
         ticket = DiscoveryConfig(
             token=store.new_token(1), endpoints=(store.member_url,)
         )

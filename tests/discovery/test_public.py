@@ -11,10 +11,16 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.meeting import DiscoveryConfig, ObservedToken
 from clusters.discovery.flags import v2_flags
 from clusters.discovery.public import LIFETIME, PublicService
-from tests.discovery.raw_server import answer, is_silent, pours, raw_server, says
-from tests.meeting.hand import hand
-from tests.meeting.program import PATIENCE, await_true
-from tests.meeting.public_service import Answer, fake_service, public_service
+from tests.discovery.raw_server import (
+    http_response,
+    never_replies,
+    raw_server,
+    replies_endlessly,
+    replies_with,
+)
+from tests.meeting.hand import manual_cluster
+from tests.meeting.program import TIMEOUT, await_true
+from tests.meeting.public_service import FakeResponse, fake_service, public_service
 from tests.meeting.stores import v2_store
 from tests.ports import free_port
 
@@ -30,7 +36,7 @@ def real():
 
 @pytest.fixture
 def panel(real):
-    with PublicService(real.url, PATIENCE) as panel:
+    with PublicService(real.url, TIMEOUT) as panel:
         yield panel
 
 
@@ -38,7 +44,7 @@ def path_of(url):
     return parse_url(url).path
 
 
-def refusal_of(ask):
+def error_of(ask):
     with pytest.raises(BackendError) as refusal:
         ask()
     assert "private store" in str(refusal.value.advice)
@@ -49,7 +55,7 @@ def test_tokens_live_for_twelve_hours():
     assert timedelta(hours=12) == LIFETIME
 
 
-def test_a_service_that_is_well_tells_its_clock(panel):
+def test_probe_reports_the_clock_offset(panel):
     assert abs(panel.probe().clock_ahead) <= 1.0
 
 
@@ -61,21 +67,21 @@ def test_each_token_is_new_and_has_its_size(real, panel):
         assert panel.inspect(path_of(url)) == ObservedToken(size="3")
 
 
-def test_a_token_that_was_made_by_hand_is_seen(real, panel):
+def test_manually_created_token_is_found(real, panel):
     assert panel.inspect(path_of(real.new(5))) == ObservedToken(size="5")
 
 
-def test_a_token_that_nobody_made_is_none(panel):
+def test_unknown_token_returns_none(panel):
     assert panel.inspect(f"/{TOKEN}") is None
 
 
 def test_an_address_may_end_with_a_slash(real):
-    with PublicService(f"{real.url}/", PATIENCE) as panel:
+    with PublicService(f"{real.url}/", TIMEOUT) as panel:
         assert panel.inspect(path_of(panel.create_token(1))) == ObservedToken(size="1")
 
 
 def test_members_are_seen_as_they_register(real, panel):
-    with hand("3.6") as members:
+    with manual_cluster("3.6") as members:
         url = panel.create_token(2)
         for name in ("hand1", "hand2"):
             members.start(name, *v2_flags(DiscoveryConfig(url=url)))
@@ -106,41 +112,41 @@ def test_many_threads_use_one_service(panel):
     assert len(set(urls)) == 30
 
 
-def test_a_service_whose_store_is_down_is_unavailable_in_every_way():
+def test_service_is_unavailable_if_its_store_is_down():
     with (
         v2_store() as store,
         public_service(store) as service,
-        PublicService(service.url, PATIENCE) as panel,
+        PublicService(service.url, TIMEOUT) as panel,
     ):
         path = path_of(panel.create_token(3))
         store.kill()
         for ask in (panel.probe, lambda: panel.create_token(3)):
-            refusal = refusal_of(ask)
+            refusal = error_of(ask)
             assert isinstance(refusal, Unavailable)
             assert refusal.code == "service_unavailable"
         # Debian's server panics here, and closes the connection.
-        assert refusal_of(lambda: panel.inspect(path)).code == "service_unreachable"
+        assert error_of(lambda: panel.inspect(path)).code == "service_unreachable"
 
 
 @pytest.mark.parametrize(
     ("kind", "code"),
     [
-        (Answer.UNAVAILABLE, "service_unavailable"),
-        (Answer.NO_STORE, "service_unavailable"),
-        (Answer.HTML, "service_not_discovery"),
-        (Answer.REDIRECT, "service_redirects"),
-        (Answer.FOREIGN, "service_answer_foreign"),
-        (Answer.BAD_TOKEN, "service_answer_invalid"),
-        (Answer.EMPTY, "service_answer_invalid"),
-        (Answer.ENDLESS, "service_answer_invalid"),
-        (Answer.CUT, "service_unreachable"),
-        (Answer.SILENT, "service_unreachable"),
+        (FakeResponse.UNAVAILABLE, "service_unavailable"),
+        (FakeResponse.NO_STORE, "service_unavailable"),
+        (FakeResponse.HTML, "service_not_discovery"),
+        (FakeResponse.REDIRECT, "service_redirects"),
+        (FakeResponse.FOREIGN, "service_answer_foreign"),
+        (FakeResponse.BAD_TOKEN, "service_answer_invalid"),
+        (FakeResponse.EMPTY, "service_answer_invalid"),
+        (FakeResponse.ENDLESS, "service_answer_invalid"),
+        (FakeResponse.CUT, "service_unreachable"),
+        (FakeResponse.SILENT, "service_unreachable"),
     ],
 )
-def test_each_wrong_answer_has_a_code_of_its_own(kind, code):
-    timeout = 3 if kind == Answer.SILENT else PATIENCE
+def test_each_bad_response_has_its_own_code(kind, code):
+    timeout = 3 if kind == FakeResponse.SILENT else TIMEOUT
     with fake_service(kind) as service, PublicService(service.url, timeout) as panel:
-        refusal = refusal_of(lambda: panel.create_token(3))
+        refusal = error_of(lambda: panel.create_token(3))
         assert refusal.code == code
         assert service.url in str(refusal)
         assert len(service.asked) == 1
@@ -171,10 +177,10 @@ def test_each_wrong_answer_has_a_code_of_its_own(kind, code):
         ("\x00\x01", "service_answer_invalid"),
     ],
 )
-def test_what_is_no_token_of_this_very_service_is_refused(body, code):
+def test_malformed_or_foreign_token_url_is_rejected(body, code):
     with (
         raw_server(lambda *_: None) as server,
-        PublicService(server.url, PATIENCE) as panel,
+        PublicService(server.url, TIMEOUT) as panel,
     ):
         text = body.format(
             host=f"127.0.0.1:{server.port}",
@@ -182,97 +188,103 @@ def test_what_is_no_token_of_this_very_service_is_refused(body, code):
             token=TOKEN,
             upper=TOKEN.upper(),
         )
-        server.handle = says(answer(text))
-        refusal = refusal_of(lambda: panel.create_token(3))
+        server.handle = replies_with(http_response(text))
+        refusal = error_of(lambda: panel.create_token(3))
     assert refusal.code == code
     assert str(refusal).isprintable()
 
 
-def test_a_token_with_a_line_end_after_it_is_one():
+def test_trailing_newline_after_a_token_is_accepted():
     with (
         raw_server(lambda *_: None) as server,
-        PublicService(server.url, PATIENCE) as panel,
+        PublicService(server.url, TIMEOUT) as panel,
     ):
         url = f"{server.url}/{TOKEN}"
-        server.handle = says(answer(f"{url}\n"))
+        server.handle = replies_with(http_response(f"{url}\n"))
         assert panel.create_token(3) == url
 
 
 @pytest.mark.parametrize(
     ("reply", "code"),
     [
-        (answer("strconv.Atoi: invalid", "400 Bad Request"), "service_refused"),
-        (answer("404 page not found", "404 Not Found"), "service_not_discovery"),
+        (http_response("strconv.Atoi: invalid", "400 Bad Request"), "service_refused"),
+        (http_response("404 page not found", "404 Not Found"), "service_not_discovery"),
         (
-            answer("<h1>no</h1>", "400 Bad Request", "text/html"),
+            http_response("<h1>no</h1>", "400 Bad Request", "text/html"),
             "service_not_discovery",
         ),
-        (answer("<h1>no</h1>", "503 Away", "text/html"), "service_unavailable"),
-        (answer("", "401 Unauthorized"), "service_not_discovery"),
-        (answer("", "301 Moved", "text/html", "Location: /x"), "service_redirects"),
-        (answer("OK", kind="text/html"), "service_not_discovery"),
+        (http_response("<h1>no</h1>", "503 Away", "text/html"), "service_unavailable"),
+        (http_response("", "401 Unauthorized"), "service_not_discovery"),
+        (
+            http_response("", "301 Moved", "text/html", "Location: /x"),
+            "service_redirects",
+        ),
+        (http_response("OK", kind="text/html"), "service_not_discovery"),
     ],
 )
-def test_a_status_tells_more_than_a_body(reply, code):
+def test_http_status_determines_the_error_code(reply, code):
     with (
-        raw_server(says(reply)) as server,
-        PublicService(server.url, PATIENCE) as panel,
+        raw_server(replies_with(reply)) as server,
+        PublicService(server.url, TIMEOUT) as panel,
     ):
         for ask in (panel.probe, lambda: panel.create_token(3)):
-            assert refusal_of(ask).code == code
+            assert error_of(ask).code == code
 
 
-def test_a_service_that_is_not_well_says_so():
+def test_bad_health_response_is_rejected():
     with (
-        raw_server(says(answer("no"))) as server,
-        PublicService(server.url, PATIENCE) as panel,
+        raw_server(replies_with(http_response("no"))) as server,
+        PublicService(server.url, TIMEOUT) as panel,
     ):
-        assert refusal_of(panel.probe).code == "service_not_discovery"
+        assert error_of(panel.probe).code == "service_not_discovery"
 
 
-def test_no_page_of_a_stranger_is_repeated():
-    page = answer("<script>alert(1)</script>", kind="text/html")
-    with raw_server(says(page)) as server, PublicService(server.url, PATIENCE) as panel:
+def test_html_is_not_quoted_in_errors():
+    page = http_response("<script>alert(1)</script>", kind="text/html")
+    with (
+        raw_server(replies_with(page)) as server,
+        PublicService(server.url, TIMEOUT) as panel,
+    ):
         for ask in (panel.probe, lambda: panel.create_token(3)):
-            assert "script" not in str(refusal_of(ask))
+            assert "script" not in str(error_of(ask))
 
 
-def test_a_token_that_expired_is_none_where_the_service_says_so_with_400():
-    unknown = answer("unable to GET token", "400 Bad Request")
+def test_400_from_a_healthy_service_means_token_expired():
+    unknown = http_response("unable to GET token", "400 Bad Request")
 
     def handle(connection, request, _over):
         well = request.startswith(b"GET /health ")
-        connection.sendall(answer("OK") if well else unknown)
+        connection.sendall(http_response("OK") if well else unknown)
 
-    with raw_server(handle) as server, PublicService(server.url, PATIENCE) as panel:
+    with raw_server(handle) as server, PublicService(server.url, TIMEOUT) as panel:
         assert panel.inspect(f"/{TOKEN}") is None
 
 
-def test_the_same_400_of_a_service_that_is_not_well_is_no_expiry():
-    reply = answer("unable to GET token", "400 Bad Request")
+def test_400_from_an_unhealthy_service_is_an_error():
+    reply = http_response("unable to GET token", "400 Bad Request")
     with (
-        raw_server(says(reply)) as server,
-        PublicService(server.url, PATIENCE) as panel,
+        raw_server(replies_with(reply)) as server,
+        PublicService(server.url, TIMEOUT) as panel,
     ):
-        assert refusal_of(lambda: panel.inspect(f"/{TOKEN}")).code == "service_refused"
+        assert error_of(lambda: panel.inspect(f"/{TOKEN}")).code == "service_refused"
 
 
-def test_a_look_that_finds_the_service_down_does_not_mistake_it_for_an_expiry():
+def test_outage_is_not_mistaken_for_expiry():
     with (
-        fake_service(Answer.UNAVAILABLE) as service,
-        PublicService(service.url, PATIENCE) as panel,
+        fake_service(FakeResponse.UNAVAILABLE) as service,
+        PublicService(service.url, TIMEOUT) as panel,
     ):
-        refusal = refusal_of(lambda: panel.inspect(f"/{TOKEN}"))
+        refusal = error_of(lambda: panel.inspect(f"/{TOKEN}"))
     assert refusal.code == "service_unavailable"
 
 
 @pytest.mark.parametrize(
     "path", ["", "/", "/new", f"/{TOKEN}/", f"/x/{TOKEN}", f"/{TOKEN}\n", f"//{TOKEN}"]
 )
-def test_a_path_that_is_no_token_is_never_asked(path):
+def test_invalid_token_path_is_never_requested(path):
     with (
-        raw_server(is_silent) as server,
-        PublicService(server.url, PATIENCE) as panel,
+        raw_server(never_replies) as server,
+        PublicService(server.url, TIMEOUT) as panel,
         pytest.raises(ValueError, match="not the path"),
     ):
         panel.inspect(path)
@@ -282,16 +294,16 @@ def test_a_path_that_is_no_token_is_never_asked(path):
 def test_a_service_below_a_path_gives_tokens_below_it():
     with raw_server(lambda *_: None) as server:
         url = f"{server.url}/discovery/{TOKEN}"
-        server.handle = says(answer(url))
-        with PublicService(f"{server.url}/discovery/", PATIENCE) as panel:
+        server.handle = replies_with(http_response(url))
+        with PublicService(f"{server.url}/discovery/", TIMEOUT) as panel:
             assert panel.create_token(3) == url
     assert server.asked[0].startswith(b"GET /discovery/new?size=3 ")
 
 
-def test_nobody_at_the_port_is_told():
+def test_closed_port_is_reported():
     url = f"http://127.0.0.1:{free_port()}"
     with PublicService(url) as panel:
-        refusal = refusal_of(panel.probe)
+        refusal = error_of(panel.probe)
     assert (refusal.code, "no program is listening" in str(refusal)) == (
         "service_unreachable",
         True,
@@ -301,13 +313,13 @@ def test_nobody_at_the_port_is_told():
 def test_an_endless_page_costs_a_bounded_read():
     head = b"HTTP/1.1 200 OK\r\nContent-Type: text/html\r\n\r\n"
     with (
-        raw_server(pours(head)) as server,
-        PublicService(server.url, PATIENCE) as panel,
+        raw_server(replies_endlessly(head)) as server,
+        PublicService(server.url, TIMEOUT) as panel,
     ):
-        assert refusal_of(lambda: panel.create_token(3)).code == "service_not_discovery"
+        assert error_of(lambda: panel.create_token(3)).code == "service_not_discovery"
 
 
 @pytest.mark.parametrize("address", ["ftp://x", "http://0", "", "http://u@x", "x\n"])
-def test_an_address_that_is_none_is_refused_before_anything_is_dialled(address):
-    refusal = refusal_of(lambda: PublicService(address))
+def test_invalid_address_is_rejected_before_connecting(address):
+    refusal = error_of(lambda: PublicService(address))
     assert refusal.code == "service_address_invalid"

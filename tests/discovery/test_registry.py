@@ -27,7 +27,7 @@ def test_a_value_is_a_name_and_its_urls(value, name, urls):
 
 
 @given(st.text(), st.text())
-def test_whatever_stands_there_is_read_and_can_be_shown(member_id, value):
+def test_any_value_parses_to_printable_text(member_id, value):
     found = read_registration(member_id, value)
     shown = (found.member_id, found.name, *found.peer_urls)
     assert all(text.isprintable() for text in shown)
@@ -37,12 +37,12 @@ def test_whatever_stands_there_is_read_and_can_be_shown(member_id, value):
     "nodes",
     [None, 3, "x", {}, [None, 3, "x"], [{"dir": True, "key": "/a/b"}]],
 )
-def test_a_folder_of_anything_else_has_no_members(nodes):
+def test_malformed_nodes_give_no_registrations(nodes):
     answers = {"/t": {"nodes": nodes}, "/t/_config/size": {"value": "3"}}
     assert read_v2_token("/t", answers.get) == ObservedToken(size="3")
 
 
-def test_members_without_an_index_come_first_and_break_nothing():
+def test_members_without_an_index_sort_first():
     nodes = [
         {"key": "/t/2", "value": "b=u", "createdIndex": 7},
         {"key": "/t/1", "value": "a=u", "createdIndex": "x"},

@@ -7,15 +7,20 @@ import pytest
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.meeting import REGISTRY, V2_KEYS, ObservedToken, Registration
 from clusters.discovery.v2 import V2Store
-from tests.discovery.raw_server import answer, is_silent, raw_server, says
-from tests.meeting.hand import hand
-from tests.meeting.program import PATIENCE, await_true
+from tests.discovery.raw_server import (
+    http_response,
+    never_replies,
+    raw_server,
+    replies_with,
+)
+from tests.meeting.hand import manual_cluster
+from tests.meeting.program import TIMEOUT, await_true
 from tests.meeting.stores import v2_store, v3_store
 from tests.ports import free_port
 
 pytestmark = pytest.mark.sampled(one_of=["store"])
 
-UNKNOWN = answer('{"errorCode":100,"message":"Key not found"}', "404 Not Found")
+UNKNOWN = http_response('{"errorCode":100,"message":"Key not found"}', "404 Not Found")
 
 
 def path_of(token):
@@ -30,21 +35,21 @@ def store(request):
 
 @pytest.fixture
 def panel(store):
-    with V2Store(store.url, PATIENCE) as panel:
+    with V2Store(store.url, TIMEOUT) as panel:
         yield panel
 
 
-def test_a_store_tells_its_version_and_its_clock(store, panel):
+def test_probe_reports_version_and_clock_offset(store, panel):
     seen = panel.probe()
     assert seen.version == store.version
     assert abs(seen.clock_ahead) <= 1.0
 
 
-def test_a_token_that_nobody_made_is_none(panel):
+def test_unknown_token_returns_none(panel):
     assert panel.inspect(path_of("never-made")) is None
 
 
-def test_a_size_that_was_written_is_what_the_store_holds(store, panel):
+def test_written_size_is_stored(store, panel):
     panel.write_size(path_of("sized"), 3)
     assert store.size("sized") == "3"
     assert panel.inspect(path_of("sized")) == ObservedToken(size="3")
@@ -65,7 +70,7 @@ def test_another_size_is_never_overwritten(store, panel):
     assert store.size("kept") == "3"
 
 
-def test_sizes_of_many_writers_are_one(store, panel):
+def test_only_one_concurrent_size_write_wins(store, panel):
     ends = []
 
     def write(size):
@@ -85,12 +90,12 @@ def test_sizes_of_many_writers_are_one(store, panel):
 
 
 @pytest.mark.parametrize("size", ["0", "abc", "-1", " "])
-def test_a_size_that_is_none_is_shown_as_it_is(store, panel, size):
+def test_invalid_size_is_returned_verbatim(store, panel, size):
     token = store.new_token(size)
     assert panel.inspect(path_of(token)) == ObservedToken(size=size)
 
 
-def test_registrations_come_in_the_order_in_which_members_came(store, panel):
+def test_registrations_are_in_registration_order(store, panel):
     token = store.new_token(3)
     store.register(token, "ff01", "b=http://10.0.0.2:2380")
     store.register(token, "0a02", "a=http://10.0.0.1:2380,a=http://10.0.1.1:2380")
@@ -116,7 +121,7 @@ def test_members_without_a_size_are_seen(store, panel):
 @pytest.mark.parametrize(
     "value", ["", "a", "=,=", "a\n\x1b[31m", "<script>", "x" * 5000]
 )
-def test_what_no_member_would_write_still_counts_as_registered(store, panel, value):
+def test_malformed_value_still_counts_as_registered(store, panel, value):
     token = store.new_token(3)
     store.register(token, "1", value)
     (found,) = panel.inspect(path_of(token)).registrations
@@ -132,7 +137,7 @@ def test_any_prefix_of_a_token_will_do(store, panel):
     assert panel.inspect(path) is None
 
 
-def test_a_token_is_forgotten_with_its_members_and_twice(store, panel):
+def test_deleting_a_token_removes_members_and_is_idempotent(store, panel):
     token = store.new_token(3)
     store.register(token, "1", "a=http://10.0.0.1:2380")
     panel.delete_token(path_of(token))
@@ -141,7 +146,7 @@ def test_a_token_is_forgotten_with_its_members_and_twice(store, panel):
     assert store.registrations(token) == {}
 
 
-def test_one_registration_is_removed_and_twice(store, panel):
+def test_removing_a_registration_is_idempotent(store, panel):
     token = store.new_token(3)
     store.register(token, "1a", "a=http://10.0.0.1:2380")
     store.register(token, "1b", "b=http://10.0.0.2:2380")
@@ -151,7 +156,7 @@ def test_one_registration_is_removed_and_twice(store, panel):
 
 
 def test_a_real_member_is_seen_as_it_registers(store, panel):
-    with hand(store.version) as members:
+    with manual_cluster(store.version) as members:
         path = path_of("live")
         panel.write_size(path, 2)
         url = f"{store.member_url}{path}"
@@ -185,8 +190,8 @@ def test_many_threads_use_one_store(store, panel):
 
 
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
-def test_an_etcd_without_the_v2_keys_is_told_by_its_version(line):
-    with v3_store(line) as store, V2Store(store.url, PATIENCE) as panel:
+def test_etcd_without_v2_api_is_reported_with_its_version(line):
+    with v3_store(line) as store, V2Store(store.url, TIMEOUT) as panel:
         for ask in (panel.probe, lambda: panel.inspect(path_of("t"))):
             with pytest.raises(BackendError) as refusal:
                 ask()
@@ -199,8 +204,8 @@ def test_an_etcd_without_the_v2_keys_is_told_by_its_version(line):
         assert refusal.value.code == "store_without_v2"
 
 
-def test_a_store_that_was_started_again_is_asked_over_a_new_connection():
-    with v2_store() as store, V2Store(store.url, PATIENCE) as panel:
+def test_client_reconnects_after_a_store_restart():
+    with v2_store() as store, V2Store(store.url, TIMEOUT) as panel:
         panel.write_size(path_of("lasting"), 3)
         store.kill()
         with pytest.raises(
@@ -216,7 +221,7 @@ def test_a_frozen_store_is_unavailable():
     with (
         v2_store() as store,
         V2Store(store.url, timeout=0.3) as impatient,
-        V2Store(store.url, PATIENCE) as panel,
+        V2Store(store.url, TIMEOUT) as panel,
     ):
         store.freeze()
         with pytest.raises(Unavailable, match=r"within 0\.3 seconds"):
@@ -225,7 +230,7 @@ def test_a_frozen_store_is_unavailable():
         assert panel.inspect(path_of("t")) is None
 
 
-def test_nobody_at_the_port_is_told_with_advice():
+def test_closed_port_is_reported_with_advice():
     url = f"http://127.0.0.1:{free_port()}"
     with V2Store(url) as panel, pytest.raises(Unavailable) as silence:
         panel.probe()
@@ -236,18 +241,21 @@ def test_nobody_at_the_port_is_told_with_advice():
 @pytest.mark.parametrize(
     "reply",
     [
-        answer("<html>welcome</html>", kind="text/html"),
-        answer("hello"),
-        answer("[1]", kind="application/json"),
-        answer("{}", kind="application/json"),
-        answer('{"etcdserver": 3}', kind="application/json"),
-        answer("[" * 60000, kind="application/json"),
-        answer("", "302 Found", "text/plain", "Location: http://127.0.0.1:1/"),
-        answer("<h1>not here</h1>", "404 Not Found", "text/html"),
+        http_response("<html>welcome</html>", kind="text/html"),
+        http_response("hello"),
+        http_response("[1]", kind="application/json"),
+        http_response("{}", kind="application/json"),
+        http_response('{"etcdserver": 3}', kind="application/json"),
+        http_response("[" * 60000, kind="application/json"),
+        http_response("", "302 Found", "text/plain", "Location: http://127.0.0.1:1/"),
+        http_response("<h1>not here</h1>", "404 Not Found", "text/html"),
     ],
 )
-def test_what_is_no_etcd_is_told(reply):
-    with raw_server(says(reply)) as server, V2Store(server.url, PATIENCE) as panel:
+def test_non_etcd_server_is_reported(reply):
+    with (
+        raw_server(replies_with(reply)) as server,
+        V2Store(server.url, TIMEOUT) as panel,
+    ):
         with pytest.raises(BackendError) as refusal:
             panel.probe()
         assert refusal.value.code == "not_a_store"
@@ -255,12 +263,15 @@ def test_what_is_no_etcd_is_told(reply):
     assert len(server.asked) == 1
 
 
-def test_a_store_that_lost_its_leader_is_unavailable_and_no_wrong_store():
-    reply = answer(
+def test_store_without_a_leader_is_unavailable():
+    reply = http_response(
         '{"errorCode":300,"message":"Raft Internal Error"}',
         "500 Internal Server Error",
     )
-    with raw_server(says(reply)) as server, V2Store(server.url, PATIENCE) as panel:
+    with (
+        raw_server(replies_with(reply)) as server,
+        V2Store(server.url, TIMEOUT) as panel,
+    ):
         with pytest.raises(Unavailable, match="Raft Internal Error"):
             panel.inspect(path_of("t"))
         with pytest.raises(Unavailable):
@@ -268,39 +279,42 @@ def test_a_store_that_lost_its_leader_is_unavailable_and_no_wrong_store():
 
 
 def test_a_gateway_that_fails_in_front_of_a_store_is_unavailable():
-    reply = answer("Bad Gateway", "502 Bad Gateway")
+    reply = http_response("Bad Gateway", "502 Bad Gateway")
     with (
-        raw_server(says(reply)) as server,
-        V2Store(server.url, PATIENCE) as panel,
+        raw_server(replies_with(reply)) as server,
+        V2Store(server.url, TIMEOUT) as panel,
         pytest.raises(Unavailable, match="502: Bad Gateway"),
     ):
         panel.inspect(path_of("t"))
 
 
-def test_a_store_that_asks_for_a_login_refuses():
-    reply = answer(
+def test_store_that_requires_authentication_is_an_error():
+    reply = http_response(
         '{"errorCode":110,"message":"The request requires user authentication"}',
         "401 Unauthorized",
     )
     with (
-        raw_server(says(reply)) as server,
-        V2Store(server.url, PATIENCE) as panel,
+        raw_server(replies_with(reply)) as server,
+        V2Store(server.url, TIMEOUT) as panel,
         pytest.raises(BackendError, match="user authentication") as refusal,
     ):
         panel.write_size(path_of("t"), 3)
     assert refusal.value.code == "store_refused"
 
 
-def test_connections_stay_open_between_looks():
-    with raw_server(says(UNKNOWN)) as server, V2Store(server.url, PATIENCE) as panel:
+def test_connection_is_reused():
+    with (
+        raw_server(replies_with(UNKNOWN)) as server,
+        V2Store(server.url, TIMEOUT) as panel,
+    ):
         for _ in range(10):
             assert panel.inspect(path_of("t")) is None
     assert len(server.asked) == 20
     assert server.connections == 1
 
 
-def test_a_silent_store_costs_its_time_and_no_more():
-    with raw_server(is_silent) as server, V2Store(server.url, timeout=0.2) as panel:
+def test_unresponsive_store_times_out():
+    with raw_server(never_replies) as server, V2Store(server.url, timeout=0.2) as panel:
         with pytest.raises(Unavailable) as silence:
             panel.probe()
         server.is_over.set()
@@ -324,8 +338,11 @@ def test_a_silent_store_costs_its_time_and_no_more():
         "http://evil.example/v2/keys/a",
     ],
 )
-def test_a_path_that_leads_elsewhere_is_never_asked(path):
-    with raw_server(says(UNKNOWN)) as server, V2Store(server.url, PATIENCE) as panel:
+def test_unsafe_path_is_never_requested(path):
+    with (
+        raw_server(replies_with(UNKNOWN)) as server,
+        V2Store(server.url, TIMEOUT) as panel,
+    ):
         for ask in (panel.inspect, panel.delete_token):
             with pytest.raises(ValueError, match="not the path"):
                 ask(path)
@@ -333,10 +350,10 @@ def test_a_path_that_leads_elsewhere_is_never_asked(path):
 
 
 @pytest.mark.parametrize("member_id", ["", "..", "a/b", "xyz", "1" * 17, "A"])
-def test_a_member_id_that_is_none_is_never_asked(member_id):
+def test_invalid_member_id_is_never_requested(member_id):
     with (
-        raw_server(says(UNKNOWN)) as server,
-        V2Store(server.url, PATIENCE) as panel,
+        raw_server(replies_with(UNKNOWN)) as server,
+        V2Store(server.url, TIMEOUT) as panel,
         pytest.raises(ValueError, match="not a member ID"),
     ):
         panel.remove_registration(path_of("t"), member_id)
@@ -344,7 +361,7 @@ def test_a_member_id_that_is_none_is_never_asked(member_id):
 
 
 @pytest.mark.parametrize("url", ["http://127.1:2379", "file:///etc/passwd", "", "x"])
-def test_an_address_that_is_none_is_refused_before_anything_is_dialled(url):
+def test_invalid_address_is_rejected_before_connecting(url):
     with pytest.raises(BackendError) as refusal:
         V2Store(url)
     assert refusal.value.code == "store_address_invalid"

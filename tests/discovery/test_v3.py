@@ -17,10 +17,15 @@ from clusters.core.meeting import (
 from clusters.discovery.flags import v3_flags
 from clusters.discovery.v3 import V3Store
 from clusters.etcd.keys import RpcCallError
-from tests.discovery.raw_server import answer, is_silent, raw_server, says
+from tests.discovery.raw_server import (
+    http_response,
+    never_replies,
+    raw_server,
+    replies_with,
+)
 from tests.meeting.certificates import make_certificates
-from tests.meeting.hand import hand
-from tests.meeting.program import PATIENCE, await_true
+from tests.meeting.hand import manual_cluster
+from tests.meeting.program import TIMEOUT, await_true
 from tests.meeting.stores import v3_store
 from tests.ports import free_port
 
@@ -56,12 +61,12 @@ def mutual():
 
 @pytest.fixture
 def panel(store):
-    with V3Store((store.url,), timeout=PATIENCE) as panel:
+    with V3Store((store.url,), timeout=TIMEOUT) as panel:
         yield panel
 
 
-def refusal_of(store, access=None, url=""):
-    with V3Store((url or store.url,), access or store.access, PATIENCE) as panel:
+def error_of(store, access=None, url=""):
+    with V3Store((url or store.url,), access or store.access, TIMEOUT) as panel:
         with pytest.raises(BackendError) as refusal:
             panel.probe()
         with pytest.raises(BackendError) as again:
@@ -72,17 +77,17 @@ def refusal_of(store, access=None, url=""):
     return refusal.value
 
 
-def test_a_store_tells_its_version_and_is_left_as_it_was(store, panel):
+def test_probe_reports_the_version_and_leaves_no_keys(store, panel):
     before = store.keys()
     assert panel.probe().version == store.version
     assert store.keys() == before
 
 
-def test_a_token_that_nobody_made_is_none(panel):
+def test_unknown_token_returns_none(panel):
     assert panel.inspect("never-made") is None
 
 
-def test_a_size_that_was_written_is_what_the_store_holds(store, panel):
+def test_written_size_is_stored(store, panel):
     for _ in range(2):
         panel.write_size("sized", 3)
     assert store.keys(f"{REGISTRY}/sized") == {f"{REGISTRY}/sized/_config/size": "3"}
@@ -97,7 +102,7 @@ def test_another_size_is_never_overwritten(store, panel):
     assert store.size(token) == "3"
 
 
-def test_sizes_of_many_writers_are_one(store, panel):
+def test_only_one_concurrent_size_write_wins(store, panel):
     ends = []
 
     def write(size):
@@ -117,13 +122,13 @@ def test_sizes_of_many_writers_are_one(store, panel):
 
 
 @pytest.mark.parametrize("size", ["0", "abc", "-1", ""])
-def test_a_size_that_is_none_is_shown_as_it_is(store, panel, size):
+def test_invalid_size_is_returned_verbatim(store, panel, size):
     token = store.new_token("0")
     store.etcdctl("put", f"{REGISTRY}/{token}/_config/size", "--", size)
     assert panel.inspect(token) == ObservedToken(size=size)
 
 
-def test_registrations_come_in_the_order_in_which_members_came(store, panel):
+def test_registrations_are_in_registration_order(store, panel):
     token = store.new_token(3)
     store.register(token, "ff01", "b=http://10.0.0.2:2380")
     store.register(token, "0a02", "a=http://10.0.0.1:2380,a=http://10.0.1.1:2380")
@@ -145,7 +150,7 @@ def test_members_without_a_size_are_seen(store, panel):
     assert not panel.inspect(token).is_fresh
 
 
-def test_a_note_under_a_token_is_no_member(store, panel):
+def test_non_registration_value_is_ignored(store, panel):
     token = store.new_token(3)
     store.register(token, "0", "made by the night job")
     assert panel.inspect(token) == ObservedToken(size="3")
@@ -157,8 +162,8 @@ def test_a_note_under_a_token_is_no_member(store, panel):
 
 
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
-def test_members_pass_over_a_note(store, panel, line):
-    with hand(line) as members:
+def test_real_members_ignore_a_non_registration_value(store, panel, line):
+    with manual_cluster(line) as members:
         token = store.new_token(1)
         store.register(token, "0", "made by the night job")
         ticket = DiscoveryConfig(token=token, endpoints=(store.member_url,))
@@ -166,7 +171,7 @@ def test_members_pass_over_a_note(store, panel, line):
         members.await_healthy()
 
 
-def test_a_token_is_forgotten_without_its_neighbours_and_twice(store, panel):
+def test_deleting_a_token_spares_similar_ones_and_is_idempotent(store, panel):
     for token in ("near", "near-by", "nearer"):
         panel.write_size(token, 3)
         store.register(token, "1", "a=http://10.0.0.1:2380")
@@ -177,7 +182,7 @@ def test_a_token_is_forgotten_without_its_neighbours_and_twice(store, panel):
     assert len(panel.inspect("nearer").registrations) == 1
 
 
-def test_one_registration_is_removed_and_twice(store, panel):
+def test_removing_a_registration_is_idempotent(store, panel):
     token = store.new_token(3)
     store.register(token, "1a", "a=http://10.0.0.1:2380")
     store.register(token, "1a0", "b=http://10.0.0.2:2380")
@@ -188,7 +193,7 @@ def test_one_registration_is_removed_and_twice(store, panel):
 
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 def test_real_members_are_seen_as_they_register(store, panel, line):
-    with hand(line) as members:
+    with manual_cluster(line) as members:
         token = f"live-{line}"
         panel.write_size(token, 2)
         ticket = DiscoveryConfig(token=token, endpoints=(store.member_url,))
@@ -220,9 +225,9 @@ def test_many_threads_use_one_store(store, panel):
     assert seen == [ObservedToken(size="3")] * 160
 
 
-def test_an_endpoint_that_is_down_is_passed_over(store):
+def test_unreachable_endpoint_is_skipped(store):
     nobody = f"http://127.0.0.1:{free_port()}"
-    with V3Store((nobody, store.url), timeout=PATIENCE) as panel:
+    with V3Store((nobody, store.url), timeout=TIMEOUT) as panel:
         assert panel.probe().version == store.version
         assert panel.inspect("passed-over") is None
 
@@ -231,7 +236,7 @@ def test_an_endpoint_that_is_down_is_passed_over(store):
 def test_a_user_of_the_registry_may_do_everything(line):
     with (
         v3_store(line, auth=("panel", "secret")) as store,
-        V3Store((store.url,), store.access, PATIENCE) as panel,
+        V3Store((store.url,), store.access, TIMEOUT) as panel,
     ):
         assert panel.probe().version == store.version
         panel.write_size("t", 3)
@@ -245,146 +250,144 @@ def test_a_user_of_the_registry_may_do_everything(line):
         assert panel.inspect("t") is None
 
 
-def test_a_store_that_tells_its_version_only_to_administrators_is_a_store(
-    locked, monkeypatch
-):
+def test_probe_succeeds_if_the_version_is_admin_only(locked, monkeypatch):
     """As etcd 3.4.45, 3.5.28 and 3.6.11 do with a user who has all rights needed."""
 
     def refuse(panel, client):
         raise RpcCallError("PERMISSION_DENIED", "etcdserver: permission denied")
 
     monkeypatch.setattr(V3Store, "_get_version", refuse)
-    with V3Store((locked.url,), locked.access, PATIENCE) as panel:
+    with V3Store((locked.url,), locked.access, TIMEOUT) as panel:
         assert panel.probe() == ObservedStore()
-    refusal = refusal_of(locked, StoreAccess(user="poor", password="poor"))
+    refusal = error_of(locked, StoreAccess(user="poor", password="poor"))
     assert refusal.code == "store_permission"
 
 
-def test_a_wrong_password_is_told(locked):
-    refusal = refusal_of(locked, replace(locked.access, password="wrong"))
+def test_wrong_password_is_reported(locked):
+    refusal = error_of(locked, replace(locked.access, password="wrong"))
     assert refusal.code == "store_login_refused"
     assert "wrong" not in str(refusal)
 
 
-def test_a_store_with_users_wants_one(locked):
-    refusal = refusal_of(locked, StoreAccess())
+def test_missing_credentials_are_reported(locked):
+    refusal = error_of(locked, StoreAccess())
     assert (refusal.code, "requires a user name" in str(refusal)) == (
         "store_login_refused",
         True,
     )
 
 
-def test_a_user_without_rights_learns_which_are_needed(locked):
-    refusal = refusal_of(locked, StoreAccess(user="poor", password="poor"))
+def test_permission_error_names_the_required_rights(locked):
+    refusal = error_of(locked, StoreAccess(user="poor", password="poor"))
     assert refusal.code == "store_permission"
     assert f"readwrite {REGISTRY}" in str(refusal.advice)
 
 
-def test_a_user_who_may_only_read_is_no_user_of_a_registry(locked):
+def test_read_only_user_fails_the_probe(locked):
     locked.etcdctl("role", "add", "reader")
     grant = ("role", "grant-permission", "reader", "--prefix=true", "read", REGISTRY)
     locked.etcdctl(*grant)
     locked.etcdctl("user", "add", "reader:reader")
     locked.etcdctl("user", "grant-role", "reader", "reader")
     access = StoreAccess(user="reader", password="reader")
-    with V3Store((locked.url,), access, PATIENCE) as panel:
+    with V3Store((locked.url,), access, TIMEOUT) as panel:
         assert panel.inspect("t") is None
         with pytest.raises(BackendError) as refusal:
             panel.probe()
         assert refusal.value.code == "store_permission"
 
 
-def test_a_store_without_users_takes_whoever_names_one(store):
+def test_store_without_auth_accepts_any_credentials(store):
     access = StoreAccess(user="anyone", password="anything")
-    with V3Store((store.url,), access, PATIENCE) as panel:
+    with V3Store((store.url,), access, TIMEOUT) as panel:
         assert panel.probe().version == store.version
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_store_with_tls_is_trusted_by_its_authority(line):
+def test_tls_store_works_with_its_ca_or_skip_verify(line):
     with v3_store(line, tls=True) as store:
         for access in (store.access, StoreAccess(skip_verify=True)):
-            with V3Store((store.url,), access, PATIENCE) as panel:
+            with V3Store((store.url,), access, TIMEOUT) as panel:
                 panel.write_size("t", 3)
                 assert panel.inspect("t") == ObservedToken(size="3")
 
 
-def test_without_an_authority_the_machine_is_asked_whom_it_trusts(secure, monkeypatch):
-    refusal = refusal_of(secure, StoreAccess())
+def test_system_roots_are_used_without_a_ca(secure, monkeypatch):
+    refusal = error_of(secure, StoreAccess())
     assert refusal.code == "store_certificate"
     assert "issuer" in str(refusal)
     monkeypatch.setenv("SSL_CERT_FILE", str(secure.certificates.ca))
-    with V3Store((secure.url,), timeout=PATIENCE) as panel:
+    with V3Store((secure.url,), timeout=TIMEOUT) as panel:
         assert panel.probe().version == secure.version
 
 
-def test_another_authority_is_not_believed(secure, tmp_path):
+def test_wrong_ca_is_rejected(secure, tmp_path):
     other = make_certificates(tmp_path, "127.0.0.1")
-    refusal = refusal_of(secure, StoreAccess(ca=other.ca.read_text()))
+    refusal = error_of(secure, StoreAccess(ca=other.ca.read_text()))
     assert refusal.code == "store_certificate"
 
 
-def test_a_certificate_of_another_name_is_not_believed():
+def test_certificate_for_another_name_is_rejected():
     with v3_store("3.6", tls=True) as store:
         # etcd reads its certificate anew for each connection.
         made = make_certificates(store.certificates.folder, "other.example")
-        refusal = refusal_of(store, StoreAccess(ca=made.ca.read_text()))
+        refusal = error_of(store, StoreAccess(ca=made.ca.read_text()))
         assert refusal.code == "store_certificate"
         assert "is not valid for this address" in str(refusal)
-        with V3Store((store.url,), StoreAccess(skip_verify=True), PATIENCE) as panel:
+        with V3Store((store.url,), StoreAccess(skip_verify=True), TIMEOUT) as panel:
             assert panel.probe().version == store.version
 
 
-def test_a_store_that_asks_who_its_clients_are(mutual):
-    with V3Store((mutual.url,), mutual.access, PATIENCE) as panel:
+def test_store_that_requires_client_certificates(mutual):
+    with V3Store((mutual.url,), mutual.access, TIMEOUT) as panel:
         panel.write_size("t", 3)
     skipping = replace(mutual.access, ca="", skip_verify=True)
-    with V3Store((mutual.url,), skipping, PATIENCE) as panel:
+    with V3Store((mutual.url,), skipping, TIMEOUT) as panel:
         assert panel.inspect("t") == ObservedToken(size="3")
-    refusal = refusal_of(mutual, replace(mutual.access, cert="", key=""))
+    refusal = error_of(mutual, replace(mutual.access, cert="", key=""))
     assert refusal.code == "store_certificate"
     assert "require a client certificate" in str(refusal)
 
 
 @pytest.mark.parametrize("name", ["ca", "cert", "key"])
-def test_texts_that_are_no_certificates_are_told_and_not_repeated(mutual, name):
-    refusal = refusal_of(mutual, replace(mutual.access, **{name: "garbage"}))
+def test_invalid_pem_is_reported_without_its_content(mutual, name):
+    refusal = error_of(mutual, replace(mutual.access, **{name: "garbage"}))
     assert refusal.code == "store_certificate"
     assert "garbage" not in str(refusal)
 
 
-def test_a_certificate_without_its_key_is_refused_before_anything_is_dialled():
+def test_certificate_without_key_is_rejected_before_connecting():
     with pytest.raises(BackendError) as refusal:
         V3Store(("https://127.0.0.1:1",), StoreAccess(cert="x"))
     assert refusal.value.code == "store_certificate"
 
 
-def test_http_where_the_store_speaks_https_names_both(secure):
+def test_http_url_for_an_https_store_gets_a_hint(secure):
     url = secure.url.replace("https", "http")
-    refusal = refusal_of(secure, url=url)
+    refusal = error_of(secure, url=url)
     assert isinstance(refusal, Unavailable)
     assert "https" in str(refusal.advice)
 
 
 @pytest.mark.parametrize("access", [StoreAccess(), StoreAccess(skip_verify=True)])
-def test_https_where_the_store_speaks_http_names_both(store, access):
-    refusal = refusal_of(store, access, store.url.replace("http", "https"))
+def test_https_url_for_an_http_store_gets_a_hint(store, access):
+    refusal = error_of(store, access, store.url.replace("http", "https"))
     assert isinstance(refusal, Unavailable)
     assert "https" in str(refusal.advice)
 
 
-def nobody_listens(panel):
+def is_connection_refused(panel):
     with pytest.raises(Unavailable) as silence:
         panel.inspect("lasting")
     return "no program is listening" in str(silence.value)
 
 
 def test_a_store_that_was_started_again_answers_at_once():
-    with v3_store("3.6") as store, V3Store((store.url,), timeout=PATIENCE) as panel:
+    with v3_store("3.6") as store, V3Store((store.url,), timeout=TIMEOUT) as panel:
         panel.write_size("lasting", 3)
         store.kill()
         # A look that comes before gRPC has seen the end of the connection says so.
-        await_true(lambda: nobody_listens(panel))
+        await_true(lambda: is_connection_refused(panel))
         for _ in range(20):
             with pytest.raises(Unavailable, match="no program is listening") as silence:
                 panel.inspect("lasting")
@@ -397,7 +400,7 @@ def test_a_frozen_store_is_unavailable():
     with (
         v3_store("3.6") as store,
         V3Store((store.url,), timeout=0.3) as impatient,
-        V3Store((store.url,), timeout=PATIENCE) as panel,
+        V3Store((store.url,), timeout=TIMEOUT) as panel,
     ):
         store.program.freeze()
         with pytest.raises(Unavailable, match="no answer in time"):
@@ -408,18 +411,21 @@ def test_a_frozen_store_is_unavailable():
 
 @pytest.mark.parametrize("status", ["200 OK", "400 Bad Request"])
 def test_a_web_server_is_no_store(status):
-    reply = answer("<html>", status, "text/html")
+    reply = http_response("<html>", status, "text/html")
     with (
-        raw_server(says(reply)) as server,
-        V3Store((server.url,), timeout=PATIENCE) as panel,
+        raw_server(replies_with(reply)) as server,
+        V3Store((server.url,), timeout=TIMEOUT) as panel,
         pytest.raises(BackendError) as refusal,
     ):
         panel.probe()
     assert refusal.value.code == "not_a_store"
 
 
-def test_silence_is_unavailable():
-    with raw_server(is_silent) as server, V3Store((server.url,), timeout=0.3) as panel:
+def test_unresponsive_store_is_unavailable():
+    with (
+        raw_server(never_replies) as server,
+        V3Store((server.url,), timeout=0.3) as panel,
+    ):
         with pytest.raises(Unavailable) as silence:
             panel.probe()
         server.is_over.set()
@@ -429,20 +435,20 @@ def test_silence_is_unavailable():
 @pytest.mark.parametrize(
     "token", ["", "a/b", "../x", ".", "a b", "a\n", "é", "a" * 256]
 )
-def test_a_token_that_leads_elsewhere_is_never_asked(store, panel, token):
+def test_unsafe_token_is_never_requested(store, panel, token):
     for ask in (panel.inspect, panel.delete_token):
         with pytest.raises(ValueError, match="not a token"):
             ask(token)
 
 
 @pytest.mark.parametrize("member_id", ["", "..", "a/b", "xyz", "1" * 17])
-def test_a_member_id_that_is_none_is_never_asked(panel, member_id):
+def test_invalid_member_id_is_never_requested(panel, member_id):
     with pytest.raises(ValueError, match="not a member ID"):
         panel.remove_registration("t", member_id)
 
 
 @pytest.mark.parametrize("endpoints", [(), ("",), ("http://a", "http://127.1")])
-def test_an_address_that_is_none_is_refused_before_anything_is_dialled(endpoints):
+def test_invalid_address_is_rejected_before_connecting(endpoints):
     with pytest.raises(BackendError) as refusal:
         V3Store(endpoints)
     assert refusal.value.code == "store_address_invalid"

@@ -14,17 +14,17 @@ from clusters.drivers.process import ProcessDriver
 from clusters.etcd.fake_connection import FakeConnection
 from tests import parts
 from tests.drivers.place import (
-    Place,
+    HostSetup,
     Site,
-    cluster_of,
-    make_network_apart,
+    build_cluster_spec,
+    create_network_on_free_subnet,
     put,
     put_by_etcdctl,
 )
 from tests.drivers.world import World
 from tests.offline import REPOSITORY
 
-PLACES = ("memory", "process-3.5", "process-newest", "docker-old", "docker-new")
+HOST_IDS = ("memory", "process-3.5", "process-newest", "docker-old", "docker-new")
 NEWEST = "3.7"
 OFFICIAL = "quay.io/coreos/etcd"
 COREDNS = "coredns/coredns:1.15.0"
@@ -38,22 +38,22 @@ def world() -> Iterator[World]:
         yield world
 
 
-@pytest.fixture(params=PLACES)
-def place(request: pytest.FixtureRequest) -> Iterator[Place]:
+@pytest.fixture(params=HOST_IDS)
+def place(request: pytest.FixtureRequest) -> Iterator[HostSetup]:
     kind, _, which = request.param.partition("-")
     with ExitStack() as stack:
         match kind:
             case "memory":
-                yield pretended(request.getfixturevalue("world"))
+                yield fake_host(request.getfixturevalue("world"))
             case "process":
                 line = NEWEST if which == "newest" else which
-                yield of_processes(request.getfixturevalue("tmp_path"), line)
+                yield process_host(request.getfixturevalue("tmp_path"), line)
             case _:
-                yield of_containers(which, stack)
+                yield docker_host(which, stack)
 
 
-def pretended(world: World) -> Place:
-    return Place(
+def fake_host(world: World) -> HostSetup:
+    return HostSetup(
         kind=HostKind.MEMORY,
         version="3.6.17",
         image=f"{OFFICIAL}:v3.6.17",
@@ -65,9 +65,9 @@ def pretended(world: World) -> Place:
     )
 
 
-def of_processes(folder: Path, line: str) -> Place:
+def process_host(folder: Path, line: str) -> HostSetup:
     binaries = parts.etcd_dir(line)
-    return Place(
+    return HostSetup(
         kind=HostKind.PROCESS,
         version=binaries.name,
         folder=folder / "host",
@@ -76,11 +76,11 @@ def of_processes(folder: Path, line: str) -> Place:
     )
 
 
-def of_containers(which: str, stack: ExitStack) -> Place:
+def docker_host(which: str, stack: ExitStack) -> HostSetup:
     parts.engine(which)
     from tests.drivers.docker_world import EngineConnection, docker_driver
 
-    return Place(
+    return HostSetup(
         kind=HostKind.DOCKER,
         version="3.6.17",
         image=f"{REPOSITORY}:v3.6.17",
@@ -94,19 +94,19 @@ def of_containers(which: str, stack: ExitStack) -> Place:
 @pytest.fixture
 def alone(tmp_path: Path) -> Iterator[Site]:
     """A site for one member that is a process of the newest etcd."""
-    place = of_processes(tmp_path, NEWEST)
-    site = Site(place, cluster_of(place, 1), place.open())
+    place = process_host(tmp_path, NEWEST)
+    site = Site(place, build_cluster_spec(place, 1), place.open())
     yield site
     site.clear()
 
 
 @pytest.fixture
-def site_of(place: Place) -> Iterator[Callable[[int], Site]]:
+def site_of(place: HostSetup) -> Iterator[Callable[[int], Site]]:
     """Make a site for a cluster of so many members; it is cleared in the end."""
     sites: list[Site] = []
 
     def make(size: int) -> Site:
-        sites.append(Site(place, cluster_of(place, size), place.open()))
+        sites.append(Site(place, build_cluster_spec(place, size), place.open()))
         return sites[-1]
 
     yield make
@@ -127,7 +127,7 @@ def chosen(site_of):
     """A site for one member, on a network whose subnet was chosen."""
     site = site_of(1)
     if site.place.in_containers:
-        make_network_apart(site.driver, site.spec.network_name, site.labels)
+        create_network_on_free_subnet(site.driver, site.spec.network_name, site.labels)
     return site
 
 

@@ -16,7 +16,7 @@ from tests.offline import REPOSITORY
 from tests.ports import free_port
 
 
-def facts_of(address: str, **settings) -> HostFacts:
+def get_facts(address: str, **settings) -> HostFacts:
     """What a driver of its own says of the engine at the address."""
     driver = DockerDriver(address, **{"repository": REPOSITORY, **settings})
     try:
@@ -25,16 +25,16 @@ def facts_of(address: str, **settings) -> HostFacts:
         driver.close()
 
 
-def unusable(address: str, **settings) -> HostFacts:
+def get_unusable_facts(address: str, **settings) -> HostFacts:
     """The same for one that can not be used, which must say why."""
-    facts = facts_of(address, **settings)
+    facts = get_facts(address, **settings)
     assert not facts.usable
     assert facts.reason
     return facts
 
 
 @contextmanager
-def silent_socket(path: Path) -> Iterator[str]:
+def unresponsive_socket(path: Path) -> Iterator[str]:
     """An engine that hangs: it accepts every connection and never answers."""
     with socket.socket(socket.AF_UNIX) as server:
         server.bind(str(path))
@@ -42,7 +42,7 @@ def silent_socket(path: Path) -> Iterator[str]:
         yield f"unix://{path}"
 
 
-class Front:
+class EngineProxy:
     """Passes connections on to an engine's socket, until it is cut."""
 
     def __init__(self, server: socket.socket, engine: str) -> None:
@@ -92,12 +92,12 @@ class Front:
 
 
 @contextmanager
-def front(path: Path, engine: str) -> Iterator[Front]:
+def unix_proxy(path: Path, engine: str) -> Iterator[EngineProxy]:
     """An engine at another socket, which can be cut from it."""
     server = socket.socket(socket.AF_UNIX)
     server.bind(str(path))
     server.listen(16)
-    front = Front(server, engine)
+    front = EngineProxy(server, engine)
     try:
         yield front
     finally:
@@ -105,10 +105,10 @@ def front(path: Path, engine: str) -> Iterator[Front]:
 
 
 @contextmanager
-def tcp_front(engine: str) -> Iterator[str]:
+def tcp_proxy(engine: str) -> Iterator[str]:
     """HOST:PORT of this machine, as an engine has it that was told to listen so."""
     port = free_port()
-    front = Front(socket.create_server(("127.0.0.1", port)), engine)
+    front = EngineProxy(socket.create_server(("127.0.0.1", port)), engine)
     try:
         yield f"127.0.0.1:{port}"
     finally:
@@ -116,7 +116,7 @@ def tcp_front(engine: str) -> Iterator[str]:
 
 
 @contextmanager
-def tls_front(folder: Path, engine: str, *, asks: bool = True) -> Iterator[str]:
+def tls_proxy(folder: Path, engine: str, *, asks: bool = True) -> Iterator[str]:
     """tcp://HOST:PORT with TLS; the client's certificates are in `folder`, and are
     needed when the engine `asks` for them."""
     make_certificates(folder)
@@ -126,7 +126,7 @@ def tls_front(folder: Path, engine: str, *, asks: bool = True) -> Iterator[str]:
     context.verify_mode = ssl.CERT_REQUIRED if asks else ssl.CERT_NONE
     port = free_port()
     plain = socket.create_server(("127.0.0.1", port))
-    front = Front(context.wrap_socket(plain, server_side=True), engine)
+    front = EngineProxy(context.wrap_socket(plain, server_side=True), engine)
     try:
         yield f"tcp://127.0.0.1:{port}"
     finally:
@@ -158,7 +158,7 @@ def _openssl(folder: Path, arguments: str) -> None:
 
 
 @contextmanager
-def answering(body: dict | str) -> Iterator[str]:
+def stub_server(body: dict | str) -> Iterator[str]:
     """A server that gives one answer to everything: an old engine, or none at all."""
     text = body if isinstance(body, str) else json.dumps(body)
 

@@ -48,14 +48,14 @@ def real_registry(folder: Path) -> Iterator[str]:
     log = (folder / "registry.log").open("wb")
     with log, subprocess.Popen(command, stdout=log, stderr=log) as process:
         try:
-            _await(f"http://127.0.0.1:{port}/v2/")
+            _wait_for_url(f"http://127.0.0.1:{port}/v2/")
             yield f"127.0.0.1:{port}"
         finally:
             process.terminate()
             process.wait(60)
 
 
-def _await(url: str) -> None:
+def _wait_for_url(url: str) -> None:
     ends_at = time.monotonic() + 60
     while True:
         try:
@@ -125,8 +125,8 @@ class FailingRegistry(ThreadingHTTPServer):
             {
                 "schemaVersion": 2,
                 "mediaType": MANIFEST,
-                "config": _described(CONFIG_TYPE, config),
-                "layers": [_described(LAYER_TYPE, layer)],
+                "config": _descriptor(CONFIG_TYPE, config),
+                "layers": [_descriptor(LAYER_TYPE, layer)],
             }
         )
 
@@ -223,5 +223,5 @@ def _digest(content: bytes) -> str:
     return f"sha256:{hashlib.sha256(content).hexdigest()}"
 
 
-def _described(kind: str, content: bytes) -> dict:
+def _descriptor(kind: str, content: bytes) -> dict:
     return {"mediaType": kind, "size": len(content), "digest": _digest(content)}

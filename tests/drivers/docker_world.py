@@ -29,7 +29,7 @@ sys.stdout.buffer.write(pickle.dumps(probe(sys.argv[1], float(sys.argv[2]))))
 
 
 @contextmanager
-def docker_driver(which: str) -> Iterator["TidyDriver"]:
+def docker_driver(which: str) -> Iterator["TrackingDriver"]:
     """A driver of the old or the new engine; what it made is removed at the end."""
     with docker_world(which) as world:
         yield world.driver
@@ -47,7 +47,7 @@ def docker_world(which: str, **settings) -> Iterator["DockerWorld"]:
             world.clear()
 
 
-class TidyDriver(DockerDriver):
+class TrackingDriver(DockerDriver):
     """The driver under test, which notes the names of what it makes."""
 
     def __init__(self, url: str, **settings) -> None:
@@ -78,7 +78,7 @@ class EngineConnection(EtcdConnection):
 
     def probe(self, member: str, timeout: float) -> MemberReport:
         """Use a subprocess there: gRPC's threads stay in their first namespace."""
-        if _network() == HOME:
+        if _network_namespace() == INITIAL_NETWORK_NAMESPACE:
             return super().probe(member, timeout)
         endpoint = self.access(member).client.address
         command = [sys.executable, "-c", PROBE, endpoint, str(timeout)]
@@ -92,7 +92,7 @@ class DockerWorld:
     def __init__(self, url: str, **settings) -> None:
         self.url = url
         self.name = f"t{secrets.token_hex(4)}"
-        self.driver = TidyDriver(url, **settings)
+        self.driver = TrackingDriver(url, **settings)
         self.etcd = EngineConnection(by_address)
         self.raw = docker.APIClient(base_url=url, version="auto", timeout=60)
         self.images: set[str] = set()
@@ -162,11 +162,11 @@ class DockerWorld:
         return name.startswith(self.name) or name in self.driver.made
 
 
-def _network() -> str:
+def _network_namespace() -> str:
     return str(Path("/proc/self/ns/net").readlink())
 
 
-HOME = _network()
+INITIAL_NETWORK_NAMESPACE = _network_namespace()
 
 
 def flags(member: str, *others: str, token: str = "etcd-cluster") -> tuple[str, ...]:

@@ -11,10 +11,10 @@ from typing import Self
 from clusters.drivers.process.releases import archive_suffix
 
 SUFFIX = archive_suffix()
-WHOLE = 1 << 40
+UNLIMITED = 1 << 40
 
 
-def packed(version: str, programs: dict[str, bytes], folder: str = "") -> bytes:
+def build_archive(version: str, programs: dict[str, bytes], folder: str = "") -> bytes:
     """An archive as etcd's releases are, for this machine."""
     folder = folder or f"etcd-v{version}-{SUFFIX.partition('.')[0]}"
     made = io.BytesIO()
@@ -26,10 +26,10 @@ def packed(version: str, programs: dict[str, bytes], folder: str = "") -> bytes:
     return made.getvalue()
 
 
-def packed_etcd(folder: Path) -> bytes:
+def build_etcd_archive(folder: Path) -> bytes:
     """A real etcd, of a folder that is named after its version."""
     names = ("etcd", "etcdctl")
-    return packed(folder.name, {n: (folder / n).read_bytes() for n in names})
+    return build_archive(folder.name, {n: (folder / n).read_bytes() for n in names})
 
 
 class Mirror:
@@ -40,7 +40,7 @@ class Mirror:
         self.files: dict[str, bytes] = {}
         self.moved: dict[str, str] = {}
         self.asked: list[str] = []
-        self.most = WHOLE
+        self.most = UNLIMITED
         self.stalls = False
         self.going_on = threading.Event()
         self._server = ThreadingHTTPServer(("127.0.0.1", port), _handler(self))

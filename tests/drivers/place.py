@@ -33,17 +33,17 @@ WRITE_SECONDS = 60.0
 RESOLVE_SECONDS = 2.0
 INSTALLATION = "0d5b8a52-contract"
 # Elections are ten times as quick as by default, on a machine that may be busy.
-QUICK = {"heartbeat_interval": 50, "election_timeout": 500}
+FAST_ELECTIONS = {"heartbeat_interval": 50, "election_timeout": 500}
 
 
-def on_a_kind_of_host(test: Mapping[str, Any]) -> tuple[Any, ...]:
+def by_host_kind(test: Mapping[str, Any]) -> tuple[Any, ...]:
     """Of the contract each test runs on each kind of host, be it old or new."""
     others = [value for name, value in test.items() if name != "place"]
     return test["place"].partition("-")[0], *others
 
 
 @dataclass
-class Place:
+class HostSetup:
     """One kind of host: how to get a driver of it, and what its members run."""
 
     kind: HostKind
@@ -65,7 +65,7 @@ class Place:
 class Site:
     """A cluster that a test builds step by step, with a driver and nothing else."""
 
-    place: Place
+    place: HostSetup
     spec: ClusterSpec
     driver: Driver
     installation: str = INSTALLATION
@@ -184,7 +184,7 @@ class Site:
             self.driver.remove_network(network.id)
 
 
-def cluster_of(place: Place, size: int) -> ClusterSpec:
+def build_cluster_spec(place: HostSetup, size: int) -> ClusterSpec:
     """A definition with names and ports that nothing else has."""
     ports = iter(free_ports(2 * size))
     members = tuple(
@@ -204,7 +204,7 @@ def cluster_of(place: Place, size: int) -> ClusterSpec:
         host_kind=place.kind,
         members=members,
         token=name,
-        options=QUICK,
+        options=FAST_ELECTIONS,
     )
 
 
@@ -232,7 +232,7 @@ def free_subnet(driver):
     )
 
 
-def make_network_apart(driver, name, labels):
+def create_network_on_free_subnet(driver, name, labels):
     """On a subnet that nobody has; another suite may take one just before it does."""
     while True:
         try:

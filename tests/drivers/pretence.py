@@ -7,9 +7,9 @@ from typing import Any
 
 from clusters.core.names import LABEL
 from tests.drivers.pretended_engine import Engine
-from tests.drivers.pretended_things import RefusalError
+from tests.drivers.pretended_things import FakeEngineError
 
-LOOKING = frozenset(
+READ_ONLY_CALLS = frozenset(
     {
         "facts",
         "find_image",
@@ -50,7 +50,7 @@ PULL_STEPS = 10
 STALL_SECONDS = 600.0
 
 
-class LostAnswerError(Exception):
+class LostResponseError(Exception):
     """It was done, but the answer is lost."""
 
 
@@ -72,7 +72,7 @@ class Fault:
 
 
 @dataclass
-class Offer:
+class PullBehavior:
     """How the pull of one image goes."""
 
     layers: int = 3
@@ -81,7 +81,7 @@ class Offer:
     code: str = ""
 
 
-class Pretence:
+class Dispatcher:
     """One world; every access to the engine is under the lock."""
 
     def __init__(self) -> None:
@@ -91,7 +91,7 @@ class Pretence:
         self.faults_lock = threading.Lock()
         self.hanging: set[threading.Event] = set()
         self.log: list[dict[str, Any]] = []
-        self.offers: dict[str, Offer] = {}
+        self.offers: dict[str, PullBehavior] = {}
         self.seconds = 0.0
         self.stopped = False
 
@@ -113,12 +113,12 @@ class Pretence:
         with self.lock:
             try:
                 answer = self._do(verb, target, args)
-            except RefusalError as no:
+            except FakeEngineError as no:
                 self._note(call, no.code)
                 raise
             self._note(call, "done")
         if self._fault("drop", verb, target):
-            raise LostAnswerError
+            raise LostResponseError
         return answer
 
     def _hang(self, seconds: float) -> None:
@@ -130,10 +130,10 @@ class Pretence:
 
     def _do(self, verb: str, target: str, args: list[Any]) -> Any:
         if self.stopped and not verb.startswith(("registry_", "dns_")):
-            raise RefusalError("engine_unreachable", "connection refused")
+            raise FakeEngineError("engine_unreachable", "connection refused")
         self.engine.meet()
         if refusal := self._fault("refuse", verb, target):
-            raise RefusalError(
+            raise FakeEngineError(
                 refusal.value, f"{verb} of {target} is refused on demand"
             )
         return getattr(self.engine, verb)(*args)
@@ -144,13 +144,13 @@ class Pretence:
         offer = self.offers.get(reference)
         if offer is None or offer.code:
             code = offer.code if offer else "image_not_found"
-            raise RefusalError(code, f"pull of {reference} is refused")
+            raise FakeEngineError(code, f"pull of {reference} is refused")
         for step in range(1, PULL_STEPS + 1):
             if offer.stall and step > PULL_STEPS // 2:
                 self.wait(STALL_SECONDS)
             self.wait(offer.seconds / PULL_STEPS)
             if self.stopped:
-                raise RefusalError("engine_unreachable", "connection reset")
+                raise FakeEngineError("engine_unreachable", "connection reset")
             yield {
                 "current": step * 1000,
                 "total": PULL_STEPS * 1000,
@@ -162,7 +162,7 @@ class Pretence:
             self.engine.images[reference] = ""
 
     def _note(self, call: dict[str, Any], outcome: str) -> None:
-        if call["verb"] not in LOOKING:
+        if call["verb"] not in READ_ONLY_CALLS:
             self.log.append(call | {"outcome": outcome})
 
     def _fault(self, kind: str, verb: str, target: str) -> Fault | None:

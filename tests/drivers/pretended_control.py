@@ -4,14 +4,14 @@ import secrets
 from typing import Any
 
 from clusters.core.identity import as_hex, member_id
-from tests.drivers.pretence import Fault, Offer, Pretence
+from tests.drivers.pretence import Dispatcher, Fault, PullBehavior
 from tests.drivers.pretended_things import Instance, Volume
 
 
 class Control:
     """The hand of the tests: faults, crashes, strangers, and what happened."""
 
-    def __init__(self, pretence: Pretence) -> None:
+    def __init__(self, pretence: Dispatcher) -> None:
         self.pretence = pretence
         self.engine = pretence.engine
 
@@ -96,7 +96,7 @@ class Control:
             self.engine.images[reference] = ""
 
     def offer_image(self, reference: str, *how: Any) -> None:
-        self.pretence.offers[reference] = Offer(*how)
+        self.pretence.offers[reference] = PullBehavior(*how)
 
     def add_network(self, name: str, labels: dict[str, str], subnet: str = "") -> None:
         with self.pretence.lock:

@@ -7,26 +7,26 @@ from typing import Any
 
 from clusters.core.images import image_version
 from clusters.core.names import LABEL
-from tests.drivers.pretended_meeting import meets
+from tests.drivers.pretended_meeting import uses_discovery
 from tests.drivers.pretended_members import (
     already_bootstrapped,
     bootstrap,
-    copied,
+    dump_snapshot,
     fatal,
-    flags_of,
+    mark_formed,
+    parse_flags,
     report,
-    restored,
-    settle,
+    restore_snapshot,
 )
 from tests.drivers.pretended_membership import REMOVED
-from tests.drivers.pretended_networks import taken
-from tests.drivers.pretended_releases import Releases
-from tests.drivers.pretended_things import Data, Instance, RefusalError, Volume
+from tests.drivers.pretended_networks import name_taken_error
+from tests.drivers.pretended_releases import VersionLayer
+from tests.drivers.pretended_things import Data, FakeEngineError, Instance, Volume
 
 CLIENT, PEER = 2379, 2380
 
 
-class Engine(Releases):
+class Engine(VersionLayer):
     """Everything that is on it. Not thread-safe: the server holds a lock."""
 
     # Looking
@@ -53,12 +53,14 @@ class Engine(Releases):
 
     def find_instance(self, name: str) -> dict[str, Any] | None:
         instance = self.instances.get(name)
-        return instance and _seen(instance)
+        return instance and _describe_instance(instance)
 
     def find_all(self, installation: str) -> list[dict[str, Any]]:
         mine = f"{LABEL}.installation"
         found = self.instances.values()
-        return [_seen(i) for i in found if i.labels.get(mine) == installation]
+        return [
+            _describe_instance(i) for i in found if i.labels.get(mine) == installation
+        ]
 
     def find_volumes(self, installation: str) -> list[dict[str, Any]]:
         mine = f"{LABEL}.installation"
@@ -110,7 +112,7 @@ class Engine(Releases):
             said = {"reachable": False, "error": why}
         else:
             running = self.running()
-            settle(running, self.form_seconds, monotonic())
+            mark_formed(running, self.form_seconds, monotonic())
             data = self.volumes[instance.volume].data
             self.agree(data)
             said = report(instance, data, running, self.volumes)
@@ -129,7 +131,7 @@ class Engine(Releases):
 
     def create_volume(self, name: str, labels: dict[str, str]) -> None:
         if name in self.volumes:
-            raise taken(name)
+            raise name_taken_error(name)
         self.volumes[name] = Volume(name, labels)
 
     def restore_volume(
@@ -137,15 +139,15 @@ class Engine(Releases):
     ) -> None:
         """Whole at once, as on a process host."""
         if name in self.volumes:
-            raise taken(name)
+            raise name_taken_error(name)
         self.volumes[name] = Volume(
-            name, labels, restored(flags, copy), is_restored=True
+            name, labels, restore_snapshot(flags, copy), is_restored=True
         )
 
     def try_snapshot(
         self, name: str, revision: int, flags: list[str], copy: str
     ) -> dict[str, int]:
-        return _told(restored(flags, copy), revision)
+        return _data_state(restore_snapshot(flags, copy), revision)
 
     def wal_position(self, name: str) -> tuple[int, int] | None:
         data = self.volumes[name].data
@@ -155,18 +157,18 @@ class Engine(Releases):
         """What a member that does not run has in its volume."""
         volume = self.volumes.get(name)
         if volume is None or volume.data is None:
-            raise RefusalError("volume_missing", "no such volume")
-        return {**_told(volume.data), "copy": copied(volume.data)}
+            raise FakeEngineError("volume_missing", "no such volume")
+        return {**_data_state(volume.data), "copy": dump_snapshot(volume.data)}
 
     def remove_volume(self, name: str) -> None:
         users = [i.name for i in self.instances.values() if i.volume == name]
         if users:
-            raise RefusalError("volume_in_use", f"volume is in use by {users[0]}")
+            raise FakeEngineError("volume_in_use", f"volume is in use by {users[0]}")
         self.volumes.pop(name, None)
 
     def create_instance(self, launch: dict[str, Any]) -> None:
         if launch["name"] in self.instances:
-            raise taken(launch["name"])
+            raise name_taken_error(launch["name"])
         self.check_image_and_network(launch)
         labels = {**launch["own_labels"], **launch["labels"]}
         self.volumes.setdefault(launch["volume"], Volume(launch["volume"], labels))
@@ -198,7 +200,7 @@ class Engine(Releases):
         for address, port in instance.ports.values():
             if port in held:
                 words = f"{address}:{port}: port is already allocated"
-                raise RefusalError("port_in_use", words)
+                raise FakeEngineError("port_in_use", words)
         self.check_address(instance)
         self.run(instance)
 
@@ -234,13 +236,13 @@ class Engine(Releases):
             self.end(instance, why["lines"], why["exit_code"])
             return
         instance.lines.append('{"level":"info","msg":"starting an etcd server"}')
-        instance.is_proxy = flags_of(instance.flags).get("proxy") == "on"
+        instance.is_proxy = parse_flags(instance.flags).get("proxy") == "on"
         self.meet()
 
     def write(self, endpoint: str) -> int:
         instance = self.at(endpoint)
         if instance is None:
-            raise RefusalError("unavailable", "connection refused")
+            raise FakeEngineError("unavailable", "connection refused")
         data = self.volumes[instance.volume].data
         data.revision += 1
         return data.revision
@@ -255,14 +257,14 @@ class Engine(Releases):
             return {"lines": [fatal(REMOVED)], "exit_code": 0}
         if volume.data is not None and (why := self.too_old(instance, volume.data)):
             return {"lines": [fatal(why)], "exit_code": 1}
-        if volume.data is not None or meets(instance.flags):
+        if volume.data is not None or uses_discovery(instance.flags):
             return None
         error = self._begin(instance, volume)
         return error and {"lines": [fatal(error)], "exit_code": 1}
 
     def _begin(self, instance: Instance, volume: Volume) -> str | None:
         """Give a member its first data; otherwise etcd's words why not."""
-        if flags_of(instance.flags).get("initial-cluster-state") == "existing":
+        if parse_flags(instance.flags).get("initial-cluster-state") == "existing":
             return self.join(instance)
         others = [data for _, data in self.running() if data is not None]
         data = bootstrap(instance.flags)
@@ -303,7 +305,7 @@ class Engine(Releases):
         return None
 
 
-def _told(data: Data, revision: int = 0) -> dict[str, int]:
+def _data_state(data: Data, revision: int = 0) -> dict[str, int]:
     return {
         "revision": data.revision,
         "keys": data.revision - 1,
@@ -312,7 +314,7 @@ def _told(data: Data, revision: int = 0) -> dict[str, int]:
     }
 
 
-def _seen(instance: Instance) -> dict[str, Any]:
+def _describe_instance(instance: Instance) -> dict[str, Any]:
     return {
         "id": instance.id,
         "name": instance.name,

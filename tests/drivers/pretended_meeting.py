@@ -7,20 +7,20 @@ from urllib.parse import urlsplit
 from clusters.core.identity import as_hex, member_id
 from tests.drivers.pretended_members import (
     already_bootstrapped,
-    data_of,
+    build_data,
     fatal,
-    flags_of,
+    parse_flags,
 )
 from tests.drivers.pretended_registry import VERSION, Registry, Token
-from tests.drivers.pretended_services import Services
-from tests.drivers.pretended_things import Instance, RefusalError
+from tests.drivers.pretended_services import ServiceLayer
+from tests.drivers.pretended_things import FakeEngineError, Instance
 
-_WAYS = ("discovery", "discovery-token", "discovery-srv", "proxy")
-_USED = (
+_DISCOVERY_FLAGS = ("discovery", "discovery-token", "discovery-srv", "proxy")
+_TOKEN_USED_LINES = (
     "failed to bootstrap; discovery token was already used",
     "do not reuse discovery token; generate a new one to bootstrap a cluster",
 )
-_TWICE = (
+_DUPLICATE_LINES = (
     "member has been registered with discovery service",
     "but could not find valid cluster configuration",
     "check data dir if previous bootstrap succeeded",
@@ -28,13 +28,13 @@ _TWICE = (
 )
 
 
-def meets(flags: list[str]) -> bool:
+def uses_discovery(flags: list[str]) -> bool:
     """Whether such a member asks others whom it belongs to."""
-    given = flags_of(flags)
-    return any(way in given for way in _WAYS)
+    given = parse_flags(flags)
+    return any(way in given for way in _DISCOVERY_FLAGS)
 
 
-class Meeting(Services):
+class DiscoveryLayer(ServiceLayer):
     """Members that wait for one another. Nothing moves but when somebody looks."""
 
     def __init__(self) -> None:
@@ -56,7 +56,7 @@ class Meeting(Services):
         found = self.registry.token(path)
         if found is not None and found.size not in {None, size}:
             words = f"the token has the size {found.size}"
-            raise RefusalError("token_has_other_size", words)
+            raise FakeEngineError("token_has_other_size", words)
         self.registry.write_size(path, size)
 
     def registry_forget(self, path: str) -> None:
@@ -69,7 +69,7 @@ class Meeting(Services):
 
     def _check_store(self) -> None:
         if self.registry.stopped:
-            raise RefusalError("store_unreachable", "connection refused")
+            raise FakeEngineError("store_unreachable", "connection refused")
 
     # What members do
 
@@ -89,14 +89,14 @@ class Meeting(Services):
         volume = self.volumes.get(instance.volume)
         is_new = volume is not None and volume.data is None
         runs = instance.state == "running" and not instance.is_proxy
-        return runs and is_new and meets(instance.flags)
+        return runs and is_new and uses_discovery(instance.flags)
 
     def _step(self, instance: Instance) -> None:
-        given = flags_of(instance.flags)
+        given = parse_flags(instance.flags)
         if "discovery-srv" in given:
             self._by_records(instance, given)
         elif not self._reaches_store(instance, given):
-            _say(instance, "retry connecting to discovery service")
+            _log(instance, "retry connecting to discovery service")
         else:
             self._by_registry(instance, given)
 
@@ -119,12 +119,12 @@ class Meeting(Services):
         urls = given.get("initial-advertise-peer-urls", "").split(",")
         mine = as_hex(member_id(urls, token))
         found = self.registry.token(token) or Token()
-        why = _refusal(found, mine, given, instance)
+        why = _registration_error(found, mine, given, instance)
         if why == "discovery: cluster is full" and _falls_back(given, instance.version):
             instance.is_proxy = True
-            _say(instance, "discovery cluster is full, falling back to proxy")
+            _log(instance, "discovery cluster is full, falling back to proxy")
         elif why is not None:
-            told = _TWICE if "duplicate id" in why else _USED
+            told = _DUPLICATE_LINES if "duplicate id" in why else _TOKEN_USED_LINES
             lines = [json.dumps({"level": "warn", "msg": msg}) for msg in told]
             error = f"failed to join discovery cluster ({why})"
             self.end(instance, [*lines, fatal(error)])
@@ -138,10 +138,10 @@ class Meeting(Services):
     ) -> None:
         size = int(found.size or "")
         if len(found.registered) < size:
-            _say(instance, _waiting(given, len(found.registered), size))
+            _log(instance, _waiting_message(given, len(found.registered), size))
             return
         first = list(found.registered.values())[:size]
-        data = data_of(given, dict(first), token)
+        data = build_data(given, dict(first), token)
         others = [v.data for v in self.volumes.values() if v.data is not None]
         if error := already_bootstrapped(data, others):
             self.end(instance, [fatal(error)])
@@ -172,10 +172,10 @@ class Meeting(Services):
             return
         initial = {given["name"] if n == local else n: u for n, u in initial.items()}
         token = given.get("initial-cluster-token", "etcd-cluster")
-        self.volumes[instance.volume].data = data_of(given, initial, token)
+        self.volumes[instance.volume].data = build_data(given, initial, token)
 
 
-def _refusal(
+def _registration_error(
     found: Token, mine: str, given: dict[str, str], instance: Instance
 ) -> str | None:
     """In etcd's own words; v2 and v3 do not say the same."""
@@ -198,13 +198,13 @@ def _falls_back(given: dict[str, str], version: str) -> bool:
     return is_old and given.get("discovery-fallback", "proxy") == "proxy"
 
 
-def _waiting(given: dict[str, str], count: int, size: int) -> str:
+def _waiting_message(given: dict[str, str], count: int, size: int) -> str:
     of_v2 = "found peers from discovery server; waiting for more"
     of_v3 = "waiting for peers from discovery service"
     return f"{of_v2 if 'discovery' in given else of_v3} ({count} of {size})"
 
 
-def _say(instance: Instance, message: str) -> None:
+def _log(instance: Instance, message: str) -> None:
     line = json.dumps({"level": "info", "msg": message})
     if instance.lines[-1:] != [line]:
         instance.lines.append(line)

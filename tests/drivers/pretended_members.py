@@ -6,18 +6,18 @@ from typing import Any
 
 from clusters.core.identity import cluster_id, member_id
 from clusters.core.topology import quorum
-from tests.drivers.pretended_things import Data, Instance, RefusalError, Volume
+from tests.drivers.pretended_things import Data, FakeEngineError, Instance, Volume
 
 DB_SIZE = 20480
 
 
-def flags_of(flags: list[str]) -> dict[str, str]:
+def parse_flags(flags: list[str]) -> dict[str, str]:
     return dict(flag.removeprefix("--").partition("=")[::2] for flag in flags)
 
 
 def bootstrap(flags: list[str]) -> Data | str:
     """The data of a first start, or etcd's own words why there is none."""
-    given = flags_of(flags)
+    given = parse_flags(flags)
     name, initial = given.get("name", "default"), {}
     for entry in given.get("initial-cluster", "").split(","):
         peer, _, url = entry.partition("=")
@@ -27,27 +27,29 @@ def bootstrap(flags: list[str]) -> Data | str:
             f'couldn\'t find local name "{name}" in the initial cluster configuration'
         )
     token = given.get("initial-cluster-token", "etcd-cluster")
-    return data_of(given, initial, token)
+    return build_data(given, initial, token)
 
 
-def copied(data: Data) -> str:
+def dump_snapshot(data: Data) -> str:
     """A snapshot of it, without the checksum."""
     known = (data.revision, data.compacted, data.other_hash, data.users)
     return json.dumps(known).encode().hex()
 
 
-def restored(flags: list[str], copy: str) -> Data:
+def restore_snapshot(flags: list[str], copy: str) -> Data:
     """What etcd's tool makes of a snapshot; the last 32 bytes are its checksum."""
     content, trailer = bytes.fromhex(copy)[:-32], bytes.fromhex(copy)[-32:]
     if hashlib.sha256(content).digest() != trailer:
-        raise RefusalError("restore_failed", "expected another sha256")
+        raise FakeEngineError("restore_failed", "expected another sha256")
     data = bootstrap(flags)
     assert isinstance(data, Data), data
     data.revision, data.compacted, data.other_hash, data.users = json.loads(content)
     return data
 
 
-def data_of(given: dict[str, str], initial: dict[str, list[str]], token: str) -> Data:
+def build_data(
+    given: dict[str, str], initial: dict[str, list[str]], token: str
+) -> Data:
     """What a member writes down once it knows every other."""
     name = given.get("name", "default")
     ids = {peer: member_id(urls, token) for peer, urls in initial.items()}
@@ -73,7 +75,7 @@ def already_bootstrapped(data: Data, others: list[Data]) -> str | None:
     return words if known else None
 
 
-def settle(running: list[tuple[Instance, Data]], since: float, now: float) -> None:
+def mark_formed(running: list[tuple[Instance, Data]], since: float, now: float) -> None:
     """Members that make a quorum for long enough have formed their cluster."""
     for instance, data in running:
         peers = peers_of(instance, data, running)
@@ -127,7 +129,7 @@ def report(
         "raft_index": revision,
         "revision": data.revision,
         "alarms": data.alarms,
-        "members": listed(data, volumes),
+        "members": list_members(data, volumes),
     }
 
 
@@ -136,7 +138,7 @@ def leader_of(data: Data, peers: list[tuple[Instance, Data]]) -> int:
     return data.leader if data.leader in ids else min(ids)
 
 
-def listed(data: Data, volumes: dict[str, Volume]) -> list[dict[str, Any]]:
+def list_members(data: Data, volumes: dict[str, Volume]) -> list[dict[str, Any]]:
     """The member list; whoever has not started has no name."""
     started = {
         volume.data.member_id: volume.data

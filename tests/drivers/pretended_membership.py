@@ -5,29 +5,35 @@ from typing import Any
 
 from clusters.core.identity import member_id
 from clusters.core.topology import quorum
-from tests.drivers.pretended_meeting import Meeting
-from tests.drivers.pretended_members import copied, fatal, flags_of, listed, peers_of
-from tests.drivers.pretended_things import Data, Instance, RefusalError
+from tests.drivers.pretended_meeting import DiscoveryLayer
+from tests.drivers.pretended_members import (
+    dump_snapshot,
+    fatal,
+    list_members,
+    parse_flags,
+    peers_of,
+)
+from tests.drivers.pretended_things import Data, FakeEngineError, Instance
 
 REMOVED = "the member has been permanently removed from the cluster"
-SEALED = "could not retrieve cluster information from the given URLs"
+NO_CLUSTER_INFO = "could not retrieve cluster information from the given URLs"
 
 
-class Membership(Meeting):
+class MembershipLayer(DiscoveryLayer):
     """etcd's calls about members, and the start of who joins."""
 
     def member_list(self, endpoint: str) -> list[dict[str, Any]]:
-        return listed(self._asked(endpoint), self.volumes)
+        return list_members(self._asked(endpoint), self.volumes)
 
     def member_add(self, url: str, endpoint: str) -> None:
         data = self._asked(endpoint)
         if [url] in data.initial.values():
-            raise RefusalError("members_changing", "Peer URLs already exists")
+            raise FakeEngineError("members_changing", "Peer URLs already exists")
         if data.learners:
             words = "too many learner members in cluster"
-            raise RefusalError("members_changing", words)
+            raise FakeEngineError("members_changing", words)
         if len(self._voting(data)) < len(data.initial):
-            raise RefusalError("members_unavailable", "unhealthy cluster")
+            raise FakeEngineError("members_unavailable", "unhealthy cluster")
         new = member_id([url], secrets.token_hex(8))
         for one in self._all_data(data):
             one.initial[f"{new:x}"] = [url]
@@ -49,17 +55,17 @@ class Membership(Meeting):
         _name(data, identity)
         if identity not in data.learners:
             words = "can only promote a learner member"
-            raise RefusalError("members_changing", words)
+            raise FakeEngineError("members_changing", words)
         if identity not in {one.member_id for _, one in self.running()}:
             words = "can only promote a learner member which is in sync with leader"
-            raise RefusalError("members_changing", words)
+            raise FakeEngineError("members_changing", words)
         for one in self._all_data(data):
             one.learners.discard(identity)
 
     def move_leader(self, identity: int, endpoint: str) -> None:
         data = self._asked(endpoint)
         if identity not in {one.member_id for _, one in self.running()}:
-            raise RefusalError("members_unavailable", "request timed out")
+            raise FakeEngineError("members_unavailable", "request timed out")
         for one in self._all_data(data):
             one.leader = identity
 
@@ -67,7 +73,7 @@ class Membership(Meeting):
         data = self._asked(endpoint)
         if revision <= data.compacted:
             words = "required revision has been compacted"
-            raise RefusalError("compacted", words)
+            raise FakeEngineError("compacted", words)
         for one in self._all_data(data):
             one.compacted = revision
 
@@ -84,21 +90,21 @@ class Membership(Meeting):
         return revision - 1
 
     def member_copy(self, endpoint: str) -> str:
-        return copied(self._known(endpoint))
+        return dump_snapshot(self._known(endpoint))
 
     def member_login(self, user: str, password: str, endpoint: str) -> None:
         users = self._asked(endpoint).users
         if not users:
-            raise RefusalError("login_not_wanted", "authentication is not enabled")
+            raise FakeEngineError("login_not_wanted", "authentication is not enabled")
         if users.get(user) != password:
-            raise RefusalError("login_refused", "invalid user ID or password")
+            raise FakeEngineError("login_refused", "invalid user ID or password")
 
     def member_alarms(self, endpoint: str) -> list[int]:
         return self._asked(endpoint).alarmed
 
     def member_test_write(self, endpoint: str) -> None:
         if self._asked(endpoint).alarmed:
-            raise RefusalError("maintenance_refused", "database space exceeded")
+            raise FakeEngineError("maintenance_refused", "database space exceeded")
 
     def disarm(self, identity: int, endpoint: str) -> None:
         for one in self._all_data(self._asked(endpoint)):
@@ -106,11 +112,11 @@ class Membership(Meeting):
 
     def join(self, instance: Instance) -> str | None:
         """Give a member that was added its data; otherwise etcd's words why not."""
-        given = flags_of(instance.flags)
+        given = parse_flags(instance.flags)
         urls = given["initial-advertise-peer-urls"].split(",")
         told = given["initial-cluster"].split(",")
         if told == [f"{instance.member}={urls[0]}"]:
-            return SEALED
+            return NO_CLUSTER_INFO
         for other, data in self.running():
             is_reached = other.network == instance.network and data.formed
             if not is_reached or urls not in data.initial.values():
@@ -134,7 +140,7 @@ class Membership(Meeting):
                 revision=data.revision,
             )
             return None
-        return SEALED
+        return NO_CLUSTER_INFO
 
     def running(self) -> list[tuple[Instance, Data]]:
         """The members that run and have data."""
@@ -148,10 +154,12 @@ class Membership(Meeting):
         instance = self.at(endpoint)
         data = instance and self.volumes[instance.volume].data
         if data is None or data.member_id in data.learners:
-            raise RefusalError("members_unavailable", "rpc not supported for learner")
+            raise FakeEngineError(
+                "members_unavailable", "rpc not supported for learner"
+            )
         voters = len(data.initial) - len(data.learners)
         if len(self._voting(data)) < quorum(voters):
-            raise RefusalError("members_unavailable", "request timed out")
+            raise FakeEngineError("members_unavailable", "request timed out")
         return data
 
     def _known(self, endpoint: str) -> Data:
@@ -159,7 +167,7 @@ class Membership(Meeting):
         instance = self.at(endpoint)
         data = instance and self.volumes[instance.volume].data
         if data is None:
-            raise RefusalError("member_down", "connection refused")
+            raise FakeEngineError("member_down", "connection refused")
         return data
 
     def _voting(self, data: Data) -> list[Instance]:
@@ -176,5 +184,5 @@ class Membership(Meeting):
 def _name(data: Data, identity: int) -> str:
     found = [name for name, known in data.ids.items() if known == identity]
     if not found:
-        raise RefusalError("members_changing", "member not found")
+        raise FakeEngineError("members_changing", "member not found")
     return found[0]

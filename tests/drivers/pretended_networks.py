@@ -5,20 +5,20 @@ import ipaddress
 import secrets
 from typing import Any
 
-from tests.drivers.pretended_things import Instance, Network, RefusalError, Volume
+from tests.drivers.pretended_things import FakeEngineError, Instance, Network, Volume
 
 DISK_FREE = 50 * 1024**3
-PRESENT = (
+PRELOADED_IMAGES = (
     *(f"quay.io/coreos/etcd:v{v}" for v in ("3.5.36", "3.6.17", "3.7.4")),
     "coredns/coredns:1.15.0",
 )
 
 
-class Networks:
+class NetworkLayer:
     """The things of the engine, and who is on which network."""
 
     def __init__(self) -> None:
-        self.images = dict.fromkeys(PRESENT, "")
+        self.images = dict.fromkeys(PRELOADED_IMAGES, "")
         self.networks: dict[str, Network] = {}
         self.volumes: dict[str, Volume] = {}
         self.instances: dict[str, Instance] = {}
@@ -73,7 +73,7 @@ class Networks:
         self, name: str, labels: dict[str, str], subnet: str = ""
     ) -> None:
         if name in self.networks:
-            raise taken(name)
+            raise name_taken_error(name)
         new = Network(secrets.token_hex(32), name, labels, is_chosen=bool(subnet))
         new.subnet = self._checked(subnet) if subnet else self._free_subnet()
         self.networks[name] = new
@@ -85,7 +85,9 @@ class Networks:
         users = [i.name for i in self.instances.values() if network.name in i.networks]
         users += network.strangers.values()
         if users or self.is_inside(network.name):
-            raise RefusalError("network_in_use", f"{network.name} has active endpoints")
+            raise FakeEngineError(
+                "network_in_use", f"{network.name} has active endpoints"
+            )
         del self.networks[network.name]
 
     def join_network(self, network: str) -> None:
@@ -105,7 +107,7 @@ class Networks:
             instance.others[network] = list(aliases)
         elif missing := set(aliases) - set(instance.names_on(network)):
             words = f"{instance.name} is on {network}, but not as {sorted(missing)}"
-            raise RefusalError("alias_missing", words)
+            raise FakeEngineError("alias_missing", words)
 
     def disconnect_instance(self, instance_id: str, network: str) -> None:
         instance = self.by_id(instance_id)
@@ -124,12 +126,14 @@ class Networks:
     def wanted(self, instance_id: str) -> Instance:
         instance = self.by_id(instance_id)
         if instance is None:
-            raise RefusalError("instance_missing", f"no such container: {instance_id}")
+            raise FakeEngineError(
+                "instance_missing", f"no such container: {instance_id}"
+            )
         return instance
 
     def check_network(self, name: str) -> None:
         if name not in self.networks:
-            raise RefusalError("network_missing", f"network {name} not found")
+            raise FakeEngineError("network_missing", f"network {name} not found")
 
     def check_image_and_network(self, asked: dict[str, Any]) -> None:
         """The image and the network of what is to be made."""
@@ -137,7 +141,7 @@ class Networks:
         seen = [self.find_image(reference) for reference in self.images]
         known = {s[key] for s in seen if s for key in ("id", "reference", "pinned")}
         if asked["image"] not in known:
-            raise RefusalError("image_not_found", f"no such image: {asked['image']}")
+            raise FakeEngineError("image_not_found", f"no such image: {asked['image']}")
 
     def check_address(self, instance: Instance) -> None:
         """A fixed address can be had on a network whose subnet was chosen, once."""
@@ -148,11 +152,11 @@ class Networks:
         is_inside = ipaddress.ip_address(instance.address) in subnet
         if not (network.is_chosen and is_inside):
             words = f"no configured subnet contains IP address {instance.address}"
-            raise RefusalError("address_not_on_network", words)
+            raise FakeEngineError("address_not_on_network", words)
         for other in self.instances.values():
             same = other.network == network.name and other.address == instance.address
             if same and other is not instance and other.state == "running":
-                raise RefusalError("address_taken", "Address already in use")
+                raise FakeEngineError("address_taken", "Address already in use")
 
     def address_on(self, network: str, instance: Instance) -> str:
         if network == instance.network and instance.address:
@@ -164,9 +168,9 @@ class Networks:
         try:
             wanted = ipaddress.ip_network(subnet)
         except ValueError as error:
-            raise RefusalError("subnet_invalid", str(error)) from error
+            raise FakeEngineError("subnet_invalid", str(error)) from error
         if any(wanted.overlaps(ipaddress.ip_network(s)) for s in self.subnets()):
-            raise RefusalError("subnet_taken", "Pool overlaps with other one")
+            raise FakeEngineError("subnet_taken", "Pool overlaps with other one")
         return subnet
 
     def _free_subnet(self) -> str:
@@ -175,5 +179,5 @@ class Networks:
         return next(pool for pool in pools if pool not in others)
 
 
-def taken(name: str) -> RefusalError:
-    return RefusalError("name_taken", f"the name {name} is already in use")
+def name_taken_error(name: str) -> FakeEngineError:
+    return FakeEngineError("name_taken", f"the name {name} is already in use")

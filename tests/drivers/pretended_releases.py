@@ -1,18 +1,18 @@
 """How members of a pretended cluster agree on a release, and who may start."""
 
 from clusters.core.releases import Version
-from tests.drivers.pretended_membership import Membership
-from tests.drivers.pretended_things import Data, Instance, RefusalError
+from tests.drivers.pretended_membership import MembershipLayer
+from tests.drivers.pretended_things import Data, FakeEngineError, Instance
 
 TOO_OLD = "invalid downgrade; server version is lower than determined cluster version"
 
 
-def line_of(written: str) -> str:
+def get_minor_version(written: str) -> str:
     version = Version.parse(written) or Version(0, 0, 0)
     return f"{version.major}.{version.minor}"
 
 
-class Releases(Membership):
+class VersionLayer(MembershipLayer):
     """etcd's calls about releases."""
 
     def member_releases(self, endpoint: str) -> dict[str, str]:
@@ -30,7 +30,7 @@ class Releases(Membership):
         self.agree(data)
         major, minor = map(int, data.cluster_version.split("."))
         if line and line != f"{major}.{minor - 1}":
-            raise RefusalError(
+            raise FakeEngineError(
                 "maintenance_refused", "invalid downgrade target version"
             )
         for one in self._all_data(data):
@@ -39,14 +39,14 @@ class Releases(Membership):
 
     def too_old(self, instance: Instance, data: Data) -> str | None:
         """Why a release may not start with this data."""
-        mine, works_as = line_of(instance.version), data.cluster_version
+        mine, works_as = get_minor_version(instance.version), data.cluster_version
         return TOO_OLD if works_as and mine < works_as else None
 
     def _one(self, endpoint: str) -> tuple[Instance, Data]:
         instance = self.at(endpoint)
         data = instance and self.volumes[instance.volume].data
         if instance is None or data is None:
-            raise RefusalError("unavailable", "connection refused")
+            raise FakeEngineError("unavailable", "connection refused")
         return instance, data
 
     def agree(self, data: Data) -> None:
@@ -54,7 +54,7 @@ class Releases(Membership):
         there = [i for i, one in self.running() if one.cluster_id == data.cluster_id]
         if len(there) < len(data.initial):
             return
-        oldest = min(line_of(instance.version) for instance in there)
+        oldest = min(get_minor_version(instance.version) for instance in there)
         if data.downgrade_target == oldest:
             for one in self._all_data(data):
                 one.downgrade_target = ""

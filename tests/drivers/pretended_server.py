@@ -7,9 +7,9 @@ from copy import deepcopy
 from pathlib import Path
 from typing import Any
 
-from tests.drivers.pretence import LostAnswerError, Pretence
+from tests.drivers.pretence import Dispatcher, LostResponseError
 from tests.drivers.pretended_control import Control
-from tests.drivers.pretended_things import RefusalError
+from tests.drivers.pretended_things import FakeEngineError
 
 
 class Server(socketserver.ThreadingUnixStreamServer):
@@ -27,7 +27,7 @@ class Server(socketserver.ThreadingUnixStreamServer):
         """What still hangs in the world before is let go, and changes that one."""
         if hasattr(self, "control"):
             self.control.let_go()
-        self.pretence = Pretence()
+        self.pretence = Dispatcher()
         self.control = Control(self.pretence)
 
     def keep(self, name: str) -> None:
@@ -54,10 +54,10 @@ class Handler(socketserver.StreamRequestHandler):
             return
         asked = json.loads(line)
         # The caller may have been killed while it waited: what is done stays done.
-        with suppress(LostAnswerError, BrokenPipeError, ConnectionResetError):
+        with suppress(LostResponseError, BrokenPipeError, ConnectionResetError):
             try:
                 self._answer({"ok": self._reply(asked)})
-            except RefusalError as no:
+            except FakeEngineError as no:
                 self._answer({"no": str(no), "code": no.code})
 
     def _reply(self, asked: dict[str, Any]) -> Any:

@@ -3,13 +3,13 @@
 import secrets
 from typing import Any
 
-from tests.drivers.pretended_networks import Networks, taken
-from tests.drivers.pretended_things import Instance, RefusalError
+from tests.drivers.pretended_networks import NetworkLayer, name_taken_error
+from tests.drivers.pretended_things import FakeEngineError, Instance
 
 FIRST_PORT = 49152
 
 
-class Services(Networks):
+class ServiceLayer(NetworkLayer):
     """Name servers: those that run here, and those of others."""
 
     def __init__(self) -> None:
@@ -19,7 +19,7 @@ class Services(Networks):
 
     def create_service(self, service: dict[str, Any]) -> None:
         if service["name"] in self.instances:
-            raise taken(service["name"])
+            raise name_taken_error(service["name"])
         self.check_image_and_network(service)
         self._next_port += 1
         self.instances[service["name"]] = Instance(
@@ -53,7 +53,7 @@ class Services(Networks):
         """All records of a name server, as lines of a zone file."""
         lines = self.records_at(server)
         if lines is None:
-            raise RefusalError("dns_unreachable", f"{server} does not answer")
+            raise FakeEngineError("dns_unreachable", f"{server} does not answer")
         return lines
 
     def records_at(self, server: str) -> list[str] | None:

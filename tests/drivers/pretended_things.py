@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 
 
-class RefusalError(Exception):
+class FakeEngineError(Exception):
     """The engine says no."""
 
     def __init__(self, code: str, words: str) -> None:

@@ -16,12 +16,12 @@ from clusters.drivers.base import (
     ServiceDriver,
     networks_of,
 )
-from tests.drivers.place import INSTALLATION, by_address, on_a_kind_of_host, until
+from tests.drivers.place import INSTALLATION, by_address, by_host_kind, until
 from tests.ports import free_port
 
-pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
+pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
-NOBODY = "f" * 64
+UNKNOWN_ID = "f" * 64
 
 
 def test_optional_protocols_match_the_capabilities_of_the_host(place):
@@ -31,7 +31,7 @@ def test_optional_protocols_match_the_capabilities_of_the_host(place):
     assert isinstance(driver, RestartDriver) == can.restarts_members
 
 
-def test_looking_for_what_is_not_there_finds_nothing(site, member):
+def test_lookups_of_missing_objects_return_nothing(site, member):
     driver = site.driver
     assert driver.find_instance(site.spec.instance(member)) is None
     assert driver.find_volume(site.spec.volume(member)) is None
@@ -47,7 +47,7 @@ def test_looking_for_what_is_not_there_finds_nothing(site, member):
     assert driver.busy_ports("127.0.0.1", ports) == {}
 
 
-def test_a_host_that_can_be_used_says_with_what(site):
+def test_usable_host_reports_its_engine_and_versions(site):
     facts = site.driver.facts()
     assert facts.usable, str(facts.reason)
     assert site.spec.version in facts.versions
@@ -55,14 +55,14 @@ def test_a_host_that_can_be_used_says_with_what(site):
     assert facts.disk_free is None or facts.disk_free > 0
 
 
-def test_the_image_or_binary_of_a_version_is_found_and_pinned(site):
+def test_image_or_binary_is_found_and_pinned(site):
     seen = site.driver.find_image(site.place.image or site.spec.version)
     assert seen is not None
     assert seen.id
     assert seen.pinned
 
 
-def test_what_was_created_is_seen_with_labels_and_an_id_and_not_running(site, member):
+def test_created_instance_has_labels_and_is_not_running(site, member):
     site.make(member)
     seen = site.driver.find_instance(site.spec.instance(member))
     assert seen is not None
@@ -77,7 +77,7 @@ def test_what_was_created_is_seen_with_labels_and_an_id_and_not_running(site, me
     assert volume.belongs_to(INSTALLATION, site.spec.name)
 
 
-def test_an_instance_whose_name_is_taken_is_refused_and_the_first_stays(site, member):
+def test_duplicate_instance_name_is_rejected(site, member):
     first = site.make(member)
     with pytest.raises(BackendError) as refusal:
         site.driver.create_instance(site.launch(member, labels={"whose": "another"}))
@@ -89,7 +89,7 @@ def test_an_instance_whose_name_is_taken_is_refused_and_the_first_stays(site, me
     assert "whose" not in seen.labels
 
 
-def test_a_volume_created_twice_stays_the_first(site, member):
+def test_creating_a_volume_twice_keeps_the_first(site, member):
     name = site.spec.volume(member)
     site.driver.create_volume(name, site.labels)
     with suppress(BackendError):  # an engine may take it for done
@@ -99,7 +99,7 @@ def test_a_volume_created_twice_stays_the_first(site, member):
     assert seen.labels == site.labels
 
 
-def test_starting_twice_leaves_one_that_runs_since_the_same_time(site, member):
+def test_starting_twice_does_not_restart(site, member):
     site.make(member)
     site.start(member)
     first = site.driver.find_instance(site.spec.instance(member))
@@ -111,20 +111,20 @@ def test_starting_twice_leaves_one_that_runs_since_the_same_time(site, member):
     assert first.started_at == second.started_at != ""
 
 
-def test_starting_what_is_not_there_is_refused(site):
+def test_starting_a_missing_instance_fails(site):
     with pytest.raises(BackendError) as refusal:
-        site.driver.start_instance(NOBODY)
+        site.driver.start_instance(UNKNOWN_ID)
     assert refusal.value.code == "instance_missing"
 
 
-def test_removing_what_is_not_there_is_no_error(site, member):
-    site.driver.remove_instance(NOBODY)
+def test_removing_missing_objects_succeeds(site, member):
+    site.driver.remove_instance(UNKNOWN_ID)
     site.driver.remove_volume(site.spec.volume(member))
     if site.place.in_containers:
-        site.driver.remove_network(NOBODY)
+        site.driver.remove_network(UNKNOWN_ID)
 
 
-def test_removing_twice_is_no_error(site, member):
+def test_removing_twice_succeeds(site, member):
     instance_id = site.make(member)
     site.start(member)
     site.driver.remove_instance(instance_id)
@@ -135,7 +135,7 @@ def test_removing_twice_is_no_error(site, member):
     assert site.driver.find_volume(site.spec.volume(member)) is None
 
 
-def test_a_running_member_is_found_and_ended_by_a_new_driver(site, member):
+def test_new_driver_finds_and_removes_a_running_member(site, member):
     site.make(member)
     site.start(member)
     site.await_service(member)
@@ -149,9 +149,7 @@ def test_a_running_member_is_found_and_ended_by_a_new_driver(site, member):
     assert not site.etcd.probe(member.name, 0.3).reachable
 
 
-def test_ports_of_a_running_member_are_busy_with_its_name_and_free_after_it(
-    site, member
-):
+def test_member_ports_are_busy_until_it_is_removed(site, member):
     ports = [member.client_port, member.peer_port]
     site.make(member)
     site.start(member)
@@ -165,7 +163,7 @@ def test_ports_of_a_running_member_are_busy_with_its_name_and_free_after_it(
     )
 
 
-def test_a_port_that_a_stranger_holds_is_busy(site, request):
+def test_port_of_a_foreign_process_is_busy(site, request):
     port = free_port()
     if site.place.kind == HostKind.MEMORY:
         request.getfixturevalue("world").take_port(port)
@@ -175,7 +173,7 @@ def test_a_port_that_a_stranger_holds_is_busy(site, request):
     assert port in site.driver.busy_ports("127.0.0.1", [port])
 
 
-def test_an_exited_member_shows_its_exit_code_and_its_last_lines(site, member):
+def test_exited_member_reports_exit_code_and_log(site, member):
     flags = [f for f in site.launch(member).flags if "--name=" not in f]
     site.make(member, flags=("--name=stranger", *flags))
     site.start(member)
@@ -187,7 +185,7 @@ def test_an_exited_member_shows_its_exit_code_and_its_last_lines(site, member):
     assert found.code == "name_not_in_initial_cluster"
 
 
-def test_a_cluster_of_three_forms_with_the_predicted_identities(site_of):
+def test_cluster_forms_with_the_predicted_ids(site_of):
     site = site_of(3)
     reports = site.build()
     spec = site.spec
@@ -203,7 +201,7 @@ def test_a_cluster_of_three_forms_with_the_predicted_identities(site_of):
     assert peers == {predicted[m.name]: (spec.peer_url(m),) for m in spec.members}
 
 
-def test_removing_a_member_keeps_its_data_and_a_new_one_goes_on_with_it(site, member):
+def test_recreated_member_keeps_its_data(site, member):
     site.make(member)
     site.start(member)
     before = site.await_service(member)
@@ -219,7 +217,7 @@ def test_removing_a_member_keeps_its_data_and_a_new_one_goes_on_with_it(site, me
     assert after.revision == revision
 
 
-def test_a_volume_in_use_can_not_be_removed(site, member):
+def test_volume_in_use_cannot_be_removed(site, member):
     site.make(member)
     with pytest.raises(BackendError) as refusal:
         site.driver.remove_volume(site.spec.volume(member))
@@ -227,7 +225,7 @@ def test_a_volume_in_use_can_not_be_removed(site, member):
     assert site.driver.find_volume(site.spec.volume(member)) is not None
 
 
-def test_the_labels_of_others_are_visible_so_that_they_can_be_refused(site, member):
+def test_labels_of_other_installations_are_visible(site, member):
     theirs = site.labels | {f"{LABEL}.installation": "another-panel"}
     site.driver.create_volume(site.spec.volume(member), theirs)
     site.driver.create_instance(
@@ -283,9 +281,7 @@ def test_all_volumes_and_networks_of_an_installation_are_listed(site_of):
     assert networks == ({network.name} if network else set())
 
 
-def test_whether_a_member_has_written_data_is_seen_also_when_it_does_not_run(
-    site, member
-):
+def test_holds_data_works_for_a_stopped_member(site, member):
     site.make(member)
     assert not site.driver.holds_data(site.id_of(member))
     site.start(member)
@@ -295,7 +291,7 @@ def test_whether_a_member_has_written_data_is_seen_also_when_it_does_not_run(
     assert site.driver.holds_data(site.id_of(member))
 
 
-def test_a_member_may_be_told_to_restart_by_itself(site, member):
+def test_restart_policy_can_be_set(site, member):
     site.make(member)
     site.start(member)
     if not site.spec.capabilities.restarts_members:
@@ -307,7 +303,7 @@ def test_a_member_may_be_told_to_restart_by_itself(site, member):
     assert seen.restart_policy == "unless-stopped"
 
 
-def test_a_stopped_member_stays_so_until_it_is_started(site, member):
+def test_stopped_member_stays_stopped_until_started(site, member):
     site.make(member)
     site.start(member)
     has_policy = site.spec.capabilities.restarts_members
@@ -325,22 +321,20 @@ def test_a_stopped_member_stays_so_until_it_is_started(site, member):
     assert seen.restart_policy in {"", "no"}
 
 
-def test_a_silent_port_is_reported_at_once_and_within_the_deadline(site):
+def test_probe_of_a_closed_port_reports_unreachable(site):
     report = site.place.connect(by_address).probe(f"127.0.0.1:{free_port()}", 0.5)
     assert not report.reachable
     assert not report.serves
     assert report.error
 
 
-def test_a_started_member_answers_its_peers(site, member):
+def test_started_member_responds_on_its_peer_port(site, member):
     site.make(member)
     site.start(member)
     assert site.etcd.await_peer_answer(member.name, 60.0)
 
 
-def test_a_network_is_seen_with_labels_and_the_names_on_it_until_it_is_removed(
-    site, member
-):
+def test_network_reports_labels_and_names_until_removed(site, member):
     if not site.place.in_containers:
         with pytest.raises(BackendError) as refusal:
             networks_of(site.driver)

@@ -11,20 +11,20 @@ from clusters.drivers.base import OfflineSnapshotSpec
 from clusters.drivers.restoring import STANDALONE_FLAGS
 from clusters.etcd.compat import etcdrpc, open_client
 from clusters.snapshots.reading import read_contents
-from tests.drivers.conftest import PLACES
-from tests.drivers.place import on_a_kind_of_host
-from tests.drivers.test_contract_restoring import never, restoring
+from tests.drivers.conftest import HOST_IDS
+from tests.drivers.place import by_host_kind
+from tests.drivers.test_contract_restoring import build_restore_request, never
 
 pytestmark = [
-    pytest.mark.sampled(rows=[on_a_kind_of_host]),
-    pytest.mark.parametrize("place", PLACES[1:], indirect=True),
+    pytest.mark.sampled(rows=[by_host_kind]),
+    pytest.mark.parametrize("place", HOST_IDS[1:], indirect=True),
 ]
 # Neither a shell nor etcdctl may read more into it.
 ROOT = EtcdLogin(user="root", password="a:b $c 'd'")
 WRONG = replace(ROOT, password="x")
 
 
-def turn_on(endpoint):
+def enable_authentication(endpoint):
     host, _, port = endpoint.rpartition(":")
     with open_client(host, int(port), 60.0) as client:
         auth = etcdrpc.AuthStub(client.channel)
@@ -41,11 +41,13 @@ def locked(site, member):
     site.start(member)
     site.await_service(member)
     revision = site.place.write(site.endpoint(member))
-    turn_on(site.endpoint(member))
+    enable_authentication(site.endpoint(member))
     return revision
 
 
-def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tmp_path):
+def test_verification_uses_the_credentials_in_the_snapshot(
+    site, member, locked, tmp_path
+):
     access = replace(site.access(member.name), credentials=Credentials(login=ROOT))
     etcd = site.place.connect(lambda _: access)
     etcd.try_login(member.name, ROOT)
@@ -53,7 +55,9 @@ def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tm
     with file.open("wb") as opened:
         opened.writelines(etcd.snapshots(member.name).copy(never))
     live = etcd.snapshots(member.name).hashed(locked)
-    asked = restoring(site, file, f"{site.spec.name}-trial", STANDALONE_FLAGS)
+    asked = build_restore_request(
+        site, file, f"{site.spec.name}-trial", STANDALONE_FLAGS
+    )
     told = site.driver.try_snapshot(replace(asked, login=ROOT), locked, never)
     assert (told.authentication, told.keys) == (True, 1)
     assert told.hash_kv == live.hash_kv
@@ -67,9 +71,7 @@ def test_a_snapshot_is_tried_with_the_login_of_its_time(site, member, locked, tm
         assert words in str(refusal.value)
 
 
-def test_a_member_that_is_left_is_read_without_credentials(
-    site, member, locked, tmp_path
-):
+def test_offline_snapshot_needs_no_credentials(site, member, locked, tmp_path):
     site.driver.stop_instance(site.id_of(member))
     asked = OfflineSnapshotSpec(
         volume=site.spec.volume(member),

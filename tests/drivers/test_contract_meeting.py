@@ -8,12 +8,12 @@ import pytest
 from clusters.core.errors import BackendError
 from clusters.drivers.base import networks_of
 from clusters.etcd.peers import probe_proxy
-from tests.drivers.place import address_in, by_address, on_a_kind_of_host
+from tests.drivers.place import address_in, by_address, by_host_kind
 from tests.ports import free_port
 
-pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
+pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
-NOBODY = "f" * 64
+UNKNOWN_ID = "f" * 64
 
 
 @pytest.fixture
@@ -29,21 +29,21 @@ def other(site):
     site.driver.remove_network(site.driver.find_network(name).id)
 
 
-def code_of(verb, *args):
+def get_error_code(verb, *args):
     with pytest.raises(BackendError) as refusal:
         verb(*args)
     assert str(refusal.value.text)
     return refusal.value.code
 
 
-def test_the_clock_of_a_host_is_compared_with_ours(site):
+def test_host_reports_its_clock_offset(site):
     assert abs(site.driver.facts().clock_ahead) < 60
 
 
-def test_a_network_has_the_subnet_that_was_chosen(chosen):
+def test_network_has_the_requested_subnet(chosen):
     driver, name = chosen.driver, chosen.spec.network_name
     if not chosen.place.in_containers:
-        assert code_of(networks_of, driver) == "unsupported_on_host"
+        assert get_error_code(networks_of, driver) == "unsupported_on_host"
         return
     assert driver.network_subnet("t-nowhere-net") == ""
     subnet = driver.network_subnet(name)
@@ -51,7 +51,7 @@ def test_a_network_has_the_subnet_that_was_chosen(chosen):
     assert subnet in driver.subnets()
 
 
-def test_a_network_of_no_chosen_subnet_has_one_as_well(site):
+def test_network_gets_a_subnet_by_default(site):
     if not site.place.in_containers:
         return
     subnet = site.driver.network_subnet(site.spec.network_name)
@@ -59,18 +59,23 @@ def test_a_network_of_no_chosen_subnet_has_one_as_well(site):
     assert subnet in site.driver.subnets()
 
 
-def test_a_subnet_that_overlaps_with_another_or_is_none_is_refused(chosen):
+def test_overlapping_or_invalid_subnet_is_rejected(chosen):
     if not chosen.place.in_containers:
         return
     driver, name = chosen.driver, f"{chosen.spec.network_name}-2"
     within = driver.network_subnet(chosen.spec.network_name).replace("/24", "/25")
-    assert code_of(driver.create_network, name, chosen.labels, within) == "subnet_taken"
+    assert (
+        get_error_code(driver.create_network, name, chosen.labels, within)
+        == "subnet_taken"
+    )
     for wrong in ("banana", "10.9.9.0/99"):
-        assert code_of(driver.create_network, name, {}, wrong) == "subnet_invalid"
+        assert (
+            get_error_code(driver.create_network, name, {}, wrong) == "subnet_invalid"
+        )
     assert driver.find_network(name) is None
 
 
-def test_a_member_is_found_at_its_address_under_each_of_its_names(chosen):
+def test_all_member_names_resolve_to_its_address(chosen):
     (member,) = chosen.spec.members
     driver, network = chosen.driver, chosen.spec.network_name
     address, named = address_in(chosen, 10), ("etcd1", "etcd1.ex.test")
@@ -87,7 +92,7 @@ def test_a_member_is_found_at_its_address_under_each_of_its_names(chosen):
     assert {taken[name] for name in names} == {chosen.spec.instance(member)}
 
 
-def test_a_member_without_a_fixed_address_has_one_too(site, member):
+def test_member_gets_an_address_by_default(site, member):
     if not site.place.in_containers:
         return
     site.make(member)
@@ -97,7 +102,7 @@ def test_a_member_without_a_fixed_address_has_one_too(site, member):
     assert site.driver.address_of(name, member.name).split(".")[:2] == beginning
 
 
-def test_a_fixed_address_that_the_network_can_not_give_is_refused(site, member):
+def test_fixed_address_outside_the_subnet_is_rejected(site, member):
     if not site.place.in_containers:
         return
 
@@ -106,18 +111,18 @@ def test_a_fixed_address_that_the_network_can_not_give_is_refused(site, member):
         site.make(member, address="10.254.1.9")
         site.start(member)
 
-    assert code_of(run) == "address_not_on_network"
+    assert get_error_code(run) == "address_not_on_network"
 
 
-def test_processes_can_not_be_given_name_servers(site, member):
+def test_process_host_rejects_name_servers(site, member):
     if site.place.in_containers:
         return
     site.driver.create_volume(site.spec.volume(member), site.labels)
     launch = site.launch(member, name_servers=("127.0.0.53",))
-    assert code_of(site.driver.create_instance, launch) == "unsupported_on_host"
+    assert get_error_code(site.driver.create_instance, launch) == "unsupported_on_host"
 
 
-def test_the_peer_port_is_published_unless_it_is_not_asked_for(site, member):
+def test_peer_port_is_not_published_if_disabled(site, member):
     if not site.place.in_containers:
         return
     site.make(member, publish_peer=False)
@@ -126,13 +131,11 @@ def test_the_peer_port_is_published_unless_it_is_not_asked_for(site, member):
     assert list(busy) == [member.client_port]
 
 
-def test_an_instance_joins_another_network_under_its_names_and_leaves_it(
-    site, member, other
-):
+def test_instance_joins_and_leaves_a_second_network(site, member, other):
     driver, instance = site.driver, site.spec.instance(member)
     known = site.make(member)
     if not site.place.in_containers:
-        assert code_of(networks_of, driver) == "unsupported_on_host"
+        assert get_error_code(networks_of, driver) == "unsupported_on_host"
         return
     site.start(member)
     for _ in range(2):
@@ -153,33 +156,34 @@ def test_an_instance_joins_another_network_under_its_names_and_leaves_it(
     assert driver.names_on_network(other) == {}
 
 
-def test_what_is_on_a_network_under_other_names_is_not_taken_off_it(
-    site, member, other
-):
+def test_reconnecting_with_other_aliases_is_rejected(site, member, other):
     if not site.place.in_containers:
         return
     known = site.make(member)
     site.driver.connect_instance(other, known, ("store",))
     verb = site.driver.connect_instance
-    assert code_of(verb, other, known, ("another",)) == "alias_missing"
+    assert get_error_code(verb, other, known, ("another",)) == "alias_missing"
     assert site.driver.names_on_network(other)["store"] == site.spec.instance(member)
 
 
-def test_what_is_not_there_can_not_be_connected_and_is_disconnected_already(
-    site, member
-):
+def test_missing_objects_fail_to_connect_but_disconnect(site, member):
     if not site.place.in_containers:
         return
     driver, network = site.driver, site.spec.network_name
     known = site.make(member)
-    assert code_of(driver.connect_instance, network, NOBODY, ()) == "instance_missing"
+    assert (
+        get_error_code(driver.connect_instance, network, UNKNOWN_ID, ())
+        == "instance_missing"
+    )
     nowhere = "t-nowhere-net"
-    assert code_of(driver.connect_instance, nowhere, known, ()) == "network_missing"
-    driver.disconnect_instance(network, NOBODY)
+    assert (
+        get_error_code(driver.connect_instance, nowhere, known, ()) == "network_missing"
+    )
+    driver.disconnect_instance(network, UNKNOWN_ID)
     driver.disconnect_instance(nowhere, known)
 
 
-def test_a_member_starts_beside_the_files_that_were_put_for_it(site, member):
+def test_files_can_be_put_before_and_after_the_start(site, member):
     driver, name = site.driver, site.spec.instance(member)
     known = site.make(member)
     driver.put_files(known, {"ca.pem": "first"})
@@ -191,19 +195,22 @@ def test_a_member_starts_beside_the_files_that_were_put_for_it(site, member):
     driver.put_files(known, {"ca.pem": "another authority"})  # while it runs, too
 
 
-def test_files_are_refused_for_an_instance_that_is_not_there(site):
-    assert code_of(site.driver.put_files, NOBODY, {"a": ""}) == "instance_missing"
+def test_put_files_fails_for_a_missing_instance(site):
+    assert (
+        get_error_code(site.driver.put_files, UNKNOWN_ID, {"a": ""})
+        == "instance_missing"
+    )
 
 
 @pytest.mark.parametrize("name", ["../ca.pem", "/etc/ca.pem", "a/b", "", "..", "."])
-def test_a_file_goes_nowhere_but_into_its_folder(site, member, name):
+def test_put_files_rejects_names_outside_its_folder(site, member, name):
     if site.place.kind == "memory":
         return
     known = site.make(member)
-    assert code_of(site.driver.put_files, known, {name: "x"}) == "name_invalid"
+    assert get_error_code(site.driver.put_files, known, {name: "x"}) == "name_invalid"
 
 
-def test_a_member_is_no_proxy_and_a_silent_port_is_neither(site, member):
+def test_probe_proxy_tells_a_member_from_a_closed_port(site, member):
     silent = f"127.0.0.1:{free_port()}"
     assert site.place.connect(by_address).probe_proxy(silent, 0.5) is None
     assert probe_proxy("nonsense", 0.5) is None

@@ -11,12 +11,12 @@ from clusters.core.spec import HostKind
 from clusters.drivers.base import OfflineSnapshotSpec, VolumeRestoreSpec
 from clusters.drivers.restoring import STANDALONE_FLAGS
 from clusters.snapshots.reading import read_contents
-from tests.drivers.place import INSTALLATION, on_a_kind_of_host
+from tests.drivers.place import INSTALLATION, by_host_kind
 
-pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
+pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
 
-def nothing(_):
+def ignore(_):
     """Nobody wants to know how far it is."""
 
 
@@ -37,7 +37,7 @@ def copied(site, member, tmp_path):
     return file, revision
 
 
-def restoring(site, file, volume, flags):
+def build_restore_request(site, file, volume, flags):
     return VolumeRestoreSpec(
         volume=volume,
         labels=site.labels,
@@ -48,7 +48,7 @@ def restoring(site, file, volume, flags):
     )
 
 
-def of(site, member):
+def restore_flags(site, member):
     url = site.spec.peer_url(member)
     return (
         f"--name={member.name}",
@@ -58,13 +58,13 @@ def of(site, member):
     )
 
 
-def test_a_member_goes_on_with_what_a_snapshot_holds(site, member, copied):
+def test_member_starts_from_a_restored_volume(site, member, copied):
     file, revision = copied
     site.remove(member)
     spec = replace(site.spec, token="again")
     volume = f"{site.spec.volume(member)}-r2"
-    asked = restoring(site, file, volume, of(site, member))
-    site.driver.restore_volume(asked, nothing, never)
+    asked = build_restore_request(site, file, volume, restore_flags(site, member))
+    site.driver.restore_volume(asked, ignore, never)
     assert site.driver.find_volume(volume).labels == site.labels
     flags = member_flags(
         spec,
@@ -81,17 +81,15 @@ def test_a_member_goes_on_with_what_a_snapshot_holds(site, member, copied):
     site.driver.remove_volume(volume)
 
 
-def test_a_damaged_snapshot_is_refused_and_leaves_no_volume_that_counts(
-    site, member, copied
-):
+def test_damaged_snapshot_fails_and_leaves_no_usable_volume(site, member, copied):
     file, _ = copied
     content = bytearray(file.read_bytes())
     content[0] ^= 1
     file.write_bytes(content)
     volume = f"{site.spec.volume(member)}-r2"
-    asked = restoring(site, file, volume, of(site, member))
+    asked = build_restore_request(site, file, volume, restore_flags(site, member))
     with pytest.raises(BackendError) as refusal:
-        site.driver.restore_volume(asked, nothing, never)
+        site.driver.restore_volume(asked, ignore, never)
     assert refusal.value.code == "restore_failed"
     seen = site.driver.find_volume(volume)
     assert seen is None or not seen.holds_data
@@ -99,12 +97,12 @@ def test_a_damaged_snapshot_is_refused_and_leaves_no_volume_that_counts(
         site.driver.remove_volume(volume)
 
 
-def test_a_trial_tells_what_the_snapshot_holds_and_leaves_nothing(site, member, copied):
+def test_verification_reports_contents_and_cleans_up(site, member, copied):
     file, revision = copied
     live = site.etcd.snapshots(member.name)
     hashed, keys = live.hashed(revision), live.keys(revision)
     volume = f"{site.spec.name}-trial"
-    asked = restoring(site, file, volume, STANDALONE_FLAGS)
+    asked = build_restore_request(site, file, volume, STANDALONE_FLAGS)
     told = site.driver.try_snapshot(asked, revision, never)
     assert told.revision == revision
     assert told.keys == keys
@@ -115,7 +113,7 @@ def test_a_trial_tells_what_the_snapshot_holds_and_leaves_nothing(site, member, 
         assert not any(site.place.folder.glob("trial*"))
 
 
-def test_what_one_of_three_knows_is_read_when_the_others_are_gone(site_of, tmp_path):
+def test_offline_snapshot_of_one_member_needs_no_quorum(site_of, tmp_path):
     """Its own data is not touched, so nothing is lost by trying."""
     site = site_of(3)
     site.build()
@@ -142,7 +140,7 @@ def test_what_one_of_three_knows_is_read_when_the_others_are_gone(site_of, tmp_p
     assert {seen.name for seen in mine} == {spec.volume(m) for m in spec.members}
 
 
-def test_a_recreated_member_removes_what_an_interrupted_copy_left(
+def test_recreating_a_member_cleans_up_an_interrupted_copy(
     site, member, copied, tmp_path, monkeypatch
 ):
     site.driver.remove_instance(site.id_of(member))
@@ -153,7 +151,7 @@ def test_a_recreated_member_removes_what_an_interrupted_copy_left(
     with monkeypatch.context() as killed:
         killed.setattr("clusters.drivers.docker.restoring._remove_all", lambda *_: None)
         killed.setattr(
-            "clusters.drivers.process.restoring.remove_temporary_member", nothing
+            "clusters.drivers.process.restoring.remove_temporary_member", ignore
         )
         with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
             assert rescued.database.exists()

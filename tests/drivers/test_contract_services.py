@@ -12,10 +12,10 @@ from clusters.core.meeting import SrvRecord
 from clusters.core.observed import RunState
 from clusters.drivers.base import ServiceSpec, services_of
 from tests import parts
-from tests.drivers.place import address_in, on_a_kind_of_host, until
-from tests.drivers.test_contract_meeting import code_of
+from tests.drivers.place import address_in, by_host_kind, until
+from tests.drivers.test_contract_meeting import get_error_code
 
-pytestmark = pytest.mark.sampled(rows=[on_a_kind_of_host])
+pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
 
 @pytest.fixture
@@ -46,10 +46,10 @@ def zone_of(site):
     return Zone(domain="ex.test", members=(member,))
 
 
-def test_a_name_server_answers_from_the_files_it_was_started_with(chosen, service):
+def test_name_server_serves_the_files_it_started_with(chosen, service):
     driver = chosen.driver
     if not chosen.place.in_containers:
-        assert code_of(services_of, driver) == "unsupported_on_host"
+        assert get_error_code(services_of, driver) == "unsupported_on_host"
         return
     driver.create_service(service)
     made = driver.find_instance(service.name)
@@ -62,22 +62,20 @@ def test_a_name_server_answers_from_the_files_it_was_started_with(chosen, servic
     assert address == service.address
     server = driver.published_udp(service.name, 53)
     assert server.startswith("127.0.0.1:")
-    seen = until(lambda: ask(chosen, server), bool)
+    seen = until(lambda: query_name_server(chosen, server), bool)
     zone = zone_of(chosen)
     record = SrvRecord(name=zone.server_name, target="etcd1.ex.test", port=2380)
     assert seen.srv[zone.server_name] == (record,)
     assert seen.addresses == {"etcd1.ex.test": (zone.members[0].address,)}
 
 
-def ask(site, server):
+def query_name_server(site, server):
     """What a name server says; nothing while it does not answer yet."""
     with suppress(BackendError):
         return site.place.resolver(server).inspect(zone_of(site))[server]
 
 
-def test_starting_a_service_twice_leaves_one_that_runs_since_the_same_time(
-    chosen, service
-):
+def test_starting_a_service_twice_does_not_restart_it(chosen, service):
     if not chosen.place.in_containers:
         return
     driver = chosen.driver
@@ -89,23 +87,23 @@ def test_starting_a_service_twice_leaves_one_that_runs_since_the_same_time(
     assert driver.find_instance(service.name) == first
 
 
-def test_a_service_is_made_once_and_removed_with_all_that_it_has(chosen, service):
+def test_service_is_created_once_and_removed_completely(chosen, service):
     if not chosen.place.in_containers:
         return
     driver = chosen.driver
     driver.create_service(service)
-    assert code_of(driver.create_service, service) == "name_taken"
+    assert get_error_code(driver.create_service, service) == "name_taken"
     made = driver.find_instance(service.name)
     driver.start_service(made.id, service.files)
     driver.remove_instance(made.id)
     assert driver.find_instance(service.name) is None
     assert driver.published_udp(service.name, 53) == ""
     start = driver.start_service
-    assert code_of(start, made.id, service.files) == "instance_missing"
+    assert get_error_code(start, made.id, service.files) == "instance_missing"
 
 
-def test_a_service_of_an_image_that_is_not_there_is_refused(chosen, service):
+def test_service_with_a_missing_image_is_rejected(chosen, service):
     if not chosen.place.in_containers:
         return
     wrong = replace(service, image="coredns/coredns:0.0.1")
-    assert code_of(chosen.driver.create_service, wrong) == "image_not_found"
+    assert get_error_code(chosen.driver.create_service, wrong) == "image_not_found"

@@ -28,11 +28,11 @@ def world(request):
         yield world
 
 
-def error_of(words):
+def translate_error(words):
     return translate_api_error(docker.errors.APIError("500", explanation=words))
 
 
-def refusal(verb, *args):
+def get_error(verb, *args):
     with pytest.raises(BackendError) as caught:
         verb(*args)
     return caught.value
@@ -58,12 +58,12 @@ def refusal(verb, *args):
         ("29", "failed to bind host port 127.0.0.1:23790/tcp: {}"),
     ],
 )
-def test_a_port_is_the_one_of_the_engines_machine(engine, words):
+def test_port_errors_name_the_host_port(engine, words):
     before = SETTING_UP if engine >= "28" else STARTING
-    busy = error_of(before + words.format("address already in use"))
+    busy = translate_error(before + words.format("address already in use"))
     assert (busy.code, str(busy.text)) == ("port_in_use", TAKEN)
     away = words.format("cannot assign requested address")
-    foreign = error_of(before + away.replace("127.0.0.1", "203.0.113.7"))
+    foreign = translate_error(before + away.replace("127.0.0.1", "203.0.113.7"))
     assert (foreign.code, str(foreign.text)) == ("address_not_here", FOREIGN)
 
 
@@ -85,15 +85,15 @@ def test_a_port_is_the_one_of_the_engines_machine(engine, words):
         ("failed to bind host port [::1]:23790/tcp: address already in use", "[::1]"),
     ],
 )
-def test_an_address_of_ipv6_is_read_in_each_form(words, address):
-    said = str(error_of(f"{STARTING}{words}").text)
+def test_ipv6_address_is_parsed_in_every_format(words, address):
+    said = str(translate_error(f"{STARTING}{words}").text)
     assert said == f"Port 23790 of {address} is already in use."
 
 
 @pytest.mark.parametrize("kind", ["TCP", "tcp"])
-def test_a_port_that_an_engine_does_not_name_is_in_use_all_the_same(kind):
+def test_port_error_without_a_port_number_is_recognized(kind):
     words = f"{SETTING_UP}failed to listen on {kind} socket: address already in use"
-    assert error_of(words).code == "port_in_use"
+    assert translate_error(words).code == "port_in_use"
 
 
 @pytest.mark.parametrize(
@@ -112,35 +112,35 @@ def test_a_port_that_an_engine_does_not_name_is_in_use_all_the_same(kind):
     ],
 )
 def test_a_fixed_address_outside_the_subnet_is_named(words):
-    error = error_of(words)
+    error = translate_error(words)
     assert error.code == "address_not_on_network"
     assert str(error.text).startswith(OUTSIDE)
     assert "10.9.9.9" in str(error.text)
 
 
-def test_a_real_engine_names_its_own_end_of_a_port(world):
+def test_real_engine_error_names_the_host_port(world):
     launch = world.launch()
     instance = world.create(launch)
     with socket.create_server(("127.0.0.1", launch.client_port)):
-        error = refusal(world.driver.start_instance, instance.id)
+        error = get_error(world.driver.start_instance, instance.id)
     assert str(error.text) == (
         f"Port {launch.client_port} of 127.0.0.1 is already in use."
     )
     foreign = world.launch("etcd2", bind_address="203.0.113.7")
-    assert str(refusal(world.run, foreign).text) == FOREIGN
+    assert str(get_error(world.run, foreign).text) == FOREIGN
 
 
-def test_a_real_engine_refuses_an_address_outside_the_subnet(world):
+def test_real_engine_rejects_an_address_outside_the_subnet(world):
     launch = world.launch(address="10.254.1.9")
     subnet = "10.253.77.0/24"
     world.driver.create_network(launch.network, world.labels, subnet)
-    error = refusal(world.run, launch)
+    error = get_error(world.run, launch)
     assert error.code == "address_not_on_network"
     assert "10.254.1.9" in str(error.text)
 
 
-def test_a_real_network_that_is_full_is_told(world):
+def test_real_engine_reports_a_full_network(world):
     first, second = world.launch(), world.launch("etcd2")
     world.driver.create_network(first.network, world.labels, "10.253.78.0/30")
     world.run(first)
-    assert refusal(world.run, second).code == "network_full"
+    assert get_error(world.run, second).code == "network_full"

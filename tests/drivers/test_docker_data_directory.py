@@ -32,13 +32,13 @@ def copy(action, content, target):
 
 
 @pytest.mark.parametrize("action", ["position", "copy", "download"])
-def test_a_full_local_disk_is_named(action, monkeypatch):
+def test_full_local_disk_is_reported(action, monkeypatch):
     monkeypatch.setattr(data_directory, "TemporaryFile", lambda: FULL_DISK.open("r+b"))
     with pytest.raises(BackendError, match="No space left"):
         copy(action, archive(), FULL_DISK)
 
 
 @pytest.mark.parametrize("action", ["position", "copy", "download"])
-def test_a_truncated_archive_is_an_error_of_the_host(action, tmp_path):
+def test_truncated_archive_raises_a_backend_error(action, tmp_path):
     with pytest.raises(BackendError, match="incomplete copy"):
         copy(action, archive()[:600], tmp_path / "db")

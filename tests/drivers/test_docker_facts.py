@@ -13,13 +13,13 @@ from clusters.core.errors import Unavailable
 from clusters.core.observed import HostFacts
 from clusters.drivers.docker import DockerDriver, pullable
 from clusters.drivers.docker import facts as facts_module
-from tests.discovery.raw_server import answer, raw_server, says
+from tests.discovery.raw_server import http_response, raw_server, replies_with
 from tests.drivers.docker_fronts import (
-    answering,
-    facts_of,
-    front,
-    silent_socket,
-    unusable,
+    get_facts,
+    get_unusable_facts,
+    stub_server,
+    unix_proxy,
+    unresponsive_socket,
 )
 from tests.drivers.docker_registry import failing_registry, real_registry
 from tests.drivers.docker_world import REPOSITORY, docker_world
@@ -29,7 +29,7 @@ from tests.up.panels import until
 pytestmark = [pytest.mark.sampled(one_of=["world"]), pytest.mark.siblings]
 
 NOBODY = 65534
-PATIENCE = 60.0
+TIMEOUT = 60.0
 AS_NOBODY = """
 import json, os, sys
 from clusters.drivers.docker import DockerDriver
@@ -56,10 +56,10 @@ def world(request):
 @pytest.fixture
 def patient(monkeypatch):
     """The first look waits for the whole answer of a registry."""
-    monkeypatch.setattr(pullable, "FIRST_WAIT_SECONDS", PATIENCE)
+    monkeypatch.setattr(pullable, "FIRST_WAIT_SECONDS", TIMEOUT)
 
 
-def test_an_engine_tells_its_version_and_its_releases(world):
+def test_engine_reports_its_version_and_etcd_versions(world):
     facts = world.driver.facts()
     api = world.raw.api_version
     assert facts.usable
@@ -84,7 +84,7 @@ def test_an_engine_tells_its_version_and_its_releases(world):
         ({}, None),
     ],
 )
-def test_the_clock_of_an_engine_is_read_whatever_its_zone(said, ahead):
+def test_engine_clock_is_parsed_in_any_time_zone(said, ahead):
     half_past_nine = datetime(2026, 11, 22, 21, 30, tzinfo=UTC).timestamp()
     answered = half_past_nine + 5
     assert facts_module._clock_ahead(said, half_past_nine, answered) == ahead
@@ -95,23 +95,21 @@ def test_only_the_configured_repository_counts(world):
     for tag in ("v3.6.99", "v3.6.17", "v3.6.17-debug", "v9.9.9", "3.5.36", "stable"):
         world.raw.tag(f"{REPOSITORY}:v3.6.17", repository, tag)
         world.images.add(f"{repository}:{tag}")
-    facts = facts_of(world.url, repository=repository)
+    facts = get_facts(world.url, repository=repository)
     assert facts.versions == ("3.6.99", "3.6.17")
 
 
-def test_what_the_registry_offers_can_be_pulled(world, tmp_path, patient):
+def test_versions_in_the_registry_are_pullable(world, tmp_path, patient):
     with real_registry(tmp_path) as registry:
         repository = f"{registry}/coreos/etcd"
         world.raw.tag(f"{REPOSITORY}:v3.7.4", repository, "v3.7.4")
         world.raw.push(repository, tag="v3.7.4")
         world.raw.remove_image(f"{repository}:v3.7.4")
-        facts = facts_of(world.url, repository=repository, answer_seconds=PATIENCE)
+        facts = get_facts(world.url, repository=repository, answer_seconds=TIMEOUT)
     assert (facts.versions, facts.pullable) == ((), ("3.7.4",))
 
 
-def test_patches_that_came_out_after_the_panel_are_found_one_after_the_other(
-    world, tmp_path, patient
-):
+def test_newer_patch_releases_are_discovered(world, tmp_path, patient):
     with real_registry(tmp_path) as registry:
         repository = f"{registry}/coreos/etcd"
         for tag in ("v3.7.4", "v3.7.5", "v3.7.6", "v3.6.18"):
@@ -120,30 +118,30 @@ def test_patches_that_came_out_after_the_panel_are_found_one_after_the_other(
             world.raw.remove_image(f"{repository}:{tag}")
         world.raw.tag(f"{REPOSITORY}:v3.6.17", repository, "v3.6.17")
         world.images.add(f"{repository}:v3.6.17")
-        driver = DockerDriver(world.url, repository=repository, answer_seconds=PATIENCE)
+        driver = DockerDriver(world.url, repository=repository, answer_seconds=TIMEOUT)
         until(lambda: driver.facts().pullable == ("3.7.6", "3.6.18"))
         driver.close()
 
 
-def test_a_registry_that_is_slow_delays_only_the_first_look(monkeypatch):
+def test_slow_registry_delays_only_the_first_check(monkeypatch):
     monkeypatch.setattr(pullable, "FIRST_WAIT_SECONDS", 6.0)
     with docker_world("old") as world, failing_registry("silent") as registry:
         repository = registry.reference.rpartition(":")[0]
-        driver = DockerDriver(world.url, repository=repository, answer_seconds=PATIENCE)
+        driver = DockerDriver(world.url, repository=repository, answer_seconds=TIMEOUT)
         began = time.monotonic()
         assert driver.facts().pullable == ()
         first = time.monotonic() - began
         assert driver.facts().pullable == ()
         second = time.monotonic() - began - first
         driver.close()
-    assert 6.0 <= first < PATIENCE
+    assert 6.0 <= first < TIMEOUT
     assert second < 6.0
 
 
-def test_what_a_registry_once_answered_is_not_asked_again(patient):
+def test_registry_responses_are_cached(patient):
     with docker_world("old") as world, failing_registry("missing") as registry:
         repository = registry.reference.rpartition(":")[0]
-        driver = DockerDriver(world.url, repository=repository, answer_seconds=PATIENCE)
+        driver = DockerDriver(world.url, repository=repository, answer_seconds=TIMEOUT)
         assert driver.facts().pullable == ()
         asked = len(registry.asked)
         assert driver.facts().pullable == ()
@@ -151,30 +149,30 @@ def test_what_a_registry_once_answered_is_not_asked_again(patient):
         driver.close()
 
 
-def test_an_absent_socket_is_named(tmp_path):
-    facts = unusable(f"unix://{tmp_path}/docker.sock")
+def test_missing_socket_is_reported(tmp_path):
+    facts = get_unusable_facts(f"unix://{tmp_path}/docker.sock")
     assert facts.code == "docker_socket_absent"
     assert f"{tmp_path}/docker.sock" in str(facts.reason)
     assert facts.cure
 
 
-def test_what_is_no_socket_is_told_so(tmp_path):
+def test_path_that_is_not_a_socket_is_reported(tmp_path):
     (tmp_path / "docker.sock").mkdir()
     (tmp_path / "file").touch()
     for name in ("docker.sock", "file"):
-        facts = unusable(f"unix://{tmp_path}/{name}")
+        facts = get_unusable_facts(f"unix://{tmp_path}/{name}")
         assert facts.code == "docker_socket_absent"
         assert f"{tmp_path}/{name} is not a socket" in str(facts.reason)
-    facts = unusable(f"unix://{tmp_path}/file/docker.sock")
+    facts = get_unusable_facts(f"unix://{tmp_path}/file/docker.sock")
     assert "The Docker socket" in str(facts.reason)
 
 
-def test_an_engine_that_speaks_only_tls_is_told_so():
+def test_tls_only_engine_is_reported():
     """A server in Go answers so when it is asked without TLS."""
     words = b"Client sent an HTTP request to an HTTPS server.\n"
-    reply = answer(words, "400 Bad Request", "text/plain")
-    with raw_server(says(reply)) as server:
-        facts = unusable(server.url.replace("http://", "tcp://"))
+    reply = http_response(words, "400 Bad Request", "text/plain")
+    with raw_server(replies_with(reply)) as server:
+        facts = get_unusable_facts(server.url.replace("http://", "tcp://"))
     assert facts.code == "docker_tls_failed"
     assert "DOCKER_CERT_PATH" in str(facts.cure)
 
@@ -189,57 +187,57 @@ def test_a_forbidden_socket_names_the_user_and_the_group():
     assert "usermod -aG docker nobody" in str(facts.cure)
 
 
-def test_an_engine_that_hangs_is_given_up_in_bounded_time(tmp_path):
+def test_hung_engine_times_out(tmp_path):
     began = time.monotonic()
-    with silent_socket(tmp_path / "docker.sock") as address:
-        facts = unusable(address, answer_seconds=1.0)
+    with unresponsive_socket(tmp_path / "docker.sock") as address:
+        facts = get_unusable_facts(address, answer_seconds=1.0)
     assert facts.code == "docker_not_answering"
     assert time.monotonic() - began < 3.0
 
 
-def test_nobody_listening_is_not_answering(tmp_path):
-    with silent_socket(tmp_path / "docker.sock") as address:
+def test_socket_without_a_listener_is_reported(tmp_path):
+    with unresponsive_socket(tmp_path / "docker.sock") as address:
         pass
-    facts = unusable(address)
+    facts = get_unusable_facts(address)
     assert facts.code == "docker_not_answering"
     assert "start docker" in str(facts.cure)
 
 
-def test_an_engine_that_is_too_old_is_told_so():
+def test_too_old_engine_is_reported():
     version = {"ApiVersion": "1.40", "Version": "19.03.15"}
-    with answering(version) as address:
-        facts = unusable(address)
+    with stub_server(version) as address:
+        facts = get_unusable_facts(address)
     assert facts.code == "docker_too_old"
     assert "19.03.15" in str(facts.reason)
 
 
-def test_an_engine_that_is_too_new_is_told_so():
+def test_too_new_engine_is_reported():
     version = {"ApiVersion": "1.80", "MinAPIVersion": "1.60", "Version": "40.0.1"}
-    with answering(version) as address:
-        facts = unusable(address)
+    with stub_server(version) as address:
+        facts = get_unusable_facts(address)
     assert facts.code == "docker_too_new"
     assert "40.0.1" in str(facts.reason)
     assert "1.60" in str(facts.reason)
 
 
 @pytest.mark.parametrize("body", ["<html>hello</html>", "{}", "[]", '"text"'])
-def test_another_server_is_no_engine(body):
-    with answering(body) as address:
-        assert unusable(address).code == "docker_not_an_engine"
+def test_other_http_server_is_not_an_engine(body):
+    with stub_server(body) as address:
+        assert get_unusable_facts(address).code == "docker_not_an_engine"
 
 
-def test_an_engine_of_windows_containers_is_refused():
+def test_windows_engine_is_rejected():
     body = {"ApiVersion": "1.45", "Version": "27.0.0", "OSType": "windows"}
-    with answering({**body, "Name": "x"}) as address:
-        facts = unusable(address)
+    with stub_server({**body, "Name": "x"}) as address:
+        facts = get_unusable_facts(address)
     assert facts.code == "docker_not_linux"
     assert facts.cure
 
 
-def test_an_engine_that_dies_is_missed_and_found_again(world, tmp_path):
+def test_driver_reconnects_after_an_engine_outage(world, tmp_path):
     path = tmp_path / "docker.sock"
     driver = DockerDriver(f"unix://{path}")
-    with front(path, world.url):
+    with unix_proxy(path, world.url):
         assert driver.facts().usable
         assert driver.find_volume(f"{world.name}-none") is None
     assert driver.facts().code == "docker_not_answering"
@@ -247,18 +245,18 @@ def test_an_engine_that_dies_is_missed_and_found_again(world, tmp_path):
         driver.create_volume(f"{world.name}-data", world.labels)
     path.unlink()
     assert driver.facts().code == "docker_socket_absent"
-    with front(path, world.url):
+    with unix_proxy(path, world.url):
         assert driver.facts().usable
         driver.close()
 
 
-def test_an_engine_replaced_by_an_older_one_is_spoken_to_anew(tmp_path):
+def test_api_version_is_renegotiated_after_a_downgrade(tmp_path):
     path = tmp_path / "docker.sock"
     driver = DockerDriver(f"unix://{path}")
-    with front(path, engine("new")):
+    with unix_proxy(path, engine("new")):
         assert driver.facts().engine.endswith("API 1.56")
     path.unlink()
-    with front(path, engine("old")):
+    with unix_proxy(path, engine("old")):
         facts = driver.facts()
         assert facts.code == "docker_not_answering"
         assert "was just upgraded or replaced" in str(facts.reason)
@@ -269,19 +267,19 @@ def test_an_engine_replaced_by_an_older_one_is_spoken_to_anew(tmp_path):
 
 def test_ssh_without_its_package_names_the_package(monkeypatch):
     monkeypatch.setitem(sys.modules, "paramiko", None)
-    facts = unusable("ssh://admin@127.0.0.1:1")
+    facts = get_unusable_facts("ssh://admin@127.0.0.1:1")
     assert facts.code == "docker_ssh_missing"
     assert "docker[ssh]" in str(facts.cure)
 
 
-def test_a_broken_login_file_is_a_reason_and_no_crash(world, tmp_path, monkeypatch):
+def test_broken_docker_config_does_not_crash(world, tmp_path, monkeypatch):
     (tmp_path / "config.json").write_text('{"auths": {"x": {"auth": "!!"}}}')
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
-    facts = facts_of(world.url)
+    facts = get_facts(world.url)
     assert facts.usable or facts.code == "docker_config_invalid"
 
 
-def test_each_process_dials_for_itself(world, monkeypatch):
+def test_each_process_has_its_own_connection(world, monkeypatch):
     first = world.driver._engine.connect().client
     assert world.driver._engine.connect().client is first
     monkeypatch.setattr("os.getpid", lambda: 1)
@@ -290,6 +288,6 @@ def test_each_process_dials_for_itself(world, monkeypatch):
     first.close()
 
 
-def test_nothing_is_dialled_before_the_first_call():
+def test_driver_connects_lazily():
     driver = DockerDriver("tcp://192.0.2.7:2375")
     assert driver.facts().code == "docker_without_tls"

@@ -6,7 +6,7 @@ import pytest
 
 from clusters.core.errors import Unavailable
 from clusters.drivers.docker import DockerDriver, connection
-from tests.drivers.docker_fronts import front
+from tests.drivers.docker_fronts import unix_proxy
 from tests.offline import REPOSITORY
 from tests.parts import engine
 from tests.up.panels import NEVER
@@ -21,7 +21,7 @@ def identity_of(which):
 
 
 @contextmanager
-def meant_for(which, url):
+def driver_expecting(which, url):
     driver = DockerDriver(url, identity=identity_of(which), repository=REPOSITORY)
     try:
         yield driver
@@ -29,19 +29,19 @@ def meant_for(which, url):
         driver.close()
 
 
-def test_two_engines_have_two_identities():
+def test_engines_have_different_ids():
     assert identity_of("old")
     assert identity_of("old") != identity_of("new")
 
 
-def test_the_engine_that_is_meant_is_spoken_to():
-    with meant_for("old", engine("old")) as driver:
+def test_expected_engine_is_used():
+    with driver_expecting("old", engine("old")) as driver:
         assert driver.facts().usable
         assert driver.find_volume("etcdpanel-none") is None
 
 
-def test_another_engine_is_told_and_nothing_is_asked_of_it():
-    with meant_for("new", engine("old")) as driver:
+def test_different_engine_is_reported_and_not_used():
+    with driver_expecting("new", engine("old")) as driver:
         facts = driver.facts()
         assert (facts.usable, facts.code) == (False, "engine_changed")
         assert "is not the same as before" in str(facts.reason)
@@ -52,32 +52,32 @@ def test_another_engine_is_told_and_nothing_is_asked_of_it():
             assert refused.value.code == "engine_changed"
 
 
-def test_an_engine_that_takes_anothers_place_is_noticed_before_the_next_call(tmp_path):
+def test_engine_swap_is_detected_before_the_next_call(tmp_path):
     path = tmp_path / "docker.sock"
-    with meant_for("old", f"unix://{path}") as driver:
-        with front(path, engine("old")):
+    with driver_expecting("old", f"unix://{path}") as driver:
+        with unix_proxy(path, engine("old")):
             assert driver.find_volume("etcdpanel-none") is None
         path.unlink()
-        with front(path, engine("new")):
+        with unix_proxy(path, engine("new")):
             NEVER.wait(connection._VERIFY_INTERVAL)
             for _ in range(3):
                 with pytest.raises(Unavailable) as refused:
                     driver.create_volume("etcdpanel-none", {})
                 assert refused.value.code == "engine_changed"
         path.unlink()
-        with front(path, engine("old")):
+        with unix_proxy(path, engine("old")):
             assert driver.find_volume("etcdpanel-none") is None
             driver.close()
 
 
-def test_an_engine_that_was_upgraded_is_spoken_to_as_if_nothing_was(tmp_path):
+def test_engine_with_a_changed_api_version_is_still_used(tmp_path):
     """The other engine stands for the same one with another version of the API."""
     path = tmp_path / "docker.sock"
-    with meant_for("new", f"unix://{path}") as driver:
-        with front(path, engine("new")):
+    with driver_expecting("new", f"unix://{path}") as driver:
+        with unix_proxy(path, engine("new")):
             assert driver.find_volume("etcdpanel-none") is None
         path.unlink()
-        with front(path, engine("old")):
+        with unix_proxy(path, engine("old")):
             driver._engine._identity = identity_of("old")
             NEVER.wait(connection._VERIFY_INTERVAL)
             assert driver.find_volume("etcdpanel-none") is None
@@ -85,13 +85,13 @@ def test_an_engine_that_was_upgraded_is_spoken_to_as_if_nothing_was(tmp_path):
             driver.close()
 
 
-def test_an_older_engine_in_anothers_place_is_another_engine(tmp_path):
+def test_swap_to_an_older_engine_is_detected(tmp_path):
     path = tmp_path / "docker.sock"
-    with meant_for("new", f"unix://{path}") as driver:
-        with front(path, engine("new")):
+    with driver_expecting("new", f"unix://{path}") as driver:
+        with unix_proxy(path, engine("new")):
             assert driver.find_volume("etcdpanel-none") is None
         path.unlink()
-        with front(path, engine("old")):
+        with unix_proxy(path, engine("old")):
             NEVER.wait(connection._VERIFY_INTERVAL)
             for _ in range(2):
                 with pytest.raises(Unavailable) as refused:

@@ -22,7 +22,7 @@ def world(request):
         yield world
 
 
-def ask(launch, path, question=None):
+def fetch_json(launch, path, question=None):
     """What the member's client port answers to HTTP, once it serves."""
     url = f"http://127.0.0.1:{launch.client_port}{path}"
     ends_at = time.monotonic() + 60
@@ -36,23 +36,23 @@ def ask(launch, path, question=None):
             threading.Event().wait(0.05)
 
 
-def refusal(verb, *args):
+def get_error(verb, *args):
     with pytest.raises(BackendError) as caught:
         verb(*args)
     return caught.value
 
 
 @pytest.mark.parametrize("version", ["3.4.23", "3.5.1", "3.5.36", "3.6.17", "3.7.4"])
-def test_every_line_of_etcd_runs_confined(world, version):
+def test_every_etcd_version_runs_confined(world, version):
     image = f"{REPOSITORY}:v{version}"
     launch = world.launch(image=image, version=version)
     world.run(launch)
-    assert ask(launch, "/version")["etcdserver"] == version
-    assert ask(launch, "/health")["health"] == "true"
+    assert fetch_json(launch, "/version")["etcdserver"] == version
+    assert fetch_json(launch, "/health")["health"] == "true"
     assert world.raw.inspect_image(image)["Config"].get("User", "") == ""
 
 
-def test_a_container_is_confined_and_published_as_asked(world):
+def test_container_is_confined_and_publishes_its_ports(world):
     launch = world.launch()
     seen = world.raw.inspect_container(world.run(launch).id)
     host = seen["HostConfig"]
@@ -73,7 +73,7 @@ def test_a_container_is_confined_and_published_as_asked(world):
     assert mount["Destination"] == world.driver.data_dir(launch.volume)
 
 
-def test_a_container_is_known_by_its_names_and_labels(world):
+def test_container_has_its_names_and_labels(world):
     launch = world.launch()
     found = world.run(launch)
     seen = world.raw.inspect_container(found.id)
@@ -94,9 +94,11 @@ def test_three_members_find_one_another_by_name(world):
     ]
     for instance in [world.create(launch) for launch in launches]:
         world.driver.start_instance(instance.id)
-    assert [ask(launch, "/health")["health"] for launch in launches] == ["true"] * 3
+    assert [fetch_json(launch, "/health")["health"] for launch in launches] == [
+        "true"
+    ] * 3
     question = b'{"linearizable": true}'
-    members = ask(launches[0], "/v3/cluster/member/list", question)["members"]
+    members = fetch_json(launches[0], "/v3/cluster/member/list", question)["members"]
     assert {f"{int(m['ID']):x} {m['name']}" for m in members} == {
         "ade526d28b1f92f7 etcd1",
         "d282ac2ce600c1ce etcd2",
@@ -104,7 +106,7 @@ def test_three_members_find_one_another_by_name(world):
     }
 
 
-def test_the_entry_point_of_an_image_is_left_out(world):
+def test_image_entrypoint_is_ignored(world):
     box = world.stranger()
     reference = f"{world.name}/etcd:v3.6.17"
     world.images.add(reference)
@@ -112,10 +114,10 @@ def test_the_entry_point_of_an_image_is_left_out(world):
     world.raw.commit(box, f"{world.name}/etcd", tag="v3.6.17", changes=change)
     launch = world.launch(image=reference)
     world.run(launch)
-    assert ask(launch, "/health")["health"] == "true"
+    assert fetch_json(launch, "/health")["health"] == "true"
 
 
-def test_a_volume_that_only_the_image_asks_for_goes_with_the_container(world):
+def test_anonymous_volume_is_removed_with_the_container(world):
     box = world.stranger()
     reference = f"{world.name}/etcd:v3.6.17"
     world.images.add(reference)
@@ -132,25 +134,25 @@ def test_a_volume_that_only_the_image_asks_for_goes_with_the_container(world):
 def test_data_outlives_the_container(world):
     launch = world.launch()
     instance = world.run(launch)
-    first = ask(launch, "/health")
+    first = fetch_json(launch, "/health")
     world.driver.remove_instance(instance.id)
     world.driver.create_instance(launch)
     world.driver.start_instance(world.driver.find_instance(launch.name).id)
-    assert ask(launch, "/health") == first
+    assert fetch_json(launch, "/health") == first
     log = "\n".join(world.driver.log_tail(launch.name, 1000))
     assert '"initial-advertise-peer-urls"' in log
     assert '"added member"' not in log
 
 
-def test_a_member_whose_data_is_gone_is_not_made_anew(world):
+def test_member_without_its_volume_is_not_recreated(world):
     launch = world.launch()
     world.driver.create_network(launch.network, world.labels)
-    assert refusal(world.driver.create_instance, launch).code == "volume_missing"
+    assert get_error(world.driver.create_instance, launch).code == "volume_missing"
     assert world.driver.find_instance(launch.name) is None
     assert world.driver.find_volume(launch.volume) is None
 
 
-def test_starting_and_removing_again_is_no_error(world):
+def test_start_and_remove_are_idempotent(world):
     instance = world.run(world.launch())
     world.driver.start_instance(instance.id)
     for _ in range(2):
@@ -158,7 +160,7 @@ def test_starting_and_removing_again_is_no_error(world):
     assert world.driver.find_instance(instance.name) is None
 
 
-def test_a_member_may_restart_by_itself_only_when_told(world):
+def test_restart_policy_is_off_until_set(world):
     instance = world.create(world.launch())
     assert world.driver.find_instance(instance.name).restart_policy == "no"
     world.driver.set_restart_policy(instance.id)
@@ -166,7 +168,7 @@ def test_a_member_may_restart_by_itself_only_when_told(world):
     assert found.restart_policy == "unless-stopped"
 
 
-def test_a_member_that_exits_leaves_its_code_and_last_lines(world):
+def test_exited_member_reports_exit_code_and_log(world):
     launch = world.launch(flags=("--no-such-flag",))
     instance = world.run(launch)
     world.raw.wait(instance.id, timeout=60)
@@ -188,14 +190,14 @@ def test_a_paused_member_still_counts_as_running(world):
     world.raw.unpause(instance.id)
 
 
-def test_the_log_of_a_member_that_is_not_there_is_empty(world):
+def test_log_of_a_missing_member_is_empty(world):
     assert world.driver.log_tail(f"{world.name}-none", 10) == ()
 
 
-def test_the_container_of_a_stranger_is_refused_and_left_alone(world):
+def test_foreign_container_is_rejected_and_left_alone(world):
     launch = world.launch()
     theirs = world.stranger(launch.name)
-    error = refusal(world.create, launch)
+    error = get_error(world.create, launch)
     assert error.code == "name_taken"
     assert launch.name in str(error.text)
     assert world.driver.find_instance(launch.name).id == theirs
@@ -205,20 +207,20 @@ def test_the_container_of_a_stranger_is_refused_and_left_alone(world):
     assert world.driver.find_all(world.name) == ()
 
 
-def test_a_missing_image_is_named_with_what_is_there(world):
+def test_missing_image_error_lists_available_images(world):
     launch = world.launch(image=f"{REPOSITORY}:v3.6.99")
-    error = refusal(world.create, launch)
+    error = get_error(world.create, launch)
     assert error.code == "image_not_found"
     assert f"{REPOSITORY}:v3.6.99" in str(error.text)
     assert f"{REPOSITORY}:v3.6.17" in str(error.text)
     assert world.driver.find_instance(launch.name) is None
 
 
-def test_a_port_that_a_stranger_took_is_named(world):
+def test_port_taken_by_a_foreign_process_is_reported(world):
     launch = world.launch()
     instance = world.create(launch)
     with socket.create_server(("127.0.0.1", launch.peer_port)):
-        error = refusal(world.driver.start_instance, instance.id)
+        error = get_error(world.driver.start_instance, instance.id)
     assert error.code == "port_in_use"
     assert str(launch.peer_port) in str(error.text)
     assert error.advice
@@ -226,44 +228,44 @@ def test_a_port_that_a_stranger_took_is_named(world):
     assert world.driver.find_instance(launch.name).state == RunState.RUNNING
 
 
-def test_a_port_that_another_member_took_is_named(world):
+def test_port_taken_by_another_member_is_reported(world):
     first = world.launch("etcd1")
     world.run(first)
     second = world.launch("etcd2", client_port=first.client_port)
-    error = refusal(world.run, second)
+    error = get_error(world.run, second)
     assert error.code == "port_in_use"
     assert str(first.client_port) in str(error.text)
 
 
-def test_an_address_that_the_machine_has_not_is_named(world):
-    error = refusal(world.run, world.launch(bind_address="203.0.113.7"))
+def test_nonlocal_bind_address_is_reported(world):
+    error = get_error(world.run, world.launch(bind_address="203.0.113.7"))
     assert error.code == "address_not_here"
     assert "203.0.113.7" in str(error.text)
 
 
-def test_an_image_without_etcd_is_told_so(world):
+def test_image_without_etcd_is_reported(world):
     box = world.raw.import_image_from_data(
         bytes(10240), repository=f"{world.name}/etcd", tag="v1.0.0"
     )
     assert "error" not in box
     reference = f"{world.name}/etcd:v1.0.0"
     world.images.add(reference)
-    error = refusal(world.run, world.launch(image=reference))
+    error = get_error(world.run, world.launch(image=reference))
     assert error.code == "image_without_etcd"
 
 
 @pytest.mark.parametrize("network", ["host", "none", "bridge", "container:abc"])
-def test_a_member_never_shares_the_network_of_something_else(world, network):
-    error = refusal(world.driver.create_instance, world.launch(network=network))
+def test_special_network_modes_are_rejected(world, network):
+    error = get_error(world.driver.create_instance, world.launch(network=network))
     assert error.code == "network_invalid"
 
 
-def test_a_folder_of_the_host_is_never_mounted(world):
-    error = refusal(world.driver.create_instance, world.launch(volume="/etc"))
+def test_host_folder_is_never_mounted(world):
+    error = get_error(world.driver.create_instance, world.launch(volume="/etc"))
     assert error.code == "volume_invalid"
 
 
-def test_members_are_made_and_started_side_by_side(world):
+def test_members_are_created_and_started_concurrently(world):
     launches = [world.launch(f"etcd{number}") for number in range(1, 5)]
     world.driver.create_network(launches[0].network, world.labels)
     failures = []

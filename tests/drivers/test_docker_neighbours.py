@@ -32,13 +32,13 @@ def another_driver(world):
         driver.close()
 
 
-def refusal(verb, *args):
+def get_error(verb, *args):
     with pytest.raises(BackendError) as caught:
         verb(*args)
     return caught.value
 
 
-def test_a_network_is_found_by_its_whole_name_only(world):
+def test_network_is_found_only_by_its_full_name(world):
     world.driver.create_network(f"{world.name}-net", world.labels)
     found = world.driver.find_network(f"{world.name}-net")
     assert found.belongs_to(world.name, world.name)
@@ -46,17 +46,17 @@ def test_a_network_is_found_by_its_whole_name_only(world):
     assert world.driver.find_network(found.id[:12]) is None
 
 
-def test_a_foreign_network_of_that_name_is_refused_and_left_alone(world):
+def test_foreign_network_is_rejected_and_left_alone(world):
     name = f"{world.name}-net"
     theirs = world.raw.create_network(name, driver="bridge")["Id"]
-    error = refusal(world.driver.create_network, name, world.labels)
+    error = get_error(world.driver.create_network, name, world.labels)
     assert error.code == "name_taken"
     assert name in str(error.text)
     found = world.driver.find_network(name)
     assert (found.id, dict(found.labels)) == (theirs, {})
 
 
-def test_of_two_networks_of_one_name_the_panels_own_is_meant():
+def test_own_network_wins_among_duplicate_names():
     """Engines before API 1.44 allow two."""
     with docker_world("old") as world:
         name = f"{world.name}-net"
@@ -65,10 +65,10 @@ def test_of_two_networks_of_one_name_the_panels_own_is_meant():
         assert world.driver.find_network(name).id == ours["Id"]
 
 
-def test_a_network_in_use_is_kept_and_who_uses_it_is_named(world):
+def test_network_in_use_is_kept_and_its_users_are_named(world):
     instance = world.run(world.launch())
     network = world.driver.find_network(instance.networks[0])
-    error = refusal(world.driver.remove_network, network.id)
+    error = get_error(world.driver.remove_network, network.id)
     assert error.code == "network_in_use"
     assert instance.name in str(error.text)
     world.driver.remove_instance(instance.id)
@@ -77,7 +77,7 @@ def test_a_network_in_use_is_kept_and_who_uses_it_is_named(world):
     assert world.driver.find_network(network.name) is None
 
 
-def test_a_foreign_volume_of_that_name_keeps_its_labels(world):
+def test_foreign_volume_keeps_its_labels(world):
     """The engine answers a second create as if it had made the volume."""
     name = f"{world.name}-data"
     world.raw.create_volume(name, labels={"owner": "someone"})
@@ -90,14 +90,14 @@ def test_a_foreign_volume_of_that_name_keeps_its_labels(world):
 def test_a_volume_in_use_is_kept(world):
     launch = world.launch()
     instance = world.create(launch)
-    assert refusal(world.driver.remove_volume, launch.volume).code == "volume_in_use"
+    assert get_error(world.driver.remove_volume, launch.volume).code == "volume_in_use"
     world.driver.remove_instance(instance.id)
     for _ in range(2):
         world.driver.remove_volume(launch.volume)
     assert world.driver.find_volume(launch.volume) is None
 
 
-def test_a_container_is_not_found_by_a_part_of_its_id(world):
+def test_container_is_not_found_by_an_id_prefix(world):
     instance = world.create(world.launch())
     assert world.driver.find_instance(instance.id[:12]) is None
     assert world.driver.find_instance(instance.name).id == instance.id
@@ -115,7 +115,7 @@ def test_only_containers_of_the_installation_are_listed(world):
     assert world.driver.find_all(f"{world.name}-nobody") == ()
 
 
-def test_every_name_on_a_network_is_told_with_who_has_it(world):
+def test_names_on_a_network_are_listed_with_their_owners(world):
     """Aliases of stopped containers too: they are taken when those start."""
     running, stopped = world.launch("etcd1"), world.launch("etcd2")
     world.run(running)
@@ -148,7 +148,7 @@ def test_published_and_bound_ports_are_busy(world):
     assert set(busy) == set(everywhere) == {*asked} - {free}
 
 
-def test_a_container_that_does_not_run_holds_no_port(world):
+def test_stopped_container_holds_no_port(world):
     launch = world.launch()
     world.create(launch)
     assert world.driver.busy_ports("127.0.0.1", [launch.client_port]) == {}
@@ -168,10 +168,10 @@ def test_a_panel_outside_of_containers_uses_the_published_port(world):
     assert world.driver.endpoint("demo-etcd1", "127.0.0.1:23791") == "127.0.0.1:23791"
     assert world.driver.is_inside("bridge") is None
     world.driver.leave_network("bridge")
-    assert refusal(world.driver.join_network, "bridge").code == "panel_not_inside"
+    assert get_error(world.driver.join_network, "bridge").code == "panel_not_inside"
 
 
-def test_a_panel_in_a_container_joins_networks_and_dials_names(world, monkeypatch):
+def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
     """Its own container is one of the engine here, known by its id as it would be."""
     panel = world.run(world.launch("panel"))
     network = f"{world.name}-members"
@@ -188,7 +188,7 @@ def test_a_panel_in_a_container_joins_networks_and_dials_names(world, monkeypatc
         assert driver.is_inside(network) is False
 
 
-def test_a_panel_in_a_container_of_another_engine_is_outside(world, monkeypatch):
+def test_panel_on_another_engine_counts_as_outside(world, monkeypatch):
     monkeypatch.setattr(
         inside, "detect_container_ids", lambda: ("f" * 64, "0123456789ab")
     )
@@ -197,7 +197,7 @@ def test_a_panel_in_a_container_of_another_engine_is_outside(world, monkeypatch)
         assert driver.endpoint("demo-etcd1", "127.0.0.1:1") == "127.0.0.1:1"
 
 
-def test_a_panel_on_the_hosts_network_is_outside(world, monkeypatch):
+def test_panel_on_the_host_network_counts_as_outside(world, monkeypatch):
     panel = world.stranger(NetworkMode="host")
     monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel,))
     with another_driver(world) as driver:
@@ -214,7 +214,7 @@ def test_a_panel_on_the_hosts_network_is_outside(world, monkeypatch):
         ("/ /etc/hostname rw", False),
     ],
 )
-def test_a_container_knows_its_id_by_what_the_engine_mounted(tmp_path, line, found):
+def test_own_container_id_is_read_from_mountinfo(tmp_path, line, found):
     mounts = tmp_path / "mountinfo"
     own = "ab" * 32
     mounts.write_text(f"709 684 254:1 {line.format(id=own)},relatime - ext4\n")

@@ -24,7 +24,7 @@ def world(request):
         yield world
 
 
-def program(number, *, order="<"):
+def elf_header(number, *, order="<"):
     """The header of an ELF file, which is all that the kernel looks at first."""
     mark = b"\x7fELF\x02" + (b"\x01" if order == "<" else b"\x02") + b"\x01"
     return mark.ljust(16, b"\0") + struct.pack(f"{order}HHI", 2, number, 1) + bytes(100)
@@ -40,7 +40,7 @@ def archive(files):
     return packed.getvalue()
 
 
-def load(world, content, architecture):
+def load_image(world, content, architecture):
     """As `docker load` of what was saved on another machine; its reference."""
     layer = archive({PROGRAM: content})
     digest = f"sha256:{hashlib.sha256(layer).hexdigest()}"
@@ -70,8 +70,8 @@ def log_of(world, image):
 
 
 @pytest.mark.parametrize("said", ["arm64", "amd64"])
-def test_both_processors_are_named_whatever_the_image_says_of_itself(world, said):
-    log = log_of(world, load(world, program(ARM64), said))
+def test_mismatch_is_detected_regardless_of_image_metadata(world, said):
+    log = log_of(world, load_image(world, elf_header(ARM64), said))
     found = explain_log(log)
     assert found.code == "image_for_other_processor"
     assert "for arm64, but the engine runs on amd64" in str(found.cause)
@@ -79,28 +79,28 @@ def test_both_processors_are_named_whatever_the_image_says_of_itself(world, said
     assert found.line == log[-1]
 
 
-def test_a_file_that_is_no_program_is_told_by_what_the_image_says(world):
-    log = log_of(world, load(world, b"etcd", "arm64"))
+def test_non_elf_file_falls_back_to_image_metadata(world):
+    log = log_of(world, load_image(world, b"etcd", "arm64"))
     assert explain_log(log).code == "image_for_other_processor"
 
 
-def test_a_file_that_is_no_program_at_all_is_of_no_other_processor(world):
-    log = log_of(world, load(world, b"etcd", "amd64"))
+def test_non_elf_file_in_a_native_image_is_no_mismatch(world):
+    log = log_of(world, load_image(world, b"etcd", "amd64"))
     assert explain_log(log).code == "program_not_for_processor"
 
 
 @pytest.mark.parametrize(
     ("header", "name"),
     [
-        (program(AMD64), "amd64"),
-        (program(21), "ppc64le"),
-        (program(21, order=">"), "ppc64"),
-        (program(22, order=">"), "s390x"),
-        (program(9999), ""),
-        (program(AMD64)[:19], ""),
+        (elf_header(AMD64), "amd64"),
+        (elf_header(21), "ppc64le"),
+        (elf_header(21, order=">"), "ppc64"),
+        (elf_header(22, order=">"), "s390x"),
+        (elf_header(9999), ""),
+        (elf_header(AMD64)[:19], ""),
         (b"#!/bin/sh\n" * 4, ""),
         (b"", ""),
     ],
 )
-def test_the_header_of_a_program_names_its_processor(header, name):
+def test_architecture_is_read_from_the_elf_header(header, name):
     assert parse_elf_architecture(header) == name

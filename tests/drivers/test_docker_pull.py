@@ -17,13 +17,13 @@ from tests.ports import free_port
 
 pytestmark = [pytest.mark.sampled(one_of=["world", "hasty"]), pytest.mark.siblings]
 
-PATIENCE = 60.0
+TIMEOUT = 60.0
 STALL_SECONDS = 4.0
 
 
 @pytest.fixture(params=["old", "new"])
 def world(request):
-    with docker_world(request.param, stall_seconds=5 * PATIENCE) as world:
+    with docker_world(request.param, stall_seconds=5 * TIMEOUT) as world:
         yield world
 
 
@@ -38,20 +38,18 @@ def never():
     return False
 
 
-def dial(world):
+def warm_up(world):
     """The first question asks the engine who it is too; no pull is timed with that."""
     world.driver.find_image(f"127.0.0.1:{free_port()}/nothing:v1")
 
 
-def refusal(world, reference):
+def get_pull_error(world, reference):
     with pytest.raises(BackendError) as caught:
         world.driver.pull_image(reference, lambda _: None, never)
     return caught.value
 
 
-def test_an_image_comes_from_a_real_registry_with_progress_and_a_digest(
-    world, tmp_path
-):
+def test_pull_reports_progress_and_pins_the_digest(world, tmp_path):
     told = []
     with real_registry(tmp_path) as registry:
         reference = publish_image(world, registry)
@@ -65,7 +63,7 @@ def test_an_image_comes_from_a_real_registry_with_progress_and_a_digest(
     assert world.driver.find_image(image.pinned).id == image.id
 
 
-def test_progress_is_told_while_bytes_come(world):
+def test_progress_is_reported_during_the_download(world):
     told = []
     with failing_registry("slow") as registry:
 
@@ -107,10 +105,10 @@ def test_pulling_by_digest_gets_the_same_image(world, tmp_path):
         assert world.driver.find_image(image.pinned).id == image.id
 
 
-def test_a_layer_that_stops_coming_ends_the_pull(hasty):
+def test_stalled_layer_aborts_the_pull(hasty):
     told = []
     with failing_registry("stalling") as registry:
-        dial(hasty)
+        warm_up(hasty)
         began = time.monotonic()
         with pytest.raises(BackendError) as caught:
             hasty.driver.pull_image(registry.reference, told.append, never)
@@ -122,18 +120,18 @@ def test_a_layer_that_stops_coming_ends_the_pull(hasty):
     assert told[-1]["layers_done"] == 0
 
 
-def test_a_registry_that_never_answers_is_a_stall_too(hasty):
+def test_unresponsive_registry_counts_as_a_stall(hasty):
     with failing_registry("silent") as registry:
-        assert refusal(hasty, registry.reference).code == "pull_stalled"
+        assert get_pull_error(hasty, registry.reference).code == "pull_stalled"
 
 
 @pytest.mark.parametrize("mode", ["stalling", "silent"])
 def test_a_pull_ends_within_a_second_of_being_stopped(mode):
     with (
-        docker_world("old", stall_seconds=PATIENCE) as world,
+        docker_world("old", stall_seconds=TIMEOUT) as world,
         failing_registry(mode) as registry,
     ):
-        dial(world)
+        warm_up(world)
         began = time.monotonic()
         world.driver.pull_image(
             registry.reference,
@@ -143,9 +141,9 @@ def test_a_pull_ends_within_a_second_of_being_stopped(mode):
         assert time.monotonic() - began < 2.0
 
 
-def test_what_does_not_exist_is_named_with_what_is_there(world):
+def test_missing_image_error_lists_available_images(world):
     with failing_registry("missing") as registry:
-        error = refusal(world, registry.reference)
+        error = get_pull_error(world, registry.reference)
     assert error.code == "image_not_found"
     assert registry.reference in str(error.text)
     assert f"{REPOSITORY}:v3.6.17" in str(error.text)
@@ -160,21 +158,21 @@ def test_what_does_not_exist_is_named_with_what_is_there(world):
         ("broken", "registry_unreachable"),
     ],
 )
-def test_a_registry_that_refuses_is_told_apart(world, mode, code):
+def test_registry_errors_have_distinct_codes(world, mode, code):
     with failing_registry(mode) as registry:
-        error = refusal(world, registry.reference)
+        error = get_pull_error(world, registry.reference)
     assert error.code == code, error.text
     assert error.advice
 
 
-def test_a_registry_that_is_away_is_told_at_once(world):
+def test_unreachable_registry_fails_quickly(world):
     port = free_port()
-    dial(world)
+    warm_up(world)
     began = time.monotonic()
-    error = refusal(world, f"127.0.0.1:{port}/coreos/etcd:v3.6.17")
+    error = get_pull_error(world, f"127.0.0.1:{port}/coreos/etcd:v3.6.17")
     assert error.code == "registry_unreachable"
     assert time.monotonic() - began < 5.0
 
 
 def test_an_image_without_a_version_is_not_pulled(world):
-    assert refusal(world, "127.0.0.1:1/coreos/etcd").code == "image_invalid"
+    assert get_pull_error(world, "127.0.0.1:1/coreos/etcd").code == "image_invalid"

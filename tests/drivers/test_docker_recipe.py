@@ -33,7 +33,7 @@ def launch(**changes):
     return LaunchSpec(**{**fields, **changes})
 
 
-def test_limits_and_labels_are_there_only_if_somebody_set_them():
+def test_limits_and_custom_labels_are_sent_only_if_set():
     plain = recipe.build_member_body(launch())
     asked = {"memory": "2g", "cpus": "0.5", "own_labels": {"team": "payments"}}
     made = recipe.build_member_body(launch(**asked))
@@ -95,11 +95,11 @@ def body(**changes):
     }
 
 
-def test_a_member_is_sent_as_ever():
+def test_container_config_is_unchanged():
     assert json.dumps(recipe.build_member_body(launch())) == json.dumps(body())
 
 
-def test_a_member_of_a_zone_has_its_long_name_its_address_and_its_name_server():
+def test_dns_member_has_its_fqdn_address_and_name_server():
     sent = recipe.build_member_body(
         launch(
             aliases=("etcd1", "etcd1.a.test"),
@@ -114,7 +114,7 @@ def test_a_member_of_a_zone_has_its_long_name_its_address_and_its_name_server():
     assert json.dumps(sent) == json.dumps(body(dns=["10.213.7.2"], endpoint=endpoint))
 
 
-def test_a_member_may_have_a_host_name_of_its_own_and_keep_its_peer_port_inside():
+def test_custom_hostname_and_unpublished_peer_port():
     sent = recipe.build_member_body(launch(hostname="first", publish_peer=False))
     assert sent["Hostname"] == "first"
     assert [*sent["ExposedPorts"]] == [*sent["HostConfig"]["PortBindings"]]
@@ -129,7 +129,7 @@ def test_a_member_may_have_a_host_name_of_its_own_and_keep_its_peer_port_inside(
         ({"volume": "/etc"}, "volume_invalid"),
     ],
 )
-def test_nothing_of_the_host_is_asked_for(changes, code):
+def test_host_network_and_bind_mounts_are_rejected(changes, code):
     with pytest.raises(BackendError) as refused:
         recipe.build_member_body(launch(**changes))
     assert refused.value.code == code

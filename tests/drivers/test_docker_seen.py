@@ -9,7 +9,7 @@ DEAD = {"Id": "0123456789abcdef", "State": "dead", "Status": "Dead", "Labels": N
 
 
 @pytest.mark.parametrize("names", [{"Names": []}, {"Names": None}, {}])
-def test_a_dead_container_without_a_name_goes_by_its_id(names):
+def test_nameless_container_is_named_by_its_id(names):
     seen = parse_listed_container(DEAD | names)
     assert (seen.name, seen.state, seen.labels) == ("0123456789ab", "exited", {})
 
@@ -22,6 +22,6 @@ class Engine:
         return [DEAD | {"Names": [], "Ports": [port]}, DEAD | {"Names": ["/a"]}]
 
 
-def test_a_port_of_a_container_without_a_name_is_taken_all_the_same():
+def test_port_of_a_nameless_container_is_busy():
     found = published_ports(Engine(), "127.0.0.1", [23_791])
     assert found == {23_791: "container 0123456789ab"}

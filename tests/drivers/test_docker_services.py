@@ -15,19 +15,19 @@ from clusters.discovery.dns import Resolver
 from clusters.drivers.base import ServiceSpec
 from clusters.drivers.docker import DockerDriver, archives, inside
 from tests import parts
-from tests.drivers.docker_fronts import front
+from tests.drivers.docker_fronts import unix_proxy
 from tests.drivers.docker_world import REPOSITORY, docker_world
-from tests.drivers.place import make_network_apart, until
+from tests.drivers.place import create_network_on_free_subnet, until
 
 pytestmark = [pytest.mark.sampled(one_of=["world"]), pytest.mark.siblings]
 
-SERVES = "ex.test:53 {\n    file /etc/coredns/zone\n}\n"
+COREFILE = "ex.test:53 {\n    file /etc/coredns/zone\n}\n"
 ZONE = (
     "ex.test. 30 IN SOA ns.dns.ex.test. hostmaster.ex.test. 1 3600 600 86400 30\n"
     "ex.test. 30 IN NS ns.dns.ex.test.\n"
     "ns.dns.ex.test. 30 IN A 10.0.0.2\n"
 )
-FILES = {COREFILE_PATH: SERVES, ZONE_PATH: ZONE}
+FILES = {COREFILE_PATH: COREFILE, ZONE_PATH: ZONE}
 
 
 @pytest.fixture(params=["old", "new"])
@@ -41,7 +41,7 @@ def world(request):
 def service(world):
     """A name server on a network of its own, not made yet."""
     network = f"{world.name}-net"
-    make_network_apart(world.driver, network, world.labels)
+    create_network_on_free_subnet(world.driver, network, world.labels)
     return ServiceSpec(
         name=f"{world.name}-dns",
         image=parts.coredns_image(world.which),
@@ -52,13 +52,13 @@ def service(world):
     )
 
 
-def created(world, service):
+def create_service(world, service):
     world.driver.create_service(service)
     return world.driver.find_instance(service.name)
 
 
-def started(world, service):
-    made = created(world, service)
+def start_service(world, service):
+    made = create_service(world, service)
     world.driver.start_service(made.id, service.files)
     return world.driver.find_instance(service.name)
 
@@ -70,8 +70,8 @@ def files_in(world, container, folder):
         return {m.name: (m.isdir(), m.mode & 0o777, m.uid) for m in archive}
 
 
-def test_a_service_is_confined_and_published_on_loopback_alone(world, service):
-    seen = world.raw.inspect_container(started(world, service).id)
+def test_service_is_confined_and_published_on_loopback_only(world, service):
+    seen = world.raw.inspect_container(start_service(world, service).id)
     host = seen["HostConfig"]
     assert host["ReadonlyRootfs"] is True
     assert host["Privileged"] is False
@@ -88,25 +88,25 @@ def test_a_service_is_confined_and_published_on_loopback_alone(world, service):
     assert not seen["NetworkSettings"]["Ports"].get("53/tcp")
 
 
-def test_the_files_can_be_read_by_any_user_and_written_by_none(world, service):
-    made = started(world, service)
+def test_files_are_world_readable_and_owned_by_root(world, service):
+    made = start_service(world, service)
     found = files_in(world, made.id, "/etc/coredns")
     assert found["coredns/Corefile"] == (False, 0o644, 0)
     assert found["coredns/zone"] == (False, 0o644, 0)
     assert world.driver.find_instance(service.name).state == RunState.RUNNING
 
 
-def test_files_may_lie_in_more_folders_than_one(world, service):
+def test_files_can_be_in_several_folders(world, service):
     files = {**FILES, "/etc/coredns/more/a/file": "a", "/srv/file": "b"}
-    made = started(world, replace(service, files=files))
+    made = start_service(world, replace(service, files=files))
     found = files_in(world, made.id, "/etc/coredns")
     assert found["coredns/more/a/file"][:2] == (False, 0o644)
     assert found["coredns/more"][:2] == (True, 0o755)
     assert files_in(world, made.id, "/srv")["srv/file"][:2] == (False, 0o644)
 
 
-def test_the_volumes_of_the_files_go_with_the_container(world, service):
-    made = started(world, service)
+def test_file_volumes_are_removed_with_the_container(world, service):
+    made = start_service(world, service)
     mounts = world.raw.inspect_container(made.id)["Mounts"]
     names = {mount["Name"] for mount in mounts}
     assert len(names) == 1
@@ -115,9 +115,9 @@ def test_the_volumes_of_the_files_go_with_the_container(world, service):
     assert not names & left
 
 
-def test_what_was_made_but_got_no_files_gets_them_at_its_start(world, service):
+def test_files_are_delivered_at_the_start(world, service):
     """The panel was killed in between; whoever takes over starts it."""
-    made = created(world, service)
+    made = create_service(world, service)
     assert made.state == RunState.CREATED
     with docker_driver_of(world) as another:
         another.start_service(made.id, service.files)
@@ -125,9 +125,9 @@ def test_what_was_made_but_got_no_files_gets_them_at_its_start(world, service):
     assert world.driver.find_instance(service.name).state == RunState.RUNNING
 
 
-def test_a_service_whose_files_never_came_does_not_run(world, service):
+def test_service_without_its_files_exits(world, service):
     """So that one that runs has its files."""
-    made = created(world, service)
+    made = create_service(world, service)
     world.driver.start_instance(made.id)
     seen = until(
         lambda: world.driver.find_instance(service.name),
@@ -138,9 +138,9 @@ def test_a_service_whose_files_never_came_does_not_run(world, service):
     assert world.driver.find_instance(service.name).state == RunState.RUNNING
 
 
-def test_an_engine_that_dies_at_the_start_is_told(world, service, tmp_path):
-    made = created(world, service)
-    with front(tmp_path / "s", world.url) as cut:
+def test_engine_outage_during_the_start_is_reported(world, service, tmp_path):
+    made = create_service(world, service)
+    with unix_proxy(tmp_path / "s", world.url) as cut:
         driver = DockerDriver(f"unix://{tmp_path / 's'}")
         try:
             assert driver.find_instance(service.name).id == made.id
@@ -151,12 +151,10 @@ def test_an_engine_that_dies_at_the_start_is_told(world, service, tmp_path):
             driver.close()
 
 
-def test_a_panel_in_a_container_asks_the_server_at_its_address(
-    world, service, monkeypatch
-):
+def test_containerized_panel_uses_the_container_address(world, service, monkeypatch):
     """Its own container is one of the engine here, known by its id as it would be."""
     panel = world.run(world.launch("panel", network=service.network))
-    started(world, service)
+    start_service(world, service)
     monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel.id,))
     with docker_driver_of(world) as driver:
         address = driver.address_of(service.network, service.name)
@@ -165,8 +163,8 @@ def test_a_panel_in_a_container_asks_the_server_at_its_address(
         assert driver.published_udp(f"{world.name}-none", 53) == ""
 
 
-def test_ports_of_a_distant_engine_are_out_of_reach(world, service, monkeypatch):
-    started(world, service)
+def test_ports_of_a_remote_engine_are_unreachable(world, service, monkeypatch):
+    start_service(world, service)
     with docker_driver_of(world) as driver:
         driver.facts()
         dialled = replace(driver._engine.connect(), is_local=False)
@@ -174,11 +172,9 @@ def test_ports_of_a_distant_engine_are_out_of_reach(world, service, monkeypatch)
         assert driver.published_udp(service.name, 53) == ""
 
 
-def test_a_name_server_that_was_stopped_answers_again_once_it_is_started(
-    world, service
-):
+def test_name_server_responds_after_a_restart(world, service):
     """At another port: the engine chooses one at each start."""
-    made = started(world, service)
+    made = start_service(world, service)
     world.raw.stop(made.id, timeout=1)
     assert world.driver.published_udp(service.name, 53) == ""
     world.driver.start_service(made.id, service.files)
@@ -196,7 +192,7 @@ def test_a_name_server_that_was_stopped_answers_again_once_it_is_started(
 
 
 @pytest.mark.parametrize("version", ["3.6.17", "3.7.4"])
-def test_the_files_of_a_member_are_for_its_own_user(world, version):
+def test_member_files_are_private(world, version):
     launch = world.launch(image=f"{REPOSITORY}:v{version}", version=version)
     made = world.create(launch)
     world.driver.put_files(made.id, {"ca.pem": "an authority", "key.pem": "a key"})
@@ -214,7 +210,7 @@ def test_the_files_of_a_member_are_for_its_own_user(world, version):
 
 
 @pytest.mark.parametrize("path", ["relative/file", "/file", "/", "/etc/../file"])
-def test_a_file_of_a_service_lies_in_a_folder_of_its_own(path):
+def test_service_file_needs_an_absolute_path_in_a_folder(path):
     with pytest.raises(BackendError) as refusal:
         archives.pack_by_folder({path: ""})
     assert refusal.value.code == "name_invalid"

@@ -10,7 +10,7 @@ from clusters.drivers.docker.registry import translate_pull_error
 REFERENCE = "quay.io/coreos/etcd:v3.6.17"
 
 
-def error_of(words):
+def translate_error(words):
     return translate_api_error(docker.errors.APIError("500", explanation=words))
 
 
@@ -109,8 +109,8 @@ RUNTIME = "OCI runtime create failed: runc create failed: unable to start contai
         ("something nobody has met", "docker_refused", "something nobody has met"),
     ],
 )
-def test_the_words_of_an_engine_become_a_code_and_a_sentence(words, code, named):
-    error = error_of(words)
+def test_engine_message_maps_to_a_code_and_text(words, code, named):
+    error = translate_error(words)
     assert isinstance(error, BackendError)
     assert (error.code, bool(error.advice)) == (code, True)
     assert named in str(error.text)
@@ -168,20 +168,22 @@ def test_the_words_of_an_engine_become_a_code_and_a_sentence(words, code, named)
         ("something nobody has met", "pull_failed"),
     ],
 )
-def test_the_words_of_a_registry_become_a_code(words, code):
+def test_registry_message_maps_to_a_code(words, code):
     error = translate_pull_error(words, REFERENCE)
     assert error.code == code
     assert error.advice
 
 
-def test_what_comes_from_outside_is_shown_without_control_characters():
-    error = error_of("odd \x1b[31m\u202e words\n twice")
+def test_control_characters_are_removed_from_messages():
+    error = translate_error("odd \x1b[31m\u202e words\n twice")
     assert "\x1b" not in str(error.text)
     assert "\n" not in str(error.text)
 
 
-def test_a_sentence_survives_its_way_through_the_database():
-    error = error_of("Bind for 127.0.0.1:23791 failed: port is already allocated")
+def test_error_text_is_serialized_with_its_parameters():
+    error = translate_error(
+        "Bind for 127.0.0.1:23791 failed: port is already allocated"
+    )
     stored = error.text.as_json()
     assert stored["text"] == "Port {port} of {address} is already in use."
     assert stored["params"]["port"] == "23791"

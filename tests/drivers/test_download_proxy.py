@@ -12,7 +12,7 @@ import pytest
 from clusters.drivers.process import ProcessDriver
 from clusters.drivers.process.releases import ReleaseCache
 from tests import parts
-from tests.drivers.mirror import Mirror, packed_etcd
+from tests.drivers.mirror import Mirror, build_etcd_archive
 from tests.ports import free_port
 
 
@@ -51,7 +51,7 @@ def proxy(monkeypatch):
 def test_a_release_is_downloaded_through_a_socks_proxy(proxy, tmp_path):
     folder, port = parts.etcd_dir("3.6"), free_port()
     with Mirror(port) as mirror:
-        mirror.add(folder.name, packed_etcd(folder))
+        mirror.add(folder.name, build_etcd_archive(folder))
         driver = ProcessDriver(
             tmp_path / "host", (), ReleaseCache(tmp_path, mirror.url)
         )

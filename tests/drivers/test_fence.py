@@ -6,12 +6,12 @@ from clusters.drivers.fence import check, fenced
 from clusters.drivers.process.folders import FolderStore
 
 
-class GoneError(Exception):
+class LeaseLostError(Exception):
     """As the engine says that a lease is lost."""
 
 
-def gone():
-    raise GoneError
+def lose_lease():
+    raise LeaseLostError
 
 
 @pytest.fixture
@@ -19,28 +19,28 @@ def folders(tmp_path):
     return FolderStore(tmp_path / "volumes", "volume.json")
 
 
-def left(folders):
+def list_folders(folders):
     return sorted(path.name for path in folders.path("a").parent.iterdir())
 
 
-def test_a_folder_of_one_that_is_too_late_never_shows(folders):
-    with fenced(gone), pytest.raises(GoneError):
+def test_folder_is_not_created_after_the_lease_is_lost(folders):
+    with fenced(lose_lease), pytest.raises(LeaseLostError):
         folders.create("a", {"labels": {}}, "data")
-    assert left(folders) == []
+    assert list_folders(folders) == []
     folders.create("a", {"labels": {}}, "data")
-    assert left(folders) == ["a"]
+    assert list_folders(folders) == ["a"]
 
 
-def test_a_remover_that_is_too_late_takes_nothing_away(folders):
+def test_folder_is_not_removed_after_the_lease_is_lost(folders):
     folders.create("a", {"labels": {}}, "data")
-    with fenced(gone), pytest.raises(GoneError):
+    with fenced(lose_lease), pytest.raises(LeaseLostError):
         folders.remove("a")
     assert folders.read_metadata("a") == {"labels": {}}
     folders.remove("a")
-    assert left(folders) == []
+    assert list_folders(folders) == []
 
 
-def test_the_look_ends_with_its_call():
-    with fenced(lambda: None), fenced(gone):
+def test_fence_check_ends_with_its_context():
+    with fenced(lambda: None), fenced(lose_lease):
         pass
     check()

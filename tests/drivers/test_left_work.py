@@ -30,14 +30,14 @@ def volume(engine):
         left.remove()
 
 
-def holder(engine, volume, name):
+def create_container_on(engine, volume, name):
     mounts = {volume: {"bind": "/data", "mode": "rw"}}
     return engine.containers.create(IMAGE, ["etcd"], name=name, volumes=mounts)
 
 
 @pytest.mark.parametrize("work", ["restore", "rescue-from"])
-def test_a_volume_goes_with_the_containers_that_only_worked_on_it(engine, volume, work):
-    holder(engine, volume, f"{volume}-{work}")
+def test_helper_containers_are_removed_with_the_volume(engine, volume, work):
+    create_container_on(engine, volume, f"{volume}-{work}")
     driver = DockerDriver(parts.engine("old"))
     driver.remove_volume(volume)
     assert driver.find_volume(volume) is None
@@ -45,8 +45,8 @@ def test_a_volume_goes_with_the_containers_that_only_worked_on_it(engine, volume
     driver.close()
 
 
-def test_a_volume_that_somebody_else_uses_stays(engine, volume):
-    other = holder(engine, volume, f"{volume}-mine")
+def test_volume_used_by_another_container_is_kept(engine, volume):
+    other = create_container_on(engine, volume, f"{volume}-mine")
     driver = DockerDriver(parts.engine("old"))
     with pytest.raises(BackendError) as refusal:
         driver.remove_volume(volume)

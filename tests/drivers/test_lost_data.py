@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from clusters.drivers.process import ProcessDriver
-from tests.drivers.conftest import of_containers
-from tests.drivers.place import Site, cluster_of
+from tests.drivers.conftest import docker_host
+from tests.drivers.place import Site, build_cluster_spec
 
 pytestmark = pytest.mark.sampled(one_of=["contained"])
 
@@ -19,7 +19,7 @@ NOBODY = 65_534
 
 
 @contextmanager
-def one_who_may_not_read_all():
+def unprivileged_user():
     """Whoever is root may."""
     user = os.geteuid()
     if user == 0:
@@ -41,7 +41,7 @@ def home():
 @pytest.fixture
 def written(home):
     """A driver of processes, and the volume of a member that has run."""
-    with one_who_may_not_read_all():
+    with unprivileged_user():
         driver = ProcessDriver(home / "host")
         driver.create_volume(VOLUME, {"whose": "ours"})
         folder = home / "host/volumes" / VOLUME
@@ -51,7 +51,7 @@ def written(home):
         yield driver, folder
 
 
-def test_a_folder_of_data_that_was_removed_is_gone(written):
+def test_removed_data_folder_is_not_found(written):
     driver, folder = written
     shutil.rmtree(folder)
     assert driver.find_volume(VOLUME) is None
@@ -67,7 +67,7 @@ def test_a_folder_that_was_emptied_holds_no_data(written, inside):
 
 
 @pytest.mark.parametrize("inside", [".", "data", "data/member", "data/member/wal"])
-def test_a_folder_that_can_not_be_read_is_not_said_to_be_gone(written, inside):
+def test_unreadable_folder_is_not_reported_as_missing(written, inside):
     driver, folder = written
     mode = (folder / inside).stat().st_mode
     (folder / inside).chmod(0)
@@ -84,8 +84,8 @@ def test_a_folder_that_can_not_be_read_is_not_said_to_be_gone(written, inside):
 def contained(request):
     """A member that was made on an engine, and the folder of its volume."""
     with ExitStack() as stack:
-        place = of_containers(request.param, stack)
-        site = Site(place, cluster_of(place, 1), place.open())
+        place = docker_host(request.param, stack)
+        site = Site(place, build_cluster_spec(place, 1), place.open())
         site.make_network()
         (member,) = site.spec.members
         known = site.make(member)
@@ -95,7 +95,7 @@ def contained(request):
         site.clear()
 
 
-def test_a_volume_is_seen_to_be_emptied_or_removed_through_its_container(contained):
+def test_emptied_or_removed_docker_volume_holds_no_data(contained):
     site, known, folder = contained
     assert not site.driver.holds_data(known)
     (folder / "member/wal").mkdir(parents=True)

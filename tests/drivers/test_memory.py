@@ -12,8 +12,8 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import RunState
 from clusters.drivers.memory import MemoryDriver
 from clusters.etcd.fake_connection import FakeConnection
-from tests.drivers.conftest import pretended
-from tests.drivers.place import Site, by_address, cluster_of, until
+from tests.drivers.conftest import fake_host
+from tests.drivers.place import Site, build_cluster_spec, by_address, until
 
 REPO = Path(__file__).resolve().parents[2]
 ABSENT = "quay.io/coreos/etcd:v3.4.45"
@@ -26,8 +26,8 @@ def driver(world):
 
 @pytest.fixture
 def site(world):
-    place = pretended(world)
-    return Site(place, cluster_of(place, 3), place.open())
+    place = fake_host(world)
+    return Site(place, build_cluster_spec(place, 3), place.open())
 
 
 def instance(site, number):
@@ -38,13 +38,13 @@ def report(site, number):
     return site.etcd.probe(site.spec.members[number - 1].name, 1.0)
 
 
-def refused(call, *args):
+def get_error(call, *args):
     with pytest.raises(BackendError) as refusal:
         call(*args)
     return refusal.value
 
 
-def test_every_change_is_counted_and_logged_in_order_with_who_asked(site, world):
+def test_changes_are_logged_in_order_with_their_caller(site, world):
     site.make_network()
     site.make(site.spec.members[0])
     site.start(site.spec.members[0])
@@ -61,16 +61,16 @@ def test_every_change_is_counted_and_logged_in_order_with_who_asked(site, world)
     assert set(world.counts().values()) == {1}
 
 
-def test_a_refusal_is_logged_and_not_counted_as_done(site, world):
+def test_rejected_call_is_logged_but_not_counted(site, world):
     world.refuse("create_network", code="network_addresses_exhausted")
-    error = refused(site.make_network)
+    error = get_error(site.make_network)
     assert error.code == "network_addresses_exhausted"
     assert world.counts() == {}
     assert world.calls()[0]["outcome"] == "network_addresses_exhausted"
     site.make_network()
 
 
-def test_a_dropped_answer_means_that_it_was_done_all_the_same(site, world):
+def test_call_with_a_dropped_response_takes_effect(site, world):
     world.drop_answer("create_network")
     with pytest.raises(Unavailable):
         site.make_network()
@@ -81,10 +81,10 @@ def test_a_fault_for_one_target_leaves_others_alone(site, world):
     world.refuse("create_instance", instance(site, 2), "no_space")
     site.make_network()
     site.make(site.spec.members[0])
-    assert refused(site.make, site.spec.members[1]).code == "no_space"
+    assert get_error(site.make, site.spec.members[1]).code == "no_space"
 
 
-def test_a_call_that_hangs_is_done_even_when_its_caller_was_killed(site, world):
+def test_hanging_call_completes_after_its_caller_is_killed(site, world):
     world.hang("create_network", 60.0)
     script = f"""
 from clusters.drivers.memory import MemoryDriver
@@ -105,14 +105,14 @@ driver.create_network({site.spec.network_name!r}, {{}})
     )
 
 
-def test_every_answer_can_be_delayed(driver, world):
+def test_responses_can_be_delayed(driver, world):
     world.delay(0.2)
     before = monotonic()
     driver.find_network("c1-net")
     assert monotonic() - before >= 0.2
 
 
-def test_a_stopped_engine_does_not_answer_and_forgets_nothing(site, world):
+def test_stopped_engine_is_unreachable_and_keeps_its_state(site, world):
     site.make_network()
     world.stop_engine()
     with pytest.raises(Unavailable) as silence:
@@ -125,7 +125,7 @@ def test_a_stopped_engine_does_not_answer_and_forgets_nothing(site, world):
     assert site.driver.facts().usable
 
 
-def test_a_socket_where_nobody_is_counts_as_a_silent_engine(tmp_path):
+def test_missing_socket_counts_as_an_unreachable_engine(tmp_path):
     driver = MemoryDriver(str(tmp_path / "nobody"))
     assert driver.facts().code == "engine_unreachable"
     with pytest.raises(Unavailable):
@@ -134,7 +134,7 @@ def test_a_socket_where_nobody_is_counts_as_a_silent_engine(tmp_path):
     assert not etcd.probe("127.0.0.1:23791", 0.1).reachable
 
 
-def test_a_pull_tells_its_progress_and_brings_the_image(driver, world):
+def test_pull_reports_progress_and_adds_the_image(driver, world):
     world.offer_image(ABSENT, layers=4)
     told = []
     driver.pull_image(ABSENT, told.append, lambda: False)
@@ -145,19 +145,19 @@ def test_a_pull_tells_its_progress_and_brings_the_image(driver, world):
     assert driver.find_image(ABSENT).pinned.startswith("quay.io/coreos/etcd@sha256:")
 
 
-def test_a_pull_that_nobody_offers_is_refused(driver):
-    assert refused(driver.pull_image, ABSENT, print, bool).code == "image_not_found"
+def test_pull_of_an_unknown_image_fails(driver):
+    assert get_error(driver.pull_image, ABSENT, print, bool).code == "image_not_found"
 
 
-def test_a_pull_that_stalls_ends_by_the_stall_clock(world):
+def test_stalled_pull_times_out(world):
     driver = MemoryDriver(world.socket, stall_seconds=0.3)
     world.offer_image(ABSENT, stall=True)
-    error = refused(driver.pull_image, ABSENT, lambda _: None, lambda: False)
+    error = get_error(driver.pull_image, ABSENT, lambda _: None, lambda: False)
     assert error.code == "pull_stalled"
     assert driver.find_image(ABSENT) is None
 
 
-def test_a_pull_ends_early_without_error_when_it_is_told_to_stop(driver, world):
+def test_stopped_pull_returns_without_an_error(driver, world):
     world.offer_image(ABSENT, stall=True)
     before = monotonic()
     driver.pull_image(ABSENT, lambda _: None, lambda: monotonic() - before > 0.1)
@@ -177,7 +177,7 @@ def test_two_of_three_serve_and_one_alone_does_not(site, world):
     assert len(alone.members) == 3
 
 
-def test_a_cluster_does_not_answer_before_a_quorum_was_there(site):
+def test_cluster_is_unreachable_until_it_has_a_quorum(site):
     site.make_network()
     for member in site.spec.members:
         site.make(member)
@@ -200,9 +200,7 @@ def test_members_of_different_tokens_never_make_a_quorum(site):
     assert not any(report(site, number).reachable for number in (1, 2, 3))
 
 
-def test_a_crashed_member_comes_back_by_itself_only_once_its_policy_says_so(
-    site, world
-):
+def test_crashed_member_restarts_only_with_a_restart_policy(site, world):
     site.build()
     world.crash(instance(site, 1), 2)
     seen = site.driver.find_instance(instance(site, 1))
@@ -214,7 +212,7 @@ def test_a_crashed_member_comes_back_by_itself_only_once_its_policy_says_so(
     assert (seen.state, seen.restarts) == (RunState.RUNNING, 1)
 
 
-def test_a_member_that_lost_its_data_is_not_let_in_again(site, world):
+def test_member_that_lost_its_data_cannot_rejoin(site, world):
     site.build()
     world.crash(instance(site, 2))
     world.wipe(site.spec.volume(site.spec.members[1]))
@@ -237,7 +235,7 @@ def test_a_member_can_be_made_to_die_at_its_next_starts(site, world):
     assert seen.state == RunState.RUNNING
 
 
-def test_strangers_hold_names_aliases_and_ports(site, world):
+def test_foreign_objects_hold_names_aliases_and_ports(site, world):
     world.add_network("shared")
     world.take_alias("shared", "etcd1", "other-etcd1")
     world.add_instance(instance(site, 1))
@@ -250,23 +248,23 @@ def test_strangers_hold_names_aliases_and_ports(site, world):
     assert site.driver.find_instance(instance(site, 1)) is None
 
 
-def test_a_network_with_members_can_not_be_removed(site):
+def test_network_with_members_cannot_be_removed(site):
     site.make_network()
     site.make(site.spec.members[0])
     network = site.driver.find_network(site.spec.network_name)
-    assert refused(site.driver.remove_network, network.id).code == "network_in_use"
+    assert get_error(site.driver.remove_network, network.id).code == "network_in_use"
 
 
-def test_a_port_that_another_member_has_published_is_refused_at_the_start(site):
+def test_start_fails_if_another_member_has_the_port(site):
     site.make_network()
     first, second = site.spec.members[:2]
     site.make(first)
     site.make(second, client_port=first.client_port)
     site.start(first)
-    assert refused(site.start, second).code == "port_in_use"
+    assert get_error(site.start, second).code == "port_in_use"
 
 
-def test_a_panel_inside_the_engine_dials_names_once_it_joined(site, world):
+def test_containerized_panel_uses_names_after_joining(site, world):
     world.put_panel_inside()
     published = site.spec.endpoint(site.spec.members[0])
     site.build()
@@ -281,7 +279,7 @@ def test_a_panel_inside_the_engine_dials_names_once_it_joined(site, world):
     assert site.driver.is_inside(network) is False
 
 
-def test_twenty_callers_at_once_are_all_answered(site, world):
+def test_concurrent_calls_all_succeed(site, world):
     found = []
 
     def ask():

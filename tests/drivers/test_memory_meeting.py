@@ -79,7 +79,7 @@ def state(driver, name):
     return driver.find_instance(f"c1-{name}").state
 
 
-def last(driver, name):
+def last_log_entry(driver, name):
     return json.loads(driver.log_tail(f"c1-{name}", 1)[0])
 
 
@@ -89,15 +89,13 @@ def cause(driver, name):
 
 
 @pytest.mark.parametrize("way", [f"--discovery={V2}", V3])
-def test_members_register_and_form_when_they_are_as_many_as_the_size(
-    driver, etcd, registry, run, way
-):
+def test_cluster_forms_once_enough_members_register(driver, etcd, registry, run, way):
     registry.write_size("one", 3)
     token = way.partition("=")[2]
     ends = [run(name, way) for name in ("a", "b")]
     assert [r.name for r in registry.inspect("one").registrations] == ["a", "b"]
     assert not any(etcd.probe(end, 1).reachable for end in ends)
-    assert "waiting for" in last(driver, "a")["msg"]
+    assert "waiting for" in last_log_entry(driver, "a")["msg"]
     ends.append(run("c", way))
     seen = registry.inspect("one")
     predicted = [member_id([f"http://{name}:2380"], token) for name in "abc"]
@@ -108,7 +106,7 @@ def test_members_register_and_form_when_they_are_as_many_as_the_size(
     assert {m.name for m in etcd.probe(ends[0], 1).members} == {"a", "b", "c"}
 
 
-def test_a_token_is_known_by_its_url_its_path_and_itself(registry):
+def test_token_is_found_by_url_path_or_name(registry):
     registry.write_size("one", 1)
     for path in (V2, "/v2/keys/_etcd/registry/one", "/_etcd/registry/one", "one"):
         assert registry.inspect(path).size == "1"
@@ -117,7 +115,7 @@ def test_a_token_is_known_by_its_url_its_path_and_itself(registry):
     assert registry.inspect("one") is None
 
 
-def test_another_size_is_never_overwritten(registry):
+def test_existing_size_is_never_overwritten(registry):
     for _ in range(2):
         registry.write_size("one", 3)
     with pytest.raises(BackendError) as refusal:
@@ -126,7 +124,7 @@ def test_another_size_is_never_overwritten(registry):
     assert registry.inspect("one").size == "3"
 
 
-def test_the_public_service_gives_a_url_of_its_own(world):
+def test_public_service_returns_a_token_url(world):
     service = MemoryRegistry(world.socket, "https://discovery.example")
     url = service.create_token(3)
     assert url.startswith("https://discovery.example/")
@@ -136,43 +134,43 @@ def test_the_public_service_gives_a_url_of_its_own(world):
 
 
 @pytest.mark.parametrize("way", [f"--discovery={V2}", V3])
-def test_without_a_size_a_member_ends_with_etcds_own_words(driver, run, way):
+def test_member_exits_if_the_token_has_no_size(driver, run, way):
     run("a", way)
     assert state(driver, "a") == "exited"
     assert driver.find_instance("c1-a").exit_code == 1
-    error = last(driver, "a")["error"]
+    error = last_log_entry(driver, "a")["error"]
     assert error.startswith("failed to join discovery cluster (")
     assert cause(driver, "a") is not None
 
 
-def test_a_size_that_is_no_number_ends_them(driver, world, run):
+def test_member_exits_if_the_size_is_not_a_number(driver, world, run):
     world.register(V2, "many")
     run("a", f"--discovery={V2}")
-    assert "size key is bad" in last(driver, "a")["error"]
+    assert "size key is bad" in last_log_entry(driver, "a")["error"]
 
 
-def test_one_beyond_the_size_ends_or_becomes_a_proxy(driver, etcd, world, run):
+def test_extra_member_exits_or_becomes_a_proxy(driver, etcd, world, run):
     world.register(V2, "1", ["x"])
     run("a", f"--discovery={V2}", "--discovery-fallback=exit")
-    assert "cluster is full" in last(driver, "a")["error"]
+    assert "cluster is full" in last_log_entry(driver, "a")["error"]
     newer = {"version": "3.6.17", "image": "quay.io/coreos/etcd:v3.6.17"}
     run("b", f"--discovery={V2}", **newer)
-    assert "cluster is full" in last(driver, "b")["error"]
+    assert "cluster is full" in last_log_entry(driver, "b")["error"]
     extra = run("c", f"--discovery={V2}")
     assert etcd.probe_proxy(extra, 1) is True
 
 
-def test_the_same_name_or_the_same_member_twice_ends_it(driver, world, run):
+def test_duplicate_name_or_id_makes_a_member_exit(driver, world, run):
     world.register(V2, "3", ["a"])
     run("a", f"--discovery={V2}", host="elsewhere")
-    assert "duplicate name" in last(driver, "a")["error"]
+    assert "duplicate name" in last_log_entry(driver, "a")["error"]
     run("b", f"--discovery={V2}")
     driver.remove_instance(driver.find_instance("c1-b").id)
     run("b", f"--discovery={V2}")
-    assert "duplicate id" in last(driver, "b")["error"]
+    assert "duplicate id" in last_log_entry(driver, "b")["error"]
 
 
-def test_in_v3_one_that_starts_again_registers_again(driver, etcd, registry, run):
+def test_v3_member_can_register_again(driver, etcd, registry, run):
     registry.write_size("one", 2)
     run("a", V3)
     driver.remove_instance(driver.find_instance("c1-a").id)
@@ -180,7 +178,7 @@ def test_in_v3_one_that_starts_again_registers_again(driver, etcd, registry, run
     assert etcd.probe(run("b", V3), 1).serves
 
 
-def test_while_the_store_is_away_members_wait_and_looks_are_refused(
+def test_members_wait_while_the_store_is_unreachable(
     driver, etcd, world, registry, run
 ):
     registry.write_size("one", 1)
@@ -191,7 +189,7 @@ def test_while_the_store_is_away_members_wait_and_looks_are_refused(
             call()
         assert refusal.value.code == "store_unreachable"
     assert state(driver, "a") == "running"
-    assert "retry connecting" in last(driver, "a")["msg"]
+    assert "retry connecting" in last_log_entry(driver, "a")["msg"]
     world.start_registry()
     assert registry.probe().version == "3.5.36"
     assert etcd.probe(end, 1).serves
@@ -207,22 +205,20 @@ def test_a_registration_can_be_held(etcd, world, registry, run):
     assert etcd.probe(end, 1).serves
 
 
-def test_a_store_in_a_container_must_be_on_the_network_of_the_member(
-    driver, etcd, registry, run
-):
+def test_store_container_must_share_the_member_network(driver, etcd, registry, run):
     driver.create_network("s-net", {})
     registry.write_size("one", 1)
     run("store", "--initial-cluster=store=http://store:2380", network="s-net")
     store = driver.find_instance("c1-store").id
     end = run("a", f"--discovery={V2}")
-    assert "retry connecting" in last(driver, "a")["msg"]
+    assert "retry connecting" in last_log_entry(driver, "a")["msg"]
     driver.connect_instance(NET, store, ("store",))
     assert etcd.probe(end, 1).serves
     driver.disconnect_instance(NET, store)
     assert etcd.probe(end, 1).serves  # it is needed for the first start alone
 
 
-def test_a_member_that_lost_its_data_does_not_start_anew(
+def test_member_that_lost_its_data_cannot_bootstrap_again(
     driver, etcd, world, registry, run
 ):
     registry.write_size("one", 2)
@@ -231,7 +227,7 @@ def test_a_member_that_lost_its_data_does_not_start_anew(
     driver.remove_instance(driver.find_instance("c1-b").id)
     world.wipe("c1-b-data")
     run("b", V3)
-    assert "already been bootstrapped" in last(driver, "b")["error"]
+    assert "already been bootstrapped" in last_log_entry(driver, "b")["error"]
 
 
 def test_an_extra_member_is_a_proxy_without_data(etcd, registry, run):
@@ -273,7 +269,7 @@ def name_server(driver):
     driver.start_service(driver.find_instance("c1-dns").id, files)
 
 
-def by_records(run, name, address):
+def run_with_srv(run, name, address):
     return run(
         name,
         "--discovery-srv=ex.test",
@@ -285,24 +281,24 @@ def by_records(run, name, address):
     )
 
 
-def test_members_form_by_the_records_of_a_name_server_that_runs_here(driver, etcd, run):
+def test_cluster_forms_from_srv_records(driver, etcd, run):
     name_server(driver)
-    end = by_records(run, "a", "10.9.0.11")
-    by_records(run, "b", "10.9.0.12")
+    end = run_with_srv(run, "a", "10.9.0.11")
+    run_with_srv(run, "b", "10.9.0.12")
     report = etcd.probe(end, 1)
     assert report.member_id == member_id(["http://a.ex.test:2380"], "t")
     assert [m.name for m in report.members] == ["a", "b"]
 
 
-def test_without_a_name_server_or_a_record_a_member_ends(driver, world, run):
-    by_records(run, "a", "10.9.0.11")
-    assert "error querying DNS SRV records" in last(driver, "a")["error"]
+def test_member_exits_without_a_name_server_or_record(driver, world, run):
+    run_with_srv(run, "a", "10.9.0.11")
+    assert "error querying DNS SRV records" in last_log_entry(driver, "a")["error"]
     world.serve_zone("10.9.0.2", ["_etcd-server._tcp.ex.test. 1 IN SRV 0 0 1 z."])
-    by_records(run, "b", "10.9.0.12")
-    assert "cannot find local etcd member" in last(driver, "b")["error"]
+    run_with_srv(run, "b", "10.9.0.12")
+    assert "cannot find local etcd member" in last_log_entry(driver, "b")["error"]
 
 
-def test_a_name_server_is_asked_while_it_runs(driver, world):
+def test_name_server_responds_only_while_running(driver, world):
     name_server(driver)
     server = driver.published_udp("c1-dns", 53)
     seen = MemoryResolver(world.socket, (server, "10.0.0.53")).inspect(zone())
@@ -318,8 +314,8 @@ def test_a_name_server_is_asked_while_it_runs(driver, world):
         MemoryResolver(world.socket, (server,)).inspect(zone())
 
 
-def test_a_fixed_address_is_had_by_one_and_within_the_subnet(driver, run):
-    by_records(run, "a", "10.9.0.11")
+def test_fixed_address_must_be_free_and_in_the_subnet(driver, run):
+    run_with_srv(run, "a", "10.9.0.11")
     assert driver.address_of(NET, "a.ex.test") == ""  # it ended at once
     driver.create_network("n2", {}, "10.8.0.0/24")
     static = "--initial-cluster={0}=http://{0}:2380"
@@ -334,6 +330,6 @@ def test_a_fixed_address_is_had_by_one_and_within_the_subnet(driver, run):
         assert refusal.value.code == code
 
 
-def test_the_clock_of_the_pretended_engine_can_be_set(driver, world):
+def test_engine_clock_can_be_set(driver, world):
     world.set_clock(-42.5)
     assert driver.facts().clock_ahead == -42.5

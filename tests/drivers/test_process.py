@@ -19,9 +19,9 @@ from clusters.core.errors import BackendError
 from clusters.core.observed import RunState
 from clusters.drivers.process import ProcessDriver
 from tests import parts
-from tests.drivers.conftest import of_processes
-from tests.drivers.place import Site, cluster_of, until
-from tests.freezing import freeze, stands_still
+from tests.drivers.conftest import process_host
+from tests.drivers.place import Site, build_cluster_spec, until
+from tests.freezing import freeze, is_stopped
 
 REPO = Path(__file__).resolve().parents[2]
 # A worker of its own: says when it is ready, starts the instance when told so, stays.
@@ -41,7 +41,7 @@ except BackendError as refusal:
 sys.stdin.readline()
 """
 # Stops when it has the member's lock: before its last look, or right before the fork.
-SLEEPY = """
+SELF_FREEZE = """
 import os
 import signal
 from clusters.drivers.process import control as daemon
@@ -62,7 +62,7 @@ def pid_of(site):
     return json.loads((folder_of(site) / "pid.json").read_text())["pid"]
 
 
-def etcds_of(site):
+def find_etcd_processes(site):
     """The processes that have this member's data folder on their command line."""
     data = f"--data-dir={site.driver.data_dir(site.spec.volume(site.spec.members[0]))}"
     return [
@@ -95,7 +95,7 @@ def starter(alone):
         finish(worker)
 
 
-def go(worker):
+def trigger_start(worker):
     worker.stdin.write(b"go\n")
     worker.stdin.flush()
 
@@ -120,22 +120,20 @@ def running(alone, member):
     return alone
 
 
-def test_six_workers_that_start_a_member_at_once_start_one_process(
-    alone, member, starter
-):
+def test_concurrent_workers_start_one_process(alone, member, starter):
     instance_id = alone.make(member)
     workers = [starter(instance_id) for _ in range(6)]
     for worker in workers:
-        go(worker)
+        trigger_start(worker)
     assert [worker.stdout.readline() for worker in workers] == [b"started\n"] * 6
     alone.await_service(member)
-    assert len(etcds_of(alone)) == 1
+    assert len(find_etcd_processes(alone)) == 1
     for worker in workers:
         finish(worker)
-    assert len(etcds_of(alone)) == 1
+    assert len(find_etcd_processes(alone)) == 1
 
 
-def test_threads_that_start_a_member_at_once_start_one_process(alone, member):
+def test_concurrent_threads_start_one_process(alone, member):
     instance_id = alone.make(member)
     threads = [
         threading.Thread(target=alone.place.open().start_instance, args=(instance_id,))
@@ -146,48 +144,46 @@ def test_threads_that_start_a_member_at_once_start_one_process(alone, member):
     for thread in threads:
         thread.join()
     alone.await_service(member)
-    assert len(etcds_of(alone)) == 1
+    assert len(find_etcd_processes(alone)) == 1
 
 
-def test_a_worker_killed_while_it_starts_a_member_leaves_none_or_one_that_is_found(
-    alone, member, starter
-):
+def test_worker_killed_during_a_start_leaves_no_orphan(alone, member, starter):
     for _ in range(12):
         instance_id = alone.make(member)
         worker = starter(instance_id)
-        go(worker)
+        trigger_start(worker)
         threading.Event().wait(random.uniform(0, 0.03))
         finish(worker)
         alone.start(member)
         seen = alone.driver.find_instance(alone.spec.instance(member))
         assert seen.state == RunState.RUNNING, (seen, alone.last_lines(member))
         alone.await_service(member)
-        assert len(etcds_of(alone)) == 1
+        assert len(find_etcd_processes(alone)) == 1
         alone.remove(member)
-        assert etcds_of(alone) == []
+        assert find_etcd_processes(alone) == []
         alone.driver.remove_volume(alone.spec.volume(member))
 
 
 @pytest.fixture(params=["write_json", "_fork"])
 def sleeper(alone, member, starter, request):
     """A worker that was frozen while it starts the member."""
-    worker = starter(alone.make(member), SLEEPY.format(act=request.param) + STARTER)
-    go(worker)
-    until(lambda: stands_still(worker.pid), bool)
+    worker = starter(
+        alone.make(member), SELF_FREEZE.format(act=request.param) + STARTER
+    )
+    trigger_start(worker)
+    until(lambda: is_stopped(worker.pid), bool)
     return worker
 
 
 @pytest.mark.sampled(rows=())
-def test_a_worker_frozen_while_it_starts_a_member_keeps_no_other_from_it(
-    alone, member, sleeper
-):
+def test_frozen_worker_does_not_block_another_start(alone, member, sleeper):
     alone.start(member)
     alone.await_service(member)
     before = alone.driver.find_instance(alone.spec.instance(member))
     os.kill(sleeper.pid, signal.SIGCONT)
     assert sleeper.stdout.readline() == b"start_in_progress\n"
     assert alone.driver.find_instance(alone.spec.instance(member)) == before
-    assert len(etcds_of(alone)) == 1
+    assert len(find_etcd_processes(alone)) == 1
 
 
 @pytest.mark.sampled(rows=())
@@ -196,13 +192,13 @@ def test_a_member_whose_starter_is_frozen_can_be_removed(alone, member, sleeper)
     os.kill(sleeper.pid, signal.SIGCONT)
     assert sleeper.stdout.readline() in {b"start_in_progress\n", b"host_refused\n"}
     assert alone.driver.find_instance(alone.spec.instance(member)) is None
-    assert etcds_of(alone) == []
+    assert find_etcd_processes(alone) == []
 
 
 def test_a_member_outlives_the_worker_that_started_it(alone, member, starter):
     instance_id = alone.make(member)
     worker = starter(instance_id)
-    go(worker)
+    trigger_start(worker)
     assert worker.stdout.readline() == b"started\n"
     before = alone.driver.find_instance(alone.spec.instance(member))
     os.kill(worker.pid, signal.SIGKILL)
@@ -213,9 +209,7 @@ def test_a_member_outlives_the_worker_that_started_it(alone, member, starter):
     assert os.getsid(process.pid) == process.pid
 
 
-def test_a_member_whose_pid_was_never_written_is_found_adopted_and_ended(
-    running, member
-):
+def test_member_without_a_recorded_pid_is_adopted(running, member):
     before = running.driver.find_instance(running.spec.instance(member))
     pid_file = folder_of(running) / "pid.json"
     argv = json.loads(pid_file.read_text())["argv"]
@@ -223,14 +217,14 @@ def test_a_member_whose_pid_was_never_written_is_found_adopted_and_ended(
     found = running.driver.find_instance(running.spec.instance(member))
     assert (found.state, found.started_at) == (RunState.RUNNING, before.started_at)
     running.start(member)
-    assert len(etcds_of(running)) == 1
-    assert pid_of(running) == etcds_of(running)[0].pid
+    assert len(find_etcd_processes(running)) == 1
+    assert pid_of(running) == find_etcd_processes(running)[0].pid
     pid_file.write_text(json.dumps({"argv": argv}))
     running.remove(member)
-    assert etcds_of(running) == []
+    assert find_etcd_processes(running) == []
 
 
-def test_a_stranger_that_got_the_pid_of_a_member_is_never_touched(running, member):
+def test_foreign_process_with_a_reused_pid_is_left_alone(running, member):
     folder = folder_of(running)
     record = json.loads((folder / "pid.json").read_text())
     os.kill(record["pid"], signal.SIGKILL)
@@ -247,7 +241,7 @@ def test_a_stranger_that_got_the_pid_of_a_member_is_never_touched(running, membe
         stranger.kill()
 
 
-def test_a_clock_that_was_set_does_not_hide_a_member(running, member):
+def test_clock_change_does_not_hide_a_member(running, member):
     pid_file = folder_of(running) / "pid.json"
     record = json.loads(pid_file.read_text())
     pid_file.write_text(json.dumps(record | {"started": record["started"] - 3600}))
@@ -255,7 +249,7 @@ def test_a_clock_that_was_set_does_not_hide_a_member(running, member):
     assert seen.state == RunState.RUNNING
 
 
-def test_a_killed_member_shows_the_code_that_docker_would_show(running, member):
+def test_killed_member_reports_exit_code_137(running, member):
     pid = pid_of(running)
     os.kill(pid, signal.SIGKILL)
     seen = running.await_exit_code(member)
@@ -264,9 +258,7 @@ def test_a_killed_member_shows_the_code_that_docker_would_show(running, member):
     until(lambda: psutil.pid_exists(pid), lambda there: not there)
 
 
-def test_an_ended_member_starts_again_with_a_new_start_and_no_exit_code(
-    running, member
-):
+def test_restart_resets_start_time_and_exit_code(running, member):
     first = running.driver.find_instance(running.spec.instance(member))
     os.kill(pid_of(running), signal.SIGTERM)
     assert running.await_exit_code(member).exit_code in {0, 143}
@@ -281,7 +273,7 @@ def test_an_ended_member_starts_again_with_a_new_start_and_no_exit_code(
 def test_a_zombie_of_another_worker_counts_as_ended(alone, member, starter):
     instance_id = alone.make(member)
     worker = starter(instance_id)
-    go(worker)
+    trigger_start(worker)
     assert worker.stdout.readline() == b"started\n"
     freeze(worker.pid)  # its thread can not reap
     pid = pid_of(alone)
@@ -293,15 +285,15 @@ def test_a_zombie_of_another_worker_counts_as_ended(alone, member, starter):
     finish(worker)
 
 
-def test_a_member_that_does_not_react_is_removed_at_once(running, member):
+def test_frozen_member_is_removed_immediately(running, member):
     freeze(pid_of(running))
     before = monotonic()
     running.remove(member)
     assert monotonic() - before < 1.5
-    assert etcds_of(running) == []
+    assert find_etcd_processes(running) == []
 
 
-def test_variables_of_the_panel_do_not_reach_a_member(alone, member, monkeypatch):
+def test_panel_environment_is_not_passed_to_members(alone, member, monkeypatch):
     monkeypatch.setenv("ETCD_NAME", "shadowed")
     monkeypatch.setenv("LISTEN_FDS", "3")
     alone.make(member)
@@ -317,10 +309,10 @@ def test_a_member_without_its_data_folder_is_not_started_empty(alone, member):
     with pytest.raises(BackendError) as refusal:
         alone.driver.start_instance(instance_id)
     assert refusal.value.code == "volume_missing"
-    assert etcds_of(alone) == []
+    assert find_etcd_processes(alone) == []
 
 
-def test_a_member_whose_etcd_was_uninstalled_is_refused_with_a_cure(alone, member):
+def test_start_fails_with_advice_if_etcd_was_uninstalled(alone, member):
     instance_id = alone.make(member)
     elsewhere = ProcessDriver(alone.driver._root, [])
     with pytest.raises(BackendError) as refusal:
@@ -330,10 +322,10 @@ def test_a_member_whose_etcd_was_uninstalled_is_refused_with_a_cure(alone, membe
     assert refusal.value.advice
 
 
-def test_a_member_may_open_more_files_than_the_shell_that_started_the_panel(tmp_path):
+def test_open_file_limit_is_raised_for_members(tmp_path):
     """An older etcd does not raise its soft limit by itself."""
-    place = of_processes(tmp_path, "3.5.1")
-    site = Site(place, cluster_of(place, 1), place.open())
+    place = process_host(tmp_path, "3.5.1")
+    site = Site(place, build_cluster_spec(place, 1), place.open())
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(soft, 1024), hard))
     try:
@@ -346,9 +338,9 @@ def test_a_member_may_open_more_files_than_the_shell_that_started_the_panel(tmp_
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5.1", "3.6"])
-def test_a_member_of_any_line_starts_and_serves(tmp_path, line):
-    place = of_processes(tmp_path, line)
-    site = Site(place, cluster_of(place, 1), place.open())
+def test_every_etcd_version_starts_and_serves(tmp_path, line):
+    place = process_host(tmp_path, line)
+    site = Site(place, build_cluster_spec(place, 1), place.open())
     try:
         report = site.build()["etcd1"]
         assert report.version == parts.etcd_dir(line).name

@@ -23,7 +23,7 @@ def host(folder, *dirs):
     return ProcessDriver(folder / "host", dirs)
 
 
-def test_without_any_etcd_the_host_says_where_it_looked_and_the_cure(bare):
+def test_missing_etcd_error_lists_searched_paths_and_advice(bare):
     facts = host(bare, bare / "one").facts()
     assert (facts.usable, facts.code) == (False, "no_etcd_binary")
     assert str(bare / "one") in str(facts.reason)
@@ -31,7 +31,7 @@ def test_without_any_etcd_the_host_says_where_it_looked_and_the_cure(bare):
     assert "ETCDPANEL_ETCD_DIRS" in str(facts.cure)
 
 
-def test_all_versions_are_offered_the_newest_first(bare):
+def test_versions_are_listed_newest_first(bare):
     dirs = [parts.etcd_dir(line) for line in ("3.5", "3.7", "3.4")]
     facts = host(bare, *dirs).facts()
     assert facts.versions == tuple(
@@ -40,7 +40,7 @@ def test_all_versions_are_offered_the_newest_first(bare):
     assert facts.engine == f"etcd {dirs[1].name} ({dirs[1] / 'etcd'})"
 
 
-def test_an_etcd_on_the_path_is_found_and_folders_come_before_it(bare, monkeypatch):
+def test_configured_folders_take_precedence_over_path(bare, monkeypatch):
     on_path = bare / "bin"
     on_path.mkdir()
     given = parts.etcd_dir("3.6")
@@ -50,14 +50,14 @@ def test_an_etcd_on_the_path_is_found_and_folders_come_before_it(bare, monkeypat
     assert host(bare, given).find_image(given.name).id == str(given / "etcd")
 
 
-def test_the_packaged_etcd_is_found_by_itself(monkeypatch, tmp_path):
+def test_packaged_etcd_is_found(monkeypatch, tmp_path):
     monkeypatch.setenv("PATH", str(tmp_path))
     facts = host(tmp_path).facts()
     assert facts.usable
     assert "etcdbin" in facts.engine
 
 
-def test_scripts_and_other_programs_named_etcd_are_passed_over(bare):
+def test_other_programs_named_etcd_are_skipped(bare):
     script, other, text = (bare / name for name in ("script", "other", "text"))
     for folder in (script, other, text):
         folder.mkdir()
@@ -69,7 +69,7 @@ def test_scripts_and_other_programs_named_etcd_are_passed_over(bare):
     assert host(bare, script, other, text).facts().code == "no_etcd_binary"
 
 
-def test_a_binary_that_was_replaced_is_asked_again(bare):
+def test_version_of_a_replaced_binary_is_read_again(bare):
     place = bare / "bin"
     place.mkdir()
     old, new = parts.etcd_dir("3.5"), parts.etcd_dir("3.6")
@@ -81,7 +81,7 @@ def test_a_binary_that_was_replaced_is_asked_again(bare):
     assert driver.facts().versions == (new.name,)
 
 
-def test_a_version_is_found_by_number_and_by_the_tag_of_an_image(bare):
+def test_version_is_found_by_number_or_image_tag(bare):
     given = parts.etcd_dir("3.6")
     driver = host(bare, given)
     for reference in (

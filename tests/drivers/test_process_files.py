@@ -28,7 +28,7 @@ def names_in(folder):
     return [path.name for path in folder.iterdir()]
 
 
-def code_of(call, *args):
+def get_error_code(call, *args):
     with pytest.raises(BackendError) as refusal:
         call(*args)
     assert str(refusal.value.text)
@@ -39,17 +39,17 @@ def code_of(call, *args):
     "name",
     ["../c1-data", "/etc", "a/b", "", ".", ".a", "-a", "a" * 101, "a\0b", "a\nb"],
 )
-def test_a_name_that_can_not_be_a_folder_is_refused_by_every_verb(driver, root, name):
-    assert code_of(driver.find_volume, name) == "name_invalid"
-    assert code_of(driver.find_instance, name) == "name_invalid"
-    assert code_of(driver.create_volume, name, LABELS) == "name_invalid"
-    assert code_of(driver.remove_volume, name) == "name_invalid"
-    assert code_of(driver.data_dir, name) == "name_invalid"
-    assert code_of(driver.log_tail, name, 1) == "name_invalid"
+def test_invalid_folder_name_is_rejected_by_every_method(driver, root, name):
+    assert get_error_code(driver.find_volume, name) == "name_invalid"
+    assert get_error_code(driver.find_instance, name) == "name_invalid"
+    assert get_error_code(driver.create_volume, name, LABELS) == "name_invalid"
+    assert get_error_code(driver.remove_volume, name) == "name_invalid"
+    assert get_error_code(driver.data_dir, name) == "name_invalid"
+    assert get_error_code(driver.log_tail, name, 1) == "name_invalid"
     assert not root.exists()
 
 
-def test_a_volume_is_private_and_its_labels_stand_beside_the_data(driver, root):
+def test_volume_is_private_with_labels_beside_the_data(driver, root):
     driver.create_volume("c1-etcd1-data", LABELS)
     folder = root / "volumes/c1-etcd1-data"
     assert sorted(names_in(folder)) == ["data", "volume.json"]
@@ -58,7 +58,7 @@ def test_a_volume_is_private_and_its_labels_stand_beside_the_data(driver, root):
     assert names_in(root / "volumes") == ["c1-etcd1-data"]
 
 
-def test_looking_makes_nothing(driver, root):
+def test_queries_create_no_files(driver, root):
     driver.facts()
     driver.find_all("here")
     driver.find_volume("c1-etcd1-data")
@@ -68,9 +68,7 @@ def test_looking_makes_nothing(driver, root):
     assert not root.exists()
 
 
-def test_a_link_with_our_name_is_foreign_and_what_it_leads_to_is_left(
-    driver, root, tmp_path
-):
+def test_symlinked_volume_is_foreign_and_its_target_is_kept(driver, root, tmp_path):
     outside = tmp_path / "precious"
     (outside / "data").mkdir(parents=True)
     (outside / "volume.json").write_text('{"labels": {"whose": "mine"}}')
@@ -79,8 +77,8 @@ def test_a_link_with_our_name_is_foreign_and_what_it_leads_to_is_left(
     seen = driver.find_volume("c1-etcd1-data")
     assert seen is not None
     assert seen.labels == {}
-    assert code_of(driver.create_volume, "c1-etcd1-data", LABELS) == "name_taken"
-    assert code_of(driver.remove_volume, "c1-etcd1-data") == "foreign_object"
+    assert get_error_code(driver.create_volume, "c1-etcd1-data", LABELS) == "name_taken"
+    assert get_error_code(driver.remove_volume, "c1-etcd1-data") == "foreign_object"
     assert (outside / "data").is_dir()
 
 
@@ -95,7 +93,7 @@ def test_a_link_inside_the_data_is_removed_and_not_followed(driver, root, tmp_pa
     assert (outside / "file").read_text() == "kept"
 
 
-def test_a_folder_that_the_panel_did_not_make_is_seen_without_labels(driver, root):
+def test_foreign_folder_is_reported_without_labels(driver, root):
     (root / "volumes/c1-etcd1-data/member").mkdir(parents=True)
     (root / "instances/c1-etcd1").mkdir(parents=True)
     assert driver.find_volume("c1-etcd1-data").labels == {}
@@ -103,25 +101,25 @@ def test_a_folder_that_the_panel_did_not_make_is_seen_without_labels(driver, roo
     assert (instance.id, instance.labels) == ("", {})
     assert instance.state == RunState.CREATED
     assert driver.find_all("here") == ()
-    assert code_of(driver.create_volume, "c1-etcd1-data", LABELS) == "name_taken"
+    assert get_error_code(driver.create_volume, "c1-etcd1-data", LABELS) == "name_taken"
     driver.remove_instance("")
     assert (root / "instances/c1-etcd1").is_dir()
 
 
-def test_a_file_with_our_name_is_taken_and_left(driver, root):
+def test_file_with_a_volume_name_blocks_creation(driver, root):
     (root / "volumes").mkdir(parents=True)
     (root / "volumes/c1-etcd1-data").write_text("precious")
     assert driver.find_volume("c1-etcd1-data").labels == {}
-    assert code_of(driver.create_volume, "c1-etcd1-data", LABELS) == "name_taken"
+    assert get_error_code(driver.create_volume, "c1-etcd1-data", LABELS) == "name_taken"
 
 
-def test_a_card_that_was_cut_off_makes_a_foreign_thing_and_no_crash(driver, root):
+def test_truncated_metadata_makes_a_volume_foreign(driver, root):
     driver.create_volume("c1-etcd1-data", LABELS)
     (root / "volumes/c1-etcd1-data/volume.json").write_text('{"labels": {"io.')
     assert driver.find_volume("c1-etcd1-data").labels == {}
 
 
-def test_a_removal_that_was_interrupted_is_ended_by_the_next(driver, root):
+def test_interrupted_removal_is_finished_by_the_next(driver, root):
     driver.create_volume("c1-etcd1-data", LABELS)
     volumes = root / "volumes"
     (volumes / "c1-etcd1-data").rename(volumes / ".gone-c1-etcd1-data")
@@ -130,7 +128,7 @@ def test_a_removal_that_was_interrupted_is_ended_by_the_next(driver, root):
     assert names_in(volumes) == []
 
 
-def test_drafts_of_killed_makers_are_cleared_once_they_are_old(driver, root):
+def test_stale_staging_folders_are_removed(driver, root):
     driver.create_volume("c1-etcd1-data", LABELS)
     for name, age in ((".new-old", 3 * 24 * 3600), (".new-fresh", 3600)):
         draft = root / "volumes" / name
@@ -142,17 +140,20 @@ def test_drafts_of_killed_makers_are_cleared_once_they_are_old(driver, root):
     assert (root / "volumes/.new-fresh").exists()
 
 
-def test_a_place_that_is_no_folder_is_told_with_its_path(tmp_path):
+def test_root_that_is_not_a_folder_is_reported(tmp_path):
     (tmp_path / "file").write_text("in the way")
     driver = ProcessDriver(tmp_path / "file/host")
     facts = driver.facts()
     assert (facts.usable, facts.code) == (False, "root_not_writable")
     assert str(tmp_path / "file") in str(facts.reason)
     assert facts.cure
-    assert code_of(driver.create_volume, "c1-etcd1-data", LABELS) == "root_not_writable"
+    assert (
+        get_error_code(driver.create_volume, "c1-etcd1-data", LABELS)
+        == "root_not_writable"
+    )
 
 
-def test_a_full_disk_is_told_as_such(tmp_path):
+def test_full_disk_is_reported(tmp_path):
     if not os.access("/dev/full", os.W_OK):
         pytest.fail("/dev/full is not here")
     driver = ProcessDriver(tmp_path / "host")
@@ -163,17 +164,15 @@ def test_a_full_disk_is_told_as_such(tmp_path):
         with translate_os_errors(tmp_path), Path("/dev/full").open("w") as file:
             file.write("x" * 100_000)
 
-    assert code_of(fill) == "disk_full"
+    assert get_error_code(fill) == "disk_full"
 
 
-def test_what_a_host_of_processes_lacks_is_refused_and_never_found(driver):
+def test_network_and_service_calls_are_unsupported(driver):
     for optional in (networks_of, services_of, restarts_of):
-        assert code_of(optional, driver) == "unsupported_on_host"
+        assert get_error_code(optional, driver) == "unsupported_on_host"
 
 
-def test_removing_the_whole_root_by_hand_leaves_a_driver_that_finds_nothing(
-    driver, root
-):
+def test_driver_tolerates_a_deleted_root(driver, root):
     driver.create_volume("c1-etcd1-data", LABELS)
     shutil.rmtree(root)
     assert driver.find_volume("c1-etcd1-data") is None

@@ -4,8 +4,8 @@ import pytest
 
 from clusters.core.diagnosis import explain_log
 from clusters.drivers.process.logs import ETCD_LOG, OUTPUT_LOG, last_lines
-from tests.drivers.conftest import of_processes
-from tests.drivers.place import Site, cluster_of
+from tests.drivers.conftest import process_host
+from tests.drivers.place import Site, build_cluster_spec
 
 MIB = 1024**2
 
@@ -15,8 +15,8 @@ def site_with(tmp_path):
     sites = []
 
     def make(line):
-        place = of_processes(tmp_path, line)
-        sites.append(Site(place, cluster_of(place, 1), place.open()))
+        place = process_host(tmp_path, line)
+        sites.append(Site(place, build_cluster_spec(place, 1), place.open()))
         return sites[-1]
 
     yield make
@@ -29,7 +29,7 @@ def folder_of(site):
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5.1", "3.5", "3.6", "3.7"])
-def test_what_comes_before_the_logger_is_kept_and_explained(site_with, line):
+def test_output_before_logger_setup_is_kept_and_diagnosed(site_with, line):
     site = site_with(line)
     member = site.spec.members[0]
     flags = (*site.launch(member).flags, "--no-such-option=1")
@@ -57,7 +57,7 @@ def test_from_3_5_on_etcd_rotates_its_log(site_with, line):
     assert [path.stat().st_size for path in rotated] == [10 * MIB]
 
 
-def test_the_output_of_3_4_is_put_aside_at_a_start_when_it_has_grown(site_with):
+def test_large_output_of_3_4_is_rotated_at_the_start(site_with):
     site = site_with("3.4")
     member = site.spec.members[0]
     site.make(member)
@@ -70,14 +70,14 @@ def test_the_output_of_3_4_is_put_aside_at_a_start_when_it_has_grown(site_with):
     assert not (folder_of(site) / ETCD_LOG).exists()
 
 
-def test_the_tail_ends_with_what_was_written_last(tmp_path):
+def test_tail_ends_with_the_latest_output(tmp_path):
     (tmp_path / ETCD_LOG).write_text("one\ntwo\n")
     (tmp_path / OUTPUT_LOG).write_text("panic: three\n")
     assert last_lines(tmp_path, 2) == ("two", "panic: three")
     assert last_lines(tmp_path, 0) == ()
 
 
-def test_what_a_power_cut_left_in_a_log_is_passed_over(tmp_path):
+def test_null_bytes_from_a_power_cut_are_skipped(tmp_path):
     (tmp_path / ETCD_LOG).write_bytes(b"one\n" + bytes(4096) + b"two\n")
     assert last_lines(tmp_path, 9) == ("one", "two")
 

@@ -20,9 +20,9 @@ from clusters.discovery.static import StaticDiscovery
 from clusters.drivers.process import ProcessDriver
 from clusters.engine.job import Backends, Job
 from clusters.engine.steps.members import CreateMember
-from tests.drivers.conftest import NEWEST, of_processes
-from tests.drivers.place import Site, cluster_of, put
-from tests.drivers.test_process import etcds_of, folder_of, pid_of
+from tests.drivers.conftest import NEWEST, process_host
+from tests.drivers.place import Site, build_cluster_spec, put
+from tests.drivers.test_process import find_etcd_processes, folder_of, pid_of
 
 
 @pytest.fixture
@@ -40,7 +40,7 @@ def written(alone, member):
 @pytest.fixture
 def elsewhere(alone, tmp_path):
     """The same cluster, as a panel sees it whose home is at another place."""
-    place = of_processes(tmp_path / "moved", NEWEST)
+    place = process_host(tmp_path / "moved", NEWEST)
     place.folder.parent.mkdir()
     site = Site(place, alone.spec, place.open())
     yield site
@@ -56,7 +56,7 @@ def revision_of(site, member):
     return site.await_service(member).revision
 
 
-def test_a_home_that_was_moved_has_its_data(alone, member, written, elsewhere):
+def test_moved_home_keeps_its_data(alone, member, written, elsewhere):
     before = alone.driver.find_instance(alone.spec.instance(member))
     kill(alone, member)
     shutil.move(alone.place.folder, elsewhere.place.folder)
@@ -68,9 +68,7 @@ def test_a_home_that_was_moved_has_its_data(alone, member, written, elsewhere):
     assert after.moved == (str(alone.place.folder), str(elsewhere.place.folder))
 
 
-def test_a_home_that_is_renamed_while_its_member_runs_keeps_it(
-    alone, member, written, elsewhere
-):
+def test_running_member_survives_renaming_the_home(alone, member, written, elsewhere):
     before = alone.driver.find_instance(alone.spec.instance(member))
     alone.place.folder.rename(elsewhere.place.folder)
     elsewhere.start(member)
@@ -79,10 +77,10 @@ def test_a_home_that_is_renamed_while_its_member_runs_keeps_it(
     kill(elsewhere, member)
     elsewhere.start(member)
     assert revision_of(elsewhere, member) == written
-    assert etcds_of(elsewhere)
+    assert find_etcd_processes(elsewhere)
 
 
-def test_a_copy_leaves_the_member_of_its_original_alone(
+def test_copied_home_leaves_the_original_member_alone(
     alone, member, written, elsewhere
 ):
     shutil.copytree(alone.place.folder, elsewhere.place.folder)
@@ -96,12 +94,12 @@ def test_a_copy_leaves_the_member_of_its_original_alone(
     assert revision_of(alone, member) == written
 
 
-def test_a_new_panel_at_the_old_place_keeps_no_member_from_its_data(
+def test_new_panel_at_the_old_path_does_not_block_members(
     alone, member, written, elsewhere
 ):
     kill(alone, member)
     shutil.move(alone.place.folder, elsewhere.place.folder)
-    spec = cluster_of(alone.place, 1)
+    spec = build_cluster_spec(alone.place, 1)
     newcomer = Site(alone.place, spec, alone.place.open(), "another-installation")
     newcomer.build()
     try:
@@ -111,7 +109,7 @@ def test_a_new_panel_at_the_old_place_keeps_no_member_from_its_data(
         newcomer.clear()
 
 
-def test_a_home_that_came_from_where_the_panel_may_not_look_has_its_data(
+def test_moved_home_works_if_the_old_path_is_unreadable(
     alone, member, written, elsewhere, monkeypatch
 ):
     """From the home of another user, say."""
@@ -130,9 +128,7 @@ def test_a_home_that_came_from_where_the_panel_may_not_look_has_its_data(
 
 
 @pytest.mark.usefixtures("written")
-def test_a_copy_whose_original_has_ended_writes_to_its_own_data_alone(
-    alone, member, elsewhere
-):
+def test_copy_of_a_stopped_home_writes_only_its_own_data(alone, member, elsewhere):
     kill(alone, member)
     shutil.copytree(alone.place.folder, elsewhere.place.folder)
     before = written_at(alone.place.folder)
@@ -146,7 +142,7 @@ def written_at(folder):
     return {path: path.stat().st_mtime_ns for path in sorted(folder.rglob("*"))}
 
 
-def test_files_for_a_member_are_named_where_they_are(alone, member, elsewhere):
+def test_file_flags_point_to_the_new_location(alone, member, elsewhere):
     """Those of a discovery store's TLS."""
     instance = alone.spec.instance(member)
     key = Path(alone.driver.files_dir(instance)) / "key"
@@ -159,9 +155,7 @@ def test_files_for_a_member_are_named_where_they_are(alone, member, elsewhere):
     assert not [flag for flag in argv if f"{alone.place.folder}/" in flag]
 
 
-def test_a_home_that_is_reached_by_a_link_is_the_same(
-    alone, member, written, elsewhere
-):
+def test_symlinked_home_is_the_same_home(alone, member, written, elsewhere):
     elsewhere.place.folder.symlink_to(alone.place.folder)
     linked = ProcessDriver(elsewhere.place.folder, alone.driver._extra_dirs)
     seen = linked.find_instance(alone.spec.instance(member))
@@ -171,20 +165,18 @@ def test_a_home_that_is_reached_by_a_link_is_the_same(
     assert revision_of(alone, member) == written
 
 
-def test_a_member_of_a_moved_home_is_still_the_one_that_was_planned(
-    alone, member, elsewhere
-):
+def test_member_of_a_moved_home_still_matches_its_plan(alone, member, elsewhere):
     alone.driver.create_volume(alone.spec.volume(member), alone.labels)
     step = CreateMember()
-    step.apply(creating(alone, member), None)
+    step.apply(build_create_job(alone, member), None)
     shutil.move(alone.place.folder, elsewhere.place.folder)
-    job = creating(elsewhere, member)
+    job = build_create_job(elsewhere, member)
     assert isinstance(step.evaluate(job, step.observe(job)), Done)
-    other = creating(elsewhere, member, options={"heartbeat_interval": 77})
+    other = build_create_job(elsewhere, member, options={"heartbeat_interval": 77})
     assert step.evaluate(other, step.observe(other)) is None
 
 
-def creating(site, member, **changes):
+def build_create_job(site, member, **changes):
     """The step that makes a member, as a worker gets it."""
     return Job(
         spec=replace(site.spec, **changes),

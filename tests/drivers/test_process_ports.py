@@ -10,11 +10,11 @@ from clusters.drivers.ports import taken_ports
 from tests.ports import free_port, free_ports
 
 
-def test_free_ports_are_not_named():
+def test_free_ports_are_not_reported():
     assert taken_ports("127.0.0.1", free_ports(5)) == {}
 
 
-def test_a_port_that_is_listened_at_is_named_with_program_and_pid():
+def test_listening_port_is_reported_with_its_process():
     with socket.create_server(("127.0.0.1", free_port())) as server:
         port = server.getsockname()[1]
         owners = taken_ports("127.0.0.1", [port, *free_ports(2)])
@@ -22,7 +22,7 @@ def test_a_port_that_is_listened_at_is_named_with_program_and_pid():
     assert f"(pid {os.getpid()})" in owners[port]
 
 
-def test_a_port_that_is_listened_at_on_every_address_is_taken_on_this_one():
+def test_wildcard_listener_makes_the_port_busy():
     with socket.create_server(("0.0.0.0", free_port())) as server:
         port = server.getsockname()[1]
         assert list(taken_ports("127.0.0.1", [port])) == [port]
@@ -39,7 +39,7 @@ def test_a_port_of_an_outgoing_connection_is_taken():
         assert list(taken_ports("127.0.0.1", [mine])) == [mine]
 
 
-def test_a_port_whose_last_connection_only_lingers_is_free():
+def test_port_in_time_wait_is_free():
     with socket.create_server(("127.0.0.1", free_port())) as server:
         port = server.getsockname()[1]
         client = socket.create_connection(("127.0.0.1", port))
@@ -49,7 +49,7 @@ def test_a_port_whose_last_connection_only_lingers_is_free():
     assert taken_ports("127.0.0.1", [port]) == {}
 
 
-def test_an_address_of_another_machine_is_told_as_such():
+def test_nonlocal_address_is_reported():
     with pytest.raises(BackendError) as refusal:
         taken_ports("192.0.2.1", [23791])
     assert refusal.value.code == "address_not_here"

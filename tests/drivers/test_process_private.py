@@ -10,7 +10,7 @@ def member(alone):
     return alone.spec.members[0]
 
 
-def test_they_lie_beside_the_data_of_the_member_and_are_private(alone, member):
+def test_files_are_private_and_in_the_instance_folder(alone, member):
     known = alone.make(member)
     alone.driver.put_files(known, {"ca.pem": "an authority", "key.pem": "a key"})
     instance = alone.spec.instance(member)
@@ -24,7 +24,7 @@ def test_they_lie_beside_the_data_of_the_member_and_are_private(alone, member):
     assert {p.stat().st_mode & 0o777 for p in folder.iterdir()} == {0o600}
 
 
-def test_what_is_put_again_is_replaced_whole(alone, member):
+def test_putting_a_file_again_replaces_it(alone, member):
     known = alone.make(member)
     for content in ("a longer first one", "second"):
         alone.driver.put_files(known, {"key.pem": content})
@@ -33,14 +33,14 @@ def test_what_is_put_again_is_replaced_whole(alone, member):
     assert (folder / "discovery/key.pem").read_text() == "second"
 
 
-def test_they_go_with_the_instance(alone, member):
+def test_files_are_removed_with_the_instance(alone, member):
     known = alone.make(member)
     alone.driver.put_files(known, {"key.pem": "a key"})
     alone.driver.remove_instance(known)
     assert not list(alone.place.folder.rglob("key.pem"))
 
 
-def test_one_wrong_name_puts_none_of_them(alone, member):
+def test_one_invalid_name_writes_no_files(alone, member):
     known = alone.make(member)
     with pytest.raises(BackendError):
         alone.driver.put_files(known, {"ca.pem": "", "../key.pem": ""})

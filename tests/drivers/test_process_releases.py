@@ -20,10 +20,16 @@ from clusters.drivers.process.releases import UNUSED_SECONDS, ReleaseCache
 from clusters.drivers.process.unpacking import ArchiveError, unpack
 from etcdpanel.home import ROOT
 from tests import parts
-from tests.drivers.mirror import SUFFIX, WHOLE, Mirror, packed, packed_etcd
+from tests.drivers.mirror import (
+    SUFFIX,
+    UNLIMITED,
+    Mirror,
+    build_archive,
+    build_etcd_archive,
+)
 from tests.ports import free_port
 
-FAKE = packed("3.6.99", {"etcd": b"\x7fELF, or so" * 99_999})
+FAKE_ARCHIVE = build_archive("3.6.99", {"etcd": b"\x7fELF, or so" * 99_999})
 
 
 def never():
@@ -34,7 +40,7 @@ def never():
 def real():
     """A real etcd's version, and its archive."""
     folder = parts.etcd_dir("3.6")
-    return folder.name, packed_etcd(folder)
+    return folder.name, build_etcd_archive(folder)
 
 
 @pytest.fixture
@@ -55,13 +61,13 @@ def host(home, url, **given):
     return ProcessDriver(home / "hosts/local", (), ReleaseCache(home, url, **given))
 
 
-def refused(driver, version="3.6.99"):
+def get_pull_error(driver, version="3.6.99"):
     with pytest.raises(BackendError) as caught:
         driver.pull_image(version, lambda _: None, never)
     return caught.value
 
 
-def kept(home):
+def list_releases(home):
     """All that is in the folder of the releases."""
     return sorted(path.name for path in (home / "releases").iterdir())
 
@@ -74,19 +80,19 @@ def test_a_release_is_fetched_and_then_found(bare, mirror, real):
 
     driver.pull_image(version, told.append, never)
 
-    assert kept(bare) == [version]
-    assert kept_in(bare, version) == ["etcd", "etcdctl"]
+    assert list_releases(bare) == [version]
+    assert list_release_files(bare, version) == ["etcd", "etcdctl"]
     place = bare / "releases" / version / "etcd"
     assert driver.find_image(version).pinned == str(place)
     assert driver.facts().versions == (version,)
     assert told[-1]["current"] == told[-1]["total"] == len(archive)
 
 
-def kept_in(home, version):
+def list_release_files(home, version):
     return sorted(path.name for path in (home / "releases" / version).iterdir())
 
 
-def test_two_workers_may_fetch_the_same_at_once(bare, mirror, real):
+def test_concurrent_downloads_of_one_release_succeed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
 
@@ -95,11 +101,11 @@ def test_two_workers_may_fetch_the_same_at_once(bare, mirror, real):
 
     with ThreadPoolExecutor(2) as workers:
         list(workers.map(fetch, range(2)))
-    assert kept(bare) == [version]
+    assert list_releases(bare) == [version]
     assert host(bare, mirror.url).facts().versions == (version,)
 
 
-FETCH = """
+FETCH_SCRIPT = """
 import sys
 from pathlib import Path
 from clusters.core.releases import Version
@@ -110,32 +116,32 @@ ReleaseCache(Path(home), url).fetch(Version.parse(version), told, lambda: False)
 """
 
 
-def test_a_worker_that_was_killed_on_the_way_is_followed_by_another(bare, mirror, real):
+def test_download_succeeds_after_a_worker_was_killed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
     mirror.most, mirror.stalls = 1_000_000, True
-    command = [sys.executable, "-c", FETCH, str(bare), mirror.url, version]
+    command = [sys.executable, "-c", FETCH_SCRIPT, str(bare), mirror.url, version]
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE) as worker:
         assert worker.stdout.readline()  # some of it has come
         worker.kill()
     driver = host(bare, mirror.url)
     assert driver.find_image(version) is None
-    mirror.most, mirror.stalls = WHOLE, False
+    mirror.most, mirror.stalls = UNLIMITED, False
     driver.pull_image(version, lambda _: None, never)
     assert driver.find_image(version)
 
 
-def test_an_archive_may_have_moved(bare, mirror, real):
+def test_redirects_are_followed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
     place = f"/download/v{version}/etcd-v{version}-{SUFFIX}"
     mirror.files["/elsewhere"] = mirror.files.pop(place)
     mirror.moved[place] = "/elsewhere"
     host(bare, mirror.url).pull_image(version, lambda _: None, never)
-    assert kept(bare) == [version]
+    assert list_releases(bare) == [version]
 
 
-def test_what_is_asked_for_over_tls_is_not_taken_without():
+def test_https_download_never_falls_back_to_http():
     with download._session("https://example.org/etcd") as session:
         assert list(session.adapters) == ["https://"]
 
@@ -152,7 +158,7 @@ def test_a_damaged_release_is_replaced(bare, mirror, real):
     assert driver.find_image(version)
 
 
-def test_a_host_without_etcd_is_usable_when_it_can_fetch_one(bare):
+def test_host_without_etcd_is_usable_if_it_can_download(bare):
     newest = tuple(
         str(MINOR_RELEASES[line].newest)
         for line in sorted(MINOR_RELEASES, reverse=True)
@@ -163,45 +169,45 @@ def test_a_host_without_etcd_is_usable_when_it_can_fetch_one(bare):
     assert (facts.usable, facts.code, facts.pullable) == (False, "no_etcd_binary", ())
 
 
-def test_without_an_address_nothing_is_fetched(bare):
-    error = refused(host(bare, ""))
+def test_empty_url_disables_downloads(bare):
+    error = get_pull_error(host(bare, ""))
     assert error.code == "releases_turned_off"
     assert "ETCDPANEL_ETCD_RELEASES" in str(error.advice)
 
 
-def test_a_release_that_does_not_exist_is_told_so(bare, mirror):
-    error = refused(host(bare, mirror.url))
+def test_missing_release_is_reported(bare, mirror):
+    error = get_pull_error(host(bare, mirror.url))
     assert error.code == "release_not_found"
     assert str(error) == f"There is no etcd 3.6.99 at {mirror.url}."
-    assert kept(bare) == []
+    assert list_releases(bare) == []
 
 
-def test_an_archive_with_another_sum_is_not_used(bare, mirror):
-    mirror.add("3.6.99", FAKE)
-    mirror.files[f"/download/v3.6.99/etcd-v3.6.99-{SUFFIX}"] = FAKE + b"!"
-    error = refused(host(bare, mirror.url))
+def test_checksum_mismatch_is_rejected(bare, mirror):
+    mirror.add("3.6.99", FAKE_ARCHIVE)
+    mirror.files[f"/download/v3.6.99/etcd-v3.6.99-{SUFFIX}"] = FAKE_ARCHIVE + b"!"
+    error = get_pull_error(host(bare, mirror.url))
     assert error.code == "release_damaged"
-    assert kept(bare) == []
+    assert list_releases(bare) == []
 
 
-def test_a_download_that_is_cut_off_leaves_nothing(bare, mirror):
-    mirror.add("3.6.99", FAKE)
+def test_truncated_download_leaves_nothing(bare, mirror):
+    mirror.add("3.6.99", FAKE_ARCHIVE)
     mirror.most = 1000
-    error = refused(host(bare, mirror.url))
+    error = get_pull_error(host(bare, mirror.url))
     assert error.code == "release_cut_off"
-    assert kept(bare) == []
+    assert list_releases(bare) == []
 
 
-def test_a_download_that_stalls_is_given_up(bare, mirror):
-    mirror.add("3.6.99", FAKE)
+def test_stalled_download_times_out(bare, mirror):
+    mirror.add("3.6.99", FAKE_ARCHIVE)
     mirror.most, mirror.stalls = 1000, True
-    error = refused(host(bare, mirror.url, stall_seconds=0.3))
+    error = get_pull_error(host(bare, mirror.url, stall_seconds=0.3))
     assert error.code == "pull_stalled"
-    assert kept(bare) == []
+    assert list_releases(bare) == []
 
 
-def test_a_download_ends_when_asked(bare, mirror):
-    mirror.add("3.6.99", FAKE)
+def test_download_can_be_stopped(bare, mirror):
+    mirror.add("3.6.99", FAKE_ARCHIVE)
     mirror.most, mirror.stalls = 1000, True
 
     def archive_is_asked_for():
@@ -209,32 +215,34 @@ def test_a_download_ends_when_asked(bare, mirror):
 
     host(bare, mirror.url).pull_image("3.6.99", print, archive_is_asked_for)
     assert archive_is_asked_for()
-    assert kept(bare) == []
+    assert list_releases(bare) == []
 
 
-def test_where_nothing_listens_it_says_so(bare):
+def test_unreachable_mirror_is_reported(bare):
     url = f"http://127.0.0.1:{free_port()}"
-    error = refused(host(bare, url))
+    error = get_pull_error(host(bare, url))
     assert error.code == "releases_unreachable"
     assert "no program is listening there" in str(error)
 
 
-def test_a_page_is_no_list_of_checksums(bare, mirror):
+def test_html_page_is_rejected_as_a_checksum_file(bare, mirror):
     mirror.files["/download/v3.6.99/SHA256SUMS"] = b"<html>login</html>"
-    assert refused(host(bare, mirror.url)).code == "release_invalid"
+    assert get_pull_error(host(bare, mirror.url)).code == "release_invalid"
 
 
 @pytest.mark.parametrize("processor", ["s390x", "riscv64"])
-def test_another_processor_has_no_archive(bare, mirror, monkeypatch, processor):
+def test_architecture_without_an_archive_is_reported(
+    bare, mirror, monkeypatch, processor
+):
     """One that etcd releases for, but not this release; and one that it never does."""
-    mirror.add("3.6.99", FAKE)
+    mirror.add("3.6.99", FAKE_ARCHIVE)
     monkeypatch.setattr(platform, "machine", lambda: processor)
-    error = refused(host(bare, mirror.url))
+    error = get_pull_error(host(bare, mirror.url))
     assert error.code == "release_wrong_platform"
     assert processor in str(error)
 
 
-def test_names_are_those_of_the_releases(monkeypatch):
+def test_archive_suffix_matches_etcd_releases(monkeypatch):
     monkeypatch.setattr(platform, "machine", lambda: "aarch64")
     monkeypatch.setattr(sys, "platform", "linux")
     assert module.archive_suffix() == "linux-arm64.tar.gz"
@@ -243,21 +251,21 @@ def test_names_are_those_of_the_releases(monkeypatch):
     assert module.archive_suffix() == "darwin-amd64.zip"
 
 
-def test_a_program_that_does_not_run_as_this_release_is_refused(bare, mirror):
-    mirror.add("3.6.99", FAKE)
-    error = refused(host(bare, mirror.url))
+def test_binary_that_does_not_run_is_rejected(bare, mirror):
+    mirror.add("3.6.99", FAKE_ARCHIVE)
+    error = get_pull_error(host(bare, mirror.url))
     assert error.code == "release_invalid"
     assert "does not run here as etcd 3.6.99" in str(error)
-    assert kept(bare) == []
+    assert list_releases(bare) == []
 
 
-def test_a_full_disk_is_told(bare, mirror, monkeypatch):
+def test_full_disk_is_reported(bare, mirror, monkeypatch):
     def full(*_):
         raise OSError(28, "No space left on device")
 
-    mirror.add("3.6.99", FAKE)
+    mirror.add("3.6.99", FAKE_ARCHIVE)
     monkeypatch.setattr(module, "unpack", full)
-    assert refused(host(bare, mirror.url)).code == "disk_full"
+    assert get_pull_error(host(bare, mirror.url)).code == "disk_full"
 
 
 # What an archive may hold
@@ -278,7 +286,7 @@ def link(name, target):
     return entry
 
 
-def opened(tmp_path, content, name="a.tar.gz"):
+def unpack_archive(tmp_path, content, name="a.tar.gz"):
     (tmp_path / name).write_bytes(content)
     out = tmp_path / "out"
     out.mkdir()
@@ -286,7 +294,7 @@ def opened(tmp_path, content, name="a.tar.gz"):
     return {path.name: path.read_bytes() for path in out.iterdir()}
 
 
-def test_only_the_expected_programs_are_taken(tmp_path):
+def test_only_the_expected_binaries_are_extracted(tmp_path):
     info = tarfile.TarInfo
     content = tar_of(
         (info("../etcd"), b"up"),
@@ -295,38 +303,38 @@ def test_only_the_expected_programs_are_taken(tmp_path):
         (info("it/README.md"), b"text"),
         (info("it/etcd"), b"etcd"),
     )
-    assert opened(tmp_path, content) == {"etcd": b"etcd"}
+    assert unpack_archive(tmp_path, content) == {"etcd": b"etcd"}
 
 
-def test_those_of_a_mac_come_zipped(tmp_path):
+def test_macos_zip_archive_is_extracted(tmp_path):
     made = io.BytesIO()
     with zipfile.ZipFile(made, "w") as archive:
         archive.writestr("it/etcd", b"etcd")
         archive.writestr("../etcdctl", b"up")
-    assert opened(tmp_path, made.getvalue(), "a.zip") == {"etcd": b"etcd"}
+    assert unpack_archive(tmp_path, made.getvalue(), "a.zip") == {"etcd": b"etcd"}
 
 
 @pytest.mark.parametrize(
     "content",
     [
         b"<html>login</html>",
-        FAKE[:5000],
+        FAKE_ARCHIVE[:5000],
         tar_of((link("it/etcd", "/bin/sh"), b"")),
         tar_of((tarfile.TarInfo("it/etcd"), b"1"), (tarfile.TarInfo("it/etcd"), b"2")),
     ],
     ids=["a page", "a half", "a link", "two of one name"],
 )
 @pytest.mark.parametrize("name", ["a.tar.gz", "a.zip"])
-def test_what_is_no_release_is_refused(tmp_path, content, name):
+def test_invalid_archive_is_rejected(tmp_path, content, name):
     with pytest.raises(ArchiveError):
-        opened(tmp_path, content, name)
+        unpack_archive(tmp_path, content, name)
 
 
-def test_what_unpacks_to_too_much_is_refused(tmp_path, monkeypatch):
+def test_oversized_archive_is_rejected(tmp_path, monkeypatch):
     monkeypatch.setattr(unpacking, "MAX_UNPACKED_BYTES", 100_000)
     big = tarfile.TarInfo("it/other"), b"0" * 200_000
     with pytest.raises(ArchiveError, match="too much"):
-        opened(tmp_path, tar_of(big, (tarfile.TarInfo("it/etcd"), b"etcd")))
+        unpack_archive(tmp_path, tar_of(big, (tarfile.TarInfo("it/etcd"), b"etcd")))
 
 
 # How long a release stays
@@ -344,27 +352,27 @@ def old(bare):
     return bare
 
 
-def test_what_nobody_used_for_a_day_is_removed(old):
+def test_release_unused_for_a_day_is_removed(old):
     ReleaseCache(old, "").remove_unused()
-    assert kept(old) == []
+    assert list_releases(old) == []
 
 
-def test_what_was_looked_for_lately_stays(old):
+def test_recently_used_release_is_kept(old):
     host(old, "").find_image("3.6.17")
     ReleaseCache(old, "").remove_unused()
-    assert kept(old) == ["3.6.17"]
+    assert list_releases(old) == ["3.6.17"]
 
 
 @pytest.mark.parametrize("card", ['{"version": "3.6.17"}', '{"vers'])
-def test_what_a_member_of_any_host_has_stays(old, card):
+def test_release_used_by_a_member_on_any_host_is_kept(old, card):
     member = old / "hosts/other/instances/a-etcd1"
     member.mkdir(parents=True)
     (member / "launch.json").write_text(card)
     ReleaseCache(old, "").remove_unused()
-    assert "3.6.17" in kept(old)
+    assert "3.6.17" in list_releases(old)
 
 
-def test_what_is_wanted_while_it_is_removed_stays(old, monkeypatch):
+def test_release_requested_during_removal_is_kept(old, monkeypatch):
     releases = ReleaseCache(old, "")
     is_in_use = releases._is_in_use
 
@@ -374,4 +382,4 @@ def test_what_is_wanted_while_it_is_removed_stays(old, monkeypatch):
 
     monkeypatch.setattr(releases, "_is_in_use", wanted_just_now)
     releases.remove_unused()
-    assert kept(old) == ["3.5.36", "3.6.17"]
+    assert list_releases(old) == ["3.5.36", "3.6.17"]

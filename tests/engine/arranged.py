@@ -5,7 +5,7 @@ import sqlite3
 from django.db import connection, transaction
 
 
-class Arranged:
+class StateCache:
     """The rows, the snapshot files and the world of each beginning, by its name."""
 
     def __init__(self, world):
@@ -24,7 +24,7 @@ class Arranged:
                 (snapshots / path).write_bytes(content)
         else:
             make()
-            kind = InSqlite if connection.vendor == "sqlite" else InPostgres
+            kind = SqliteBackup if connection.vendor == "sqlite" else PostgresBackup
             self._rows[name] = kind()
             self._world.keep(name)
             files = (file for file in snapshots.rglob("*") if file.is_file())
@@ -33,7 +33,7 @@ class Arranged:
             }
 
 
-class InSqlite:
+class SqliteBackup:
     """All rows that there are, in a database of their own."""
 
     def __init__(self):
@@ -49,7 +49,7 @@ class InSqlite:
         self._kept.close()
 
 
-class InPostgres:
+class PostgresBackup:
     """All rows that there are, as the server copies them."""
 
     def __init__(self):

@@ -6,20 +6,20 @@ from clusters import actions, queries
 from clusters.core.errors import SpecError
 from clusters.models import Member, Operation
 from clusters.queries import ChangeRequest
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
-def refused(kind, member="", *, accept=(), confirm="", **wish):
+def get_rejection_codes(kind, member="", *, accept=(), confirm="", **wish):
     """The codes by which the door says no, with nothing written."""
     rows = Operation.objects.count(), Member.objects.count()
     wanted = ChangeRequest(kind=kind, member=member, **wish)
     with pytest.raises(SpecError) as no:
-        actions.change_members(ASKER, "a", wanted, accept=accept, confirm=confirm)
+        actions.change_members(ACTOR, "a", wanted, accept=accept, confirm=confirm)
     assert (Operation.objects.count(), Member.objects.count()) == rows
     return [problem.code for problem in no.value.problems]
 
 
-def is_well(size):
+def assert_healthy(size):
     page = queries.cluster_page("a")
     assert (page.verdict.state, page.drift, page.size) == ("healthy", (), size), page
     assert len(page.members) == size

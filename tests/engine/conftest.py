@@ -15,9 +15,9 @@ from clusters.models import Cluster, Host, Operation, Store
 from clusters.models.operation import Via
 from clusters.queries import ChangeRequest
 from tests.drivers.world import World
-from tests.engine.arranged import Arranged
+from tests.engine.arranged import StateCache
 
-ASKER = Actor(user=None, via=Via.COMMAND)
+ACTOR = Actor(user=None, via=Via.COMMAND)
 
 
 @pytest.fixture(scope="session")
@@ -59,7 +59,7 @@ def create(host):
 
     def ask(name="a", **wanted):
         request = ClusterRequest(name=name, hosts=("world",), **wanted)
-        return actions.create_cluster(ASKER, request)
+        return actions.create_cluster(ACTOR, request)
 
     return ask
 
@@ -73,7 +73,7 @@ def create_store(host, finish):
         request = StoreRequest(
             name=name, protocol=protocol, host="world", version=version
         )
-        done = finish(actions.create_managed_store(ASKER, request))
+        done = finish(actions.create_managed_store(ACTOR, request))
         assert done.state == "succeeded", done
         return Store.objects.get(name=name)
 
@@ -109,14 +109,14 @@ def finish():
 @pytest.fixture
 def delete():
     def ask(name="a"):
-        return actions.delete_cluster(ASKER, name, confirm=name)
+        return actions.delete_cluster(ACTOR, name, confirm=name)
 
     return ask
 
 
 @pytest.fixture(scope="session")
 def all_arranged(one_world):
-    return Arranged(one_world)
+    return StateCache(one_world)
 
 
 @pytest.fixture
@@ -161,7 +161,7 @@ def change(finish):
 
     def ask(kind, member="", *, accept=(), confirm="", **wish):
         operation = actions.change_members(
-            ASKER,
+            ACTOR,
             "a",
             ChangeRequest(kind=kind, member=member, **wish),
             accept=accept,

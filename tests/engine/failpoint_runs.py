@@ -33,9 +33,9 @@ from clusters.models import (
     StepRecord,
 )
 from clusters.queries import ChangeRequest
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
-BY_REGISTRY = {
+REGISTRY_STEPS = {
     StepKind.CHECK_DISCOVERY,
     StepKind.PREPARE_DISCOVERY,
     StepKind.ATTACH_STORE,
@@ -44,19 +44,19 @@ BY_REGISTRY = {
     StepKind.AWAIT_PROXY,
     StepKind.DETACH_STORE,
 }
-BY_RECORDS = {
+DNS_STEPS = {
     StepKind.CREATE_DNS,
     StepKind.START_DNS,
     StepKind.AWAIT_DNS,
     StepKind.REMOVE_DNS,
 }
-BY_REPLACEMENT = {
+REPLACEMENT_STEPS = {
     StepKind.CHECK_MEMBER,
     StepKind.LEAVE_CLUSTER,
     StepKind.JOIN_CLUSTER,
     StepKind.PROMOTE_MEMBER,
 }
-BY_CHANGE = {
+CHANGE_BY_STEP = {
     StepKind.CHECK_CHANGE: "remove",
     StepKind.HAND_OVER: "remove",
     StepKind.UNSET_RESTART_POLICY: "remove",
@@ -82,8 +82,16 @@ BY_CHANGE = {
     StepKind.MOVE_LEADER: "lead",
 }
 # They leave snapshots on the disk, which is not put back.
-WITH_FILES = {"snapshot", "prove", "recover", "restore", "undo", "upgrade", "downgrade"}
-REMOVALS = {
+CHANGES_WITH_FILES = {
+    "snapshot",
+    "prove",
+    "recover",
+    "restore",
+    "undo",
+    "upgrade",
+    "downgrade",
+}
+REMOVAL_STEPS = {
     StepKind.REMOVE_MEMBER,
     StepKind.REMOVE_VOLUME,
     StepKind.REMOVE_OLD_DATA,
@@ -92,7 +100,7 @@ REMOVALS = {
     StepKind.REMOVE_NETWORK,
     StepKind.FORGET_CLUSTER,
 }
-LOOKS_ONLY = {
+READ_ONLY_STEPS = {
     StepKind.CHECK_HOST,
     StepKind.CHECK_DISCOVERY,
     StepKind.CHECK_MEMBER,
@@ -108,7 +116,7 @@ LOOKS_ONLY = {
     StepKind.AWAIT_MEMBER,
     StepKind.FORGET_CLUSTER,
 }
-COPIES = {
+REPEATABLE_STEPS = {
     StepKind.VERIFY_WRITES,
     StepKind.PREPARE_RESTORE,
     StepKind.SAVE_PREVIOUS_DATA,
@@ -120,7 +128,7 @@ COPIES = {
     StepKind.VERIFY_SNAPSHOT,
 }
 # What was asked is done by then, and a retry would be refused, or do it once more.
-NOTHING_LEFT = {
+NO_RETRY_NEEDED = {
     (StepKind.TAKE_SNAPSHOT, "after_call"),
     (StepKind.TAKE_SNAPSHOT, "after_record"),
     (StepKind.STOP_MEMBER, "after_record"),
@@ -134,7 +142,7 @@ NOTHING_LEFT = {
 }
 # Until all members are written down as they are, a retry makes each anew once more; and
 # it begins with a copy of its own.
-MADE_ANEW = {
+REPEATED_ON_RETRY = {
     # A retry of Free space defragments every member again.
     *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
@@ -148,35 +156,35 @@ MADE_ANEW = {
 OLD, NEWER, NEWEST = "3.4.45", "3.5.36", "3.6.17"
 IMAGES = [f"quay.io/coreos/etcd:v{version}" for version in (OLD, NEWER, NEWEST)]
 DNS_IMAGE = "coredns/coredns:1.15.0"
-STRANGER = "somebody"
-AT_THE_CALL = {"before_call", "after_call"}
+FOREIGN_NAME = "somebody"
+CALL_BORDERS = {"before_call", "after_call"}
 LOCKED_SECONDS = 0.15
 # By course: the same in every world.
-LEARNED = {}
+BASELINES = {}
 
 
-def course_of(kind):
+def get_scenario_key(kind):
     """What is arranged for a step of the kind: kinds that share it come in the same
     operation, so that one undisturbed run tells of all."""
-    groups = (BY_REGISTRY, BY_RECORDS, BY_REPLACEMENT, REMOVALS)
+    groups = (REGISTRY_STEPS, DNS_STEPS, REPLACEMENT_STEPS, REMOVAL_STEPS)
     own = kind if kind in {StepKind.REMOVE_OLD_DATA, StepKind.AWAIT_MEMBER} else None
-    return own, BY_CHANGE.get(kind), *(kind in group for group in groups)
+    return own, CHANGE_BY_STEP.get(kind), *(kind in group for group in groups)
 
 
-def reason_against(kind, border, mode):
+def get_exclusion_reason(kind, border, mode):
     """Why a combination can not exist; nothing when it does."""
-    if border in AT_THE_CALL and kind in LOOKS_ONLY:
+    if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"
     if mode != "drop":
         return ""
-    if border not in AT_THE_CALL:
+    if border not in CALL_BORDERS:
         return "no answer is awaited there"
-    if border == "before_call" and kind in COPIES:
+    if border == "before_call" and kind in REPEATABLE_STEPS:
         return "a copy or check that is cut off was not done, and is done again"
     return ""
 
 
-def in_a_child(work):
+def run_in_child(work):
     """Start a forked process, as a worker's pool does; its pid."""
     pid = os.fork()
     if pid == 0:
@@ -189,20 +197,20 @@ def in_a_child(work):
     return pid
 
 
-def status_of(pid):
+def wait_for_status(pid):
     return os.waitpid(pid, 0)[1]
 
 
-class Runs:
+class FailpointRuns:
     """All that the runs of one test share: a world, a database, and strangers in it."""
 
     def __init__(self, kind, world, folder, asking):
         self.kind, self.world, self.folder = kind, world, folder
         self.arrange, self.create, self.create_store, self.finish, self.delete = asking
-        self.course = course_of(kind)
-        if self.course not in LEARNED:
-            LEARNED[self.course] = self._learn()
-        self.learned_name, steps, self.expected, self.things = LEARNED[self.course]
+        self.course = get_scenario_key(kind)
+        if self.course not in BASELINES:
+            BASELINES[self.course] = self._learn()
+        self.learned_name, steps, self.expected, self.things = BASELINES[self.course]
         self.calls = steps[kind]
 
     def _learn(self):
@@ -213,7 +221,7 @@ class Runs:
         before = len(self.world.calls())
         with self._record_step_calls() as steps:
             assert self.finish(operation).state == "succeeded"
-        done = effects(self.world.calls()[before:], name)
+        done = count_effects(self.world.calls()[before:], name)
         assert max(done.values(), default=1) == 1
         return name, steps, done, self.things_of(name)
 
@@ -242,14 +250,14 @@ class Runs:
 
     def begin(self):
         """An operation that waits, in whose course a step of the kind comes."""
-        if BY_CHANGE.get(self.kind) in WITH_FILES:
+        if CHANGE_BY_STEP.get(self.kind) in CHANGES_WITH_FILES:
             self._begin()
         else:
             self.arrange(f"waits {self.course}", self._begin)
         return Operation.objects.latest("created_at")
 
     def _begin(self):
-        if STRANGER not in self.world.things()["networks"]:
+        if FOREIGN_NAME not in self.world.things()["networks"]:
             self._prepare_world()
         self._ask_for(f"run{Operation.objects.count()}")
 
@@ -257,31 +265,31 @@ class Runs:
         for image in (*IMAGES, DNS_IMAGE):
             self.world.offer_image(image)
         self.world.put_panel_inside()
-        self.world.add_network(STRANGER)
-        self.world.add_volume(STRANGER)
-        self.world.add_instance(STRANGER)
-        if self.kind in BY_REGISTRY:
+        self.world.add_network(FOREIGN_NAME)
+        self.world.add_volume(FOREIGN_NAME)
+        self.world.add_instance(FOREIGN_NAME)
+        if self.kind in REGISTRY_STEPS:
             self.create_store()
 
     def _ask_for(self, name):
         for image in (*IMAGES, DNS_IMAGE):
             self.world.forget_image(image)
         operation = self.create(name, **self._how(name))
-        if self.kind in REMOVALS:
+        if self.kind in REMOVAL_STEPS:
             assert self.finish(operation).state == "succeeded"
             if self.kind == StepKind.REMOVE_OLD_DATA:
                 still_there = actions.replace_member(
-                    ASKER, name, "etcd2", accept=["member_not_lost"]
+                    ACTOR, name, "etcd2", accept=["member_not_lost"]
                 )
                 assert self.finish(still_there).state == "succeeded"
             return self.delete(name)
-        if self.kind in BY_REPLACEMENT:
+        if self.kind in REPLACEMENT_STEPS:
             assert self.finish(operation).state == "succeeded"
             for thing in (f"{name}-etcd2", f"{name}-etcd2-data"):
                 self.world.remove(thing)
             sweep.check_clusters()
-            return actions.replace_member(ASKER, name, "etcd2")
-        if self.kind in BY_CHANGE:
+            return actions.replace_member(ACTOR, name, "etcd2")
+        if self.kind in CHANGE_BY_STEP:
             assert self.finish(operation).state == "succeeded"
             return self._change(name)
         if self.kind == StepKind.AWAIT_MEMBER:
@@ -294,38 +302,38 @@ class Runs:
     def _change(self, name):
         """The last member leads first, so that the same is done in each run."""
         sweep.check_clusters()
-        wanted = BY_CHANGE[self.kind]
+        wanted = CHANGE_BY_STEP[self.kind]
         first = "etcd1" if wanted == "lead" else "etcd3"
         led = actions.change_members(
-            ASKER, name, ChangeRequest(kind="lead", member=first)
+            ACTOR, name, ChangeRequest(kind="lead", member=first)
         )
         assert self.finish(led).state == "succeeded"
         if wanted == "snapshot":
-            return actions.take_snapshot(ASKER, name)
+            return actions.take_snapshot(ACTOR, name)
         if wanted == "recover":
             for member in ("etcd1", "etcd2"):
                 self.world.remove(f"{name}-{member}")
                 self.world.remove(f"{name}-{member}-data")
             sweep.check_clusters()
-            return actions.recover_cluster(ASKER, name, confirm=name)
+            return actions.recover_cluster(ACTOR, name, confirm=name)
         if wanted in {"prove", "restore", "undo"}:
             return self._use_snapshot(name, wanted)
         return self._ask(name, wanted)
 
     def _use_snapshot(self, name, wanted):
-        assert self.finish(actions.take_snapshot(ASKER, name)).state == "succeeded"
+        assert self.finish(actions.take_snapshot(ACTOR, name)).state == "succeeded"
         cluster = Cluster.objects.get(name=name)
         taken = Snapshot.objects.get(cluster_uuid=str(cluster.pk))
         if wanted == "prove":
-            return actions.verify_snapshot(ASKER, taken.pk)
-        restore = actions.restore_in_place(ASKER, taken.pk, confirm=name)
+            return actions.verify_snapshot(ACTOR, taken.pk)
+        restore = actions.restore_in_place(ACTOR, taken.pk, confirm=name)
         if wanted == "restore":
             return restore
         assert self.finish(restore).state == "succeeded"
         cluster.refresh_from_db()
         del cluster.earlier["snapshot"]  # so that only its volumes lead back
         cluster.save(update_fields=["earlier"])
-        return actions.undo_restore(ASKER, name, confirm=name)
+        return actions.undo_restore(ACTOR, name, confirm=name)
 
     def _ask(self, name, wanted):
         if wanted == "align":
@@ -333,24 +341,24 @@ class Runs:
             by_hand = PretendedMembership(self.world.socket, endpoint)
             by_hand.add_learner("http://somebody:2380")
             sweep.check_clusters()
-            return actions.change_members(ASKER, name, ChangeRequest(kind=wanted))
+            return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
         if wanted == "free_space":
             self.world.fill(f"{name}-etcd2", 10_000_000)
             third = int(queries.cluster_page(name).members[2].id, 16)
             self.world.raise_alarm(f"{name}-etcd1", third)
-            return actions.change_members(ASKER, name, ChangeRequest(kind=wanted))
+            return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
         if wanted == "configure":
             wish = ChangeRequest(kind=wanted, options={"snapshot_count": 5000})
-            return actions.change_members(ASKER, name, wish)
+            return actions.change_members(ACTOR, name, wish)
         if wanted in {"upgrade", "downgrade"}:
-            return actions.change_members(ASKER, name, ChangeRequest(kind=wanted))
+            return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
         wish, accept = ChangeRequest(kind=wanted, member="etcd3"), ["size_even"]
-        return actions.change_members(ASKER, name, wish, accept=accept, confirm="etcd3")
+        return actions.change_members(ACTOR, name, wish, accept=accept, confirm="etcd3")
 
     def _how(self, name):
-        if self.kind in BY_REGISTRY:
+        if self.kind in REGISTRY_STEPS:
             return {"version": OLD, "bootstrap": "discovery_v2", "extra_members": 1}
-        if self.kind in BY_RECORDS:
+        if self.kind in DNS_STEPS:
             zone = DiscoveryRequest(domain=f"{name}.test")
             return {"version": NEWER, "bootstrap": "dns_srv", "discovery": zone}
         if self.kind == StepKind.PREPARE_DOWNGRADE:
@@ -378,7 +386,7 @@ class Runs:
             self._arm(border, "kill")
             run.advance_operation(operation.pk)
 
-        status = status_of(in_a_child(work))
+        status = wait_for_status(run_in_child(work))
         assert os.WIFSIGNALED(status), "the border was not passed"
         assert os.WTERMSIG(status) == signal.SIGKILL
         assert sweep.enqueue_due_operations(run.advance_operation) == 1
@@ -394,11 +402,13 @@ class Runs:
             raise AssertionError("the border was not passed")
         operation.refresh_from_db()
         assert (operation.state, operation.code) == ("errored", "internal_error")
-        log_is_whole(operation)
+        assert_log_complete(operation)
         if operation.kind == "create":
             self._finish(self.delete(operation.cluster_name))
-        elif operation.cluster is not None and (self.kind, border) not in NOTHING_LEFT:
-            self._finish(actions.retry_operation(ASKER, operation.pk))
+        elif (
+            operation.cluster is not None and (self.kind, border) not in NO_RETRY_NEEDED
+        ):
+            self._finish(actions.retry_operation(ACTOR, operation.pk))
 
     def _drop(self, operation, border):
         if border == "after_call":
@@ -425,8 +435,8 @@ class Runs:
         """Frozen, heartbeat and all, until another has finished its work."""
         fifo = self.folder / operation.cluster_name
         os.mkfifo(fifo)
-        pid = in_a_child(lambda: self._sleep(operation, border, fifo))
-        gate = _opened(fifo, pid)
+        pid = run_in_child(lambda: self._sleep(operation, border, fifo))
+        gate = _open_fifo(fifo, pid)
         try:
             _freeze(pid)
             # So much time has passed; it may not be told by this machine's clock.
@@ -439,7 +449,7 @@ class Runs:
             os.close(gate)
             fifo.unlink()
             os.kill(pid, signal.SIGCONT)
-            status = status_of(pid)
+            status = wait_for_status(pid)
         assert status == 0
         calls, rows = self.world.calls(), self._rows(operation)
         assert (calls, rows) == before, "it did something after its lease"
@@ -481,7 +491,7 @@ class Runs:
 
     def _check_succeeded(self, operation, calls):
         name = operation.cluster_name
-        done = effects(calls, name)
+        done = count_effects(calls, name)
         if self.kind == StepKind.DEFRAGMENT:
             # etcd does not record a defragmentation, so an interrupted one is repeated.
             repeated = done - self.expected
@@ -494,19 +504,19 @@ class Runs:
         assert (operation.state, operation.owner) == ("succeeded", "")
         assert self.things_of(name) == self.things
         rows = Cluster.objects.filter(name=name)
-        assert rows.count() == (self.kind not in REMOVALS)
+        assert rows.count() == (self.kind not in REMOVAL_STEPS)
         tokens = DiscoveryToken.objects.filter(cluster_name=name)
         states = list(tokens.values_list("state", flat=True))
-        assert states == (["used"] if self.kind in BY_REGISTRY else [])
+        assert states == (["used"] if self.kind in REGISTRY_STEPS else [])
 
     def _check_errored(self, operation, calls):
         """Nothing was done twice, and the way out led where it leads: what was to be
         made is taken back by a delete, and what was begun else is ended by a retry."""
         name = operation.cluster_name
         assert operation.state == "errored"
-        done = effects(calls, name)
+        done = count_effects(calls, name)
         often = max(done.values(), default=1)
-        assert often == 1 or (often == 2 and self.kind in MADE_ANEW), done
+        assert often == 1 or (often == 2 and self.kind in REPEATED_ON_RETRY), done
         is_there = operation.kind not in {"create", "delete"}
         assert self.things_of(name) == (self.things if is_there else [])
         assert Cluster.objects.filter(name=name).count() == is_there
@@ -514,15 +524,15 @@ class Runs:
         assert not held.exists()
 
     def _check_always(self, operation):
-        log_is_whole(operation)
-        ports_are_lent_once()
+        assert_log_complete(operation)
+        assert_ports_allocated_once()
         for things in self.world.things().values():
-            assert STRANGER in things
-        assert STRANGER not in {call["target"] for call in self.world.calls()}
+            assert FOREIGN_NAME in things
+        assert FOREIGN_NAME not in {call["target"] for call in self.world.calls()}
 
     def things_of(self, name):
         return sorted(
-            (kind, _alike(thing, name))
+            (kind, _normalize(thing, name))
             for kind, things in self.world.things().items()
             for thing in things
             if thing.startswith(f"{name}-") or thing == name
@@ -535,25 +545,25 @@ class Runs:
         return [list(rows.values()) for rows in (itself, steps, events)]
 
 
-def effects(calls, name):
+def count_effects(calls, name):
     """What was called how often, with names, tokens and IDs as in every other run.
 
     Whoever compacts again is told that nothing was left to do.
     """
     return Counter(
-        (call["verb"], _alike(call["target"], name), call["outcome"])
+        (call["verb"], _normalize(call["target"], name), call["outcome"])
         for call in calls
         if call["outcome"] != "compacted"
     )
 
 
-def _alike(target, name):
+def _normalize(target, name):
     """With names, tokens, IDs and marks of volumes as in every other run."""
     chosen = r"[0-9a-f-]{32,}|\d{15,}|(?<=-data-)[0-9a-f]{6}$"
     return re.sub(chosen, "#", target.replace(name, "…"))
 
 
-def log_is_whole(operation):
+def assert_log_complete(operation):
     """Numbers without a gap; the end is said once, and last."""
     rows = Event.objects.filter(operation=operation).order_by("number")
     lines = list(rows.values_list("number", "code"))
@@ -563,7 +573,7 @@ def log_is_whole(operation):
     assert ends == [f"operation_{operation.state}"] == [lines[-1][1]]
 
 
-def ports_are_lent_once():
+def assert_ports_allocated_once():
     lent = sorted(PortLease.objects.values_list("host", "port", "member"))
     rows = Member.objects.values_list("host", "pk", "client_port", "peer_port")
     wanted = sorted((host, port, pk) for host, pk, *ports in rows for port in ports)
@@ -571,7 +581,7 @@ def ports_are_lent_once():
     assert len({(host, port) for host, port, _ in lent}) == len(lent)
 
 
-def _opened(fifo, pid):
+def _open_fifo(fifo, pid):
     """The pipe at which a child hangs; AssertionError when it ended before."""
     pause = threading.Event()
     while True:
@@ -592,13 +602,13 @@ def _freeze(pid):
     while True:
         os.kill(pid, signal.SIGSTOP)
         os.waitpid(pid, os.WUNTRACED)
-        if _is_free():
+        if _is_database_unlocked():
             return
         os.kill(pid, signal.SIGCONT)
         pause.wait(0.01)
 
 
-def _is_free():
+def _is_database_unlocked():
     wire = connection.copy()
     try:
         with wire.cursor() as cursor:

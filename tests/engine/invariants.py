@@ -12,28 +12,28 @@ from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Event, Member, Operation, PortLease, StepRecord
 from clusters.models.operation import ACTIVE_STATES
 
-TERMINAL = "operation_"
+FINAL_EVENT_PREFIX = "operation_"
 
 
-def check_now(world):
+def check_invariants(world):
     """What holds at every moment, between two slices of work."""
-    at_most_one_instance_of_a_member(world)
-    everything_labelled_is_known(world)
-    ports_are_lent_once()
-    logs_have_no_gaps()
-    nothing_was_done_twice_in_one_claim(world)
-    the_panel_made_no_mistake()
-    whoever_asked_is_written_down()
+    assert_one_instance_per_member(world)
+    assert_no_orphans(world)
+    assert_ports_allocated_once()
+    assert_logs_complete()
+    assert_no_repeated_calls(world)
+    assert_no_internal_errors()
+    assert_actors_recorded()
 
 
-def check_quiet(world):
+def check_idle_invariants(world):
     """The same, and what holds once nothing is under way any more."""
-    check_now(world)
-    everything_has_ended_in_time()
-    what_is_called_healthy_serves()
+    check_invariants(world)
+    assert_operations_ended_in_time()
+    assert_healthy_clusters_serve()
 
 
-def at_most_one_instance_of_a_member(world):
+def assert_one_instance_per_member(world):
     hashes = Counter(
         (labels.get(f"{LABEL}.cluster"), labels.get(f"{LABEL}.member"))
         for labels in world.labels()["instances"].values()
@@ -42,7 +42,7 @@ def at_most_one_instance_of_a_member(world):
     assert max(hashes.values(), default=1) == 1, hashes
 
 
-def everything_labelled_is_known(world):
+def assert_no_orphans(world):
     """It belongs to a definition, or to an operation that has not ended."""
     known = {
         *Cluster.objects.values_list("name", flat=True),
@@ -60,7 +60,7 @@ def everything_labelled_is_known(world):
 
 
 @contextmanager
-def one_moment() -> Iterator[None]:
+def consistent_read() -> Iterator[None]:
     """What is read within is of one moment: a killed worker's last commit may become
     visible while others read."""
     with transaction.atomic():
@@ -70,8 +70,8 @@ def one_moment() -> Iterator[None]:
         yield
 
 
-@one_moment()
-def ports_are_lent_once():
+@consistent_read()
+def assert_ports_allocated_once():
     """To the member that is to listen there, and to nobody when it has gone."""
     lent = list(PortLease.objects.values_list("host", "port", "member"))
     wanted = [
@@ -85,8 +85,8 @@ def ports_are_lent_once():
     assert len({(host, port) for host, port, _ in lent}) == len(lent)
 
 
-@one_moment()
-def logs_have_no_gaps():
+@consistent_read()
+def assert_logs_complete():
     """Numbers count up from one, and the end is said once, at the end."""
     lines: dict[object, list[tuple[int, str]]] = {}
     rows = Event.objects.order_by("operation", "number")
@@ -100,13 +100,15 @@ def logs_have_no_gaps():
             operation.last_event,
             told,
         )
-        ends = [code for _, code in told if code.startswith(TERMINAL)]
-        expected = [f"{TERMINAL}{operation.state}"] if operation.is_over else []
+        ends = [code for _, code in told if code.startswith(FINAL_EVENT_PREFIX)]
+        expected = (
+            [f"{FINAL_EVENT_PREFIX}{operation.state}"] if operation.is_over else []
+        )
         assert ends == expected, (operation, told)
         assert not ends or told[-1][1] == ends[0], (operation, told)
 
 
-def nothing_was_done_twice_in_one_claim(world):
+def assert_no_repeated_calls(world):
     """Of what carries labels: they name the operation and its fence."""
     done = Counter(
         (call["verb"], call["target"], call["operation"], call["fence"])
@@ -116,14 +118,14 @@ def nothing_was_done_twice_in_one_claim(world):
     assert max(done.values(), default=1) == 1, done.most_common(1)
 
 
-def the_panel_made_no_mistake():
+def assert_no_internal_errors():
     errored = Operation.objects.filter(state="errored")
     assert not errored.exists(), [
         (str(operation), operation.evidence) for operation in errored
     ]
 
 
-def whoever_asked_is_written_down():
+def assert_actors_recorded():
     """The first line of a log says who asked for it, or why the panel began it."""
     for operation in Operation.objects.all():
         first = operation.events.order_by("number").first()
@@ -133,7 +135,7 @@ def whoever_asked_is_written_down():
         assert operation.actor_name
 
 
-def what_is_called_healthy_serves():
+def assert_healthy_clusters_serve():
     """After a look: each member, asked once more, answers a linearizable read."""
     for cluster in Cluster.objects.filter(observation__status="healthy"):
         spec = cluster.to_spec()
@@ -142,7 +144,7 @@ def what_is_called_healthy_serves():
         assert cluster.observation.facts["serving"] == spec.size
 
 
-def everything_has_ended_in_time():
+def assert_operations_ended_in_time():
     for operation in Operation.objects.all():
         assert operation.is_over, operation
         in_time = (
@@ -152,7 +154,7 @@ def everything_has_ended_in_time():
         assert not operation.owner, operation
 
 
-def data_went_only_as_asked(before, world, by_hand):
+def assert_no_unrequested_data_loss(before, world, by_hand):
     """Whoever lost a volume was deleted or taken back; the volumes that are there."""
     now = set(world.labels()["volumes"])
     for volume in before - now - by_hand:

@@ -13,7 +13,7 @@ def other(host):
     return Host.objects.create(name=f"{host.name}-2", kind=host.kind)
 
 
-def broken(monkeypatch, verb, first, error):
+def break_check(monkeypatch, verb, first, error):
     """What fails at one; answers the names of the others that were looked at."""
     seen = []
 
@@ -29,26 +29,28 @@ def broken(monkeypatch, verb, first, error):
 @pytest.mark.parametrize(
     "error", [IndexError("Names"), DataError("unsupported Unicode escape sequence")]
 )
-def test_one_host_that_can_not_be_understood_stops_no_look_at_others(
+def test_failing_host_check_does_not_block_other_hosts(
     host, other, monkeypatch, caplog, error
 ):
-    seen = broken(monkeypatch, "observe_host", host.name, error)
+    seen = break_check(monkeypatch, "observe_host", host.name, error)
     sweep.check_hosts()
     assert seen == [other.name]
     assert f"Observing {host.name} failed" in caplog.text
 
 
-def test_one_cluster_neither(create, finish, monkeypatch):
+def test_failing_cluster_check_does_not_block_other_clusters(
+    create, finish, monkeypatch
+):
     for name in ("a", "b"):
         finish(create(name, size=1))
     Cluster.objects.update(hands_off=True)
-    seen = broken(monkeypatch, "observe_cluster", "a", KeyError("Id"))
+    seen = break_check(monkeypatch, "observe_cluster", "a", KeyError("Id"))
     sweep.check_clusters()
     assert seen == ["b"]
 
 
-def test_a_database_that_is_away_is_not_asked_again_for_each(host, other, monkeypatch):
-    seen = broken(monkeypatch, "observe_host", host.name, OperationalError())
+def test_database_outage_aborts_the_remaining_checks(host, other, monkeypatch):
+    seen = break_check(monkeypatch, "observe_host", host.name, OperationalError())
     with pytest.raises(OperationalError):
         sweep.check_hosts()
     assert seen == []

@@ -7,10 +7,10 @@ from django.db.models.functions import Now
 from clusters import actions
 from clusters.engine import automation, sweep, watch
 from clusters.models import Cluster, Observation, Operation
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
-def lose(world, name="a-etcd2"):
+def lose_member(world, name="a-etcd2"):
     world.remove(name)
     world.remove(f"{name}-data")
     watch.observe_cluster(Cluster.objects.get(name="a"))
@@ -21,9 +21,9 @@ def an_hour_later():
     Observation.objects.update(since=Now() - timedelta(hours=1))
 
 
-def test_a_member_that_was_lost_for_long_is_replaced(cluster, world, finish):
-    actions.change_cluster(ASKER, "a", {"replace_after": 15})
-    lose(world)
+def test_long_lost_member_is_replaced(cluster, world, finish):
+    actions.change_cluster(ACTOR, "a", {"replace_after": 15})
+    lose_member(world)
     assert sweep.check_clusters() == 0
     an_hour_later()
     assert sweep.check_clusters() == 1
@@ -34,44 +34,44 @@ def test_a_member_that_was_lost_for_long_is_replaced(cluster, world, finish):
     assert sweep.check_clusters() == 0
 
 
-def test_nobody_is_replaced_unless_the_cluster_says_so(cluster, world):
-    lose(world)
+def test_automatic_replacement_is_off_by_default(cluster, world):
+    lose_member(world)
     an_hour_later()
     assert sweep.check_clusters() == 0
 
 
-def test_one_that_is_only_silent_is_never_replaced(cluster, world):
-    actions.change_cluster(ASKER, "a", {"replace_after": 1})
+def test_unreachable_member_is_never_replaced(cluster, world):
+    actions.change_cluster(ACTOR, "a", {"replace_after": 1})
     Observation.objects.filter(member__name="etcd2").update(status="unreachable")
     an_hour_later()
     assert not automation.replace_lost_member(cluster, cluster.to_spec())
 
 
-def test_without_a_quorum_of_the_others_nobody_is_replaced(cluster, world):
-    actions.change_cluster(ASKER, "a", {"replace_after": 1})
+def test_no_replacement_without_a_quorum(cluster, world):
+    actions.change_cluster(ACTOR, "a", {"replace_after": 1})
     world.remove("a-etcd3")
     world.remove("a-etcd3-data")
-    lose(world)
+    lose_member(world)
     an_hour_later()
     assert sweep.check_clusters() == 0
 
 
-def test_at_most_one_an_hour_is_replaced(cluster, world, finish):
-    actions.change_cluster(ASKER, "a", {"replace_after": 1})
-    lose(world)
+def test_at_most_one_member_is_replaced_per_hour(cluster, world, finish):
+    actions.change_cluster(ACTOR, "a", {"replace_after": 1})
+    lose_member(world)
     an_hour_later()
     sweep.check_clusters()
     finish(Operation.objects.get(kind="replace"))
-    lose(world, "a-etcd3")
+    lose_member(world, "a-etcd3")
     an_hour_later()
     assert sweep.check_clusters() == 0
     Operation.objects.update(created_at=Now() - timedelta(hours=2))
     assert sweep.check_clusters() == 1
 
 
-def test_space_is_freed_every_so_many_days(cluster, world, finish):
+def test_space_is_freed_at_the_configured_interval(cluster, world, finish):
     watch.observe_cluster(cluster)
-    actions.change_cluster(ASKER, "a", {"free_space_days": 7})
+    actions.change_cluster(ACTOR, "a", {"free_space_days": 7})
     assert sweep.check_clusters() == 0
     Cluster.objects.update(created_at=Now() - timedelta(days=8))
     assert sweep.check_clusters() == 1
@@ -85,9 +85,9 @@ def test_space_is_freed_every_so_many_days(cluster, world, finish):
     assert not automation.free_space_if_due(Cluster.objects.get(), cluster.to_spec())
 
 
-def test_while_repair_is_paused_nothing_is_done(cluster, world):
-    actions.change_cluster(ASKER, "a", {"replace_after": 1, "hands_off": True})
-    lose(world)
+def test_nothing_is_done_while_repair_is_paused(cluster, world):
+    actions.change_cluster(ACTOR, "a", {"replace_after": 1, "hands_off": True})
+    lose_member(world)
     an_hour_later()
     assert sweep.check_clusters() == 0
 
@@ -101,9 +101,9 @@ def a_day_later():
     cluster.save()
 
 
-def test_old_data_goes_after_a_day(cluster, world, finish):
+def test_old_data_is_removed_after_a_day(cluster, world, finish):
     accept = ["member_not_lost"]
-    finish(actions.replace_member(ASKER, "a", "etcd2", accept=accept))
+    finish(actions.replace_member(ACTOR, "a", "etcd2", accept=accept))
     assert sweep.check_clusters() == 0
     assert "a-etcd2-data" in world.things()["volumes"]
     a_day_later()

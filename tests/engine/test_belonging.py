@@ -9,9 +9,9 @@ from clusters.core.errors import ConflictError
 from clusters.engine import sweep, watch
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Operation
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
-FOUND = 0xABC
+OTHER_CLUSTER_ID = 0xABC
 
 
 @pytest.fixture
@@ -29,24 +29,24 @@ def say_instead(monkeypatch):
     return change
 
 
-def looked_at(cluster):
+def observe_page(cluster):
     watch.observe_cluster(cluster)
     return queries.cluster_page(cluster.name)
 
 
-def test_the_id_of_a_new_cluster_is_kept(cluster):
+def test_id_of_a_new_cluster_is_stored(cluster):
     assert cluster.etcd_id == format(cluster.to_spec().predicted_cluster_id(), "x")
     assert queries.cluster_page("a").cluster_id == cluster.etcd_id
 
 
-def test_a_cluster_of_earlier_times_gets_its_id_at_the_next_look(cluster):
+def test_missing_id_is_stored_at_the_next_health_check(cluster):
     kept = cluster.etcd_id
     Cluster.objects.update(etcd_id="")
-    looked_at(Cluster.objects.get())
+    observe_page(Cluster.objects.get())
     assert Cluster.objects.get().etcd_id == kept
 
 
-def test_a_stranger_at_a_port_is_named_and_serves_nothing(cluster, say_instead):
+def test_foreign_etcd_at_a_member_port_is_reported(cluster, say_instead):
     Cluster.objects.update(hands_off=True)
     first, *others = cluster.to_spec().members
     say_instead(
@@ -56,7 +56,7 @@ def test_a_stranger_at_a_port_is_named_and_serves_nothing(cluster, say_instead):
             else said
         )
     )
-    page = looked_at(cluster)
+    page = observe_page(cluster)
     named = f"Another etcd answers on port {first.client_port}."
     assert (page.verdict.state, page.verdict.code) == ("degraded", "stranger")
     assert page.verdict.what == named
@@ -67,7 +67,9 @@ def test_a_stranger_at_a_port_is_named_and_serves_nothing(cluster, say_instead):
     assert str(first.client_port) not in page.etcdctl
 
 
-def test_who_holds_the_port_of_an_ended_member_is_named(cluster, world, say_instead):
+def test_foreign_process_at_an_exited_members_port_is_reported(
+    cluster, world, say_instead
+):
     Cluster.objects.update(hands_off=True)
     first = cluster.to_spec().members[0]
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=1)
@@ -79,14 +81,12 @@ def test_who_holds_the_port_of_an_ended_member_is_named(cluster, world, say_inst
             else said
         )
     )
-    verdict = looked_at(cluster).verdict
+    verdict = observe_page(cluster).verdict
     assert (verdict.state, verdict.code) == ("degraded", "stranger")
     assert verdict.what.startswith(f"Another program holds port {first.client_port}")
 
 
-def test_an_ended_member_whose_name_is_not_found_in_time_is_no_stranger(
-    cluster, world, say_instead
-):
+def test_name_lookup_timeout_is_not_a_foreign_process(cluster, world, say_instead):
     """A panel in a container dials names, which end with their containers."""
     Cluster.objects.update(hands_off=True)
     first = cluster.to_spec().members[0]
@@ -104,42 +104,40 @@ def test_an_ended_member_whose_name_is_not_found_in_time_is_no_stranger(
             else said
         )
     )
-    page = looked_at(cluster)
+    page = observe_page(cluster)
     assert (page.verdict.state, page.verdict.code) == ("degraded", "")
     assert page.members[0].cause != "stranger"
 
 
-def moved(_, said):
-    return replace(said, cluster_id=FOUND) if said.reachable else said
+def with_other_cluster_id(_, said):
+    return replace(said, cluster_id=OTHER_CLUSTER_ID) if said.reachable else said
 
 
-def test_a_cluster_restored_by_hand_is_well_once_its_id_is_accepted(
-    cluster, say_instead
-):
-    say_instead(moved)
-    page = looked_at(cluster)
+def test_manually_restored_cluster_is_healthy_once_accepted(cluster, say_instead):
+    say_instead(with_other_cluster_id)
+    page = observe_page(cluster)
     assert (page.verdict.state, page.verdict.code) == ("degraded", "other_id")
     assert page.found_id == "abc"
     (line,) = page.drift
     assert line.startswith("accept the cluster ID abc: ")
     with pytest.raises(ConflictError):
-        actions.accept_cluster_id(ASKER, "a", cluster_id="def")
+        actions.accept_cluster_id(ACTOR, "a", cluster_id="def")
     for _ in range(2):  # twice is once
-        accepted = actions.accept_cluster_id(ASKER, "a", cluster_id="abc")
+        accepted = actions.accept_cluster_id(ACTOR, "a", cluster_id="abc")
         assert accepted.etcd_id == "abc"
     assert queries.cluster_page("a").found_id == ""
-    page = looked_at(Cluster.objects.get())
+    page = observe_page(Cluster.objects.get())
     assert (page.verdict.state, page.drift, page.cluster_id) == ("healthy", (), "abc")
 
 
-def test_nothing_is_accepted_that_was_not_seen(cluster):
+def test_unobserved_cluster_id_cannot_be_accepted(cluster):
     with pytest.raises(ConflictError) as refusal:
-        actions.accept_cluster_id(ASKER, "a")
+        actions.accept_cluster_id(ACTOR, "a")
     assert refusal.value.code == "other_id_not_seen"
     assert Cluster.objects.get().etcd_id == cluster.etcd_id
 
 
-def test_a_repair_does_not_take_a_stranger_for_its_member(
+def test_repair_does_not_mistake_a_foreign_etcd_for_its_member(
     cluster, world, say_instead, finish
 ):
     first = cluster.to_spec().members[0]

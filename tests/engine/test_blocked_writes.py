@@ -13,14 +13,14 @@ from clusters.engine.held_data import has_formed
 from clusters.engine.steps import space
 from clusters.etcd.fake_connection import PretendedMaintenance
 from clusters.models import Cluster, Snapshot
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 pytestmark = pytest.mark.guarantee
 
 QUOTA = {"quota_backend_bytes": 64 * 1024**2}
 
 
-def verbs(world):
+def called_methods(world):
     return [call["verb"] for call in world.calls()]
 
 
@@ -33,7 +33,7 @@ def test_a_failed_check_keeps_the_change_and_is_retried_alone(
     assert not any(step.rollback for step in done.steps)
     assert queries.cluster_options("a") == QUOTA
 
-    again = finish(actions.retry_operation(ASKER, done.id))
+    again = finish(actions.retry_operation(ACTOR, done.id))
     assert (again.kind, again.state) == ("clear_alarms", "succeeded")
 
 
@@ -49,9 +49,9 @@ def test_a_write_that_times_out_counts_as_blocked(cluster, change, world, monkey
 
 
 def test_a_restored_cluster_that_refuses_writes_is_kept(cluster, world, finish):
-    finish(actions.take_snapshot(ASKER, "a"))
+    finish(actions.take_snapshot(ACTOR, "a"))
     world.refuse("member_test_write", code="maintenance_refused")
-    done = finish(actions.restore_as_new(ASKER, Snapshot.objects.get().pk, name="b"))
+    done = finish(actions.restore_as_new(ACTOR, Snapshot.objects.get().pk, name="b"))
     assert (done.state, done.code) == ("failed", "writes_blocked")
     assert queries.cluster_page("b").serving == 3
     assert has_formed(Cluster.objects.get(name="b"))
@@ -64,10 +64,12 @@ def test_defragmenting_does_not_start_without_disk_space(
     world.free_disk(1000)
     done = change("free_space")
     assert (done.state, done.code) == ("failed", "disk_full")
-    assert "member_defragment" not in verbs(world)
+    assert "member_defragment" not in called_methods(world)
 
 
-def test_a_disk_that_fills_up_meanwhile_names_the_restart(cluster, change, monkeypatch):
+def test_disk_full_during_defragmentation_advises_a_restart(
+    cluster, change, monkeypatch
+):
     def fail(_self):
         words = quote("write db.tmp.1: no space left on device")
         raise BackendError(words, code="maintenance_refused")

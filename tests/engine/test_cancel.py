@@ -7,7 +7,7 @@ from clusters import actions
 from clusters.core.errors import ConflictError
 from clusters.engine import endings, run
 from clusters.models import Cluster, Operation
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 from tests.up.panels import until
 
 NOTHING = {"instances": [], "volumes": [], "networks": []}
@@ -25,21 +25,21 @@ def start_in_a_thread(operation):
     return thread
 
 
-def test_a_waiting_create_is_cancelled_before_anything_is_made(create, finish, world):
+def test_pending_create_is_cancelled_without_changes(create, finish, world):
     operation = create()
-    actions.cancel_operation(ASKER, operation.pk)
+    actions.cancel_operation(ACTOR, operation.pk)
     progress = finish(operation)
     assert (progress.state, progress.code) == ("cancelled", "cancelled")
     assert world.counts() == {}
     assert not Cluster.objects.exists()
 
 
-def test_a_running_create_is_cancelled_and_taken_back(create, finish, world):
+def test_running_create_is_cancelled_and_rolled_back(create, finish, world):
     world.form_after(600)
     operation = create()
     worker = start_in_a_thread(operation)
     until(lambda: len(world.things()["instances"]) == 3)
-    actions.cancel_operation(ASKER, operation.pk)
+    actions.cancel_operation(ACTOR, operation.pk)
     worker.join()
     progress = finish(operation)
     assert progress.state == "cancelled"
@@ -48,12 +48,12 @@ def test_a_running_create_is_cancelled_and_taken_back(create, finish, world):
     assert not Cluster.objects.exists()
 
 
-def test_a_stalled_pull_is_cancelled_within_two_seconds(create, finish, world):
+def test_stalled_pull_is_cancelled_promptly(create, finish, world):
     world.offer_image("quay.io/coreos/etcd:v3.4.45", stall=True)
     operation = create(version="3.4.45")
     worker = start_in_a_thread(operation)
     until(lambda: operation.steps.filter(kind="pull_image", state="running"))
-    actions.cancel_operation(ASKER, operation.pk)
+    actions.cancel_operation(ACTOR, operation.pk)
     worker.join(20)  # the pull itself gives up after 30
     assert not worker.is_alive()
     assert finish(operation).state == "cancelled"
@@ -64,11 +64,11 @@ def test_deleting_a_cluster_that_is_being_created_cancels_the_create(
     create, finish, world
 ):
     operation = create()
-    assert actions.delete_cluster(ASKER, "a", confirm="a").pk == operation.pk
+    assert actions.delete_cluster(ACTOR, "a", confirm="a").pk == operation.pk
     assert finish(operation).state == "cancelled"
 
 
-def test_a_delete_of_a_create_that_fails_and_was_to_be_kept_leaves_nothing(
+def test_delete_during_a_failing_create_overrides_keep(
     create, finish, world, monkeypatch
 ):
     """The member fails, and before that is the end somebody asks for the end of all."""
@@ -78,7 +78,7 @@ def test_a_delete_of_a_create_that_fails_and_was_to_be_kept_leaves_nothing(
 
     def settle_late(*args, **how):
         if not Operation.objects.get(pk=operation.pk).cancel_requested_at:
-            actions.delete_cluster(ASKER, "a", confirm="a")
+            actions.delete_cluster(ACTOR, "a", confirm="a")
         return settle(*args, **how)
 
     monkeypatch.setattr(endings, "apply_next_move", settle_late)
@@ -87,7 +87,7 @@ def test_a_delete_of_a_create_that_fails_and_was_to_be_kept_leaves_nothing(
     assert not Cluster.objects.exists()
 
 
-def test_a_delete_that_removed_something_goes_on_to_its_end(
+def test_delete_cannot_be_cancelled_once_it_removed_something(
     create, finish, delete, world
 ):
     finish(create())
@@ -95,7 +95,7 @@ def test_a_delete_that_removed_something_goes_on_to_its_end(
     operation = delete()
     worker = start_in_a_thread(operation)
     until(lambda: Operation.objects.get(pk=operation.pk).touched and world.hanging())
-    actions.cancel_operation(ASKER, operation.pk)
+    actions.cancel_operation(ACTOR, operation.pk)
     until(lambda: operation.events.filter(code="too_late_to_cancel").exists())
     world.let_go()
     worker.join()
@@ -103,8 +103,8 @@ def test_a_delete_that_removed_something_goes_on_to_its_end(
     assert progress.state == "succeeded"
 
 
-def test_what_has_ended_can_not_be_cancelled(create, finish):
+def test_finished_operation_cannot_be_cancelled(create, finish):
     operation = create()
     finish(operation)
     with pytest.raises(ConflictError, match="already ended"):
-        actions.cancel_operation(ASKER, operation.pk)
+        actions.cancel_operation(ACTOR, operation.pk)

@@ -13,24 +13,24 @@ from clusters.drivers.memory import MemoryDriver
 from clusters.engine import endings, failpoints, run
 from clusters.engine.lease import takeover
 from clusters.models import Operation
-from tests.engine.conftest import ASKER
-from tests.engine.failpoint_runs import DNS_IMAGE, IMAGES, in_a_child, status_of
+from tests.engine.conftest import ACTOR
+from tests.engine.failpoint_runs import DNS_IMAGE, IMAGES, run_in_child, wait_for_status
 
 
-def advance_and_break(operation, place, mode):
+def advance_with_failpoint(operation, place, mode):
     def work():
         failpoints._ARMED[place] = mode
         run.advance_operation(operation.pk)
 
-    return status_of(in_a_child(work))
+    return wait_for_status(run_in_child(work))
 
 
-def test_a_worker_that_dies_again_and_again_is_not_fed_for_ever(create, world):
+def test_repeated_crashes_end_in_needs_operator(create, world):
     operation = create()
     # Steps beside it may get done meanwhile, and each of them starts the count anew:
     # there are not more of them than the plan has.
     for _ in range(run.MAX_CRASHES * 20):
-        status = advance_and_break(operation, "create_network.before_call", "kill")
+        status = advance_with_failpoint(operation, "create_network.before_call", "kill")
         takeover.release_abandoned_operations()
         if not os.WIFSIGNALED(status):
             break
@@ -38,9 +38,9 @@ def test_a_worker_that_dies_again_and_again_is_not_fed_for_ever(create, world):
     assert (operation.state, operation.code) == ("needs_operator", "poison")
 
 
-def test_a_message_that_comes_again_need_not_wait_for_the_sweep(create, finish, world):
+def test_redelivered_message_takes_over_without_the_sweep(create, finish, world):
     operation = create()
-    advance_and_break(operation, "create_network.before_call", "kill")
+    advance_with_failpoint(operation, "create_network.before_call", "kill")
     held = Operation.objects.get(pk=operation.pk)
     assert held.owner
     assert run.advance_operation(operation.pk)
@@ -49,7 +49,7 @@ def test_a_message_that_comes_again_need_not_wait_for_the_sweep(create, finish, 
     assert max(world.counts().values()) == 1
 
 
-def test_a_bug_is_an_error_of_the_panel_and_not_of_the_user(create, monkeypatch):
+def test_bug_ends_as_an_internal_error(create, monkeypatch):
     operation = create()
     monkeypatch.setitem(failpoints._ARMED, "create_network.before_call", "raise")
     with pytest.raises(failpoints.InjectedError):
@@ -61,21 +61,19 @@ def test_a_bug_is_an_error_of_the_panel_and_not_of_the_user(create, monkeypatch)
 @pytest.mark.parametrize(
     "verb", ["create_network", "create_volume", "create_instance", "start_instance"]
 )
-def test_an_answer_that_is_lost_does_not_do_it_twice(create, finish, world, verb):
+def test_lost_response_does_not_repeat_the_call(create, finish, world, verb):
     world.drop_answer(verb)
     assert finish(create()).state == "succeeded"
     assert max(world.counts().values()) == 1
 
 
-def test_a_name_that_is_taken_before_it_is_shown_is_waited_for(create, finish, world):
+def test_name_taken_by_a_pending_call_is_waited_for(create, finish, world):
     """As an engine does it while the call of a killed worker is still under way."""
     world.refuse("create_instance", code="name_taken")
     assert finish(create()).state == "succeeded"
 
 
-def test_a_database_that_is_away_at_a_look_is_no_mistake_of_the_panel(
-    create, finish, monkeypatch
-):
+def test_database_outage_in_the_final_check_is_tolerated(create, finish, monkeypatch):
     answers = iter([OperationalError("the database system is starting up")])
     observe = endings.watch.observe_cluster
 
@@ -88,9 +86,7 @@ def test_a_database_that_is_away_at_a_look_is_no_mistake_of_the_panel(
     assert finish(create()).state == "succeeded"
 
 
-def test_an_engine_that_goes_away_while_it_is_planned_is_no_mistake_of_the_panel(
-    create, finish, monkeypatch
-):
+def test_engine_outage_during_planning_is_tolerated(create, finish, monkeypatch):
     away = Unavailable(say("away"), code="host_unreachable")
     busy_ports = MemoryDriver.busy_ports
     answers = iter([away])
@@ -105,7 +101,7 @@ def test_an_engine_that_goes_away_while_it_is_planned_is_no_mistake_of_the_panel
     assert not list(answers), "it was asked"
 
 
-def test_an_engine_that_is_away_when_a_wait_ends_is_no_mistake_of_the_panel(
+def test_engine_outage_at_a_timeout_is_not_an_internal_error(
     create, finish, monkeypatch, settings, world
 ):
     settings.PANEL_BOOTSTRAP_SECONDS = 1
@@ -122,7 +118,7 @@ def test_an_engine_that_is_away_when_a_wait_ends_is_no_mistake_of_the_panel(
     assert asked
 
 
-def test_a_retry_keeps_the_addresses_of_the_network_that_is_there(
+def test_retry_keeps_the_addresses_of_the_existing_network(
     create, finish, monkeypatch, world
 ):
     for image in (*IMAGES, DNS_IMAGE):
@@ -132,5 +128,5 @@ def test_a_retry_keeps_the_addresses_of_the_network_that_is_there(
     monkeypatch.setitem(failpoints._ARMED, "create_dns.before_intent", "raise")
     with pytest.raises(failpoints.InjectedError):
         run.advance_operation(operation.pk)
-    progress = finish(actions.retry_operation(ASKER, operation.pk))
+    progress = finish(actions.retry_operation(ACTOR, operation.pk))
     assert progress.state == "succeeded", progress

@@ -4,7 +4,7 @@ from clusters.models import Cluster, Event, Operation
 NOTHING = {"instances": [], "volumes": [], "networks": []}
 
 
-def test_a_create_makes_each_thing_once_and_ends_healthy(create, finish, world):
+def test_create_makes_each_object_once_and_ends_healthy(create, finish, world):
     progress = finish(create())
     assert (progress.state, progress.explanation) == (
         "succeeded",
@@ -47,7 +47,7 @@ def test_the_log_has_no_gaps_and_one_end(create, finish):
     assert codes.count("operation_succeeded") == 1
 
 
-def test_the_plan_is_frozen_with_its_predicted_identities(create, finish):
+def test_plan_is_frozen_with_the_predicted_ids(create, finish):
     operation = create(cluster_token="etcd-cluster")
     finish(operation)
     operation = Operation.objects.get(pk=operation.pk)
@@ -55,22 +55,18 @@ def test_the_plan_is_frozen_with_its_predicted_identities(create, finish):
     assert operation.plan["cluster_id"] == "8f2a2ec5c0087dcb"
 
 
-def test_a_second_cluster_with_the_same_member_names_runs_beside_it(
-    create, finish, world
-):
+def test_two_clusters_can_have_the_same_member_names(create, finish, world):
     assert finish(create("a")).state == "succeeded"
     assert finish(create("b")).state == "succeeded"
     assert len(world.things()["instances"]) == 6
 
 
-def test_an_operation_goes_on_after_its_wait(create, finish, world):
+def test_operation_continues_after_waiting(create, finish, world):
     world.form_after(1.0)
     assert finish(create()).state == "succeeded"
 
 
-def test_delete_leaves_nothing_and_does_not_touch_the_neighbour(
-    create, finish, delete, world
-):
+def test_delete_removes_everything_but_other_clusters(create, finish, delete, world):
     finish(create("a"))
     finish(create("b"))
     before = world.things()

@@ -4,15 +4,13 @@ from clusters import queries
 from clusters.engine import sweep, wiring
 
 
-def test_a_cluster_that_nobody_touched_has_no_drift(create, finish):
+def test_untouched_cluster_has_no_drift(create, finish):
     finish(create())
     sweep.check_clusters()
     assert queries.cluster_page("a").drift == ()
 
 
-def test_a_container_that_somebody_took_off_the_network_is_told(
-    create, finish, host, world
-):
+def test_disconnected_container_is_reported(create, finish, host, world):
     finish(create())
     driver = wiring.driver_for(host)
     (network,) = world.things()["networks"]

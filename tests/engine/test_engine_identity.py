@@ -7,8 +7,8 @@ from clusters.drivers.docker import connection
 from clusters.engine import watch, wiring
 from clusters.models import Host
 from tests import builders, parts
-from tests.drivers.docker_fronts import front
-from tests.engine.conftest import ASKER
+from tests.drivers.docker_fronts import unix_proxy
+from tests.engine.conftest import ACTOR
 from tests.offline import REPOSITORY
 from tests.up.panels import NEVER
 
@@ -24,24 +24,24 @@ def at(tmp_path, transactional_db):
     wiring._driver.cache_clear()
 
 
-def looked_at():
+def check_host():
     watch.observe_host(Host.objects.get())
     (view,) = queries.host_list()
     NEVER.wait(connection._VERIFY_INTERVAL)  # so that the next look is a new one
     return view
 
 
-def test_an_engine_is_accepted_only_by_a_person(at):
-    with front(at, parts.engine("old")):
-        assert looked_at().usable
+def test_changed_engine_must_be_accepted_by_a_user(at):
+    with unix_proxy(at, parts.engine("old")):
+        assert check_host().usable
     first = Host.objects.get().engine_id
     at.unlink()
-    with front(at, parts.engine("new")):
+    with unix_proxy(at, parts.engine("new")):
         for _ in range(2):
-            view = looked_at()
+            view = check_host()
             assert (view.usable, view.code) == (False, "engine_changed")
         assert Host.objects.get().engine_id == first
-        actions.accept_engine(ASKER, "docker")
-        assert looked_at().usable
+        actions.accept_engine(ACTOR, "docker")
+        assert check_host().usable
         assert Host.objects.get().engine_id not in {"", first}
         wiring.driver_for(Host.objects.get()).close()

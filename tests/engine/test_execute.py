@@ -10,7 +10,7 @@ from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler
 
 
-class Silent(StepHandler):
+class UnavailableHandler(StepHandler):
     def observe(self, job):
         raise Unavailable(say("nobody answers"), code="away")
 
@@ -18,10 +18,8 @@ class Silent(StepHandler):
 @pytest.mark.parametrize(
     ("waited", "retry_in"), [(0.0, 0.1), (0.3, 0.3), (0.8, 0.8), (60.0, 1.0)]
 )
-def test_who_does_not_answer_is_asked_again_soon_and_then_less_often(
-    monkeypatch, waited, retry_in
-):
-    monkeypatch.setitem(execute.HANDLERS, StepKind.COMPACT, Silent())
+def test_retry_delay_grows_with_the_time_waited(monkeypatch, waited, retry_in):
+    monkeypatch.setitem(execute.HANDLERS, StepKind.COMPACT, UnavailableHandler())
     step = Step(kind=StepKind.COMPACT, target="a", cause=say("a test"))
     calls = dict.fromkeys(("spec", "backends", "guard", "stop", "progress"))
     job = Job(step=step, operation="", fence=1, waited=waited, **calls)

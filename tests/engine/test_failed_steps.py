@@ -10,13 +10,15 @@ from clusters import actions
 from clusters.engine import failpoints, run, watch
 from clusters.engine.journal import Journal
 from clusters.models import Cluster, Operation
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 from tests.engine.test_cancel import NOTHING
-from tests.engine.test_crashes import advance_and_break
+from tests.engine.test_crashes import advance_with_failpoint
 
 
 def die_after(kind, operation):
-    assert os.WIFSIGNALED(advance_and_break(operation, f"{kind}.after_record", "kill"))
+    assert os.WIFSIGNALED(
+        advance_with_failpoint(operation, f"{kind}.after_record", "kill")
+    )
 
 
 @pytest.mark.parametrize(
@@ -28,7 +30,7 @@ def die_after(kind, operation):
         ("start_member", "start_instance"),
     ],
 )
-def test_a_refusal_outlives_the_worker_that_met_it(create, finish, world, kind, verb):
+def test_step_failure_survives_a_worker_crash(create, finish, world, kind, verb):
     world.refuse(verb)
     operation = create(size=1)
     die_after(kind, operation)
@@ -38,9 +40,7 @@ def test_a_refusal_outlives_the_worker_that_met_it(create, finish, world, kind, 
     assert not Cluster.objects.exists()
 
 
-def test_a_quorum_that_never_came_is_no_success_for_the_next_worker(
-    create, finish, settings, world
-):
+def test_quorum_timeout_survives_a_worker_crash(create, finish, settings, world):
     settings.PANEL_BOOTSTRAP_SECONDS = 1
     world.form_after(600)
     operation = create()
@@ -66,12 +66,10 @@ def refused(left, host, world):
     """A retry of it that will stop at its checks."""
     world.free_disk(0)
     watch.observe_host(host)
-    return actions.retry_operation(ASKER, left[0].pk)
+    return actions.retry_operation(ACTOR, left[0].pk)
 
 
-def test_a_retry_that_is_refused_leaves_all_as_it_was(
-    left, refused, finish, delete, world
-):
+def test_rejected_retry_changes_nothing(left, refused, finish, delete, world):
     progress = finish(refused)
     assert (progress.state, progress.code) == ("rejected", "disk_nearly_full")
     assert world.things() == left[1]
@@ -79,15 +77,15 @@ def test_a_retry_that_is_refused_leaves_all_as_it_was(
     assert world.things() == NOTHING
 
 
-def test_a_retry_that_fails_leaves_what_may_hold_data(left, finish, world):
+def test_failed_retry_keeps_objects_that_may_hold_data(left, finish, world):
     world.refuse("start_instance", times=99)
-    progress = finish(actions.retry_operation(ASKER, left[0].pk))
+    progress = finish(actions.retry_operation(ACTOR, left[0].pk))
     assert (progress.state, progress.code) == ("failed", "refused")
     assert world.things() == left[1]
 
 
-def test_a_retry_that_is_cancelled_leaves_what_was_there(left, refused, finish, world):
-    actions.cancel_operation(ASKER, refused.pk)
+def test_cancelled_retry_keeps_existing_objects(left, refused, finish, world):
+    actions.cancel_operation(ACTOR, refused.pk)
     progress = finish(refused)
     assert (progress.state, progress.advice) == (
         "cancelled",
@@ -96,17 +94,17 @@ def test_a_retry_that_is_cancelled_leaves_what_was_there(left, refused, finish, 
     assert world.things() == left[1]
 
 
-def test_a_delete_during_such_a_retry_leaves_nothing(refused, finish, delete, world):
+def test_delete_during_a_retry_removes_everything(refused, finish, delete, world):
     assert len(world.things()["instances"]) == 3
     assert finish(delete()).state == "cancelled"
     assert world.things() == NOTHING
     assert not Cluster.objects.exists()
 
 
-def test_a_delete_at_the_last_moment_of_such_a_cancel_is_not_lost(
+def test_delete_at_the_end_of_a_cancelled_retry_is_not_lost(
     refused, finish, delete, monkeypatch, world
 ):
-    actions.cancel_operation(ASKER, refused.pk)
+    actions.cancel_operation(ACTOR, refused.pk)
     decide = Journal.decide
 
     def decide_late(*args):
@@ -120,11 +118,11 @@ def test_a_delete_at_the_last_moment_of_such_a_cancel_is_not_lost(
     assert not Cluster.objects.exists()
 
 
-def test_a_create_that_is_kept_too_late_and_cancelled_ends(create, finish, world):
+def test_overdue_kept_create_can_be_cancelled(create, finish, world):
     operation = create(keep_on_failure=True)
-    advance_and_break(operation, "create_network.before_call", "kill")
+    advance_with_failpoint(operation, "create_network.before_call", "kill")
     late = Now() - timedelta(hours=1)
     Operation.objects.filter(pk=operation.pk).update(deadline=late)
-    actions.cancel_operation(ASKER, operation.pk)
+    actions.cancel_operation(ACTOR, operation.pk)
     assert finish(operation).state == "cancelled"
     assert world.things() == NOTHING

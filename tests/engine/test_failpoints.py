@@ -11,19 +11,19 @@ from django.db import connection
 
 from clusters.core.plan import StepKind
 from clusters.engine import failpoints
-from tests.engine.failpoint_runs import Runs, reason_against
-from tests.sampling import is_whole
+from tests.engine.failpoint_runs import FailpointRuns, get_exclusion_reason
+from tests.sampling import is_full_run
 
 # A run has one database, a whole run both: what does not meet the database in its own
 # way is not repeated on PostgreSQL then.
-IS_REPEATED = connection.vendor == "postgresql" and is_whole()
+IS_REPEATED = connection.vendor == "postgresql" and is_full_run()
 MODES = ("kill", "database") if IS_REPEATED else tuple(failpoints.MODES)
 passed: Counter[tuple[str, str]] = Counter()
 
 
 def borders(kind, mode):
     """Where a mode can strike a step of a kind."""
-    return [b for b in failpoints.BOUNDARIES if not reason_against(kind, b, mode)]
+    return [b for b in failpoints.BOUNDARIES if not get_exclusion_reason(kind, b, mode)]
 
 
 def combinations():
@@ -66,12 +66,12 @@ def asking(arrange, create, create_store, finish, delete):
 
 @pytest.fixture
 def runs_of(world, tmp_path, asking):
-    yield lambda kind: Runs(kind, world, tmp_path, asking)
+    yield lambda kind: FailpointRuns(kind, world, tmp_path, asking)
     failpoints._ARMED.clear()
 
 
 @pytest.mark.sampled(rows=["kind", ("mode", "border")])
 @pytest.mark.parametrize(("kind", "mode", "border"), combinations())
-def test_a_fault_costs_time_and_nothing_else(kind, mode, border, runs_of):
+def test_operation_recovers_from_the_fault(kind, mode, border, runs_of):
     runs_of(kind).go(border, mode)
     passed[kind, mode] += 1

@@ -9,13 +9,13 @@ import pytest
 
 from clusters.engine import failpoints
 
-PLACE = "create_volume.before_call"
+FAILPOINT = "create_volume.before_call"
 
 
 @pytest.fixture
 def file(tmp_path, monkeypatch):
     file = tmp_path / "now"
-    monkeypatch.setitem(failpoints._ARMED, PLACE, f"raise@{file}")
+    monkeypatch.setitem(failpoints._ARMED, FAILPOINT, f"raise@{file}")
     return file
 
 
@@ -27,26 +27,26 @@ def passes():
     return True
 
 
-def test_nothing_breaks_while_the_file_is_not_there(file):
+def test_failpoint_does_not_fire_without_its_file(file):
     assert passes()
 
 
-def test_each_time_that_the_file_comes_it_breaks_once(file):
+def test_failpoint_fires_once_each_time_the_file_appears(file):
     for _ in range(2):
         file.touch()
         assert [passes(), passes()] == [False, True]
 
 
-def test_without_a_file_it_breaks_once_in_a_process(monkeypatch):
-    monkeypatch.setitem(failpoints._ARMED, PLACE, "raise")
+def test_failpoint_without_a_trigger_file_fires_once(monkeypatch):
+    monkeypatch.setitem(failpoints._ARMED, FAILPOINT, "raise")
     assert [passes(), passes()] == [False, True]
-    assert PLACE not in failpoints._ARMED
+    assert FAILPOINT not in failpoints._ARMED
 
 
 @pytest.mark.parametrize(
     ("mode", "ends"), [("kill", 0), ("kill:group", -signal.SIGKILL)]
 )
-def test_it_kills_one_process_or_all_of_its_group(mode, ends):
+def test_kill_mode_kills_the_process_or_its_group(mode, ends):
     """A parent that waits for its child, as a worker for one of its pool."""
     lines = (
         "import os, sys",
@@ -57,7 +57,7 @@ def test_it_kills_one_process_or_all_of_its_group(mode, ends):
     )
     parent = subprocess.run(
         [sys.executable, "-c", "\n".join(lines)],
-        env={**os.environ, "ETCDPANEL_FAILPOINTS": f"{PLACE}={mode}"},
+        env={**os.environ, "ETCDPANEL_FAILPOINTS": f"{FAILPOINT}={mode}"},
         start_new_session=True,
         timeout=60,
         check=False,

@@ -31,7 +31,7 @@ def test_without_the_fence_a_frozen_worker_acts_after_its_lease(
 
 
 @pytest.mark.parametrize("kind", [*KINDS, StepKind.SET_RESTART_POLICY])
-def test_a_record_before_the_call_loses_the_call(kind, runs_of, monkeypatch):
+def test_recording_before_the_call_loses_the_call(kind, runs_of, monkeypatch):
     runs = runs_of(kind)
     runs.go("before_call", "kill")
     begin = Journal.begin
@@ -47,7 +47,7 @@ def test_a_record_before_the_call_loses_the_call(kind, runs_of, monkeypatch):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_without_a_look_on_resume_it_is_done_twice(kind, runs_of, monkeypatch):
+def test_resuming_without_observing_repeats_the_call(kind, runs_of, monkeypatch):
     runs = runs_of(kind)
     runs.go("after_call", "kill")
     attempt = execute._attempt

@@ -5,8 +5,8 @@ import pytest
 from clusters import actions, queries, tasks
 from clusters.actions import fresh_check
 from clusters.engine import watch
-from tests.engine.changing import refused
-from tests.engine.conftest import ASKER
+from tests.engine.changing import get_rejection_codes
+from tests.engine.conftest import ACTOR
 
 pytestmark = pytest.mark.guarantee
 
@@ -30,20 +30,22 @@ def worker(monkeypatch):
         ("downgrade", "", "other_member_down"),
     ],
 )
-def test_a_failure_since_the_last_observation_refuses(
+def test_failure_since_the_last_observation_rejects_a_change(
     cluster, world, worker, kind, member, code
 ):
     world.remove("a-etcd3")
-    assert code in refused(kind, member, confirm=member, accept=["size_even"])
+    assert code in get_rejection_codes(
+        kind, member, confirm=member, accept=["size_even"]
+    )
 
 
 def test_a_member_that_was_just_lost_can_be_replaced(cluster, world, worker):
     world.remove("a-etcd3")
     world.remove("a-etcd3-data")
-    assert actions.replace_member(ASKER, "a", "etcd3").kind == "replace"
+    assert actions.replace_member(ACTOR, "a", "etcd3").kind == "replace"
 
 
-def test_the_wait_for_a_silent_worker_ends(cluster, worker, monkeypatch):
+def test_wait_for_an_unresponsive_worker_times_out(cluster, worker, monkeypatch):
     assert fresh_check.refresh_observation("a")
     monkeypatch.setattr(fresh_check, "enqueue_cluster_check", lambda _cluster_id: True)
     monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", 0)

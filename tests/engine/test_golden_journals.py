@@ -32,17 +32,25 @@ from clusters.models import (
 )
 
 FOLDER = Path(__file__).parent.parent / "data/journals"
-KEPT = (Cluster, Member, PortLease, Operation, StepRecord, Event, DiscoveryToken)
+RECORDED_MODELS = (
+    Cluster,
+    Member,
+    PortLease,
+    Operation,
+    StepRecord,
+    Event,
+    DiscoveryToken,
+)
 # Recorded rows must not overwrite those of the discovery store.
 PK_OFFSET = 1_000_000
-ASKED = {
+REQUEST_BY_MODE = {
     "static": {},
     "discovery_v2": {"version": "3.5.36", "extra_members": 1},
     "dns_srv": {"version": "3.5.36", "discovery": DiscoveryRequest(domain="a.test")},
 }
 
 
-@pytest.fixture(params=ASKED)
+@pytest.fixture(params=REQUEST_BY_MODE)
 def mode(request):
     return request.param
 
@@ -56,7 +64,7 @@ def planned(create, create_store, world, monkeypatch, mode):
         create_store()
 
     def plan():
-        operation = create(bootstrap=mode, **ASKED[mode])
+        operation = create(bootstrap=mode, **REQUEST_BY_MODE[mode])
         with monkeypatch.context() as patch:
             patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
             run.advance_operation(operation.pk)
@@ -71,7 +79,7 @@ def journal(mode, planned):
     file = FOLDER / f"create-{mode}-1.json"
     if os.environ.get("ETCDPANEL_TEST_RECORD") and not file.exists():
         operation = planned()
-        rows = chain.from_iterable(_rows(model) for model in KEPT)
+        rows = chain.from_iterable(_rows(model) for model in RECORDED_MODELS)
         plain = json.loads(serializers.serialize("json", rows))
         file.parent.mkdir(exist_ok=True)
         file.write_text(json.dumps(plain, indent=1) + "\n")
@@ -91,7 +99,7 @@ def _rows(model):
     return model.objects.filter(**{field: "a"}).order_by("pk")
 
 
-def resumed(journal):
+def load_operation(journal):
     """The operation as this panel finds it, on its own host and store."""
     text = journal.read_text()
     for row in serializers.deserialize("json", text, ignorenonexistent=True):
@@ -114,8 +122,8 @@ def resumed(journal):
     return mine.get()
 
 
-def test_an_operation_of_an_earlier_panel_ends_well(journal, finish, world):
-    operation = resumed(journal)
+def test_operation_of_an_earlier_panel_succeeds(journal, finish, world):
+    operation = load_operation(journal)
     world.keep_image(f"quay.io/coreos/etcd:v{operation.plan['spec']['version']}")
     world.keep_image("coredns/coredns:1.14.0")
     assert (operation.state, operation.plan_version) == ("running", 1)
@@ -127,7 +135,7 @@ def test_an_operation_of_an_earlier_panel_ends_well(journal, finish, world):
     assert len(done) == len(set(done)) > 0
 
 
-def test_a_plan_of_another_version_is_left_to_a_person(planned, finish, world):
+def test_unknown_plan_version_needs_an_operator(planned, finish, world):
     operation = planned()
     Operation.objects.filter(pk=operation.pk).update(plan_version=PLAN_VERSION + 1)
     before = world.calls()

@@ -14,7 +14,7 @@ from clusters.engine.execute import HANDLERS
 from clusters.engine.steps.base import StepHandler
 from clusters.models import Operation
 from clusters.models.operation import OperationKind
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
 def plan_greeting(spec, observed):
@@ -52,11 +52,11 @@ def greet(monkeypatch):
     return handler
 
 
-def test_every_kind_has_its_row():
+def test_every_kind_has_rules():
     assert set(OPERATIONS) == set(OperationKind)
 
 
-def test_a_new_kind_needs_a_row_a_planner_and_a_handler(cluster, finish, greet):
+def test_new_kind_needs_only_rules_a_planner_and_a_handler(cluster, finish, greet):
     asked = Operation.open_for(cluster, "greet", {}, via="command")
     done = finish(asked)
     assert (done.state, done.explanation) == ("succeeded", "All members were greeted.")
@@ -64,17 +64,15 @@ def test_a_new_kind_needs_a_row_a_planner_and_a_handler(cluster, finish, greet):
     assert next(step.message for step in done.steps) == "etcd1 said hello"
 
 
-def test_the_rules_of_a_new_kind_hold(cluster, greet):
+def test_rules_of_a_new_kind_apply(cluster, greet):
     asked = Operation.open_for(cluster, "greet", {}, via="command")
     assert queries.operation_progress(asked.pk).can_cancel
     assert queries.cluster_page("a").verdict.state == "healthy"
-    cancelled = actions.cancel_operation(ASKER, asked.pk)
+    cancelled = actions.cancel_operation(ACTOR, asked.pk)
     assert cancelled.cancel_requested_at
 
 
-def test_steps_go_in_the_order_that_their_plan_gives_them(
-    cluster, finish, greet, monkeypatch
-):
+def test_steps_run_in_plan_order(cluster, finish, greet, monkeypatch):
     def plan_round(spec, observed):
         return in_sequence([*plan_greeting(spec, observed)] * 2)
 

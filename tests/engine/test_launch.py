@@ -8,7 +8,7 @@ from clusters.core.meeting import DiscoveryConfig
 from clusters.core.names import LABEL
 from clusters.core.spec import BootstrapMode
 from clusters.engine.steps.members import build_launch
-from tests.builders import processes, spec
+from tests.builders import process_host, spec
 
 
 def hash_of(definition):
@@ -27,7 +27,7 @@ def hash_of(definition):
     return build_launch(job).labels[f"{LABEL}.spec"]
 
 
-def by_records():
+def dns_srv_spec():
     definition = spec(version="3.6.17")
     members = tuple(
         replace(member, address=f"10.213.0.{number}")
@@ -38,11 +38,11 @@ def by_records():
     return replace(definition, members=members, bootstrap=mode, ticket=ticket)
 
 
-def test_members_that_run_are_known_again():
+def test_hashes_of_existing_members_are_stable():
     known = {
         "static": hash_of(spec(version="3.6.17")),
-        "a zone": hash_of(by_records()),
-        "a process": hash_of(spec(processes(), version="3.6.17")),
+        "a zone": hash_of(dns_srv_spec()),
+        "a process": hash_of(spec(process_host(), version="3.6.17")),
     }
     assert known == {
         "static": "2820eed6ecf8700d",
@@ -51,7 +51,7 @@ def test_members_that_run_are_known_again():
     }
 
 
-def test_a_further_name_makes_another_member_of_it():
+def test_extra_alias_changes_the_hash():
     definition = spec(size=1)
     named = replace(definition.members[0], aliases=("db",))
     assert hash_of(replace(definition, members=(named,))) != hash_of(definition)

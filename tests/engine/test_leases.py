@@ -37,14 +37,14 @@ def test_a_held_operation_is_left_alone(create, world):
     assert world.counts() == {}
 
 
-def test_two_workers_claim_and_one_wins(create):
+def test_only_one_of_two_claims_wins(create):
     operation = create()
     rival = Operation.objects.get(pk=operation.pk)
     assert operation.claim("one", LEASE)
     assert not rival.claim("two", LEASE)
 
 
-def test_an_expired_lease_is_taken_over_and_the_old_owner_writes_nothing_more(create):
+def test_old_owner_cannot_write_after_a_takeover(create):
     operation = create()
     operation.claim("frozen", LEASE)
     old = Journal(operation, LEASE)
@@ -59,7 +59,7 @@ def test_an_expired_lease_is_taken_over_and_the_old_owner_writes_nothing_more(cr
     assert not rival.events.filter(code="x").exists()
 
 
-def test_a_commit_whose_answer_was_lost_is_not_made_twice(create):
+def test_commit_with_a_lost_response_is_not_repeated(create):
     operation = create()
     operation.claim("one", LEASE)
     journal = Journal(operation, LEASE)
@@ -83,9 +83,7 @@ def test_the_heartbeat_keeps_the_lease(create):
 
 
 @pytest.mark.parametrize("hours", [-1, 1])
-def test_a_worker_whose_clock_is_wrong_ends_nothing_too_early_or_too_late(
-    create, finish, monkeypatch, hours
-):
+def test_wrong_worker_clock_does_not_affect_timing(create, finish, monkeypatch, hours):
     right = timezone.now
     monkeypatch.setattr(timezone, "now", lambda: right() + timedelta(hours=hours))
     operation = create()
@@ -96,7 +94,7 @@ def test_a_worker_whose_clock_is_wrong_ends_nothing_too_early_or_too_late(
     assert max(step.finished_at for step in steps) <= operation.finished_at
 
 
-def test_a_living_owner_is_not_dead_and_a_gone_one_is():
+def test_is_dead_detects_an_exited_local_owner():
     assert not is_dead(current_owner())
     pid = os.fork()
     if pid == 0:
@@ -107,12 +105,12 @@ def test_a_living_owner_is_not_dead_and_a_gone_one_is():
     assert not is_dead(f"another-machine|{boot}|{pid}|1.00")
 
 
-def test_a_pid_that_was_used_again_is_not_the_owner():
+def test_reused_pid_is_not_the_owner():
     machine, boot, pid, _ = current_owner().split("|")
     assert is_dead(f"{machine}|{boot}|{pid}|1.00")
 
 
-def test_the_sweep_rings_what_waits_and_not_again_at_once(create, monkeypatch):
+def test_sweep_enqueues_a_waiting_operation_once(create, monkeypatch):
     monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(minutes=5))
     operation = create()
     rung = []
@@ -121,7 +119,7 @@ def test_the_sweep_rings_what_waits_and_not_again_at_once(create, monkeypatch):
     assert rung == [operation.pk]
 
 
-def test_that_nobody_looked_at_the_hosts_for_long_is_noticed(host):
+def test_overdue_host_checks_are_detected(host):
     assert not sweep.is_overdue()
     Observation.objects.update(seen_at=Now() - timedelta(seconds=40))
     assert sweep.is_overdue()
@@ -131,7 +129,7 @@ def test_that_nobody_looked_at_the_hosts_for_long_is_noticed(host):
     assert not sweep.is_overdue()
 
 
-def test_the_sweep_alone_is_enough(create):
+def test_sweep_alone_completes_an_operation(create):
     operation = create()
 
     def is_over():
@@ -143,7 +141,7 @@ def test_the_sweep_alone_is_enough(create):
     assert operation.state == "succeeded"
 
 
-def test_an_owner_elsewhere_is_missed_at_once_where_the_database_can_tell(create):
+def test_postgres_detects_a_lost_remote_owner_immediately(create):
     operation = create()
     with LivenessLock() as presence:
         operation.claim("another-machine|1|2|3.00", LEASE, presence.acquire)
@@ -159,7 +157,7 @@ def test_an_owner_elsewhere_is_missed_at_once_where_the_database_can_tell(create
     assert bool(Operation.objects.get(pk=operation.pk).owner) != on_postgres
 
 
-def test_who_lives_and_only_lost_the_database_did_not_crash(create):
+def test_lost_database_connection_is_not_a_crash(create):
     """Three crashes are poison; a server that restarts ends nobody's process."""
     operation = create()
     with LivenessLock() as presence:
@@ -171,7 +169,7 @@ def test_who_lives_and_only_lost_the_database_did_not_crash(create):
     assert (operation.owner == "", operation.crashes) == (on_postgres, 0)
 
 
-def test_who_lives_and_could_not_renew_its_lease_did_not_crash(create, monkeypatch):
+def test_expired_lease_of_a_live_worker_is_not_a_crash(create, monkeypatch):
     """As when somebody holds the database, or the machine slept."""
     operation = create()
     held = Operation.objects.filter(pk=operation.pk)
@@ -184,7 +182,7 @@ def test_who_lives_and_could_not_renew_its_lease_did_not_crash(create, monkeypat
 
 
 @pytest.mark.parametrize("restarted", [True, False])
-def test_an_owner_elsewhere_crashed_unless_its_lock_went_with_the_server(
+def test_lost_remote_lock_is_a_crash_unless_the_db_restarted(
     create, monkeypatch, restarted
 ):
     operation = create()
@@ -208,7 +206,7 @@ def _await_unlocked(operation):
         until(lambda: is_lock_released(operation.pk, operation.fence))
 
 
-def test_a_plan_of_a_lost_lease_leaves_the_definition_alone(
+def test_planning_after_a_lost_lease_writes_nothing(
     create, create_store, world, monkeypatch
 ):
     create_store()
@@ -227,9 +225,7 @@ def test_a_plan_of_a_lost_lease_leaves_the_definition_alone(
     assert Operation.objects.get(pk=operation.pk).plan is None
 
 
-def test_a_change_in_several_acts_is_stopped_before_it_shows(
-    create, finish, world, monkeypatch
-):
+def test_lost_lease_stops_a_driver_call_midway(create, finish, world, monkeypatch):
     operation = create()
     make = MemoryDriver.create_volume
 

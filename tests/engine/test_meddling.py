@@ -5,9 +5,17 @@ import pytest
 from clusters import actions, queries
 from clusters.engine import wiring
 from clusters.models import Cluster, Host, Operation
-from tests.engine.changing import is_well
-from tests.engine.conftest import ASKER
-from tests.engine.test_pausing import NEW, OLD, begin, look, pause_at, releases, rest
+from tests.engine.changing import assert_healthy
+from tests.engine.conftest import ACTOR
+from tests.engine.test_pausing import (
+    NEW,
+    OLD,
+    begin,
+    member_versions,
+    observe_cluster,
+    pause_at,
+    run_until_paused,
+)
 
 __all__ = ["begin", "pause_at"]
 
@@ -18,51 +26,51 @@ def halfway(arrange, begin, pause_at):
 
     def make():
         pause_at("stop_member etcd2")
-        assert rest(begin()).paused_at
+        assert run_until_paused(begin()).paused_at
 
     arrange("halfway", make)
-    assert releases() == [OLD, NEW, OLD]
+    assert member_versions() == [OLD, NEW, OLD]
     return Operation.objects.get(kind="upgrade")
 
 
-def goes_on(operation):
-    actions.resume_operation(ASKER, operation.pk)
-    return rest(operation).state
+def resume(operation):
+    actions.resume_operation(ACTOR, operation.pk)
+    return run_until_paused(operation).state
 
 
-def test_the_leader_has_changed(halfway):
+def test_upgrade_continues_after_a_leader_change(halfway):
     rows = {member.name: member for member in queries.cluster_page("a").members}
     spec = Cluster.objects.get().to_spec()
     calls = wiring.build_backends(spec).etcd(spec).membership("etcd1")
     calls.move_leader(int(rows["etcd3"].id, 16))
-    look()
+    observe_cluster()
     assert queries.cluster_page("a").members[2].is_leader
-    assert goes_on(halfway) == "succeeded"
-    assert releases() == [NEW] * 3
-    is_well(3)
+    assert resume(halfway) == "succeeded"
+    assert member_versions() == [NEW] * 3
+    assert_healthy(3)
 
 
-def test_an_alarm_was_raised(halfway, world):
+def test_upgrade_continues_after_an_alarm(halfway, world):
     world.raise_alarm("a-etcd1", 1)
-    assert goes_on(halfway) == "succeeded"
-    assert releases() == [NEW] * 3
+    assert resume(halfway) == "succeeded"
+    assert member_versions() == [NEW] * 3
 
 
-def test_somebody_has_restarted_a_member(halfway, world):
+def test_upgrade_continues_after_a_member_restart(halfway, world):
     world.crash("a-etcd2")
     driver = wiring.driver_for(Host.objects.get())
     driver.start_instance(driver.find_instance("a-etcd2").id)
-    assert goes_on(halfway) == "succeeded"
-    is_well(3)
+    assert resume(halfway) == "succeeded"
+    assert_healthy(3)
 
 
 @pytest.mark.parametrize("then", [NEW, OLD])
-def test_members_of_two_releases_are_led_on_or_back(halfway, change, then):
+def test_mixed_versions_can_be_upgraded_or_reverted(halfway, change, then):
     """Whatever became of who has led them there."""
     rows = Operation.objects.filter(pk=halfway.pk)
     rows.update(state="errored", paused_at=None)
-    look()
+    observe_cluster()
     assert change("upgrade", version=then).state == "succeeded"
-    assert releases() == [then] * 3
+    assert member_versions() == [then] * 3
     assert Cluster.objects.get().version == then
-    is_well(3)
+    assert_healthy(3)

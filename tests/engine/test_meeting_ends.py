@@ -9,13 +9,13 @@ from clusters.core.errors import ConflictError
 from clusters.core.request import DiscoveryRequest
 from clusters.engine import run
 from clusters.models import Cluster, DiscoveryToken
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 from tests.up.panels import until
 
 pytestmark = pytest.mark.siblings(one_in=2)
 
 TOKEN = "0f" * 16
-OWN = f"http://meet:2379/v2/keys/discovery/{TOKEN}"
+OWN_TOKEN_URL = f"http://meet:2379/v2/keys/discovery/{TOKEN}"
 V2 = {"bootstrap": "discovery_v2", "version": "3.5.36"}
 V3 = {"bootstrap": "discovery_v3", "version": "3.7.4"}
 PUBLIC = {"bootstrap": "discovery_public", "version": "3.6.17"}
@@ -31,11 +31,11 @@ def token():
     return DiscoveryToken.objects.get()
 
 
-def own(url=OWN):
+def own_token_request(url=OWN_TOKEN_URL):
     return V2 | {"discovery": DiscoveryRequest(url=url)}
 
 
-def work_aside(operation):
+def advance_in_thread(operation):
     """Let another thread be the worker for one slice."""
 
     def go():
@@ -66,7 +66,7 @@ def work_aside(operation):
         ("", PUBLIC | {"version": "3.5.36"}),
     ],
 )
-def test_members_that_register_form_and_the_token_is_used(
+def test_successful_discovery_marks_the_token_used(
     create, create_store, finish, world, protocol, asked
 ):
     if protocol:
@@ -85,7 +85,7 @@ def test_members_that_register_form_and_the_token_is_used(
 
 
 @pytest.mark.parametrize("size", [1, 3, 5])
-def test_members_meet_by_records_in_every_size(create, finish, world, size):
+def test_srv_discovery_works_for_every_size(create, finish, world, size):
     zone = DiscoveryRequest(domain="ex.test")
     made = create(bootstrap="dns_srv", size=size, version="3.7.4", discovery=zone)
     progress = finish(made)
@@ -96,7 +96,7 @@ def test_members_meet_by_records_in_every_size(create, finish, world, size):
 # Ends of tokens
 
 
-def test_a_create_that_fails_burns_its_token_and_a_retry_gets_another(
+def test_failed_create_revokes_its_token_and_retry_gets_a_new_one(
     create, store, finish, world
 ):
     world.die_on_start("a-etcd2", ["no"])
@@ -105,59 +105,55 @@ def test_a_create_that_fails_burns_its_token_and_a_retry_gets_another(
     first = token()
     assert first.state == "burnt"
     world.heal()
-    assert finish(actions.retry_operation(ASKER, failed.pk)).state == "succeeded"
+    assert finish(actions.retry_operation(ACTOR, failed.pk)).state == "succeeded"
     second = DiscoveryToken.objects.exclude(pk=first.pk).get()
     assert (second.state, second.address != first.address) == ("used", True)
 
 
-def test_a_token_of_ones_own_is_fresh_after_a_rejection(create, store, finish, world):
+def test_own_token_stays_fresh_after_a_rejection(create, store, finish, world):
     world.take_port(23802)
     ports = {
         "client_ports": (23795, 23792, 23793),
         "peer_ports": (23801, 23802, 23803),
     }
-    progress = finish(create(**own(), **ports))
+    progress = finish(create(**own_token_request(), **ports))
     assert (progress.state, progress.code) == ("rejected", "port_in_use")
     assert (token().state, token().cluster_name) == ("fresh", "")
 
 
-def test_a_token_that_the_panel_gave_a_script_is_fresh_after_a_rejection(
-    create, store, finish, world
-):
+def test_issued_token_stays_fresh_after_a_rejection(create, store, finish, world):
     """It may be brought again: nothing was done with it."""
     given = DiscoveryToken.objects.create(
-        mode="discovery_v2", store=store, place="meet", size=3, address=OWN
+        mode="discovery_v2", store=store, place="meet", size=3, address=OWN_TOKEN_URL
     )
     world.take_port(23802)
     ports = {
         "client_ports": (23795, 23792, 23793),
         "peer_ports": (23801, 23802, 23803),
     }
-    assert finish(create(**own(), **ports)).state == "rejected"
+    assert finish(create(**own_token_request(), **ports)).state == "rejected"
     given.refresh_from_db()
     assert (given.state, given.cluster_name) == ("fresh", "")
 
 
-def test_a_token_of_ones_own_is_burnt_once_members_may_have_seen_it(
+def test_own_token_is_revoked_once_members_may_have_used_it(
     create, store, finish, world
 ):
     world.die_on_start("a-etcd2", ["no"])
-    failed = create(**own())
+    failed = create(**own_token_request())
     assert finish(failed).state == "failed"
     assert (token().state, token().is_own) == ("burnt", True)
     world.heal()
-    again = finish(actions.retry_operation(ASKER, failed.pk))
+    again = finish(actions.retry_operation(ACTOR, failed.pk))
     assert (again.state, again.code) == ("rejected", "token_used")
     assert token().state == "burnt"
 
 
-def test_a_create_that_is_cancelled_while_members_wait_leaves_nothing(
-    create, store, finish, world
-):
+def test_cancel_during_discovery_leaves_nothing(create, store, finish, world):
     before = world.things()
     world.hold_registration("a-etcd2")
     operation = create(**V2)
-    thread = work_aside(operation)
+    thread = advance_in_thread(operation)
 
     def waits_for_etcd2():
         step = operation.steps.filter(kind="await_registration").first()
@@ -165,7 +161,7 @@ def test_a_create_that_is_cancelled_while_members_wait_leaves_nothing(
         return step if awaited == "etcd2" else None
 
     step = until(waits_for_etcd2)
-    actions.cancel_operation(ASKER, operation.pk)
+    actions.cancel_operation(ACTOR, operation.pk)
     thread.join()
     assert finish(operation).state == "cancelled"
     assert token().state == "burnt"
@@ -175,14 +171,12 @@ def test_a_create_that_is_cancelled_while_members_wait_leaves_nothing(
     assert sorted(names) == ["etcd1", "etcd3"]
 
 
-def test_a_create_that_is_cancelled_before_it_touched_anything_keeps_ones_own_token(
-    create, store, finish, world
-):
-    operation = create(**own())
+def test_early_cancel_keeps_an_own_token_fresh(create, store, finish, world):
+    operation = create(**own_token_request())
     world.hang("registry_probe", 600.0)
-    thread = work_aside(operation)
+    thread = advance_in_thread(operation)
     until(lambda: DiscoveryToken.objects.exists() and world.hanging())
-    actions.cancel_operation(ASKER, operation.pk)
+    actions.cancel_operation(ACTOR, operation.pk)
     world.let_go()
     thread.join()
     assert finish(operation).state == "cancelled"
@@ -193,7 +187,7 @@ def test_a_create_that_is_cancelled_before_it_touched_anything_keeps_ones_own_to
 
 
 @pytest.mark.parametrize("asked", [V2, V3])
-def test_a_store_that_stops_while_members_wait_ends_by_the_panels_deadline(
+def test_store_outage_during_discovery_times_out(
     create, create_store, finish, world, settings, asked
 ):
     create_store(protocol="v2" if asked is V2 else "v3")
@@ -201,7 +195,7 @@ def test_a_store_that_stops_while_members_wait_ends_by_the_panels_deadline(
     before = world.things()
     world.hold_registration("a-etcd2")
     operation = create(**asked)
-    thread = work_aside(operation)
+    thread = advance_in_thread(operation)
 
     def has_two_members():
         row = DiscoveryToken.objects.first()
@@ -218,12 +212,12 @@ def test_a_store_that_stops_while_members_wait_ends_by_the_panels_deadline(
     assert world.things() == before
     world.let_register("a-etcd2")
     settings.PANEL_BOOTSTRAP_SECONDS = 120
-    again = finish(actions.retry_operation(ASKER, operation.pk))
+    again = finish(actions.retry_operation(ACTOR, operation.pk))
     assert again.state == "succeeded"
 
 
 @pytest.mark.usefixtures("store", "short")
-def test_a_cluster_that_formed_although_its_store_died_just_then_succeeds(
+def test_store_outage_after_registration_is_harmless(
     create, finish, world, monkeypatch
 ):
     """The registry says nothing any more, but every member serves."""
@@ -251,7 +245,7 @@ def test_a_cluster_that_formed_although_its_store_died_just_then_succeeds(
 
 
 @pytest.mark.usefixtures("store")
-def test_members_that_were_kept_can_not_go_on_with_a_spent_token(
+def test_kept_create_cannot_be_retried_with_a_spent_token(
     create, finish, delete, world
 ):
     world.die_on_start("a-etcd2", ["no"])
@@ -260,7 +254,7 @@ def test_members_that_were_kept_can_not_go_on_with_a_spent_token(
     assert token().state == "burnt"
     world.heal()
     with pytest.raises(ConflictError) as error:
-        actions.retry_operation(ASKER, failed.pk)
+        actions.retry_operation(ACTOR, failed.pk)
     assert error.value.code == "token_spent"
     assert "create it again" in str(error.value.advice)
     assert finish(delete("a")).state == "succeeded"
@@ -268,14 +262,12 @@ def test_members_that_were_kept_can_not_go_on_with_a_spent_token(
 
 
 @pytest.mark.usefixtures("store")
-def test_what_was_kept_before_any_member_started_goes_on_with_a_new_token(
-    create, finish, world
-):
+def test_create_kept_before_any_start_retries_with_a_new_token(create, finish, world):
     world.refuse("create_instance", "a-etcd2", "no_space")
     failed = create(**V2, keep_on_failure=True)
     assert finish(failed).state == "failed"
     first = token()
-    again = finish(actions.retry_operation(ASKER, failed.pk))
+    again = finish(actions.retry_operation(ACTOR, failed.pk))
     assert again.state == "succeeded", again
     states = DiscoveryToken.objects.exclude(pk=first.pk).values_list("state", flat=True)
     assert list(states) == ["used"]

@@ -15,7 +15,7 @@ from clusters.engine import member_diagnosis, watch, wiring
 from clusters.models import Cluster, Host, Observation
 from tests import parts
 from tests.drivers.place import until
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 from tests.offline import REPOSITORY
 from tests.ports import free_ports
 from tests.scenarios.panels import engine_client, remove_containers, unique
@@ -52,7 +52,7 @@ def reads(monkeypatch):
     return names
 
 
-def test_a_member_that_loops_is_explained(cluster, world):
+def test_crash_loop_is_explained(cluster, world):
     world.die_on_start("a-etcd2", [FULL], times=100)
     for _ in range(3):
         world.crash("a-etcd2", 1)
@@ -66,7 +66,7 @@ def test_a_member_that_loops_is_explained(cluster, world):
     assert FULL in row.evidence
 
 
-def test_a_member_that_ended_once_is_explained_with_its_exit_code(cluster, world):
+def test_single_exit_is_explained_with_its_exit_code(cluster, world):
     world.die_on_start("a-etcd2", ["some last word"], exit_code=3, times=1)
     world.crash("a-etcd2", 3)
     row = row_of(cluster)
@@ -104,13 +104,13 @@ def test_a_cause_is_kept_while_a_member_is_just_starting(cluster, world, monkeyp
     assert row_of(cluster).cause == ""
 
 
-def test_members_that_serve_are_not_asked_for_their_logs(cluster, reads):
+def test_logs_of_serving_members_are_not_read(cluster, reads):
     row = row_of(cluster)
     assert (row.why, row.advice, row.cause, row.evidence) == ("", "", "", ())
     assert reads == []
 
 
-def test_what_was_said_of_a_member_is_gone_when_it_serves_again(cluster, world):
+def test_diagnosis_is_cleared_when_the_member_recovers(cluster, world):
     world.die_on_start("a-etcd2", [FULL], times=3)
     for _ in range(3):
         world.crash("a-etcd2", 1)
@@ -146,7 +146,7 @@ def real(transactional_db, settings):
         client_ports=(client,),
         peer_ports=(peer,),
     )
-    yield actions.create_cluster(ASKER, wanted)
+    yield actions.create_cluster(ACTOR, wanted)
     wiring._driver.cache_clear()
     remove_containers(name, "old")
 
@@ -163,7 +163,7 @@ def damage(container):
     container.start()
 
 
-def test_a_real_member_on_broken_data_loops_and_its_page_says_why(real, finish):
+def test_crash_loop_on_corrupt_data_is_explained_on_docker(real, finish):
     assert finish(real).state == "succeeded"
     cluster = Cluster.objects.get()
     client = engine_client("old")

@@ -10,8 +10,8 @@ from clusters.engine import limits, sweep, watch
 from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Member, PortLease
 from clusters.queries import ChangeRequest
-from tests.engine.changing import is_well, refused
-from tests.engine.conftest import ASKER
+from tests.engine.changing import assert_healthy, get_rejection_codes
+from tests.engine.conftest import ACTOR
 
 pytestmark = pytest.mark.siblings(one_in=2)
 
@@ -23,10 +23,10 @@ def names():
 # Joining
 
 
-def test_a_member_joins_beside_the_others(cluster, change):
+def test_member_is_added(cluster, change):
     done = change("add", accept=["size_even"])
     assert done.state == "succeeded", done
-    is_well(4)
+    assert_healthy(4)
     assert names() == ["etcd1", "etcd2", "etcd3", "etcd4"]
     new = Member.objects.get(name="etcd4")
     third = Member.objects.get(name="etcd3")
@@ -34,15 +34,15 @@ def test_a_member_joins_beside_the_others(cluster, change):
     assert new.client_port == third.client_port + 1
 
 
-def test_a_cluster_grows_and_shrinks_in_one_go(cluster, change, world):
+def test_cluster_grows_and_shrinks(cluster, change, world):
     for size in (5, 7, 3, 1, 3):
         done = change("resize", size=size)
         assert done.state == "succeeded", done
-        is_well(size)
+        assert_healthy(size)
     assert len(world.things()["instances"]) == 3
 
 
-def test_the_leader_is_moved_before_it_goes(cluster, change, world):
+def test_leadership_is_moved_before_the_leader_is_removed(cluster, change, world):
     watch.observe_cluster(cluster)
     leader = next(m.name for m in queries.cluster_page("a").members if m.is_leader)
     change("remove", leader, accept=["size_even"])
@@ -51,7 +51,7 @@ def test_the_leader_is_moved_before_it_goes(cluster, change, world):
     assert verbs.index("unset_restart_policy") < verbs.index("member_remove")
 
 
-def test_the_data_of_who_left_is_kept_for_a_day(cluster, change, world, delete, finish):
+def test_data_of_a_removed_member_is_kept(cluster, change, world, delete, finish):
     change("remove", "etcd3", accept=["size_even"])
     assert "a-etcd3-data" in world.things()["volumes"]
     assert [old.volume for old in queries.cluster_page("a").old_data] == [
@@ -63,7 +63,7 @@ def test_the_data_of_who_left_is_kept_for_a_day(cluster, change, world, delete, 
     assert not any(world.things().values())
 
 
-def test_a_port_that_was_taken_meanwhile_is_given_up(cluster, change, world):
+def test_new_member_gets_another_port_if_it_is_taken(cluster, change, world):
     last = Member.objects.get(name="etcd3").client_port
     world.take_port(last + 1)
     assert change("add", accept=["size_even"]).state == "succeeded"
@@ -78,27 +78,27 @@ def test_a_port_that_was_taken_meanwhile_is_given_up(cluster, change, world):
 # Half-way
 
 
-def test_one_that_cannot_start_is_taken_back(cluster, change, world):
+def test_member_that_cannot_start_is_rolled_back(cluster, change, world):
     before = world.things()
     world.die_on_start("a-etcd4", ["it died"])
     done = change("add", accept=["size_even"])
     assert (done.state, done.code) == ("failed", "member_exited")
     assert world.things() == before
     assert names() == ["etcd1", "etcd2", "etcd3"]
-    is_well(3)
+    assert_healthy(3)
 
 
 def test_a_resize_that_fails_ends_at_an_odd_size(cluster, change, world):
     world.die_on_start("a-etcd5", ["it died"])
     done = change("resize", size=5)
     assert (done.state, done.code) == ("failed", "member_exited")
-    is_well(3)
+    assert_healthy(3)
 
 
 def test_a_resize_that_is_cancelled_half_way_ends_at_an_odd_size(
     cluster, world, finish, monkeypatch
 ):
-    operation = actions.change_members(ASKER, "a", ChangeRequest(kind="resize", size=5))
+    operation = actions.change_members(ACTOR, "a", ChangeRequest(kind="resize", size=5))
     from clusters.engine import runner
 
     original = runner.StepRunner._record
@@ -106,15 +106,15 @@ def test_a_resize_that_is_cancelled_half_way_ends_at_an_odd_size(
     def record(self, told, lines):
         original(self, told, lines)
         if any(r.kind == "await_member" and r.target == "etcd4" for r in told):
-            actions.cancel_operation(ASKER, operation.pk)
+            actions.cancel_operation(ACTOR, operation.pk)
 
     monkeypatch.setattr(runner.StepRunner, "_record", record)
     assert finish(operation).state == "cancelled"
     watch.observe_cluster(cluster)
-    is_well(3)
+    assert_healthy(3)
 
 
-def test_one_that_was_refused_leaves_nothing(cluster, change, world):
+def test_rejected_add_leaves_nothing(cluster, change, world):
     world.free_disk(1)
     watch.observe_host(Member.objects.first().host)
     done = change("add", accept=["size_even"])
@@ -122,10 +122,10 @@ def test_one_that_was_refused_leaves_nothing(cluster, change, world):
     assert names() == ["etcd1", "etcd2", "etcd3"]
 
 
-def test_a_retry_asks_for_the_same(cluster, change, world, finish):
+def test_retry_repeats_the_same_request(cluster, change, world, finish):
     world.die_on_start("a-etcd4", ["it died"])
     failed = change("add", accept=["size_even"])
-    done = finish(actions.retry_operation(ASKER, failed.id))
+    done = finish(actions.retry_operation(ACTOR, failed.id))
     assert done.state == "succeeded", done
     assert names() == ["etcd1", "etcd2", "etcd3", "etcd4"]
 
@@ -133,7 +133,7 @@ def test_a_retry_asks_for_the_same(cluster, change, world, finish):
 # Leading, stopping, starting
 
 
-def test_a_member_leads_when_it_is_asked_to(cluster, change):
+def test_leadership_moves_to_the_requested_member(cluster, change):
     for name in ("etcd3", "etcd1", "etcd1"):
         assert change("lead", name).state == "succeeded"
         leaders = [m.name for m in queries.cluster_page("a").members if m.is_leader]
@@ -148,7 +148,7 @@ def test_a_stopped_member_is_left_alone_until_it_is_started(cluster, change, wor
     assert "Stopped by" in page.members[1].why
     assert page.next_act.words == "Start etcd2"
     assert change("start", "etcd2").state == "succeeded"
-    is_well(3)
+    assert_healthy(3)
     world.crash("a-etcd2")
     assert Member.objects.get(name="etcd2").stopped_at is None
 
@@ -158,14 +158,14 @@ def test_a_restart_stops_and_starts(cluster, change, world):
     counts = world.counts()
     assert counts["stop_instance", "a-etcd2"] == 1
     assert counts["start_instance", "a-etcd2"] == 2
-    is_well(3)
+    assert_healthy(3)
 
 
-def test_what_breaks_the_quorum_wants_the_name_of_the_cluster(cluster, change):
+def test_breaking_the_quorum_requires_the_cluster_name(cluster, change):
     change("stop", "etcd2")
-    assert refused("stop", "etcd3") == ["breaks_quorum"]
+    assert get_rejection_codes("stop", "etcd3") == ["breaks_quorum"]
     insisting = {"accept": ["breaks_quorum"]}
-    assert refused("stop", "etcd3", **insisting) == ["not_confirmed"]
+    assert get_rejection_codes("stop", "etcd3", **insisting) == ["not_confirmed"]
     assert change("stop", "etcd3", **insisting, confirm="a").state == "succeeded"
     assert queries.cluster_page("a").verdict.state == "no_quorum"
     assert change("start", "etcd3").state == "succeeded"
@@ -174,17 +174,19 @@ def test_what_breaks_the_quorum_wants_the_name_of_the_cluster(cluster, change):
 # What stands against it
 
 
-def test_removals_that_are_refused(cluster, change, world, create, finish):
+def test_invalid_removals_are_rejected(cluster, change, world, create, finish):
     watch.observe_cluster(cluster)
-    assert refused("remove", "etcd1") == ["size_even"]
-    assert refused("remove", "etcd1", accept=["size_even"]) == ["not_confirmed"]
+    assert get_rejection_codes("remove", "etcd1") == ["size_even"]
+    assert get_rejection_codes("remove", "etcd1", accept=["size_even"]) == [
+        "not_confirmed"
+    ]
     world.remove("a-etcd3")
     watch.observe_cluster(cluster)
     accept = ["size_even"]
-    assert refused("remove", "etcd1", accept=accept) == ["breaks_quorum"]
+    assert get_rejection_codes("remove", "etcd1", accept=accept) == ["breaks_quorum"]
     assert change("remove", "etcd3", accept=accept).state == "succeeded"
     change("remove", "etcd2")
-    assert refused("remove", "etcd1") == ["last_member"]
+    assert get_rejection_codes("remove", "etcd1") == ["last_member"]
 
 
 @pytest.mark.parametrize(
@@ -196,22 +198,22 @@ def test_removals_that_are_refused(cluster, change, world, create, finish):
         (3, "size_unchanged"),
     ],
 )
-def test_sizes_that_are_refused(cluster, size, code):
+def test_invalid_sizes_are_rejected(cluster, size, code):
     watch.observe_cluster(cluster)
-    assert refused("resize", size=size) == [code]
+    assert get_rejection_codes("resize", size=size) == [code]
 
 
-def test_nobody_joins_while_another_one_is_down(cluster, world):
+def test_add_is_rejected_while_a_member_is_down(cluster, world):
     world.remove("a-etcd3")
     watch.observe_cluster(cluster)
-    assert "other_member_down" in refused("add", accept=["size_even"])
-    assert refused("lead", "etcd3") == ["member_down"]
+    assert "other_member_down" in get_rejection_codes("add", accept=["size_even"])
+    assert get_rejection_codes("lead", "etcd3") == ["member_down"]
 
 
-def test_a_store_has_one_member(create_store, change):
+def test_store_cannot_be_resized(create_store, change):
     create_store("a")
     watch.observe_cluster(Cluster.objects.get())
-    assert refused("resize", size=3) == ["store_has_one_member"]
+    assert get_rejection_codes("resize", size=3) == ["store_has_one_member"]
 
 
 # By hand
@@ -225,20 +227,20 @@ def etcdctl(cluster, world):
     return PretendedMembership(world.socket, endpoint)
 
 
-def test_whoever_was_added_by_hand_is_removed_or_started(cluster, etcdctl, change):
+def test_manually_added_member_is_removed_or_started(cluster, etcdctl, change):
     etcdctl.add_learner("http://etcd4:2380")
     watch.observe_cluster(cluster)
     assert queries.cluster_page("a").can_align
     assert change("align").state == "succeeded"
-    is_well(3)
+    assert_healthy(3)
     etcdctl.add_learner("http://etcd4:2380")
     watch.observe_cluster(cluster)
     assert change("align", keeps=True).state == "succeeded"
-    is_well(4)
+    assert_healthy(4)
     assert not queries.cluster_page("a").can_align
 
 
-def test_whoever_was_removed_by_hand_comes_back_or_is_forgotten(
+def test_manually_removed_member_is_readded_or_forgotten(
     cluster, etcdctl, change, world
 ):
     for keeps, size in ((False, 3), (True, 2)):
@@ -246,30 +248,30 @@ def test_whoever_was_removed_by_hand_comes_back_or_is_forgotten(
         etcdctl.remove(third.id)
         watch.observe_cluster(cluster)
         assert change("align", keeps=keeps).state == "succeeded"
-        is_well(size)
+        assert_healthy(size)
     assert "a-etcd3" not in world.things()["instances"]
 
 
-def test_who_runs_elsewhere_cannot_come_under_the_panel(cluster, etcdctl):
+def test_member_on_an_unknown_host_cannot_be_adopted(cluster, etcdctl):
     etcdctl.add_learner("http://10.1.2.3:2380")
     watch.observe_cluster(cluster)
-    assert refused("align", keeps=True) == ["member_elsewhere"]
+    assert get_rejection_codes("align", keeps=True) == ["member_elsewhere"]
     etcdctl.remove(next(m.id for m in etcdctl.listed() if not m.name))
     watch.observe_cluster(cluster)
-    assert refused("align") == ["nothing_to_align"]
+    assert get_rejection_codes("align") == ["nothing_to_align"]
 
 
-def test_a_learner_that_never_catches_up_is_taken_back(
+def test_learner_that_never_catches_up_is_rolled_back(
     cluster, change, world, monkeypatch
 ):
     soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=1)}
     monkeypatch.setattr(limits, "STEP_TIMEOUTS", soon)
     world.refuse("member_promote", code="members_changing", times=10_000)
     assert change("add", accept=["size_even"]).state == "failed"
-    is_well(3)
+    assert_healthy(3)
 
 
-def test_alarms_of_who_has_left_are_ended(cluster, change, world):
+def test_alarms_of_a_removed_member_are_cleared(cluster, change, world):
     watch.observe_cluster(cluster)
     third = int(queries.cluster_page("a").members[2].id, 16)
     world.raise_alarm("a-etcd1", third)
@@ -280,13 +282,11 @@ def test_alarms_of_who_has_left_are_ended(cluster, change, world):
 # All of them in turn
 
 
-def test_all_members_restart_one_after_the_other_and_the_leader_last(
-    cluster, change, world
-):
+def test_rolling_restart_restarts_the_leader_last(cluster, change, world):
     change("lead", "etcd1")
     before = len(world.calls())
     assert change("restart").state == "succeeded"
-    is_well(3)
+    assert_healthy(3)
     calls = [(c["verb"], c["target"]) for c in world.calls()[before:]]
     turns = [
         call for call in calls if call[0].endswith("p_instance") or "start_i" in call[0]
@@ -298,7 +298,7 @@ def test_all_members_restart_one_after_the_other_and_the_leader_last(
     ]
 
 
-def test_a_full_database_has_room_again(cluster, change, world):
+def test_free_space_compacts_defragments_and_clears_alarms(cluster, change, world):
     world.fill("a-etcd2", 10_000_000)
     watch.observe_cluster(cluster)
     third = int(queries.cluster_page("a").members[2].id, 16)

@@ -11,7 +11,7 @@ from clusters.core.text import say
 from clusters.engine.execute import HANDLERS
 from clusters.engine.steps.base import StepHandler
 from clusters.models import Cluster, Operation
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def ring_bell(monkeypatch):
     return kind
 
 
-def test_one_row_one_planner_one_handler(
+def test_new_operation_runs_with_a_new_step_kind(
     create, finish, monkeypatch, ring_bell, client
 ):
     rung = []
@@ -60,7 +60,7 @@ def test_one_row_one_planner_one_handler(
 
     assert finish(create()).state == "succeeded"
     cluster = Cluster.objects.get()
-    asked = {"actor_name": ASKER.name, "via": ASKER.via}
+    asked = {"actor_name": ACTOR.name, "via": ACTOR.via}
     operation = Operation.open_for(cluster, "wake", {}, **asked)
     busy = queries.cluster_page("a")
     assert busy.next_act.words == "Watch it wake up"

@@ -10,7 +10,7 @@ from clusters.core.request import ClusterRequest
 from clusters.engine import checking, watch
 from clusters.models import Host, Installation
 from tests import parts
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 from tests.offline import REPOSITORY
 
 
@@ -40,7 +40,7 @@ def left(engine, name, transactional_db):
     volume.remove()
 
 
-def test_a_volume_that_was_left_on_an_engine_blocks_with_its_removal(left, name):
+def test_leftover_volume_blocks_and_advises_its_removal(left, name):
     host = Host.objects.create(
         name="old",
         kind="docker",
@@ -49,7 +49,7 @@ def test_a_volume_that_was_left_on_an_engine_blocks_with_its_removal(left, name)
     )
     assert watch.observe_host(host).usable
     plan = queries.preview_cluster(ClusterRequest(name=name, size=1, hosts=("old",)))
-    begun = actions.start_check(ASKER, plan.spec, ports_may_move=True)
+    begun = actions.start_check(ACTOR, plan.spec, ports_may_move=True)
     assert checking.run_check(begun.pk)
     lines = {line.code: line for line in queries.check_view(begun.pk).lines}
     assert lines["data_left"].level == "block"

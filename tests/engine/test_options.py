@@ -6,80 +6,80 @@ from clusters import actions, queries
 from clusters.engine import watch
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
-from tests.engine.changing import is_well, refused
-from tests.engine.conftest import ASKER
+from tests.engine.changing import assert_healthy, get_rejection_codes
+from tests.engine.conftest import ACTOR
 
-OTHER = {"snapshot_count": 5000}
+NEW_OPTIONS = {"snapshot_count": 5000}
 
 
-def made_of(world):
+def get_spec_hashes(world):
     """What each member was made of, as a hash."""
     labels = world.labels()["instances"]
     return {name: found["io.etcdpanel.spec"] for name, found in labels.items()}
 
 
-def made(world, before):
+def get_recreated(world, before):
     """Who was made anew since then, in order."""
     calls = world.calls()[before:]
     return [c["target"] for c in calls if c["verb"] == "create_instance"]
 
 
-def test_all_members_have_them_and_their_data(cluster, change, world):
+def test_options_are_applied_and_data_is_kept(cluster, change, world):
     change("lead", "etcd1")
     before, volumes = len(world.calls()), world.things()["volumes"]
     revision = world.write(queries.cluster_page("a").endpoints[0])
-    assert change("configure", options=OTHER).state == "succeeded"
-    is_well(3)
-    assert queries.cluster_page("a").options == OTHER
-    assert made(world, before) == ["a-etcd2", "a-etcd3", "a-etcd1"]
+    assert change("configure", options=NEW_OPTIONS).state == "succeeded"
+    assert_healthy(3)
+    assert queries.cluster_page("a").options == NEW_OPTIONS
+    assert get_recreated(world, before) == ["a-etcd2", "a-etcd3", "a-etcd1"]
     assert world.things()["volumes"] == volumes
     assert world.write(queries.cluster_page("a").endpoints[0]) == revision + 1
     assert change("configure", options={"snapshot_count": None}).state == "succeeded"
     assert queries.cluster_page("a").options == {}
 
 
-def test_one_that_does_not_come_back_has_its_old_ones_again(cluster, change, world):
+def test_failed_member_rolls_back_to_the_old_options(cluster, change, world):
     change("lead", "etcd1")
-    first = made_of(world)["a-etcd1"]
+    first = get_spec_hashes(world)["a-etcd1"]
     world.die_on_start("a-etcd3", ["unknown flag"])
-    done = change("configure", options=OTHER)
+    done = change("configure", options=NEW_OPTIONS)
     assert (done.state, done.code) == ("failed", "member_exited")
-    is_well(3)
+    assert_healthy(3)
     assert queries.cluster_page("a").options == {}
-    old = made_of(world)
+    old = get_spec_hashes(world)
     assert old["a-etcd1"] == first, "nobody had come to it"
     for value in (5000, None):
         change("configure", options={"snapshot_count": value})
-    new = made_of(world)
+    new = get_spec_hashes(world)
     assert (new["a-etcd2"], new["a-etcd3"]) == (old["a-etcd2"], old["a-etcd3"])
 
 
-def test_a_retry_asks_for_the_same(cluster, change, world, finish):
+def test_retry_applies_the_same_options(cluster, change, world, finish):
     world.die_on_start("a-etcd3", ["it died"])
-    failed = change("configure", options=OTHER)
-    done = finish(actions.retry_operation(ASKER, failed.id))
+    failed = change("configure", options=NEW_OPTIONS)
+    done = finish(actions.retry_operation(ACTOR, failed.id))
     assert done.state == "succeeded", done
-    assert queries.cluster_page("a").options == OTHER
+    assert queries.cluster_page("a").options == NEW_OPTIONS
 
 
-def test_a_long_heartbeat_comes_after_the_long_election_timeout(cluster, change, world):
+def test_election_timeout_is_raised_before_the_heartbeat(cluster, change, world):
     before = len(world.calls())
     slow = {"heartbeat_interval": 1500, "election_timeout": 15_000}
     assert change("configure", options=slow).state == "succeeded"
     assert queries.cluster_page("a").options == slow
-    assert len(made(world, before)) == 6
-    is_well(3)
+    assert len(get_recreated(world, before)) == 6
+    assert_healthy(3)
 
 
-def test_a_stopped_member_has_them_when_it_starts(cluster, change, world):
+def test_stopped_member_gets_the_options_and_stays_stopped(cluster, change, world):
     change("stop", "etcd2")
-    before = made_of(world)
+    before = get_spec_hashes(world)
     accepted = {"accept": ["breaks_quorum"], "confirm": "a"}
-    assert change("configure", options=OTHER, **accepted).state == "succeeded"
+    assert change("configure", options=NEW_OPTIONS, **accepted).state == "succeeded"
     assert queries.cluster_page("a").members[1].cause == "stopped"
-    assert made_of(world)["a-etcd2"] != before["a-etcd2"]
+    assert get_spec_hashes(world)["a-etcd2"] != before["a-etcd2"]
     assert change("start", "etcd2").state == "succeeded"
-    is_well(3)
+    assert_healthy(3)
 
 
 @pytest.mark.parametrize(
@@ -92,23 +92,23 @@ def test_a_stopped_member_has_them_when_it_starts(cluster, change, world):
         ({"quota_backend_bytes": 16 * 1024**2}, "quota_below_data"),
     ],
 )
-def test_what_is_refused(cluster, world, options, code):
+def test_invalid_options_are_rejected(cluster, world, options, code):
     world.fill("a-etcd2", 20 * 1024**2)
     watch.observe_cluster(cluster)
-    assert refused("configure", options=options) == [code]
+    assert get_rejection_codes("configure", options=options) == [code]
 
 
-def test_whoever_is_down_must_serve_first(cluster, world):
+def test_change_is_rejected_while_a_member_is_down(cluster, world):
     world.remove("a-etcd3")
     watch.observe_cluster(cluster)
-    assert "other_member_down" in refused("configure", options=OTHER)
+    assert "other_member_down" in get_rejection_codes("configure", options=NEW_OPTIONS)
 
 
-def test_a_database_that_has_grown_meanwhile_is_seen(cluster, world, finish):
+def test_quota_is_checked_again_when_the_operation_starts(cluster, world, finish):
     watch.observe_cluster(cluster)
     quota = {"quota_backend_bytes": 16 * 1024**2}
     operation = actions.change_members(
-        ASKER, "a", ChangeRequest(kind="configure", options=quota)
+        ACTOR, "a", ChangeRequest(kind="configure", options=quota)
     )
     world.fill("a-etcd2", 20 * 1024**2)
     done = finish(operation)

@@ -56,31 +56,31 @@ def unstarted(host, world):
     )
 
 
-def seen(host):
+def orphaned_instances(host):
     watch.observe_host(host)
     (view,) = queries.host_list()
     return [(row.name, row.cluster, row.state) for row in view.orphans if row.state]
 
 
-def seen_without_state(host):
+def orphaned_resources(host):
     watch.observe_host(host)
     (view,) = queries.host_list()
     return [(row.kind, row.name, row.cluster) for row in view.orphans if not row.state]
 
 
-def grow_old(host):
+def backdate_orphans(host):
     row = Observation.objects.get(host=host)
     then = (timezone.now() - timedelta(minutes=11)).isoformat()
     row.facts["orphans"] = [one | {"since": then} for one in row.facts["orphans"]]
     row.save()
 
 
-def test_members_of_clusters_are_no_orphans(create, finish, host):
+def test_cluster_members_are_not_orphans(create, finish, host):
     finish(create())
-    assert seen(host) == []
+    assert orphaned_instances(host) == []
 
 
-def test_members_of_a_cluster_that_is_being_made_are_no_orphans(create, host, world):
+def test_members_of_a_pending_create_are_not_orphans(create, host, world):
     operation = create()
     Cluster.objects.filter(name="a").delete()
     world.add_instance(
@@ -91,55 +91,51 @@ def test_members_of_a_cluster_that_is_being_made_are_no_orphans(create, host, wo
         },
     )
     assert not operation.is_over
-    assert seen(host) == []
+    assert orphaned_instances(host) == []
 
 
-def test_an_instance_of_no_cluster_is_reported_at_once_and_left_alone(
-    stray, host, world
-):
+def test_orphaned_instance_is_reported_and_left_alone(stray, host, world):
     stray()
-    found = seen(host)
+    found = orphaned_instances(host)
     assert [row[:2] for row in found] == [("gone-etcd1", "gone")]
-    assert seen(host) == found
+    assert orphaned_instances(host) == found
     assert "gone-etcd1" in world.things()["instances"]
 
 
-def test_one_that_never_started_is_removed_when_it_is_old(unstarted, host, world):
-    assert seen(host) == [("gone-etcd1", "gone", "created")]
-    assert seen(host) == [("gone-etcd1", "gone", "created")]
-    grow_old(host)
-    assert seen(host) == []
+def test_old_orphan_that_never_started_is_removed(unstarted, host, world):
+    assert orphaned_instances(host) == [("gone-etcd1", "gone", "created")]
+    assert orphaned_instances(host) == [("gone-etcd1", "gone", "created")]
+    backdate_orphans(host)
+    assert orphaned_instances(host) == []
     assert "gone-etcd1" not in world.things()["instances"]
     assert "gone-etcd1-data" in world.things()["volumes"]
 
 
-def test_volumes_and_networks_of_no_cluster_are_reported_and_stay(
-    unstarted, host, world
-):
+def test_orphaned_volumes_and_networks_are_reported_and_kept(unstarted, host, world):
     left = [("volume", "gone-etcd1-data", "gone"), ("network", "gone-net", "gone")]
-    assert seen_without_state(host) == left
-    grow_old(host)
-    assert seen_without_state(host) == left
+    assert orphaned_resources(host) == left
+    backdate_orphans(host)
+    assert orphaned_resources(host) == left
     assert "gone-etcd1-data" in world.things()["volumes"]
     assert "gone-net" in world.things()["networks"]
 
 
-def test_one_that_ran_stays_however_old_it_is(stray, host, world):
+def test_orphan_that_has_run_is_never_removed(stray, host, world):
     stray()
-    seen(host)
-    grow_old(host)
-    assert [row[:2] for row in seen(host)] == [("gone-etcd1", "gone")]
+    orphaned_instances(host)
+    backdate_orphans(host)
+    assert [row[:2] for row in orphaned_instances(host)] == [("gone-etcd1", "gone")]
     assert "gone-etcd1" in world.things()["instances"]
 
 
-def test_nothing_is_said_anew_while_the_engine_does_not_answer(stray, host, world):
+def test_orphan_list_is_kept_while_the_engine_is_unreachable(stray, host, world):
     stray()
-    found = seen(host)
+    found = orphaned_instances(host)
     world.refuse("find_all", code="engine_unreachable")
-    assert seen(host) == found
+    assert orphaned_instances(host) == found
 
 
-def test_a_stranger_is_no_orphan(world, host):
+def test_foreign_instance_is_not_an_orphan(world, host):
     world.add_instance("somebody", labels={"io.etcdpanel.installation": "another"})
     world.add_instance("nobody")
-    assert seen(host) == []
+    assert orphaned_instances(host) == []

@@ -10,9 +10,9 @@ from clusters.engine import run, sweep, watch, wiring
 from clusters.engine.runner import StepRunner
 from clusters.models import Cluster, Installation, Observation, Operation, Snapshot
 from clusters.queries import ChangeRequest
-from tests.engine.arranged import InPostgres, InSqlite
-from tests.engine.changing import is_well
-from tests.engine.conftest import ASKER
+from tests.engine.arranged import PostgresBackup, SqliteBackup
+from tests.engine.changing import assert_healthy
+from tests.engine.conftest import ACTOR
 
 pytestmark = pytest.mark.guarantee
 
@@ -21,10 +21,10 @@ OPTIONS = {"snapshot_count": 5000}
 
 
 def back_up():
-    return InSqlite() if connection.vendor == "sqlite" else InPostgres()
+    return SqliteBackup() if connection.vendor == "sqlite" else PostgresBackup()
 
 
-def checked():
+def observe_page():
     watch.observe_cluster(Cluster.objects.get())
     return queries.cluster_page("a")
 
@@ -58,23 +58,23 @@ def on_host(driver):
 @pytest.fixture
 def ask(cluster, finish):
     """Request an operation by name."""
-    assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     snapshot = Snapshot.objects.get().pk
 
     def wish(kind, **wanted):
         wished = ChangeRequest(kind=kind, **wanted)
         accept = ["single_member"]
-        return actions.change_members(ASKER, "a", wished, confirm="a", accept=accept)
+        return actions.change_members(ACTOR, "a", wished, confirm="a", accept=accept)
 
     requests = {
-        "restore": lambda: actions.restore_in_place(ASKER, snapshot, confirm="a"),
+        "restore": lambda: actions.restore_in_place(ACTOR, snapshot, confirm="a"),
         "replace": lambda: actions.replace_member(
-            ASKER, "a", "etcd2", accept=["member_not_lost"]
+            ACTOR, "a", "etcd2", accept=["member_not_lost"]
         ),
         "grow": lambda: wish("resize", size=5),
         "shrink": lambda: wish("resize", size=1),
         "configure": lambda: wish("configure", options=OPTIONS),
-        "delete": lambda: actions.delete_cluster(ASKER, "a", confirm="a"),
+        "delete": lambda: actions.delete_cluster(ACTOR, "a", confirm="a"),
     }
     return lambda name: requests[name]()
 
@@ -109,10 +109,10 @@ def test_adoption_recovers_the_definition(history, forget, on_host, ask, finish)
         ask("configure")
     assert refusal.value.code == CODE
 
-    actions.adopt_members(ASKER, "a", fingerprint=page.outdated.fingerprint)
+    actions.adopt_members(ACTOR, "a", fingerprint=page.outdated.fingerprint)
     assert (definition(), on_host()) == (current, before)
-    assert checked().outdated is None
-    is_well(len(current[0]))
+    assert observe_page().outdated is None
+    assert_healthy(len(current[0]))
     assert finish(ask("delete")).state == "succeeded"
     assert on_host() == ()
 
@@ -145,10 +145,10 @@ def test_an_operation_active_in_the_backup_is_not_rolled_back(
 
     done = finish(operation)
     assert (done.state, done.code, on_host()) == ("needs_operator", CODE, before)
-    actions.adopt_members(ASKER, "a")
+    actions.adopt_members(ACTOR, "a")
     assert definition() == current
     with pytest.raises(ConflictError) as refusal:
-        actions.retry_operation(ASKER, operation.pk)
+        actions.retry_operation(ACTOR, operation.pk)
     assert refusal.value.code == "superseded"
 
 
@@ -158,9 +158,9 @@ def test_a_create_active_in_the_backup_keeps_its_members(create, finish):
     assert finish(operation).state == "succeeded"
     backup.put_back()
     assert finish(operation).code == CODE
-    actions.adopt_members(ASKER, "a")
-    checked()
-    is_well(3)
+    actions.adopt_members(ACTOR, "a")
+    observe_page()
+    assert_healthy(3)
 
 
 def test_a_host_that_was_down_is_checked_before_its_first_change(
@@ -174,9 +174,9 @@ def test_a_host_that_was_down_is_checked_before_its_first_change(
 
 def test_accepting_the_cluster_id_does_not_lift_the_guard(forget):
     forget("restore")
-    checked()
-    actions.accept_cluster_id(ASKER, "a", cluster_id=checked().found_id)
-    assert checked().verdict.code == CODE
+    observe_page()
+    actions.accept_cluster_id(ACTOR, "a", cluster_id=observe_page().found_id)
+    assert observe_page().verdict.code == CODE
 
 
 def test_members_that_are_down_get_their_ids_once_they_answer(forget, driver):
@@ -184,11 +184,11 @@ def test_members_that_are_down_get_their_ids_once_they_answer(forget, driver):
     instances = driver.find_all(Installation.mark())
     for instance in instances:
         driver.stop_instance(instance.id)
-    assert checked().next_act.offer == "adopt"
-    actions.adopt_members(ASKER, "a")
+    assert observe_page().next_act.offer == "adopt"
+    actions.adopt_members(ACTOR, "a")
     for instance in instances:
         driver.start_instance(instance.id)
-    checked()
+    observe_page()
     assert definition() == current
 
 
@@ -196,7 +196,7 @@ def test_a_removed_container_is_recreated_on_the_newer_volume(forget, driver, fi
     current = forget("replace")
     driver.remove_instance(driver.find_instance("a-etcd2").id)
     assert sweep.check_clusters() == 0
-    actions.adopt_members(ASKER, "a")
+    actions.adopt_members(ACTOR, "a")
     assert sweep.check_clusters() == 1
     assert finish(Operation.objects.get(kind="repair")).state == "succeeded"
     assert definition() == current
@@ -205,9 +205,9 @@ def test_a_removed_container_is_recreated_on_the_newer_volume(forget, driver, fi
 def test_none_of_several_newer_volumes_is_guessed_or_expires(forget, driver):
     forget("replace", "replace")
     driver.remove_instance(driver.find_instance("a-etcd2").id)
-    assert "several newer volumes" in checked().outdated.differences[0]
-    actions.adopt_members(ASKER, "a")
-    page = checked()
+    assert "several newer volumes" in observe_page().outdated.differences[0]
+    actions.adopt_members(ACTOR, "a")
+    page = observe_page()
     assert (page.members[1].status, page.outdated) == ("lost", None)
     assert [old.volume for old in page.old_data] == ["a-etcd2-data"]
 
@@ -226,16 +226,16 @@ def test_a_member_added_again_is_not_removed_as_a_leftover(
     backup.put_back()
     watch.observe_host(host)
     assert on_host() == before
-    checked()
-    assert actions.adopt_members(ASKER, "a").old_data == []
+    observe_page()
+    assert actions.adopt_members(ACTOR, "a").old_data == []
 
 
 def test_only_the_differences_that_were_shown_are_adopted(forget):
     with pytest.raises(ConflictError) as refusal:
-        actions.adopt_members(ASKER, "a")
+        actions.adopt_members(ACTOR, "a")
     assert refusal.value.code == "nothing_to_adopt"
     forget("grow")
-    checked()
+    observe_page()
     with pytest.raises(ConflictError) as refusal:
-        actions.adopt_members(ASKER, "a", fingerprint="0" * 16)
-    assert (refusal.value.code, checked().size) == ("changed_meanwhile", 3)
+        actions.adopt_members(ACTOR, "a", fingerprint="0" * 16)
+    assert (refusal.value.code, observe_page().size) == ("changed_meanwhile", 3)

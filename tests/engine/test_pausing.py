@@ -12,19 +12,19 @@ from clusters.engine import failpoints, run, sweep, watch
 from clusters.engine.journal import Journal
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
-from tests.engine.changing import is_well
-from tests.engine.conftest import ASKER
-from tests.engine.failpoint_runs import in_a_child, status_of
-from tests.racing import at_once
+from tests.engine.changing import assert_healthy
+from tests.engine.conftest import ACTOR
+from tests.engine.failpoint_runs import run_in_child, wait_for_status
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.siblings(one_in=2)
 
 OLD, NEW = "3.5.36", "3.6.17"
-ASKED = {
+DEFAULT_CHANGES = {
     "upgrade": {"version": NEW},
     "configure": {"options": {"snapshot_count": 5000}},
 }
-SLOW = {"options": {"heartbeat_interval": 1500, "election_timeout": 15_000}}
+SLOW_ELECTIONS = {"options": {"heartbeat_interval": 1500, "election_timeout": 15_000}}
 
 
 @pytest.fixture
@@ -35,19 +35,19 @@ def begin(arrange, create, finish, world):
         for release in (OLD, NEW):
             world.offer_image(f"quay.io/coreos/etcd:v{release}")
         assert finish(create(version=OLD)).state == "succeeded"
-        look()
+        observe_cluster()
         lead = actions.change_members(
-            ASKER, "a", ChangeRequest(kind="lead", member="etcd1")
+            ACTOR, "a", ChangeRequest(kind="lead", member="etcd1")
         )
         assert finish(lead).state == "succeeded"
 
     arrange("etcd1 leads", make)
 
     def ask(kind="upgrade", *, pauses=False, **wish):
-        look()
-        asked = wish or ASKED.get(kind, {})
+        observe_cluster()
+        asked = wish or DEFAULT_CHANGES.get(kind, {})
         return actions.change_members(
-            ASKER, "a", ChangeRequest(kind=kind, pause_on_failure=pauses, **asked)
+            ACTOR, "a", ChangeRequest(kind=kind, pause_on_failure=pauses, **asked)
         )
 
     return ask
@@ -62,7 +62,7 @@ def pause_at(monkeypatch):
             begin(self, records, lines, touching=touching)
             if any(f"{r.kind} {r.target}" == step for r in records):
                 monkeypatch.setattr(Journal, "begin", begin)
-                actions.pause_operation(ASKER, self.operation.pk)
+                actions.pause_operation(ACTOR, self.operation.pk)
 
         begin = Journal.begin
         monkeypatch.setattr(Journal, "begin", begin_and_ask)
@@ -70,11 +70,11 @@ def pause_at(monkeypatch):
     return prepare
 
 
-def look():
+def observe_cluster():
     watch.observe_cluster(Cluster.objects.get())
 
 
-def rest(operation):
+def run_until_paused(operation):
     """Be the worker until it stands still or is over."""
     for _ in range(200):
         Operation.objects.filter(pk=operation.pk).update(next_run_at=Now())
@@ -85,29 +85,29 @@ def rest(operation):
     raise AssertionError(f"{operation} neither ends nor stands still")
 
 
-def releases():
+def member_versions():
     """What etcd1, etcd2 and etcd3 run."""
-    look()
+    observe_cluster()
     return [member.version for member in queries.cluster_page("a").members]
 
 
-def test_it_stands_still_before_the_next_member_and_goes_on(begin, pause_at):
+def test_operation_pauses_before_the_next_member_and_resumes(begin, pause_at):
     operation = begin()
     pause_at("stop_member etcd2")
-    held = rest(operation)
+    held = run_until_paused(operation)
     assert (held.state, held.paused_by, held.deadline) == ("running", "(command)", None)
     assert held.how_far == "Members on the new version: 1 of 3."
-    assert releases() == [OLD, NEW, OLD]
-    is_well(3)
-    actions.resume_operation(ASKER, operation.pk)
-    assert rest(operation).state == "succeeded"
-    assert releases() == [NEW] * 3
+    assert member_versions() == [OLD, NEW, OLD]
+    assert_healthy(3)
+    actions.resume_operation(ACTOR, operation.pk)
+    assert run_until_paused(operation).state == "succeeded"
+    assert member_versions() == [NEW] * 3
 
 
-def test_while_it_stands_still_no_worker_takes_it_and_no_time_runs_out(begin):
+def test_paused_operation_is_not_claimed_and_does_not_expire(begin):
     operation = begin()
-    actions.pause_operation(ASKER, operation.pk)
-    held = rest(operation)
+    actions.pause_operation(ACTOR, operation.pk)
+    held = run_until_paused(operation)
     assert held.how_far == "Members on the new version: 0 of 3."
     long_ago = Now() - timedelta(days=9)
     Operation.objects.filter(pk=operation.pk).update(
@@ -115,14 +115,12 @@ def test_while_it_stands_still_no_worker_takes_it_and_no_time_runs_out(begin):
     )
     assert sweep.enqueue_due_operations(run.advance_operation) == 0
     assert not run.advance_operation(operation.pk)
-    assert releases() == [OLD] * 3
-    actions.resume_operation(ASKER, operation.pk)
-    assert rest(operation).state == "succeeded"
+    assert member_versions() == [OLD] * 3
+    actions.resume_operation(ACTOR, operation.pk)
+    assert run_until_paused(operation).state == "succeeded"
 
 
-def test_a_worker_that_dies_on_the_way_to_the_pause_changes_nothing_of_it(
-    begin, pause_at
-):
+def test_pause_request_survives_a_worker_crash(begin, pause_at):
     operation = begin()
     pause_at("stop_member etcd2")
 
@@ -130,40 +128,38 @@ def test_a_worker_that_dies_on_the_way_to_the_pause_changes_nothing_of_it(
         failpoints._ARMED["create_member.after_call"] = "kill"
         run.advance_operation(operation.pk)
 
-    assert os.WIFSIGNALED(status_of(in_a_child(die)))
+    assert os.WIFSIGNALED(wait_for_status(run_in_child(die)))
     assert sweep.enqueue_due_operations(run.advance_operation) == 1
-    assert rest(operation).paused_by
-    assert releases() == [OLD, NEW, OLD]
+    assert run_until_paused(operation).paused_by
+    assert member_versions() == [OLD, NEW, OLD]
 
 
-def test_a_worker_that_dies_while_one_is_taken_back_is_followed_by_another(
-    begin, pause_at
-):
+def test_member_rollback_survives_a_worker_crash(begin, pause_at):
     operation = begin()
     pause_at("stop_member etcd2")
-    rest(operation)
-    actions.roll_back_member(ASKER, operation.pk)
+    run_until_paused(operation)
+    actions.roll_back_member(ACTOR, operation.pk)
 
     def die():
         failpoints._ARMED["remove_member.after_call"] = "kill"
         run.advance_operation(operation.pk)
 
-    assert os.WIFSIGNALED(status_of(in_a_child(die)))
+    assert os.WIFSIGNALED(wait_for_status(run_in_child(die)))
     assert sweep.enqueue_due_operations(run.advance_operation) == 1
-    assert rest(operation).latest_member == ""
-    assert releases() == [OLD] * 3
+    assert run_until_paused(operation).latest_member == ""
+    assert member_versions() == [OLD] * 3
 
 
 @pytest.mark.parametrize("kind", ["upgrade", "configure", "restart", "defragment"])
-def test_a_cancel_ends_it_where_it_stands(begin, pause_at, kind, world):
+def test_paused_operation_can_be_cancelled(begin, pause_at, kind, world):
     operation = begin(kind)
     step = "defragment" if kind == "defragment" else "stop_member"
     pause_at(f"{step} etcd2")
-    assert rest(operation).can_cancel
-    actions.cancel_operation(ASKER, operation.pk)
-    assert rest(operation).state == "cancelled"
-    assert releases() == [OLD] * 3
-    is_well(3)
+    assert run_until_paused(operation).can_cancel
+    actions.cancel_operation(ACTOR, operation.pk)
+    assert run_until_paused(operation).state == "cancelled"
+    assert member_versions() == [OLD] * 3
+    assert_healthy(3)
     assert queries.cluster_page("a").options == {}
 
 
@@ -176,159 +172,161 @@ def test_a_restart_is_cancelled_between_two_members(begin, monkeypatch):
     def begin_and_cancel(self, records, lines, *, touching):
         begun(self, records, lines, touching=touching)
         if records[0].target == "etcd3":
-            actions.cancel_operation(ASKER, operation.pk)
+            actions.cancel_operation(ACTOR, operation.pk)
 
     monkeypatch.setattr(Journal, "begin", begin_and_cancel)
-    done = rest(operation)
+    done = run_until_paused(operation)
     assert done.state == "cancelled"
     stopped = {step.target for step in done.steps if step.state == "succeeded"}
     assert stopped == {"etcd2", "etcd3"}
-    is_well(3)
+    assert_healthy(3)
 
 
-def test_whoever_does_not_come_back_is_left_to_a_person(begin, world):
+def test_failed_member_pauses_the_operation(begin, world):
     operation = begin(pauses=True)
     world.die_on_start("a-etcd3", ["it died"])
-    held = rest(operation)
+    held = run_until_paused(operation)
     assert (held.state, held.code) == ("running", "member_exited")
     assert "etcd3" in held.explanation
     assert (held.paused_by, held.latest_member) == ("etcdpanel", "etcd3")
     assert held.how_far == "Members on the new version: 1 of 3."
-    actions.resume_operation(ASKER, operation.pk)
-    done = rest(operation)
+    actions.resume_operation(ACTOR, operation.pk)
+    done = run_until_paused(operation)
     assert (done.state, done.code, done.evidence) == ("succeeded", "", ())
-    assert releases() == [NEW] * 3
-    is_well(3)
+    assert member_versions() == [NEW] * 3
+    assert_healthy(3)
 
 
 @pytest.mark.parametrize("kind", ["upgrade", "configure"])
-def test_it_alone_is_taken_back_and_tried_again(begin, world, kind):
+def test_failed_member_is_rolled_back_alone_and_retried(begin, world, kind):
     operation = begin(kind, pauses=True)
     world.die_on_start("a-etcd3", ["it died"])
-    assert rest(operation).code == "member_exited"
-    actions.roll_back_member(ASKER, operation.pk)
-    held = rest(operation)
+    assert run_until_paused(operation).code == "member_exited"
+    actions.roll_back_member(ACTOR, operation.pk)
+    held = run_until_paused(operation)
     assert (held.state, held.paused_by) == ("running", "(command)")
     assert held.advice == "etcd3 was rolled back to its previous state."
     assert not any(step.rollback for step in held.steps)
-    is_well(3)
+    assert_healthy(3)
     if kind == "upgrade":
-        assert releases() == [OLD, NEW, OLD]
-    actions.resume_operation(ASKER, operation.pk)
-    assert rest(operation).state == "succeeded"
+        assert member_versions() == [OLD, NEW, OLD]
+    actions.resume_operation(ACTOR, operation.pk)
+    assert run_until_paused(operation).state == "succeeded"
     assert not operation.steps.exclude(state="succeeded").exists()
 
 
-def test_one_after_the_other_is_taken_back_as_somebody_asks(begin, pause_at):
+def test_members_are_rolled_back_one_at_a_time_on_request(begin, pause_at):
     operation = begin()
     pause_at("stop_member etcd3")
-    assert rest(operation).latest_member == "etcd3"
-    actions.roll_back_member(ASKER, operation.pk)
-    assert rest(operation).latest_member == "etcd2"
-    assert releases() == [OLD, NEW, OLD]
-    actions.roll_back_member(ASKER, operation.pk)
-    assert rest(operation).latest_member == ""
-    assert releases() == [OLD] * 3
+    assert run_until_paused(operation).latest_member == "etcd3"
+    actions.roll_back_member(ACTOR, operation.pk)
+    assert run_until_paused(operation).latest_member == "etcd2"
+    assert member_versions() == [OLD, NEW, OLD]
+    actions.roll_back_member(ACTOR, operation.pk)
+    assert run_until_paused(operation).latest_member == ""
+    assert member_versions() == [OLD] * 3
     with pytest.raises(ConflictError, match="No member"):
-        actions.roll_back_member(ASKER, operation.pk)
-    actions.resume_operation(ASKER, operation.pk)
-    assert rest(operation).state == "succeeded"
+        actions.roll_back_member(ACTOR, operation.pk)
+    actions.resume_operation(ACTOR, operation.pk)
+    assert run_until_paused(operation).state == "succeeded"
 
 
-def test_a_cancel_after_a_failure_takes_all_back_and_says_why(begin, world):
+def test_cancel_after_a_failure_rolls_back_and_keeps_the_error(begin, world):
     operation = begin(pauses=True)
     world.die_on_start("a-etcd3", ["it died"])
-    rest(operation)
-    actions.cancel_operation(ASKER, operation.pk)
-    done = rest(operation)
+    run_until_paused(operation)
+    actions.cancel_operation(ACTOR, operation.pk)
+    done = run_until_paused(operation)
     assert (done.state, done.code) == ("failed", "member_exited")
-    assert releases() == [OLD] * 3
-    is_well(3)
+    assert member_versions() == [OLD] * 3
+    assert_healthy(3)
 
 
-def test_one_that_cannot_go_back_either_is_still_left_to_a_person(begin, world):
+def test_failed_member_rollback_pauses_again(begin, world):
     operation = begin(pauses=True)
     world.die_on_start("a-etcd3", ["it died"], times=2)
-    rest(operation)
-    actions.roll_back_member(ASKER, operation.pk)
-    held = rest(operation)
+    run_until_paused(operation)
+    actions.roll_back_member(ACTOR, operation.pk)
+    held = run_until_paused(operation)
     assert (held.code, held.latest_member) == ("roll_back_failed", "etcd3")
-    actions.resume_operation(ASKER, operation.pk)
-    assert rest(operation).state == "succeeded"
-    is_well(3)
+    actions.resume_operation(ACTOR, operation.pk)
+    assert run_until_paused(operation).state == "succeeded"
+    assert_healthy(3)
 
 
-def test_a_cancel_while_one_is_taken_back_takes_back_all(begin, world, monkeypatch):
+def test_cancel_during_a_member_rollback_rolls_back_all(begin, world, monkeypatch):
     operation = begin(pauses=True)
     world.die_on_start("a-etcd3", ["it died"])
-    rest(operation)
-    actions.roll_back_member(ASKER, operation.pk)
+    run_until_paused(operation)
+    actions.roll_back_member(ACTOR, operation.pk)
     begun = Journal.begin
 
     def begin_and_cancel(self, records, lines, *, touching):
         begun(self, records, lines, touching=touching)
         if records[0].rollback:
-            actions.cancel_operation(ASKER, operation.pk)
+            actions.cancel_operation(ACTOR, operation.pk)
 
     monkeypatch.setattr(Journal, "begin", begin_and_cancel)
-    assert rest(operation).state == "cancelled"
-    assert releases() == [OLD] * 3
-    is_well(3)
+    assert run_until_paused(operation).state == "cancelled"
+    assert member_versions() == [OLD] * 3
+    assert_healthy(3)
 
 
-def test_options_that_come_in_two_rounds_go_back_one_round(begin, pause_at):
+def test_two_round_option_change_rolls_back_one_round(begin, pause_at):
     """The members must not elect anew again and again meanwhile."""
-    operation = begin("configure", **SLOW)
+    operation = begin("configure", **SLOW_ELECTIONS)
     first, then = (dict(o) for o in two_rounds(operation))
     assert first != then
     Operation.objects.filter(pk=operation.pk).update(pause_actor="")
     pause_at("keep_options a")
-    assert rest(operation).how_far == "Members with the new options: 0 of 3."
-    actions.roll_back_member(ASKER, operation.pk)
-    assert rest(operation).latest_member == "etcd3"
-    actions.resume_operation(ASKER, operation.pk)
-    assert rest(operation).state == "succeeded"
-    is_well(3)
+    assert (
+        run_until_paused(operation).how_far == "Members with the new options: 0 of 3."
+    )
+    actions.roll_back_member(ACTOR, operation.pk)
+    assert run_until_paused(operation).latest_member == "etcd3"
+    actions.resume_operation(ACTOR, operation.pk)
+    assert run_until_paused(operation).state == "succeeded"
+    assert_healthy(3)
 
 
 def two_rounds(operation):
     """The options of both, once it is planned."""
-    actions.pause_operation(ASKER, operation.pk)
-    rest(operation)
-    actions.resume_operation(ASKER, operation.pk)
+    actions.pause_operation(ACTOR, operation.pk)
+    run_until_paused(operation)
+    actions.resume_operation(ACTOR, operation.pk)
     return operation.plan["spec"]["rounds"]
 
 
-def test_what_cannot_be_paused_says_why(begin, monkeypatch):
+def test_rejected_pause_states_the_reason(begin, monkeypatch):
     stop = begin("stop", member="etcd2")
     with pytest.raises(ConflictError, match="Only rolling operations"):
-        actions.pause_operation(ASKER, stop.pk)
-    rest(stop)
+        actions.pause_operation(ACTOR, stop.pk)
+    run_until_paused(stop)
     with pytest.raises(ConflictError, match="already ended"):
-        actions.pause_operation(ASKER, stop.pk)
+        actions.pause_operation(ACTOR, stop.pk)
 
 
-def test_when_the_last_member_is_under_way_there_is_nothing_to_pause(begin, pause_at):
+def test_pause_is_rejected_during_the_last_member(begin, pause_at):
     operation = begin()
     pause_at("start_member etcd1")
     with pytest.raises(ConflictError, match="etcd1 is the last member"):
-        rest(operation)
+        run_until_paused(operation)
 
 
-def test_two_people_at_once_ask_for_one_pause_and_one_resume(begin, pause_at):
+def test_concurrent_pause_and_resume_requests_count_once(begin, pause_at):
     operation = begin()
     for act, code in (("pause", "pause_asked"), ("resume", "resumed")):
         ask = getattr(actions, f"{act}_operation")
-        answers = at_once(2, lambda _, ask=ask: ask(ASKER, operation.pk))
+        answers = run_concurrently(2, lambda _, ask=ask: ask(ACTOR, operation.pk))
         assert {answer.pk for answer in answers} == {operation.pk}
         assert operation.events.filter(code=code).count() == 1
-    assert rest(operation).state == "succeeded"
+    assert run_until_paused(operation).state == "succeeded"
 
 
-def test_others_are_told_who_has_paused_it(begin):
+def test_other_requests_report_the_paused_operation(begin):
     operation = begin()
-    actions.pause_operation(ASKER, operation.pk)
-    rest(operation)
+    actions.pause_operation(ACTOR, operation.pk)
+    run_until_paused(operation)
     with pytest.raises(ConflictError, match="paused") as busy:
         begin("restart")
     assert busy.value.code == "operation_running"

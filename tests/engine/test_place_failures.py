@@ -20,9 +20,9 @@ from clusters.engine.copying import SnapshotCopier
 from clusters.engine.pacing import Interrupted
 from clusters.models import Place, PlaceCopy, Snapshot
 from clusters.snapshots.places import SnapshotDestination
-from tests.engine.conftest import ASKER
-from tests.engine.test_places import look
-from tests.kept import keep
+from tests.engine.conftest import ACTOR
+from tests.engine.test_places import sync_destinations
+from tests.kept import store_snapshot
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at, s3_server
 from tests.s3_proxy import s3_proxy
@@ -40,18 +40,18 @@ def nas(home, tmp_path):
     (tmp_path / "nas").mkdir()
     where = DestinationAddress(address=str(tmp_path / "nas"))
     actions.add_destination(
-        ASKER, DestinationRequest(name="nas", where=where, secrets=DestinationSecrets())
+        ACTOR, DestinationRequest(name="nas", where=where, secrets=DestinationSecrets())
     )
-    look()
+    sync_destinations()
     return SnapshotDestination(where, DestinationSecrets())
 
 
-def look_again():
+def force_sync():
     Place.objects.update(next_try_at=None, listed_at=None)
-    look()
+    sync_destinations()
 
 
-def refuse(*_given):
+def raise_destination_full(*_given):
     raise BackendError(say("There is no space left."), code="place_full")
 
 
@@ -59,7 +59,7 @@ def test_a_folder_on_the_panels_disk_is_recognised(nas):
     assert queries.destination_row("nas").on_panel_disk
 
 
-def test_an_unexpected_error_is_shown_and_the_pause_grows(nas, home, monkeypatch):
+def test_unexpected_error_is_shown_and_the_backoff_grows(nas, home, monkeypatch):
     usable_meanwhile, pauses = [], []
 
     def save(*_given):
@@ -67,37 +67,40 @@ def test_an_unexpected_error_is_shown_and_the_pause_grows(nas, home, monkeypatch
         raise RuntimeError("surprise")
 
     monkeypatch.setattr(SnapshotDestination, "save", save)
-    keep(home)
+    store_snapshot(home)
     for _ in range(3):
-        look_again()
+        force_sync()
         place = Place.objects.get()
         pauses.append((place.next_try_at - place.looked_at).seconds // 30)
     assert (pauses, usable_meanwhile) == ([1, 2, 4], [True, False, False])
     assert "surprise" in queries.destination_row("nas").reason
 
 
-def test_an_interrupted_copy_is_no_failure(nas, home, monkeypatch):
+def test_interrupted_copy_is_not_a_failure(nas, home, monkeypatch):
     def read(*_given):
         yield b"begun"
         raise Interrupted
 
     monkeypatch.setattr(SnapshotCopier, "_read", read)
-    keep(home)
+    store_snapshot(home)
     places.sync_destination(
         Place.objects.get().pk, wiring.get_snapshot_catalog(), lambda: False
     )
     assert (queries.destination_row("nas").code, nas.keys()) == ("", set())
 
 
-def test_one_snapshot_that_fails_holds_up_no_other(nas, home, monkeypatch):
-    older = keep(home, taken_at="2026-01-01T00:00:00Z")
-    bad, read = keep(home, taken_at="2026-01-02T00:00:00Z"), SnapshotCopier._read
+def test_failing_snapshot_does_not_block_the_others(nas, home, monkeypatch):
+    older = store_snapshot(home, taken_at="2026-01-01T00:00:00Z")
+    bad, read = (
+        store_snapshot(home, taken_at="2026-01-02T00:00:00Z"),
+        SnapshotCopier._read,
+    )
     monkeypatch.setattr(
         SnapshotCopier,
         "_read",
-        lambda me, key: refuse() if key == bad.key else read(me, key),
+        lambda me, key: raise_destination_full() if key == bad.key else read(me, key),
     )
-    look()
+    sync_destinations()
     assert (queries.destination_row("nas").code, nas.keys()) == (
         "place_full",
         {older.key},
@@ -105,7 +108,7 @@ def test_one_snapshot_that_fails_holds_up_no_other(nas, home, monkeypatch):
 
 
 def test_a_truncated_local_snapshot_is_reported_and_not_retried_at_once(nas, home):
-    bad, good = keep(home, revision=1), keep(home, revision=2)
+    bad, good = store_snapshot(home, revision=1), store_snapshot(home, revision=2)
     wiring.get_snapshot_catalog().folder.data(bad.key).write_bytes(b"cut")
     places.sync_destination(
         Place.objects.get().pk, wiring.get_snapshot_catalog(), lambda: False
@@ -118,15 +121,18 @@ def test_the_cap_leaves_time_to_download_a_fetched_snapshot(
     cluster, nas, home, settings
 ):
     known = {"cluster_uuid": str(cluster.pk), "reason": "scheduled"}
-    old, _ = (keep(home, taken_at=f"2026-01-0{n}T00:00:00Z", **known) for n in (1, 2))
-    look()
+    old, _ = (
+        store_snapshot(home, taken_at=f"2026-01-0{n}T00:00:00Z", **known)
+        for n in (1, 2)
+    )
+    sync_destinations()
     settings.PANEL_SNAPSHOTS_GB = 0
-    look()
-    actions.fetch_snapshot(ASKER, old.pk)
-    look()
-    path = actions.open_snapshot(ASKER, old.pk).path
+    sync_destinations()
+    actions.fetch_snapshot(ACTOR, old.pk)
+    sync_destinations()
+    path = actions.open_snapshot(ACTOR, old.pk).path
     Snapshot.objects.update(fetched_at=timezone.now() - timedelta(hours=1))
-    look()
+    sync_destinations()
     assert not path.exists()
 
 
@@ -148,24 +154,24 @@ def test_the_copy_process_finds_a_relative_home(nas, home, monkeypatch):
     assert started[0].communicate()[0].decode().strip() == str(home)
 
 
-def test_a_place_that_refuses_deletions_still_gets_copies(nas, home, monkeypatch):
-    old = keep(home, revision=1)
-    look()
-    monkeypatch.setattr(SnapshotDestination, "remove", refuse)
-    actions.delete_snapshot(ASKER, old.pk)
-    new = keep(home, revision=2)
-    look()
+def test_destination_that_rejects_deletions_still_gets_copies(nas, home, monkeypatch):
+    old = store_snapshot(home, revision=1)
+    sync_destinations()
+    monkeypatch.setattr(SnapshotDestination, "remove", raise_destination_full)
+    actions.delete_snapshot(ACTOR, old.pk)
+    new = store_snapshot(home, revision=2)
+    sync_destinations()
     assert (queries.destination_row("nas").usable, nas.keys()) == (
         False,
         {old.key, new.key},
     )
 
 
-def test_a_download_does_not_wait_for_the_pause_of_a_full_place(nas, home):
-    row = keep(home)
-    look()
+def test_download_ignores_the_backoff_of_a_full_destination(nas, home):
+    row = store_snapshot(home)
+    sync_destinations()
     shutil.rmtree(wiring.get_snapshot_catalog().folder.data(row.key).parent)
-    look()
+    sync_destinations()
     now = timezone.now()
     Place.objects.update(
         code="place_full",
@@ -173,8 +179,8 @@ def test_a_download_does_not_wait_for_the_pause_of_a_full_place(nas, home):
         looked_at=now - places.LEASE,
         next_try_at=now + 60 * places.LEASE,
     )
-    actions.fetch_snapshot(ASKER, row.pk)
-    look()
+    actions.fetch_snapshot(ACTOR, row.pk)
+    sync_destinations()
     assert Snapshot.objects.get().is_here
 
 
@@ -185,14 +191,14 @@ def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
         )
         return (400, "NotImplemented") if is_refused else None
 
-    keep(home, revision=1)
-    keep(home, revision=2)
+    store_snapshot(home, revision=1)
+    store_snapshot(home, revision=2)
     with s3_server(tmp_path) as server, s3_proxy(server, no_checksums) as url:
         where = bucket_at(url, "etcd")
         actions.add_destination(
-            ASKER, DestinationRequest(name="s3", where=where, secrets=KEY)
+            ACTOR, DestinationRequest(name="s3", where=where, secrets=KEY)
         )
-        look()
+        sync_destinations()
     place = Place.objects.get()
     assert (place.code, place.rejects_checksums) == ("", True)
     assert PlaceCopy.objects.exclude(compared_at=None).count() == 2
@@ -201,58 +207,58 @@ def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
 @pytest.mark.guarantee
 class TestSharedWithAnotherPanel:
     def test_pins_are_written_there(self, nas, home):
-        row = keep(home)
-        look()
+        row = store_snapshot(home)
+        sync_destinations()
         for pinned in (True, False):
-            actions.pin_snapshot(ASKER, row.pk, pinned=pinned)
-            look_again()
+            actions.pin_snapshot(ACTOR, row.pk, pinned=pinned)
+            force_sync()
             assert nas.manifest(row.key).pinned == pinned
 
     def test_the_other_panels_pins_are_shown(self, nas):
         nas.save(manifest(), [b"data"], "other")
-        look_again()
+        force_sync()
         for pinned in (True, False):
             nas.pin(manifest().key, pinned=pinned)
-            look_again()
+            force_sync()
             assert Snapshot.objects.get().pinned == pinned
 
     def test_the_other_panel_cannot_unpin_this_ones_snapshot(self, nas, home):
-        row = keep(home, pinned=True)
-        look()
+        row = store_snapshot(home, pinned=True)
+        sync_destinations()
         nas.pin(row.key, pinned=False)
-        look_again()
+        force_sync()
         assert Snapshot.objects.get().pinned
         assert nas.manifest(row.key).pinned
 
     def test_a_pin_that_this_panel_has_not_seen_cancels_a_deletion(self, nas, home):
-        row = keep(home)
-        look()
+        row = store_snapshot(home)
+        sync_destinations()
         nas.pin(row.key, pinned=True)
-        actions.delete_snapshot(ASKER, row.pk)
-        look()
+        actions.delete_snapshot(ACTOR, row.pk)
+        sync_destinations()
         assert nas.keys() == {row.key}
         assert queries.snapshot_row(row.pk).pinned
 
     @pytest.mark.parametrize("writer", ["other", ""])
     def test_its_copy_is_deleted_only_after_a_warning(self, nas, writer):
         nas.save(manifest(), [b"data"], writer)
-        look_again()
+        force_sync()
         row = Snapshot.objects.get()
         with pytest.raises(SpecError) as refused:
-            actions.delete_snapshot(ASKER, row.pk)
+            actions.delete_snapshot(ACTOR, row.pk)
         assert [p.code for p in refused.value.problems] == ["foreign_copy"]
         Snapshot.objects.update(deleted_at=timezone.now())  # as a background job might
-        look()
+        sync_destinations()
         assert nas.keys() == {row.key}
 
-        actions.delete_snapshot(ASKER, row.pk, accept=["foreign_copy"])
-        look()
+        actions.delete_snapshot(ACTOR, row.pk, accept=["foreign_copy"])
+        sync_destinations()
         assert nas.keys() == set()
 
     def test_a_copy_that_it_deleted_is_made_again_at_the_next_visit(self, nas, home):
-        first = keep(home, revision=1)
-        look()
+        first = store_snapshot(home, revision=1)
+        sync_destinations()
         nas.remove(first.key)
-        second = keep(home, revision=2)
-        look()
+        second = store_snapshot(home, revision=2)
+        sync_destinations()
         assert nas.keys() == {first.key, second.key}

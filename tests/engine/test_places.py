@@ -16,7 +16,7 @@ from clusters.core.places import (
 from clusters.engine import places, wiring
 from clusters.models import Place, Snapshot
 from clusters.snapshots.places import SnapshotDestination
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def add(home, tmp_path):
             where=DestinationAddress(address=str(folder)),
             secrets=DestinationSecrets(passphrase=passphrase),
         )
-        actions.add_destination(ASKER, request)
+        actions.add_destination(ACTOR, request)
         return folder
 
     return ask
@@ -46,13 +46,13 @@ def add(home, tmp_path):
 @pytest.fixture
 def take(cluster, home, finish):
     def ask():
-        assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"
+        assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
         return Snapshot.objects.order_by("-taken_at").first()
 
     return ask
 
 
-def look():
+def sync_destinations():
     """What the scheduler and a worker do."""
     wiring.get_snapshot_catalog().maintain()
     while due := places.get_due_destinations():
@@ -70,94 +70,90 @@ def row():
     return found
 
 
-def test_each_snapshot_is_copied_and_deleted_there_with_it(take, add):
+def test_snapshot_is_copied_and_its_copy_deleted_with_it(take, add):
     folder = add()
     taken = take()
-    look()
+    sync_destinations()
     name = taken.key.rpartition("/")[2]
     assert files(folder) == {f"{name}.db", f"{name}.json"}
     assert row().places == ("nas",)
     assert queries.destination_row("nas").waiting == 0
 
-    actions.delete_snapshot(ASKER, taken.pk)
-    look()
+    actions.delete_snapshot(ACTOR, taken.pk)
+    sync_destinations()
     assert files(folder) == set()
     assert not Snapshot.objects.exists()
 
 
-def test_when_the_panels_disk_is_gone_the_copies_are_restored(take, add, home, finish):
+def test_copy_is_restored_after_the_panel_disk_is_lost(take, add, home, finish):
     add(passphrase="correct horse")
     take()
-    look()
+    sync_destinations()
     shutil.rmtree(home)
-    look()
+    sync_destinations()
     found = row()
     assert (found.is_here, found.places) == (False, ("nas",))
     with pytest.raises(NotFoundError) as refused:
-        actions.open_snapshot(ASKER, found.id)
+        actions.open_snapshot(ACTOR, found.id)
     assert refused.value.code == "snapshot_away"
 
-    operation = actions.restore_as_new(ASKER, found.id, "b")
+    operation = actions.restore_as_new(ACTOR, found.id, "b")
     why = wiring.get_snapshot_catalog().request_download(
         Snapshot.objects.get().key
     )  # as its step does
     assert str(why) == "The snapshot is being copied to the panel's disk."
-    look()
+    sync_destinations()
     assert finish(operation).state == "succeeded"
     assert row().is_here
 
 
-def test_a_new_panel_finds_what_others_have_copied(take, add):
+def test_new_panel_finds_existing_copies(take, add):
     add()
     take()
-    look()
+    sync_destinations()
     before = queries.snapshot_list()[0]
     Place.objects.all().delete()
     Snapshot.objects.all().delete()
     shutil.rmtree(wiring.get_snapshot_catalog().folder._root)
     add()
-    look()
+    sync_destinations()
     assert [one.id for one in queries.snapshot_list()[0]] == [o.id for o in before]
-    assert actions.fetch_snapshot(ASKER, before[0].id).wanted_here
-    look()
+    assert actions.fetch_snapshot(ACTOR, before[0].id).wanted_here
+    sync_destinations()
     assert row().is_here
 
 
-def test_a_disk_that_is_not_mounted_is_told_and_loses_nothing(take, add):
+def test_unmounted_disk_is_reported_and_loses_nothing(take, add):
     folder = add()
     take()
-    look()
+    sync_destinations()
     shutil.rmtree(folder)
     folder.mkdir()
     Place.objects.update(listed_at=None)
-    look()
+    sync_destinations()
     place = queries.destination_row("nas")
     assert (place.usable, place.code) == (False, "place_empty")
     assert place.copies == 1
     assert list(folder.iterdir()) == []
 
 
-def test_a_copy_that_is_not_what_was_copied_is_dropped_and_made_again(
-    take, add, monkeypatch
-):
+def test_corrupt_copy_is_deleted_and_made_again(take, add, monkeypatch):
     folder, whole = add(), SnapshotDestination.read_chunks
     monkeypatch.setattr(SnapshotDestination, "read_chunks", lambda *_: iter([b"other"]))
     take()
-    look()
+    sync_destinations()
     place = queries.destination_row("nas")
     assert (place.code, place.copies, place.waiting) == ("copy_altered", 0, 1)
     assert files(folder) == set()
 
     monkeypatch.setattr(SnapshotDestination, "read_chunks", whole)
     Place.objects.update(next_try_at=timezone.now())
-    look()
+    sync_destinations()
     place = queries.destination_row("nas")
     assert (place.usable, place.copies) == (True, 1)
 
 
-def test_where_only_the_room_is_small_the_copy_elsewhere_stays(
-    take, add, settings, cluster
-):
+def test_size_cap_removes_only_the_local_file(take, add, settings, cluster):
     add()
     first = take()
     scheduled = first.manifest | {"reason": "scheduled"}
@@ -167,25 +163,25 @@ def test_where_only_the_room_is_small_the_copy_elsewhere_stays(
     second = take()
     second.manifest["reason"] = "scheduled"
     second.save()
-    look()
+    sync_destinations()
     settings.PANEL_SNAPSHOTS_GB = 0
-    look()
+    sync_destinations()
     rows = {one.id: one.is_here for one in queries.snapshot_list()[0]}
     assert rows == {str(first.pk): False, str(second.pk): True}
 
 
-def test_one_place_that_fails_holds_no_other_back(take, add):
+def test_failing_destination_does_not_block_the_others(take, add):
     folder = add("away")
     shutil.rmtree(folder)
     add("nas")
     take()
-    look()
+    sync_destinations()
     assert queries.destination_row("away").code == "folder_missing"
     assert queries.destination_row("nas").copies == 1
     assert places.get_due_destinations() == ()  # the other one is tried again later
 
 
-def test_only_one_worker_is_at_a_place(take, add):
+def test_only_one_worker_syncs_a_destination(take, add):
     add()
     take()
     place = Place.objects.get()
@@ -195,13 +191,13 @@ def test_only_one_worker_is_at_a_place(take, add):
     assert queries.destination_row("nas").copies == 0
 
 
-def test_a_place_is_removed_only_by_its_name_and_keeps_its_copies(take, add):
+def test_removing_a_destination_needs_its_name_and_keeps_copies(take, add):
     folder = add()
     take()
-    look()
+    sync_destinations()
     with pytest.raises(SpecError):
-        actions.remove_destination(ASKER, "nas", confirm="nos")
-    actions.remove_destination(ASKER, "nas", confirm="nas")
-    look()
+        actions.remove_destination(ACTOR, "nas", confirm="nos")
+    actions.remove_destination(ACTOR, "nas", confirm="nas")
+    sync_destinations()
     assert len(files(folder)) == 2
     assert row().places == ()

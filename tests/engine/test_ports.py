@@ -30,7 +30,7 @@ def settling(create):
     return threading.Thread(target=settle)
 
 
-def test_a_create_and_a_worker_do_not_lock_one_another_out(create, settling, caplog):
+def test_create_and_worker_do_not_deadlock(create, settling, caplog):
     """The create holds the host and wants a port; the worker holds the port."""
     create("b", size=1)
     wanted = Member.objects.get(cluster__name="a").client_port

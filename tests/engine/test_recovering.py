@@ -9,8 +9,8 @@ from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep, watch
 from clusters.models import Cluster, Host, Operation, PortLease, Snapshot
 from tests.drivers.world import World
-from tests.engine.conftest import ASKER
-from tests.engine.test_restoring import revision, write
+from tests.engine.conftest import ACTOR
+from tests.engine.test_restoring import get_revision, write_keys
 
 
 @pytest.fixture(autouse=True)
@@ -33,14 +33,14 @@ def other(other_world, transactional_db):
     return host
 
 
-def go_away(world):
+def make_unreachable(world):
     """The machine is gone for the panel, and what runs there runs on."""
     world.stop_engine()
     sweep.check_hosts()
     sweep.check_clusters()
 
 
-def come_back(world):
+def make_reachable(world):
     world.start_engine()
     sweep.check_hosts()
     sweep.check_clusters()
@@ -49,22 +49,22 @@ def come_back(world):
 @pytest.fixture
 def away(cluster, world, other, finish):
     """All members were on one machine, and there is a snapshot of them."""
-    write(world, "a", 5)
-    assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"
-    write(world, "a", 3)
+    write_keys(world, "a", 5)
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    write_keys(world, "a", 3)
     sweep.check_clusters()
-    go_away(world)
+    make_unreachable(world)
     return world
 
 
 def recover(finish, accept=("from_snapshot",), **how):
-    asked = actions.recover_cluster(ASKER, "a", confirm="a", accept=accept, **how)
+    asked = actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept, **how)
     done = finish(asked)
     assert done.state == "succeeded", done
     return done
 
 
-def test_a_cluster_whose_machine_is_gone_begins_again_on_another(away, finish):
+def test_cluster_on_a_lost_host_is_recovered_on_another(away, finish):
     before = Cluster.objects.get()
     page = queries.cluster_page("a")
     assert (page.verdict.state, page.next_act.offer) == ("unreachable", "hosts")
@@ -72,10 +72,10 @@ def test_a_cluster_whose_machine_is_gone_begins_again_on_another(away, finish):
     assert {member.goes_to for member in found.members} == {"other"}
     assert found.lost.startswith("3 writes are missing")
     with pytest.raises(SpecError) as refusal:
-        actions.recover_cluster(ASKER, "a", confirm="a")
+        actions.recover_cluster(ACTOR, "a", confirm="a")
     assert [problem.code for problem in refusal.value.problems] == ["from_snapshot"]
     recover(finish)
-    assert revision("a") == Snapshot.objects.get().revision
+    assert get_revision("a") == Snapshot.objects.get().revision
     assert queries.cluster_page("a").verdict.state == "healthy"
     now = Cluster.objects.get()
     assert {member.host.name for member in now.members.all()} == {"other"}
@@ -88,25 +88,25 @@ def test_a_cluster_whose_machine_is_gone_begins_again_on_another(away, finish):
     assert "5 keys, revision 6" in report.saved
 
 
-def test_old_members_are_ended_when_their_machine_is_back(away, finish):
+def test_stale_members_are_removed_when_their_host_returns(away, finish):
     recover(finish)
     assert len(away.things()["instances"]) == 3
-    come_back(away)
+    make_reachable(away)
     assert away.things()["instances"] == []
     assert len(away.things()["volumes"]) == 3, "their data is kept"
     assert queries.recovery_report("a").away == ()
     assert queries.cluster_page("a").verdict.state == "healthy"
 
 
-def test_nobody_ends_members_of_a_cluster_that_is_left_to_people(away, finish):
+def test_stale_members_are_kept_while_repair_is_paused(away, finish):
     recover(finish)
     Cluster.objects.update(hands_off=True)
-    come_back(away)
+    make_reachable(away)
     assert len(away.things()["instances"]) == 3
     assert queries.recovery_report("a").hands_off
 
 
-def test_two_hosts_that_are_one_engine_lose_no_member(away, other_world, finish):
+def test_two_hosts_with_the_same_engine_lose_no_member(away, other_world, finish):
     """Somebody wrote the address anew, and the old host has the same engine now."""
     recover(finish)
     Host.objects.filter(name="world").update(address=other_world.socket)
@@ -115,23 +115,23 @@ def test_two_hosts_that_are_one_engine_lose_no_member(away, other_world, finish)
     assert other_world.things() == before
 
 
-def test_old_data_goes_with_its_days_and_waits_for_its_machine(away, finish):
+def test_expired_old_data_is_removed_once_its_host_returns(away, finish):
     recover(finish)
     old = Cluster.objects.get().old_data
     long_ago = [row | {"since": "2020-01-01T00:00:00+00:00"} for row in old]
     Cluster.objects.update(old_data=long_ago)
     sweep.check_clusters()
     assert not Operation.objects.filter(kind="clean_up").exists()
-    come_back(away)
+    make_reachable(away)
     assert finish(Operation.objects.get(kind="clean_up")).state == "succeeded"
     assert not any(away.things().values())
 
 
-def test_a_recovery_that_fails_leaves_nothing_where_it_went(away, other_world, finish):
+def test_failed_recovery_leaves_nothing_on_the_new_host(away, other_world, finish):
     before = other_world.things()
     for name in ("a-etcd2", "a-etcd3"):
         other_world.die_on_start(name, ["panic: no"], times=1)
-    asked = actions.recover_cluster(ASKER, "a", confirm="a", accept=("from_snapshot",))
+    asked = actions.recover_cluster(ACTOR, "a", confirm="a", accept=("from_snapshot",))
     assert finish(asked).state == "failed"
     assert other_world.things()["instances"] == before["instances"]
     assert other_world.things()["volumes"] == before["volumes"]
@@ -139,19 +139,17 @@ def test_a_recovery_that_fails_leaves_nothing_where_it_went(away, other_world, f
     cluster = Cluster.objects.get()
     assert {member.host.name for member in cluster.members.all()} == {"world"}
     assert set(PortLease.objects.values_list("host__name", flat=True)) == {"world"}
-    come_back(away)
+    make_reachable(away)
     assert queries.cluster_page("a").verdict.state == "healthy"
 
 
-def test_a_deleted_cluster_does_not_wait_for_a_machine_that_is_gone(
-    away, finish, delete, monkeypatch
-):
+def test_delete_does_not_wait_for_a_lost_host(away, finish, delete, monkeypatch):
     monkeypatch.setattr("clusters.engine.steps.volumes._HOST_WAIT_SECONDS", 0.0)
     recover(finish)
     assert finish(delete()).state == "succeeded"
 
 
-def test_a_host_that_was_removed_from_the_panel_keeps_nobody_busy(away, finish, delete):
+def test_removed_host_does_not_block_clean_up_or_delete(away, finish, delete):
     recover(finish)
     Host.objects.get(name="world").delete()
     old = Cluster.objects.get().old_data
@@ -163,7 +161,7 @@ def test_a_host_that_was_removed_from_the_panel_keeps_nobody_busy(away, finish, 
     assert finish(delete()).state == "succeeded"
 
 
-def test_ports_that_a_program_took_meanwhile_are_replaced(away, other_world, finish):
+def test_ports_taken_on_the_new_host_are_replaced(away, other_world, finish):
     driver = MemoryDriver(other_world.socket)
     port = Cluster.objects.get().members.first().client_port
     other_world.take_port(port)
@@ -173,13 +171,13 @@ def test_ports_that_a_program_took_meanwhile_are_replaced(away, other_world, fin
     assert queries.cluster_page("a").verdict.state == "healthy"
 
 
-def test_hosts_are_named_only_for_members_that_move(cluster, world, other):
+def test_hosts_are_rejected_if_no_member_moves(cluster, world, other):
     for name in ("etcd1", "etcd2"):
         world.remove(f"a-{name}")
         world.remove(f"a-{name}-data")
     sweep.check_clusters()
     with pytest.raises(SpecError) as refusal:
-        actions.recover_cluster(ASKER, "a", confirm="a", hosts=("other",))
+        actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("other",))
     (problem,) = refusal.value.problems
     assert (problem.field, problem.code) == ("hosts", "nobody_moves")
 
@@ -198,8 +196,8 @@ def spread(world, tmp_path, transactional_db, finish):
         watch.observe_host(host)
     world.add_network("overlay")
     request = ClusterRequest(name="a", hosts=HOSTS, network="overlay")
-    assert finish(actions.create_cluster(ASKER, request)).state == "succeeded"
-    write(world, "a", 5)
+    assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
+    write_keys(world, "a", 5)
     sweep.check_clusters()
     return tmp_path
 
@@ -214,8 +212,8 @@ def lose_machines(world, doors, *names):
     sweep.check_clusters()
 
 
-def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
-    before = revision("a")
+def test_one_surviving_host_of_three_is_enough(spread, world, finish):
+    before = get_revision("a")
     lose_machines(world, spread, "two", "three")
     page = queries.cluster_page("a")
     assert (page.verdict.state, page.next_act.offer) == ("no_quorum", "hosts")
@@ -225,7 +223,7 @@ def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
     assert found.lone_host == "one"
     assert found.lost.startswith("Includes all writes up to")
     recover(finish, accept=())
-    assert revision("a") == before
+    assert get_revision("a") == before
     assert queries.cluster_page("a").verdict.state == "healthy"
     (saved,) = Snapshot.objects.filter(deleted_at=None)
     assert saved.manifest["member"] == "etcd1"
@@ -234,12 +232,12 @@ def test_what_is_left_on_one_of_three_machines_is_enough(spread, world, finish):
     assert report.moved == (("etcd2", "two", "one"), ("etcd3", "three", "one"))
 
 
-def test_a_person_says_where_members_go(spread, world, finish):
+def test_user_can_choose_the_new_hosts(spread, world, finish):
     lose_machines(world, spread, "two", "three")
     found = queries.preview_recovery("a", ("four", "one"))
     assert [member.goes_to for member in found.members] == ["", "four", "one"]
     with pytest.raises(SpecError) as refusal:
-        actions.recover_cluster(ASKER, "a", confirm="a", hosts=("two", "nowhere"))
+        actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("two", "nowhere"))
     codes = [problem.code for problem in refusal.value.problems]
     assert codes == ["engine_unreachable", "host_unknown"]
     recover(finish, accept=(), hosts=("four",))
@@ -247,12 +245,10 @@ def test_a_person_says_where_members_go(spread, world, finish):
     assert list(hosts) == ["one", "four", "four"]
 
 
-def test_a_host_without_the_members_network_is_refused_before_anything(
-    spread, world, other, finish
-):
+def test_host_without_the_member_network_is_rejected(spread, world, other, finish):
     lose_machines(world, spread, "two", "three")
     before = world.things()
-    asked = actions.recover_cluster(ASKER, "a", confirm="a", hosts=("other",))
+    asked = actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("other",))
     done = finish(asked)
     assert (done.state, done.code) == ("rejected", "network_absent")
     assert world.things() == before

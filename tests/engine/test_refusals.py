@@ -4,12 +4,12 @@ import pytest
 
 from clusters import actions
 from clusters.models import Cluster, PortLease
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 NOTHING = {"instances": [], "volumes": [], "networks": []}
 
 
-NAMED = {
+EXPLICIT_PORTS = {
     "client_ports": (23791, 23792, 23793),
     "peer_ports": (23801, 23802, 23803),
 }
@@ -31,7 +31,7 @@ def nothing_is_left(world):
         ("add_network", "a-net"),
     ],
 )
-def test_a_strangers_thing_with_our_name_is_never_touched(
+def test_foreign_object_with_the_same_name_is_never_touched(
     create, finish, world, stranger, name
 ):
     getattr(world, stranger)(name)
@@ -46,14 +46,14 @@ def test_a_strangers_thing_with_our_name_is_never_touched(
 
 def test_a_port_in_use_is_named_with_its_owner(create, finish, world):
     world.take_port(23802, "nginx (pid 4711)")
-    progress = finish(create(**NAMED))
+    progress = finish(create(**EXPLICIT_PORTS))
     assert (progress.state, progress.code) == ("rejected", "port_in_use")
     assert "23802" in progress.explanation
     assert "nginx" in progress.explanation
     assert nothing_is_left(world)
 
 
-def test_ports_that_the_panel_chose_move_away_from_a_stranger(create, finish, world):
+def test_automatic_ports_avoid_foreign_processes(create, finish, world):
     world.take_port(23802, "nginx (pid 4711)")
     world.take_port(23811)
     operation = create()
@@ -63,7 +63,7 @@ def test_ports_that_the_panel_chose_move_away_from_a_stranger(create, finish, wo
     assert leases == {23831, 23832, 23833, 23841, 23842, 23843}
 
 
-def test_a_named_client_port_stays_when_peer_ports_move(create, finish, world):
+def test_explicit_client_ports_stay_when_peer_ports_move(create, finish, world):
     world.take_port(23802)
     operation = create(client_ports=(24001, 24002, 24003))
     assert finish(operation).state == "succeeded"
@@ -71,7 +71,7 @@ def test_a_named_client_port_stays_when_peer_ports_move(create, finish, world):
     assert leases == {24001, 24002, 24003, 23821, 23822, 23823}
 
 
-def test_a_disk_that_is_nearly_full_is_told_in_numbers(create, finish, world, host):
+def test_nearly_full_disk_is_reported_with_sizes(create, finish, world, host):
     from clusters.engine import watch
 
     world.free_disk(900 * 1024**2)
@@ -89,7 +89,7 @@ def test_an_alias_taken_on_an_existing_network_is_refused(create, finish, world)
     assert "other-etcd2" in progress.explanation
 
 
-def test_a_further_name_that_a_stranger_has_is_refused(create, finish, world):
+def test_extra_alias_of_a_foreign_container_is_rejected(create, finish, world):
     world.add_network("shared")
     world.take_alias("shared", "store", "old-store-1")
     names = {"etcd1": ("kv",), "etcd3": ("kv", "store")}
@@ -98,19 +98,19 @@ def test_a_further_name_that_a_stranger_has_is_refused(create, finish, world):
     assert "the name store belongs to old-store-1" in progress.explanation
 
 
-def test_an_existing_network_must_be_there(create, finish, world):
+def test_missing_external_network_is_rejected(create, finish, world):
     progress = finish(create(network="shared"))
     assert (progress.state, progress.code) == ("rejected", "network_absent")
 
 
-def test_an_existing_network_is_used_and_left(create, finish, delete, world):
+def test_existing_network_is_used_and_not_deleted(create, finish, delete, world):
     world.add_network("shared")
     assert finish(create(network="shared")).state == "succeeded"
     assert finish(delete()).state == "succeeded"
     assert world.things() == NOTHING | {"networks": ["shared"]}
 
 
-def test_an_image_that_can_not_be_pulled_leaves_nothing(create, finish, world):
+def test_failed_image_pull_leaves_nothing(create, finish, world):
     world.offer_image("quay.io/coreos/etcd:v3.4.45", code="image_not_found")
     progress = finish(create(version="3.4.45"))
     assert (progress.state, progress.code) == ("failed", "image_not_found")
@@ -127,9 +127,7 @@ def test_a_member_that_exits_at_once_is_explained(create, finish, world):
     assert nothing_is_left(world)
 
 
-def test_a_quorum_that_does_not_come_ends_at_its_deadline(
-    create, finish, world, settings
-):
+def test_missing_quorum_fails_at_the_deadline(create, finish, world, settings):
     settings.PANEL_BOOTSTRAP_SECONDS = 1
     world.form_after(60)
     progress = finish(create())
@@ -151,20 +149,20 @@ def test_a_retry_of_a_kept_create_makes_only_what_is_missing(create, finish, wor
     failed = create(keep_on_failure=True)
     finish(failed)
     world.heal()
-    progress = finish(actions.retry_operation(ASKER, failed.pk))
+    progress = finish(actions.retry_operation(ACTOR, failed.pk))
     assert progress.state == "succeeded"
     assert world.counts()["create_instance", "a-etcd1"] == 1
 
 
-def test_a_retry_of_a_create_that_was_taken_back_starts_anew(create, finish, world):
+def test_retry_of_a_rolled_back_create_starts_over(create, finish, world):
     world.refuse("create_instance", "a-etcd3", "no_space")
     failed = create()
     assert finish(failed).state == "failed"
-    again = actions.retry_operation(ASKER, failed.pk)
+    again = actions.retry_operation(ACTOR, failed.pk)
     assert finish(again).state == "succeeded"
 
 
-def test_an_engine_that_stops_in_the_middle_is_waited_for(create, finish, world):
+def test_engine_interruption_during_a_create_is_tolerated(create, finish, world):
     world.hang("create_instance", 0.2)
     world.drop_answer("create_instance", "a-etcd1")
     progress = finish(create())

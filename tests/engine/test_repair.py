@@ -10,7 +10,7 @@ from clusters.core.dns.coredns import OLD_DNS_IMAGE
 from clusters.core.request import DiscoveryRequest
 from clusters.engine import sweep, watch, wiring
 from clusters.models import Cluster, Observation, Operation
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
 def status(member):
@@ -18,7 +18,7 @@ def status(member):
     return next(row.status for row in rows if row.name == member)
 
 
-def test_a_member_that_was_removed_comes_back_on_its_data(cluster, world, finish):
+def test_removed_member_is_recreated_on_its_data(cluster, world, finish):
     world.remove("a-etcd2")
     assert sweep.check_clusters() == 1
     assert queries.cluster_page("a").verdict.state in {"degraded", "unknown"}
@@ -28,7 +28,7 @@ def test_a_member_that_was_removed_comes_back_on_its_data(cluster, world, finish
     assert status("etcd2") == "started"
 
 
-def test_the_names_that_programs_know_come_back_with_it(create, finish, world, host):
+def test_recreated_member_keeps_its_aliases(create, finish, world, host):
     names = {"etcd1": ("store",), "etcd2": ("store", "kv.example.test")}
     finish(create(member_aliases=names))
     driver = wiring.driver_for(host)
@@ -59,7 +59,7 @@ def test_a_member_whose_data_is_gone_is_reported_and_never_started_empty(
     assert lost.advice == "Replace etcd2: a new member copies the data from the others."
 
 
-def test_a_member_whose_volume_was_emptied_is_not_started_on_it(cluster, world, finish):
+def test_member_is_not_started_on_an_emptied_volume(cluster, world, finish):
     world.remove("a-etcd2")
     world.wipe("a-etcd2-data")
     assert sweep.check_clusters() == 1
@@ -70,9 +70,7 @@ def test_a_member_whose_volume_was_emptied_is_not_started_on_it(cluster, world, 
     assert status("etcd2") != "started"
 
 
-def test_the_last_member_is_started_and_says_why_it_does_not_serve(
-    cluster, world, finish
-):
+def test_last_member_is_started_and_reports_the_lost_quorum(cluster, world, finish):
     world.remove("a-etcd3")
     for member in ("a-etcd1", "a-etcd2"):
         world.remove(member)
@@ -87,9 +85,7 @@ def test_the_last_member_is_started_and_says_why_it_does_not_serve(
     assert queries.cluster_page("a").next_act.offer == "recover"
 
 
-def test_a_container_that_stopped_is_left_to_its_engine_at_first_sight(
-    cluster, world, monkeypatch
-):
+def test_repair_waits_for_the_engine_grace_period(cluster, world, monkeypatch):
     monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(seconds=4))
     world.remove("a-etcd2")
     assert sweep.check_clusters() == 0
@@ -99,7 +95,7 @@ def test_a_container_that_stopped_is_left_to_its_engine_at_first_sight(
     assert sweep.check_clusters() == 1
 
 
-def test_data_that_is_put_back_brings_its_member_back(cluster, world, finish):
+def test_member_is_repaired_when_its_volume_returns(cluster, world, finish):
     world.remove("a-etcd2")
     world.remove("a-etcd2-data")
     sweep.check_clusters()
@@ -108,7 +104,7 @@ def test_data_that_is_put_back_brings_its_member_back(cluster, world, finish):
     assert sweep.check_clusters() == 1
 
 
-def test_a_cluster_is_looked_at_while_it_is_repaired(cluster, world):
+def test_health_checks_continue_during_a_repair(cluster, world):
     world.remove("a-etcd2")
     assert sweep.check_clusters() == 1
     world.remove("a-etcd3")
@@ -117,14 +113,14 @@ def test_a_cluster_is_looked_at_while_it_is_repaired(cluster, world):
     assert Operation.objects.filter(kind="repair").count() == 1
 
 
-def test_hands_off_stops_all_but_watching(cluster, world):
+def test_paused_repair_still_runs_health_checks(cluster, world):
     Cluster.objects.update(hands_off=True)
     world.remove("a-etcd2")
     assert sweep.check_clusters() == 0
     assert status("etcd2") == "unstarted"
 
 
-def test_repairs_that_do_not_help_are_not_tried_for_ever(cluster, world, finish):
+def test_failed_repair_is_not_retried_immediately(cluster, world, finish):
     world.die_on_start("a-etcd2", ["no"], times=100)
     world.remove("a-etcd2")
     sweep.check_clusters()
@@ -132,7 +128,7 @@ def test_repairs_that_do_not_help_are_not_tried_for_ever(cluster, world, finish)
     assert sweep.check_clusters() == 0
 
 
-def test_quorum_is_judged_by_what_members_say(cluster, world):
+def test_quorum_is_evaluated_from_member_reports(cluster, world):
     Cluster.objects.update(hands_off=True)
     world.remove("a-etcd1")
     sweep.check_clusters()
@@ -158,7 +154,7 @@ def named(create, finish):
     return Cluster.objects.get(name="a")
 
 
-def repaired(finish):
+def run_repair(finish):
     assert sweep.check_clusters() == 1
     progress = finish(Operation.objects.get(kind="repair"))
     assert progress.state == "succeeded", progress
@@ -166,36 +162,34 @@ def repaired(finish):
 
 
 @pytest.mark.usefixtures("named")
-def test_a_name_server_that_was_removed_comes_back(world, finish):
+def test_removed_name_server_is_recreated(world, finish):
     world.remove("a-dns")
-    assert repaired(finish) == [("create_dns", "a-dns"), ("start_dns", "a-dns")]
+    assert run_repair(finish) == [("create_dns", "a-dns"), ("start_dns", "a-dns")]
     assert "a-dns" in world.things()["instances"]
     assert sweep.check_clusters() == 0
 
 
 @pytest.mark.usefixtures("named")
-def test_a_name_server_comes_back_from_the_image_of_an_earlier_panel(
-    world, finish, settings
-):
+def test_name_server_is_recreated_from_an_earlier_image(world, finish, settings):
     settings.PANEL_DNS_IMAGE = "coredns/coredns:99.0.0"
     world.keep_image(OLD_DNS_IMAGE)
     assert sweep.check_clusters() == 0  # the one that runs stays as it is
     world.remove("a-dns")
-    assert repaired(finish) == [("create_dns", "a-dns"), ("start_dns", "a-dns")]
+    assert run_repair(finish) == [("create_dns", "a-dns"), ("start_dns", "a-dns")]
     assert sweep.check_clusters() == 0
 
 
 @pytest.mark.usefixtures("named")
-def test_a_name_server_that_stopped_is_started(world, finish):
+def test_stopped_name_server_is_started(world, finish):
     world.crash("a-dns")
-    assert repaired(finish) == [("start_dns", "a-dns")]
+    assert run_repair(finish) == [("start_dns", "a-dns")]
     assert sweep.check_clusters() == 0
 
 
-def test_a_member_with_a_fixed_address_comes_back_at_it(named, world, finish):
+def test_recreated_member_keeps_its_fixed_address(named, world, finish):
     before = [call for call in world.calls() if call["verb"] == "create_instance"]
     world.remove("a-etcd2")
-    kinds = [kind for kind, _ in repaired(finish)]
+    kinds = [kind for kind, _ in run_repair(finish)]
     assert kinds == [
         "create_member",
         "start_member",
@@ -216,10 +210,10 @@ def with_proxy(create, create_store, finish, world):
 
 
 @pytest.mark.usefixtures("with_proxy")
-def test_a_proxy_comes_back_as_a_proxy(world, finish):
+def test_proxy_is_recreated_as_a_proxy(world, finish):
     assert status("etcd4") == "proxy"
     world.remove("a-etcd4")
-    kinds = [kind for kind, _ in repaired(finish)]
+    kinds = [kind for kind, _ in run_repair(finish)]
     assert kinds == [
         "create_member",
         "start_proxy",
@@ -230,10 +224,10 @@ def test_a_proxy_comes_back_as_a_proxy(world, finish):
 
 
 @pytest.mark.usefixtures("with_proxy")
-def test_a_member_comes_back_although_its_store_is_gone(world, finish, delete):
+def test_member_is_repaired_after_its_store_was_deleted(world, finish, delete):
     assert finish(delete("meet")).state == "succeeded"
     world.remove("a-etcd2")
-    assert "start_member" in [kind for kind, _ in repaired(finish)]
+    assert "start_member" in [kind for kind, _ in run_repair(finish)]
     assert status("etcd2") == "started"
 
 
@@ -244,13 +238,13 @@ def test_a_cluster_is_deleted_although_its_store_is_gone(world, finish, delete):
     assert world.things() == {"instances": [], "volumes": [], "networks": []}
 
 
-def test_hands_off_that_is_said_during_a_look_is_heeded(cluster, world, monkeypatch):
+def test_pausing_repair_during_a_health_check_takes_effect(cluster, world, monkeypatch):
     world.remove("a-etcd2")
     observe = watch.observe_cluster
 
     def observe_slowly(row):
         seen = observe(row)
-        actions.set_repair_paused(ASKER, "a", hands_off=True)
+        actions.set_repair_paused(ACTOR, "a", hands_off=True)
         return seen
 
     monkeypatch.setattr(watch, "observe_cluster", observe_slowly)
@@ -258,7 +252,7 @@ def test_hands_off_that_is_said_during_a_look_is_heeded(cluster, world, monkeypa
     assert not Operation.objects.filter(kind="repair").exists()
 
 
-def test_a_cluster_that_is_deleted_during_a_look_keeps_no_other_from_it(
+def test_cluster_deleted_during_a_check_does_not_block_others(
     create, finish, world, monkeypatch
 ):
     for name in ("a", "b"):
@@ -275,9 +269,7 @@ def test_a_cluster_that_is_deleted_during_a_look_keeps_no_other_from_it(
     assert Operation.objects.get(kind="repair").cluster_name == "b"
 
 
-def test_an_engine_that_is_away_does_not_keep_others_from_being_looked_at(
-    create, finish, world
-):
+def test_engine_outage_does_not_abort_the_health_checks(create, finish, world):
     for name in ("a", "b"):
         finish(create(name, size=1))
     world.stop_engine()

@@ -7,10 +7,10 @@ from clusters.core.errors import SpecError
 from clusters.engine import sweep, watch
 from clusters.models import Cluster, Member, Observation, Operation
 from clusters.web.timeline import build_timeline
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
-def lose(world, name="a-etcd2"):
+def lose_member(world, name="a-etcd2"):
     """Its container and its data are removed by hand."""
     world.remove(name)
     world.remove(f"{name}-data")
@@ -19,9 +19,9 @@ def lose(world, name="a-etcd2"):
 
 def test_a_lost_member_is_replaced(cluster, world, finish):
     before = {m.name: m.id for m in queries.cluster_page("a").members}
-    lose(world)
+    lose_member(world)
     assert queries.cluster_page("a").members[1].status == "lost"
-    done = finish(actions.replace_member(ASKER, "a", "etcd2"))
+    done = finish(actions.replace_member(ACTOR, "a", "etcd2"))
     assert done.state == "succeeded", done
     watch.observe_cluster(cluster)
     page = queries.cluster_page("a")
@@ -32,20 +32,18 @@ def test_a_lost_member_is_replaced(cluster, world, finish):
     assert "a-etcd2-data-2" in world.things()["volumes"]
 
 
-def test_its_steps_are_shown_in_the_order_in_which_they_are_done(
-    cluster, world, finish
-):
-    lose(world)
-    shown = build_timeline(finish(actions.replace_member(ASKER, "a", "etcd2")))
+def test_timeline_shows_the_steps_in_order(cluster, world, finish):
+    lose_member(world)
+    shown = build_timeline(finish(actions.replace_member(ACTOR, "a", "etcd2")))
     members = next(phase for phase in shown.phases if phase.title == "Members")
     done = [line.step for line in members.steps]
     assert [step.seq for step in done] == sorted(step.seq for step in done)
     assert (shown.phases[0].title, shown.phases[-1].title) == ("Checks", "Final steps")
 
 
-def test_the_definition_follows_each_change(cluster, world, finish):
-    lose(world)
-    actions.replace_member(ASKER, "a", "etcd2")
+def test_definition_is_updated_after_each_change(cluster, world, finish):
+    lose_member(world)
+    actions.replace_member(ACTOR, "a", "etcd2")
     finish(Operation.objects.get(kind="replace"))
     cluster.refresh_from_db()
     member = Member.objects.get(cluster=cluster, name="etcd2")
@@ -55,9 +53,9 @@ def test_the_definition_follows_each_change(cluster, world, finish):
     assert [old["volume"] for old in cluster.old_data] == ["a-etcd2-data"]
 
 
-def test_a_delete_takes_the_old_data_too(cluster, world, finish, delete):
+def test_delete_also_removes_the_old_data(cluster, world, finish, delete):
     done = finish(
-        actions.replace_member(ASKER, "a", "etcd2", accept=["member_not_lost"])
+        actions.replace_member(ACTOR, "a", "etcd2", accept=["member_not_lost"])
     )
     assert done.state == "succeeded", done
     assert {"a-etcd2-data", "a-etcd2-data-2"} <= set(world.things()["volumes"])
@@ -67,10 +65,10 @@ def test_a_delete_takes_the_old_data_too(cluster, world, finish, delete):
 
 def test_a_second_replacement_gets_a_volume_of_its_own(cluster, world, finish):
     for number in (2, 3):
-        lose(world, "a-etcd2")
+        lose_member(world, "a-etcd2")
         world.remove(f"a-etcd2-data-{number - 1}")
         watch.observe_cluster(cluster)
-        done = finish(actions.replace_member(ASKER, "a", "etcd2"))
+        done = finish(actions.replace_member(ACTOR, "a", "etcd2"))
         assert done.state == "succeeded", done
         assert f"a-etcd2-data-{number}" in world.things()["volumes"]
 
@@ -78,64 +76,64 @@ def test_a_second_replacement_gets_a_volume_of_its_own(cluster, world, finish):
 # What stands against it
 
 
-def codes(member="etcd2", **asked):
+def get_rejection_codes(member="etcd2", **asked):
     with pytest.raises(SpecError) as refused:
-        actions.replace_member(ASKER, "a", member, **asked)
+        actions.replace_member(ACTOR, "a", member, **asked)
     assert not Operation.objects.filter(kind="replace").exists()
     return [problem.code for problem in refused.value.problems]
 
 
-def test_one_that_serves_is_replaced_only_when_that_is_accepted(cluster):
+def test_replacing_a_healthy_member_must_be_accepted(cluster):
     watch.observe_cluster(cluster)
-    assert codes() == ["member_not_lost"]
+    assert get_rejection_codes() == ["member_not_lost"]
 
 
-def test_nobody_is_replaced_without_a_quorum(cluster, world):
+def test_replacement_is_rejected_without_a_quorum(cluster, world):
     world.remove("a-etcd3")
-    lose(world)
-    assert codes() == ["breaks_quorum"]
+    lose_member(world)
+    assert get_rejection_codes() == ["breaks_quorum"]
 
 
-def test_the_only_member_has_nobody_to_copy_from(create, finish, world):
+def test_only_member_cannot_be_replaced(create, finish, world):
     finish(create(size=1))
-    lose(world, "a-etcd1")
-    assert codes("etcd1") == ["last_member"]
+    lose_member(world, "a-etcd1")
+    assert get_rejection_codes("etcd1") == ["last_member"]
 
 
-def test_an_old_etcd_adds_nobody_while_another_one_is_down(create, finish, world):
+def test_etcd_3_4_rejects_replacement_while_a_member_is_down(create, finish, world):
     world.offer_image("quay.io/coreos/etcd:v3.4.45")
     finish(create(size=5, version="3.4.45"))
     world.remove("a-etcd3")
-    lose(world)
-    assert codes() == ["other_member_down"]
+    lose_member(world)
+    assert get_rejection_codes() == ["other_member_down"]
 
 
 # Faults
 
 
-def test_one_that_serves_again_meanwhile_is_left_alone(cluster, world, finish):
+def test_member_that_recovered_meanwhile_is_not_replaced(cluster, world, finish):
     Observation.objects.filter(member__name="etcd2").update(status="lost", facts={})
     before = world.counts()
-    done = finish(actions.replace_member(ASKER, "a", "etcd2"))
+    done = finish(actions.replace_member(ACTOR, "a", "etcd2"))
     assert (done.state, done.code) == ("rejected", "member_not_lost")
     assert world.counts() == before
 
 
-def test_a_retry_goes_on_with_the_member_that_has_joined(cluster, world, finish):
-    lose(world)
+def test_retry_continues_with_the_joined_member(cluster, world, finish):
+    lose_member(world)
     world.die_on_start("a-etcd2", ["it died"])
-    failed = finish(actions.replace_member(ASKER, "a", "etcd2"))
+    failed = finish(actions.replace_member(ACTOR, "a", "etcd2"))
     joined = Member.objects.get(name="etcd2").etcd_id
     watch.observe_cluster(cluster)
-    done = finish(actions.retry_operation(ASKER, failed.id))
+    done = finish(actions.retry_operation(ACTOR, failed.id))
     assert done.state == "succeeded", done
     assert Member.objects.get(name="etcd2").etcd_id == joined
 
 
-def test_a_learner_that_was_left_is_promoted_by_the_panel(cluster, world, finish):
-    lose(world)
+def test_leftover_learner_is_promoted_by_a_repair(cluster, world, finish):
+    lose_member(world)
     world.die_on_start("a-etcd2", ["it died"])
-    done = finish(actions.replace_member(ASKER, "a", "etcd2"))
+    done = finish(actions.replace_member(ACTOR, "a", "etcd2"))
     assert (done.state, done.code) == ("failed", "member_exited")
     member = Member.objects.get(cluster=cluster, name="etcd2")
     assert (member.role, bool(member.etcd_id)) == ("learner", True)

@@ -14,20 +14,27 @@ from clusters.engine.steps.members import SetRestartPolicy
 from clusters.engine.steps.snapshots import TakeSnapshot
 from clusters.etcd.wal import Position
 from clusters.models import Cluster, Snapshot
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 from tests.engine.test_restore_guarantees import restore, succeed, undo
-from tests.engine.test_restoring import MEMBERS, data_of, lose, place, revision, taken
+from tests.engine.test_restoring import (
+    MEMBERS,
+    get_revision,
+    list_volumes,
+    lose_members,
+    place,
+    taken,
+)
 
 __all__ = ["place", "succeed", "taken"]
 
 pytestmark = pytest.mark.guarantee
 
 DISK_FULL = BackendError(quote("No space left on device."), code="disk_full")
-NO_ANSWER = Unavailable(quote("No answer."), code="member_down")
+NO_RESPONSE = Unavailable(quote("No answer."), code="member_down")
 
 
 def recover():
-    return actions.recover_cluster(ASKER, "a", confirm="a")
+    return actions.recover_cluster(ACTOR, "a", confirm="a")
 
 
 def instance(world, member):
@@ -66,37 +73,37 @@ def _etcd1_ahead(monkeypatch):
 def test_a_rollback_removes_the_members_that_a_recovery_created(
     taken, world, finish, succeed
 ):
-    latest = revision("a")
-    lose(world, "etcd1", "etcd2")
+    latest = get_revision("a")
+    lose_members(world, "etcd1", "etcd2")
     for name in MEMBERS:
         world.die_on_start(f"a-{name}", ["panic: no"], times=1)
     failed = recover()
     done = finish(failed)
     assert done.state == "failed", done.explanation
-    assert data_of(world) == ["a-etcd3-data"]
-    succeed(actions.retry_operation(ASKER, failed.pk))
-    assert revision("a") == latest
+    assert list_volumes(world) == ["a-etcd3-data"]
+    succeed(actions.retry_operation(ACTOR, failed.pk))
+    assert get_revision("a") == latest
 
 
 def test_a_retry_uses_the_snapshot_of_the_member_that_the_recovery_stopped(
     taken, world, finish, succeed, fail, monkeypatch
 ):
-    latest = revision("a")
-    lose(world, "etcd1", "etcd2")
+    latest = get_revision("a")
+    lose_members(world, "etcd1", "etcd2")
     monkeypatch.setattr(MemoryDriver, "wal_position", lambda *_: None)
     fail(MemoryDriver, "restore_volume", DISK_FULL)
     failed = recover()
     assert finish(failed).state == "failed"
     world.remove("a-etcd3")
-    succeed(actions.retry_operation(ASKER, failed.pk))
-    assert revision("a") == latest
+    succeed(actions.retry_operation(ACTOR, failed.pk))
+    assert get_revision("a") == latest
 
 
 @pytest.mark.parametrize("moment", ["before", "during"])
 def test_a_full_disk_does_not_stop_the_last_member(
     taken, world, finish, fail, monkeypatch, moment
 ):
-    lose(world, "etcd1", "etcd2")
+    lose_members(world, "etcd1", "etcd2")
     before, folder = (
         instance(world, "etcd3"),
         type(wiring.get_snapshot_catalog().folder),
@@ -113,13 +120,13 @@ def test_a_member_that_never_delivers_a_snapshot_does_not_block_a_recovery(
     taken, world, succeed, fail, monkeypatch
 ):
     monkeypatch.setattr(rescuing, "RETRY_SECONDS", 0)
-    latest = revision("a")
-    lose(world, "etcd1", "etcd2")
-    fail(TakeSnapshot, "apply", NO_ANSWER, times=8)
+    latest = get_revision("a")
+    lose_members(world, "etcd1", "etcd2")
+    fail(TakeSnapshot, "apply", NO_RESPONSE, times=8)
     operation = recover()
     succeed(operation)
     assert "key" not in operation.steps.get(kind="save_running_data").result
-    assert revision("a") == latest
+    assert get_revision("a") == latest
 
 
 def test_running_containers_with_emptied_volumes_are_saved(taken, succeed, monkeypatch):
@@ -144,7 +151,7 @@ def test_running_containers_with_emptied_volumes_are_saved(taken, succeed, monke
 def test_a_brief_outage_does_not_skip_the_previous_volumes(taken, succeed, fail):
     fail(MemoryDriver, "rescued", DISK_FULL, times=3)
     succeed(restore(taken))
-    fail(MemoryDriver, "rescued", NO_ANSWER)
+    fail(MemoryDriver, "rescued", NO_RESPONSE)
     succeed(restore(taken))
     assert Snapshot.objects.filter(revision=taken.revision + 3).exists()
 
@@ -154,7 +161,7 @@ def test_a_failure_after_the_commit_keeps_the_undo(taken, finish, succeed, fail)
     fail(SetRestartPolicy, "apply", DISK_FULL)
     assert finish(restore(taken)).state == "failed"
     succeed(undo())
-    assert revision("a") == taken.revision + 3
+    assert get_revision("a") == taken.revision + 3
 
 
 def test_a_revision_above_the_planned_one_rolls_the_restore_back(
@@ -167,13 +174,13 @@ def test_a_revision_above_the_planned_one_rolls_the_restore_back(
         failed = restore(taken)
         done = finish(failed)
     assert (done.state, done.code) == ("failed", "revision_too_low")
-    assert revision("a") == taken.revision + 3
-    succeed(actions.retry_operation(ASKER, failed.pk))
+    assert get_revision("a") == taken.revision + 3
+    succeed(actions.retry_operation(ACTOR, failed.pk))
 
 
 @pytest.mark.usefixtures("_etcd1_ahead")
 @pytest.mark.parametrize("fault", ["divergent", "unreadable"])
-def test_a_sound_majority_is_preferred_to_the_member_that_is_ahead(
+def test_healthy_majority_is_preferred_to_the_member_ahead(
     taken, succeed, fail, monkeypatch, fault
 ):
     if fault == "divergent":

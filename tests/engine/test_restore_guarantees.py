@@ -12,8 +12,15 @@ from clusters.engine.steps.health import AwaitHealth
 from clusters.models import Cluster, Observation, Snapshot
 from clusters.queries import ChangeRequest
 from clusters.queries.finding import find_snapshot
-from tests.engine.conftest import ASKER
-from tests.engine.test_restoring import MEMBERS, lose, place, revision, taken, write
+from tests.engine.conftest import ACTOR
+from tests.engine.test_restoring import (
+    MEMBERS,
+    get_revision,
+    lose_members,
+    place,
+    taken,
+    write_keys,
+)
 
 __all__ = ["place", "taken"]
 
@@ -21,11 +28,11 @@ pytestmark = pytest.mark.guarantee
 
 
 def restore(snapshot, **how):
-    return actions.restore_in_place(ASKER, snapshot.pk, confirm="a", **how)
+    return actions.restore_in_place(ACTOR, snapshot.pk, confirm="a", **how)
 
 
 def undo(**how):
-    return actions.undo_restore(ASKER, "a", confirm="a", **how)
+    return actions.undo_restore(ACTOR, "a", confirm="a", **how)
 
 
 @pytest.fixture
@@ -61,15 +68,15 @@ def test_each_restore_continues_above_all_earlier_ones(taken, succeed, bumps):
 def test_only_the_successor_of_a_deleted_cluster_gets_a_bump(
     taken, succeed, delete, bumps
 ):
-    succeed(actions.restore_as_new(ASKER, taken.pk, "copy"))
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "copy"))
     succeed(restore(taken))
     succeed(delete())
-    succeed(actions.restore_as_new(ASKER, taken.pk, "a"))
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "a"))
     assert bumps == [0] * 3 + [MARGIN + 3] * 3 + [2 * MARGIN + 3] * 3
     succeed(delete())
-    succeed(actions.restore_as_new(ASKER, taken.pk, "b"))
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "b"))
     succeed(delete("b"))
-    succeed(actions.restore_as_new(ASKER, taken.pk, "a"))
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "a"))
     assert bumps[9:] == [3 * MARGIN + 3] * 3 + [4 * MARGIN + 3] * 3
 
 
@@ -86,9 +93,9 @@ def test_members_that_had_a_quorum_are_not_rolled_back(taken, world, finish, suc
     assert done.advice.startswith("The restored data is kept")
     assert Cluster.objects.get().snapshot == taken.key
     with pytest.raises(ConflictError, match="already uses restored data"):
-        actions.retry_operation(ASKER, failed.pk)
+        actions.retry_operation(ACTOR, failed.pk)
     succeed(undo())
-    assert revision("a") == taken.revision + 3
+    assert get_revision("a") == taken.revision + 3
 
 
 def test_members_killed_late_in_a_restore_are_started_again(
@@ -104,17 +111,17 @@ def test_members_killed_late_in_a_restore_are_started_again(
     monkeypatch.setattr(AwaitHealth, "observe", reboot)
     succeed(restore(taken))
     assert not alive
-    assert revision("a") == taken.revision
+    assert get_revision("a") == taken.revision
 
 
 def test_a_failed_restore_of_a_resized_cluster_rolls_back(
     taken, world, finish, succeed
 ):
-    succeed(actions.change_members(ASKER, "a", ChangeRequest(kind="resize", size=5)))
+    succeed(actions.change_members(ACTOR, "a", ChangeRequest(kind="resize", size=5)))
     for name in MEMBERS:
         world.die_on_start(f"a-{name}", ["panic: no"], times=1)
     assert finish(restore(taken)).state == "failed"
-    assert revision("a") == taken.revision + 3
+    assert get_revision("a") == taken.revision + 3
 
 
 def test_volumes_without_a_snapshot_are_saved_by_the_next_restore(
@@ -130,10 +137,10 @@ def test_volumes_without_a_snapshot_are_saved_by_the_next_restore(
     assert queries.pre_restore_view("a") is not None
     succeed(restore(taken))
     succeed(restore(Snapshot.objects.get(revision=taken.revision + 3)))
-    assert revision("a") == taken.revision + 3
+    assert get_revision("a") == taken.revision + 3
 
 
-def test_an_undo_of_another_restore_than_the_shown_one_is_refused(taken, succeed):
+def test_undo_is_rejected_if_another_restore_happened(taken, succeed):
     succeed(restore(taken))
     shown = queries.pre_restore_view("a").since.isoformat()
     succeed(restore(taken))
@@ -146,7 +153,7 @@ def test_a_recovery_is_rejected_if_the_quorum_has_returned(cluster, world, finis
     Observation.objects.filter(member__isnull=False).update(facts={})
     before = world.things()
     done = finish(
-        actions.recover_cluster(ASKER, "a", confirm="a", accept=["can_return"])
+        actions.recover_cluster(ACTOR, "a", confirm="a", accept=["can_return"])
     )
     assert (done.state, done.code) == ("rejected", "has_quorum")
     assert world.things() == before
@@ -159,10 +166,10 @@ def test_a_recovery_prefers_a_stopped_member_to_a_lagging_one(cluster, world, su
     for _ in range(5):
         world.write(queries.cluster_page("a").endpoints[1])
     driver.stop_instance(driver.find_instance("a-etcd2").id)
-    lose(world, "etcd1")
+    lose_members(world, "etcd1")
     driver.start_instance(driver.find_instance("a-etcd3").id)
-    succeed(actions.recover_cluster(ASKER, "a", confirm="a", accept=["can_return"]))
-    assert revision("a") == 6
+    succeed(actions.recover_cluster(ACTOR, "a", confirm="a", accept=["can_return"]))
+    assert get_revision("a") == 6
     assert queries.recovery_report("a").saved.startswith("etcd2 had 5 keys")
 
 
@@ -175,8 +182,8 @@ def test_a_recovery_from_a_snapshot_does_not_bring_back_discarded_data(
         world.remove(spec.instance(member))
         world.remove(spec.volume(member))
     sweep.check_clusters()
-    succeed(actions.recover_cluster(ASKER, "a", confirm="a", accept=["from_snapshot"]))
-    assert revision("a") == taken.revision
+    succeed(actions.recover_cluster(ACTOR, "a", confirm="a", accept=["from_snapshot"]))
+    assert get_revision("a") == taken.revision
     left = queries.recovery_report("a").left
     assert {old.volume for old in left} == set(map(spec.volume, spec.members))
 
@@ -203,9 +210,9 @@ def test_an_internal_error_after_the_start_keeps_the_restored_volumes(
             succeed(operation)
     assert Cluster.objects.get().snapshot == taken.key
     with pytest.raises(ConflictError, match="already uses restored data"):
-        actions.retry_operation(ASKER, operation.pk)
+        actions.retry_operation(ACTOR, operation.pk)
     succeed(undo())
-    assert revision("a") == taken.revision + 3
+    assert get_revision("a") == taken.revision + 3
 
 
 def test_a_snapshot_does_not_prevent_the_retry_of_a_restore(
@@ -215,9 +222,9 @@ def test_a_snapshot_does_not_prevent_the_retry_of_a_restore(
         world.die_on_start(f"a-{name}", ["panic: no"], times=1)
     failed = restore(taken)
     assert finish(failed).state == "failed"
-    succeed(actions.take_snapshot(ASKER, "a"))
-    succeed(actions.retry_operation(ASKER, failed.pk))
-    assert revision("a") == taken.revision
+    succeed(actions.take_snapshot(ACTOR, "a"))
+    succeed(actions.retry_operation(ACTOR, failed.pk))
+    assert get_revision("a") == taken.revision
 
 
 def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
@@ -226,11 +233,11 @@ def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
     Cluster.objects.update(hands_off=True)
     driver = MemoryDriver(world.socket)
     driver.stop_instance(driver.find_instance("a-etcd3").id)
-    write(world, "a", 5)
-    succeed(actions.take_snapshot(ASKER, "a"))
-    lose(world, "etcd1", "etcd2")
-    succeed(actions.recover_cluster(ASKER, "a", confirm="a"))
-    assert revision("a") == 6
+    write_keys(world, "a", 5)
+    succeed(actions.take_snapshot(ACTOR, "a"))
+    lose_members(world, "etcd1", "etcd2")
+    succeed(actions.recover_cluster(ACTOR, "a", confirm="a"))
+    assert get_revision("a") == 6
     assert Snapshot.objects.get(manifest__reason="recovery").revision == 1
 
 
@@ -238,27 +245,27 @@ def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monke
     operation, look = restore(taken), AwaitHealth.observe
 
     def cancel(handler, job):
-        actions.cancel_operation(ASKER, operation.pk)
+        actions.cancel_operation(ACTOR, operation.pk)
         return look(handler, job)
 
     monkeypatch.setattr(AwaitHealth, "observe", cancel)
     succeed(operation)
     assert operation.events.filter(code="too_late_to_cancel").exists()
-    assert revision("a") == taken.revision
+    assert get_revision("a") == taken.revision
 
 
-def test_a_recovery_skips_a_damaged_snapshot_and_asks_again(
+def test_recovery_skips_a_damaged_snapshot_and_reconfirms(
     taken, world, finish, succeed, place
 ):
-    succeed(actions.take_snapshot(ASKER, "a"))
+    succeed(actions.take_snapshot(ACTOR, "a"))
     newer = Snapshot.objects.exclude(pk=taken.pk).get()
-    lose(world, *MEMBERS)
+    lose_members(world, *MEMBERS)
     shown = queries.preview_recovery("a").fingerprint
     assert shown == str(newer.pk)
     (place / f"{newer.key}.db").write_bytes(bytes(newer.size))
-    assert finish(actions.verify_snapshot(ASKER, newer.pk)).state == "failed"
+    assert finish(actions.verify_snapshot(ACTOR, newer.pk)).state == "failed"
     assert queries.preview_recovery("a").snapshot.id == str(taken.pk)
     with pytest.raises(ConflictError, match="has changed"):
         actions.recover_cluster(
-            ASKER, "a", confirm="a", accept=["from_snapshot"], shown=shown
+            ACTOR, "a", confirm="a", accept=["from_snapshot"], shown=shown
         )

@@ -8,25 +8,31 @@ from clusters.core.errors import ConflictError, SpecError
 from clusters.engine import sweep
 from clusters.models import Operation, Snapshot
 from clusters.models.operation import Via
-from tests.engine.conftest import ASKER
-from tests.engine.test_restoring import lose, place, revision, taken, write
+from tests.engine.conftest import ACTOR
+from tests.engine.test_restoring import (
+    get_revision,
+    lose_members,
+    place,
+    taken,
+    write_keys,
+)
 
 __all__ = ["place", "taken"]
 
 
 @pytest.fixture
 def restore(taken):
-    def ask(asker=ASKER):
+    def ask(asker=ACTOR):
         return actions.restore_in_place(asker, taken.pk, confirm="a")
 
     return ask
 
 
-def undo(asker=ASKER):
+def undo(asker=ACTOR):
     return actions.undo_restore(asker, "a", confirm="a")
 
 
-def refused(ask):
+def get_conflict_message(ask):
     with pytest.raises(ConflictError) as refusal:
         ask()
     assert refusal.value.code == "operation_running"
@@ -36,35 +42,39 @@ def refused(ask):
     return str(refusal.value)
 
 
-def test_the_second_of_two_restores_is_refused(restore, finish):
+def test_second_concurrent_restore_is_rejected(restore, finish):
     first = restore()
-    assert refused(restore).startswith("(command) started restore of a at ")
+    assert get_conflict_message(restore).startswith(
+        "(command) started restore of a at "
+    )
     assert finish(first).state == "succeeded"
     assert Operation.objects.filter(kind="restore").count() == 1
 
 
-def test_a_restore_waits_for_no_snapshot_of_the_panels_own(restore, finish):
+def test_restore_preempts_only_automatic_snapshots(restore, finish):
     """What a person began is not cut off; what the panel did gives way."""
-    mine = actions.take_snapshot(ASKER, "a")
-    assert refused(restore).startswith("(command) started snapshot of a at ")
+    mine = actions.take_snapshot(ACTOR, "a")
+    assert get_conflict_message(restore).startswith(
+        "(command) started snapshot of a at "
+    )
     Operation.objects.filter(pk=mine.pk).update(via=Via.PANEL)
     assert finish(restore()).state == "succeeded"
     mine.refresh_from_db()
     assert mine.state == "cancelled"
 
 
-def test_a_second_undo_waits_and_then_leads_forth_again(restore, world, finish):
+def test_second_undo_conflicts_at_first_then_redoes_the_restore(restore, world, finish):
     assert finish(restore()).state == "succeeded"
-    restored = revision("a")
+    restored = get_revision("a")
     first = undo()
-    assert refused(undo).startswith("(command) started restore of a at ")
+    assert get_conflict_message(undo).startswith("(command) started restore of a at ")
     assert finish(first).state == "succeeded"
-    assert revision("a") == restored + 3
+    assert get_revision("a") == restored + 3
     assert finish(undo()).state == "succeeded"
-    assert revision("a") == restored
+    assert get_revision("a") == restored
 
 
-def test_an_undo_that_a_script_sends_twice_is_done_once(restore, finish):
+def test_undo_is_idempotent_with_a_key(restore, finish):
     assert finish(restore()).state == "succeeded"
     script = Actor(user=None, via=Via.REST, key="once")
     first = undo(script)
@@ -73,9 +83,9 @@ def test_an_undo_that_a_script_sends_twice_is_done_once(restore, finish):
     assert undo(script) == first
 
 
-def test_a_recovery_that_a_script_sends_twice_is_done_once(cluster, world, finish):
-    write(world, "a", 2)
-    lose(world, "etcd1", "etcd2")
+def test_recovery_is_idempotent_with_a_key(cluster, world, finish):
+    write_keys(world, "a", 2)
+    lose_members(world, "etcd1", "etcd2")
     script = Actor(user=None, via=Via.REST, key="once")
 
     def recover(asker):
@@ -83,13 +93,15 @@ def test_a_recovery_that_a_script_sends_twice_is_done_once(cluster, world, finis
 
     first = recover(script)
     assert recover(script) == first
-    assert refused(lambda: recover(ASKER)).startswith("(rest) started recover of a")
+    assert get_conflict_message(lambda: recover(ACTOR)).startswith(
+        "(rest) started recover of a"
+    )
     assert finish(first).state == "succeeded"
     assert recover(script) == first
     assert Snapshot.objects.filter(deleted_at=None).count() == 1
 
 
-def test_without_one_of_its_hosts_nothing_is_begun(restore, world, finish):
+def test_restore_and_undo_are_rejected_if_a_host_is_unreachable(restore, world, finish):
     """It would wait for that host for an hour."""
     assert finish(restore()).state == "succeeded"
     world.stop_engine()

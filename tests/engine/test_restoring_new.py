@@ -6,7 +6,7 @@ from clusters import actions
 from clusters.core.errors import SpecError
 from clusters.core.restore_settings import RestoreSettings
 from clusters.models import Cluster, Snapshot
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 MIB = 1024**2
 QUOTA = "quota_backend_bytes"
@@ -19,13 +19,13 @@ def taken(create, finish, settings, tmp_path):
     options = {QUOTA: 16 * MIB, "max_wals": 7}
     done = finish(create("a", version="3.6.17", options=options, **PORTS))
     assert done.state == "succeeded"
-    assert finish(actions.take_snapshot(ASKER, "a")).state == "succeeded"
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     return Snapshot.objects.get()
 
 
 def restore(taken, name="b", **settings):
     chosen = RestoreSettings(**settings)
-    return actions.restore_as_new(ASKER, taken.pk, name, settings=chosen)
+    return actions.restore_as_new(ACTOR, taken.pk, name, settings=chosen)
 
 
 def ports(name):

@@ -9,17 +9,17 @@ from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
 from clusters.queries.changes import member_change
 from clusters.snapshots import folder
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 pytestmark = pytest.mark.guarantee
 
 VERSION = "3.6.17"
-WISHES = {
+CHANGE_FIELDS = {
     "upgrade": {"version": "3.7.4"},
     "downgrade": {"version": "3.5.36"},
     "resize": {"size": 1},
 }
-KINDS = ("delete", *WISHES)
+KINDS = ("delete", *CHANGE_FIELDS)
 
 
 @pytest.fixture(autouse=True)
@@ -30,15 +30,15 @@ def cluster(form, settings, tmp_path):
 
 def request(kind):
     if kind == "delete":
-        return actions.delete_cluster(ASKER, "a", confirm="a", snapshot=True)
-    wish = ChangeRequest(kind=kind, **WISHES[kind])
+        return actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=True)
+    wish = ChangeRequest(kind=kind, **CHANGE_FIELDS[kind])
     plan = member_change("a", wish)
     accept = [problem.code for problem in plan.problems]
-    return actions.change_members(ASKER, "a", wish, accept=accept, confirm=plan.word)
+    return actions.change_members(ACTOR, "a", wish, accept=accept, confirm=plan.word)
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_it_survives_cleanup_and_describes_the_cluster_as_it_was(
+def test_safety_snapshot_survives_cleanup_and_has_the_old_spec(
     kind, finish, monkeypatch
 ):
     write = folder._write_data
@@ -57,18 +57,20 @@ def test_it_survives_cleanup_and_describes_the_cluster_as_it_was(
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_failure_changes_nothing_until_it_is_skipped(kind, cluster, finish, settings):
+def test_failed_snapshot_blocks_the_change_until_skipped(
+    kind, cluster, finish, settings
+):
     settings.PANEL_SNAPSHOTS_GB = 0
     before = cluster.to_spec()
     first = finish(request(kind))
-    again = finish(actions.retry_operation(ASKER, first.id))
+    again = finish(actions.retry_operation(ACTOR, first.id))
     for done in (first, again):
         assert (done.state, done.code) == ("rejected", "snapshots_full")
         assert done.can_skip_snapshot
     sweep.check_clusters()
     assert Cluster.objects.get().to_spec() == before
     assert queries.cluster_page("a").verdict.state == "healthy"
-    skipped = actions.retry_operation(ASKER, again.id, snapshot=False)
+    skipped = actions.retry_operation(ACTOR, again.id, snapshot=False)
     assert finish(skipped).state == "succeeded"
 
 
@@ -85,13 +87,13 @@ def test_a_failed_delete_keeps_the_data_of_removed_members(finish, world):
 
 def test_only_a_safety_snapshot_can_be_skipped(finish, settings):
     settings.PANEL_SNAPSHOTS_GB = 0
-    done = finish(actions.take_snapshot(ASKER, "a"))
+    done = finish(actions.take_snapshot(ACTOR, "a"))
     assert not done.can_skip_snapshot
     with pytest.raises(ConflictError, match="did not stop at a safety snapshot"):
-        actions.retry_operation(ASKER, done.id, snapshot=False)
+        actions.retry_operation(ACTOR, done.id, snapshot=False)
 
 
-def test_the_page_offers_to_go_on(finish, settings, admin_client):
+def test_page_offers_to_continue_without_a_snapshot(finish, settings, admin_client):
     settings.PANEL_SNAPSHOTS_GB = 0
     page = admin_client.get(f"/operations/{finish(request('delete')).id}/")
     link = "/clusters/a/delete/?snapshot=off"
@@ -111,5 +113,5 @@ def test_a_delete_during_a_create_does_not_skip_its_snapshot(
         not admin_client.get("/clusters/b/delete/").context["form"]["snapshot"].value()
     )
     with pytest.raises(ConflictError, match="being created"):
-        actions.delete_cluster(ASKER, "b", confirm="b", snapshot=True)
+        actions.delete_cluster(ACTOR, "b", confirm="b", snapshot=True)
     assert finish(creating).state == "succeeded"

@@ -11,10 +11,10 @@ from clusters.core.errors import SpecError
 from clusters.engine import scheduled, sweep, wiring
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from tests import kept
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 HOUR = timedelta(hours=1)
-keep = partial(kept.keep, reason="scheduled")
+keep = partial(kept.store_snapshot, reason="scheduled")
 
 
 @pytest.fixture
@@ -35,11 +35,11 @@ def stamp(ago):
     return f"{timezone.now() - ago:%Y-%m-%dT%H:%M:%SZ}"
 
 
-def own():
+def scheduled_operations():
     return Operation.objects.filter(kind="snapshot", via="panel")
 
 
-def test_a_new_cluster_has_one_every_hour(cluster, home):
+def test_first_snapshot_is_due_after_an_hour(cluster, home):
     sweep.check_clusters()
     assert scheduled.start_due_snapshots() == 0
     Cluster.objects.update(created_at=timezone.now() - HOUR)
@@ -47,25 +47,25 @@ def test_a_new_cluster_has_one_every_hour(cluster, home):
     assert scheduled.start_due_snapshots() == 0
 
 
-def test_it_is_taken_and_then_not_due(old, finish):
+def test_next_snapshot_is_due_an_hour_after_the_last(old, finish):
     scheduled.start_due_snapshots()
-    assert finish(own().get()).state == "succeeded"
+    assert finish(scheduled_operations().get()).state == "succeeded"
     assert scheduled.start_due_snapshots() == 0
     Snapshot.objects.update(taken_at=timezone.now() - HOUR)
-    own().update(created_at=timezone.now() - HOUR)
+    scheduled_operations().update(created_at=timezone.now() - HOUR)
     assert scheduled.start_due_snapshots() == 1
 
 
-def test_a_person_comes_first(old, finish):
+def test_user_request_preempts_a_scheduled_snapshot(old, finish):
     scheduled.start_due_snapshots()
-    taken = own().get()
-    delete = actions.delete_cluster(ASKER, "a", confirm="a")
+    taken = scheduled_operations().get()
+    delete = actions.delete_cluster(ACTOR, "a", confirm="a")
     taken.refresh_from_db()
     assert (taken.state, delete.state) == ("cancelled", "queued")
 
 
-def test_it_goes_on_while_repair_is_paused(old):
-    actions.set_repair_paused(ASKER, "a", hands_off=True)
+def test_schedule_runs_while_repair_is_paused(old):
+    actions.set_repair_paused(ACTOR, "a", hands_off=True)
     assert scheduled.start_due_snapshots() == 1
 
 
@@ -77,22 +77,22 @@ def test_a_cluster_that_is_down_is_left_alone(old, world):
     assert scheduled.start_due_snapshots() == 0
 
 
-def test_what_went_well_is_no_history_and_a_failure_is_told_once(old, finish):
+def test_history_drops_successes_and_keeps_one_failure(old, finish):
     scheduled.start_due_snapshots()
-    finish(own().get())
-    own().update(finished_at=timezone.now() - HOUR)
+    finish(scheduled_operations().get())
+    scheduled_operations().update(finished_at=timezone.now() - HOUR)
     scheduled.start_due_snapshots()
-    assert not own().exists()
+    assert not scheduled_operations().exists()
     for _ in range(3):
         Snapshot.objects.update(taken_at=timezone.now() - 5 * HOUR)
         assert scheduled.start_due_snapshots() == 1
-        own().update(state="failed", created_at=timezone.now() - HOUR)
-    assert own().count() == 1
-    own().update(dismissed_at=timezone.now())
+        scheduled_operations().update(state="failed", created_at=timezone.now() - HOUR)
+    assert scheduled_operations().count() == 1
+    scheduled_operations().update(dismissed_at=timezone.now())
     assert scheduled.start_due_snapshots() == 0
 
 
-def test_it_is_nothing_that_has_to_be_watched(old):
+def test_scheduled_snapshot_recommends_no_action(old):
     scheduled.start_due_snapshots()
     assert queries.cluster_page("a").next_act is None
 
@@ -103,7 +103,7 @@ def test_clusters_of_earlier_versions_have_no_schedule(old):
     assert queries.snapshot_schedule("a").hours is None
 
 
-def test_the_rule_thins_out_and_leaves_other_clusters_alone(old, home):
+def test_retention_prunes_only_its_own_cluster(old, home):
     for hours in range(60):
         keep(home, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
         keep(home, cluster_uuid="gone", taken_at=stamp(hours * HOUR))
@@ -113,22 +113,22 @@ def test_the_rule_thins_out_and_leaves_other_clusters_alone(old, home):
     assert len(list((home / "snapshots" / str(old.pk)).glob("*.db"))) < 28
 
 
-def test_a_stricter_rule_says_first_what_goes(old, home):
+def test_stricter_retention_warns_before_deleting(old, home):
     for hours in range(5):
         keep(home, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
     change = {"hourly": 2, "daily": 0, "weekly": 0}
     with pytest.raises(SpecError) as refusal:
-        actions.change_schedule(ASKER, "a", change)
+        actions.change_schedule(ACTOR, "a", change)
     (problem,) = refusal.value.problems
     assert (problem.code, problem.can_accept) == ("snapshots_go", True)
     assert "3 snapshots" in str(problem.text)
     assert queries.snapshot_schedule("a").hourly == 24
-    actions.change_schedule(ASKER, "a", change, accept=["snapshots_go"])
+    actions.change_schedule(ACTOR, "a", change, accept=["snapshots_go"])
     wiring.get_snapshot_catalog().maintain()
     assert queries.snapshot_total().count == 2
 
 
-def test_the_oldest_go_when_there_is_no_room(old, home):
+def test_oldest_snapshots_are_deleted_at_the_size_cap(old, home):
     for hours in range(5):
         keep(home, b"x" * 968, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
     shelf = wiring.get_snapshot_catalog()
@@ -138,17 +138,17 @@ def test_the_oldest_go_when_there_is_no_room(old, home):
     assert shelf.available_bytes("a") == 3100
 
 
-def test_what_is_kept_for_good_leaves_no_room(old, home, settings, finish):
+def test_permanent_snapshots_can_fill_the_size_cap(old, home, settings, finish):
     row = keep(home, cluster_uuid="gone")
     Snapshot.objects.filter(pk=row.pk).update(size=settings.PANEL_SNAPSHOTS_GB << 30)
-    done = finish(actions.take_snapshot(ASKER, "a"))
+    done = finish(actions.take_snapshot(ACTOR, "a"))
     assert (done.state, done.code) == ("failed", "snapshots_full")
 
 
-def test_a_repair_does_not_wait_for_it(old, finish, world):
+def test_repair_preempts_a_scheduled_snapshot(old, finish, world):
     scheduled.start_due_snapshots()
     world.remove("a-etcd2")
     sweep.check_clusters()
-    assert finish(own().get()).state == "cancelled"
+    assert finish(scheduled_operations().get()).state == "cancelled"
     sweep.check_clusters()
     assert finish(Operation.objects.get(kind="repair")).state == "succeeded"

@@ -17,7 +17,7 @@ def asked(monkeypatch):
     return when
 
 
-def test_what_runs_is_done_and_nothing_more_is_begun(create, finish, world, asked):
+def test_running_steps_finish_and_no_new_ones_start(create, finish, world, asked):
     operation = create()
     asked(lambda: any(verb == "create_network" for verb, _ in world.counts()))
     assert run.advance_operation(operation.pk)
@@ -32,7 +32,7 @@ def test_what_runs_is_done_and_nothing_more_is_begun(create, finish, world, aske
     assert set(operation.steps.values_list("attempts", flat=True)) == {1}
 
 
-def test_a_wait_is_given_back_too(create, finish, world, asked):
+def test_waiting_operation_is_released(create, finish, world, asked):
     operation = create()
     world.form_after(60)
     waits = operation.steps.filter(kind="await_health", state__in=OPEN_STEP_STATES)

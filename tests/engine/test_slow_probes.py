@@ -9,19 +9,19 @@ from clusters.engine.steps.membership import LeaveCluster
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster
 from clusters.queries import ChangeRequest
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 REQUESTS = {
     "compact": lambda: actions.change_members(
-        ASKER, "a", ChangeRequest(kind="compact")
+        ACTOR, "a", ChangeRequest(kind="compact")
     ),
-    "snapshot": lambda: actions.take_snapshot(ASKER, "a"),
+    "snapshot": lambda: actions.take_snapshot(ACTOR, "a"),
 }
 
 
 @pytest.mark.usefixtures("cluster")
 @pytest.mark.parametrize("kind", REQUESTS)
-def test_slow_members_are_asked_again(kind, finish, monkeypatch, settings, tmp_path):
+def test_slow_members_are_probed_again(kind, finish, monkeypatch, settings, tmp_path):
     settings.PANEL_HOME = tmp_path
     operation, probe = REQUESTS[kind](), FakeConnection.probe
 
@@ -39,7 +39,7 @@ def test_slow_members_are_asked_again(kind, finish, monkeypatch, settings, tmp_p
 def test_one_slow_member_does_not_stop_a_removal(finish, monkeypatch):
     wish, probe = ChangeRequest(kind="remove", member="etcd3"), FakeConnection.probe
     operation = actions.change_members(
-        ASKER, "a", wish, accept=["size_even"], confirm="etcd3"
+        ACTOR, "a", wish, accept=["size_even"], confirm="etcd3"
     )
     spec = Cluster.objects.get().to_spec()
     missed = []

@@ -11,7 +11,7 @@ from clusters import actions, queries
 from clusters.core.errors import ConflictError
 from clusters.engine import sweep, wiring
 from clusters.models import Cluster, Snapshot
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
 @pytest.fixture
@@ -24,7 +24,7 @@ def place(settings, tmp_path):
 @pytest.fixture
 def take(cluster, place, finish):
     def ask():
-        return finish(actions.take_snapshot(ASKER, "a"))
+        return finish(actions.take_snapshot(ACTOR, "a"))
 
     return ask
 
@@ -33,7 +33,7 @@ def files(place):
     return sorted(str(path.relative_to(place)) for path in place.rglob("*.*"))
 
 
-def test_a_snapshot_is_a_file_with_a_manifest_that_speaks_for_itself(take, place):
+def test_snapshot_has_a_self_contained_manifest(take, place):
     done = take()
     assert (done.state, done.explanation) == ("succeeded", "The snapshot is complete.")
     data, card = files(place)
@@ -52,13 +52,13 @@ def test_a_snapshot_is_a_file_with_a_manifest_that_speaks_for_itself(take, place
     assert row.agreement == "identical on all 3 members"
 
 
-def test_the_leader_is_not_asked(take, world):
+def test_snapshot_is_not_taken_from_the_leader(take, world):
     take()
     leads = next(m.name for m in queries.cluster_page("a").members if m.is_leader)
     assert queries.snapshot_list()[0][0].member != leads
 
 
-def test_a_member_that_holds_other_data_is_named(take, world):
+def test_divergent_member_is_reported(take, world):
     world.differ("a-etcd3")
     done = take()
     assert done.state == "succeeded"
@@ -67,7 +67,7 @@ def test_a_member_that_holds_other_data_is_named(take, world):
     assert row.agreement.endswith("had different data")
 
 
-def test_without_a_quorum_what_is_left_is_kept_and_marked(take, world):
+def test_snapshot_without_a_quorum_is_stored_and_marked(take, world):
     for name in ("etcd1", "etcd2"):
         world.remove(f"a-{name}")
     assert take().state == "succeeded"
@@ -76,7 +76,7 @@ def test_without_a_quorum_what_is_left_is_kept_and_marked(take, world):
     assert row.agreement == "without a quorum: the newest writes may be missing"
 
 
-def test_nobody_answers(take, world, place):
+def test_snapshot_fails_if_no_member_responds(take, world, place):
     for name in ("etcd1", "etcd2", "etcd3"):
         world.remove(f"a-{name}")
     done = take()
@@ -85,15 +85,13 @@ def test_nobody_answers(take, world, place):
     assert files(place) == []
 
 
-def test_a_member_that_ends_meanwhile_is_replaced_by_another(take, world, place):
+def test_failed_copy_is_retried(take, world, place):
     world.refuse("member_copy", code="members_unavailable")
     assert take().state == "succeeded"
     assert len(files(place)) == 2
 
 
-def test_a_disk_without_room_is_told_before_anything_is_written(
-    take, place, monkeypatch
-):
+def test_full_disk_is_reported_before_writing(take, place, monkeypatch):
     usage = SimpleNamespace(free=1024**2)
     monkeypatch.setattr("shutil.disk_usage", lambda _: usage)
     done = take()
@@ -102,7 +100,7 @@ def test_a_disk_without_room_is_told_before_anything_is_written(
     assert files(place) == []
 
 
-def test_files_that_come_and_go_by_hand_are_followed(take, place, tmp_path):
+def test_catalog_follows_manual_folder_changes(take, place, tmp_path):
     take()
     before = Snapshot.objects.get()
     aside = tmp_path / "aside"
@@ -114,7 +112,7 @@ def test_files_that_come_and_go_by_hand_are_followed(take, place, tmp_path):
     assert Snapshot.objects.get().pk == before.pk
 
 
-def test_a_file_that_is_not_what_its_manifest_says_is_none(take, place):
+def test_file_that_does_not_match_its_manifest_is_ignored(take, place):
     take()
     data = next(place.rglob("*.db"))
     data.write_bytes(data.read_bytes()[:-1])
@@ -123,16 +121,16 @@ def test_a_file_that_is_not_what_its_manifest_says_is_none(take, place):
     assert not Snapshot.objects.exists()
 
 
-def test_pinned_and_deleted_reach_the_folder(take, place):
+def test_pin_and_delete_are_applied_to_the_folder(take, place):
     take()
     row = Snapshot.objects.get()
-    actions.pin_snapshot(ASKER, row.pk, pinned=True)
+    actions.pin_snapshot(ACTOR, row.pk, pinned=True)
     wiring.get_snapshot_catalog().maintain()
     assert json.loads(next(place.rglob("*.json")).read_text())["pinned"]
     Snapshot.objects.all().delete()
     wiring.get_snapshot_catalog().maintain()
     assert Snapshot.objects.get().pinned  # the folder is the truth
-    actions.delete_snapshot(ASKER, row.pk)
+    actions.delete_snapshot(ACTOR, row.pk)
     assert queries.snapshot_total().count == 0
     wiring.get_snapshot_catalog().maintain()
     assert files(place) == []
@@ -147,15 +145,15 @@ def test_snapshots_outlive_their_cluster(take, finish, delete, place):
     assert not row.is_there
 
 
-def test_one_that_somebody_takes_is_not_taken_away(cluster, place):
-    operation = actions.take_snapshot(ASKER, "a")
+def test_manual_snapshot_is_not_preempted(cluster, place):
+    operation = actions.take_snapshot(ACTOR, "a")
     with pytest.raises(ConflictError):
-        actions.delete_cluster(ASKER, "a", confirm="a")
+        actions.delete_cluster(ACTOR, "a", confirm="a")
     operation.refresh_from_db()
     assert operation.state == "queued"
 
 
-def test_what_a_killed_worker_left_is_dropped_or_ended(place, take):
+def test_partial_files_are_deleted_or_completed(place, take):
     take()
     data, card = sorted(place.rglob("*.*"))
     card.rename(card.with_name(f"{card.name}.part"))
@@ -166,7 +164,7 @@ def test_what_a_killed_worker_left_is_dropped_or_ended(place, take):
     assert Snapshot.objects.count() == 1
 
 
-def test_the_odd_one_out_is_named_until_it_is_replaced(take, world, finish):
+def test_divergent_member_is_flagged_until_replaced(take, world, finish):
     """It answers like the others, so only the comparison tells."""
     world.differ("a-etcd3")
     take()
@@ -175,6 +173,6 @@ def test_the_odd_one_out_is_named_until_it_is_replaced(take, world, finish):
     assert page.verdict.code == "differs"
     assert (page.next_act.offer, page.next_act.member) == ("replace", "etcd3")
     accept = ["member_not_lost"]
-    finish(actions.replace_member(ASKER, "a", "etcd3", accept=accept))
+    finish(actions.replace_member(ACTOR, "a", "etcd3", accept=accept))
     sweep.check_clusters()
     assert queries.cluster_page("a").verdict.state == "healthy"

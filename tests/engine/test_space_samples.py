@@ -11,20 +11,20 @@ from clusters.core.space import DAY, MONTH
 from clusters.engine import watch
 from clusters.models import Observation, SpaceSample
 
-KEPT = sum(each.kept // each.every for each in (DAY, MONTH))
+MAX_SAMPLES = sum(each.kept // each.every for each in (DAY, MONTH))
 
 
-def look_again_after(cluster, minutes):
+def observe_after(cluster, minutes):
     """As if the last look had been so long ago."""
     rows = Observation.objects.filter(cluster=cluster)
     rows.update(seen_at=timezone.now() - timedelta(minutes=minutes))
     watch.observe_cluster(cluster)
 
 
-def test_a_look_keeps_what_all_can_see(cluster, world):
+def test_health_check_records_a_sample(cluster, world):
     SpaceSample.objects.all().delete()
     world.fill("a-etcd2", 10_000_000)
-    look_again_after(cluster, 6)
+    observe_after(cluster, 6)
     space = queries.database_space("a")
     assert space.size > 10_000_000
     assert space.free == space.size - space.in_use > 9_000_000
@@ -32,16 +32,16 @@ def test_a_look_keeps_what_all_can_see(cluster, world):
         assert [sample.size for sample in samples] == [space.size]
 
 
-def test_looks_in_the_same_five_minutes_write_once(cluster):
-    look_again_after(cluster, 6)
+def test_checks_within_five_minutes_write_one_sample(cluster):
+    observe_after(cluster, 6)
     before = list(SpaceSample.objects.values())
-    look_again_after(cluster, 6)  # as another worker that was the first, too
+    observe_after(cluster, 6)  # as another worker that was the first, too
     watch.observe_cluster(cluster)
     assert list(SpaceSample.objects.values()) == before
 
 
 @pytest.mark.parametrize("resolution", [DAY, MONTH], ids=["day", "month"])
-def test_old_samples_go_and_their_number_is_bounded(cluster, resolution):
+def test_old_samples_are_pruned(cluster, resolution):
     SpaceSample.objects.all().delete()
     last = datetime.fromtimestamp(resolution.slot(time.time()), UTC)
     SpaceSample.objects.bulk_create(
@@ -54,15 +54,15 @@ def test_old_samples_go_and_their_number_is_bounded(cluster, resolution):
         )
         for number in range(1, 600)
     )
-    look_again_after(cluster, 6)
+    observe_after(cluster, 6)
     rows = SpaceSample.objects.filter(every=resolution.every)
     assert rows.earliest("at").at > last - timedelta(seconds=resolution.kept)
     assert rows.count() == resolution.kept // resolution.every
-    assert SpaceSample.objects.count() <= KEPT
+    assert SpaceSample.objects.count() <= MAX_SAMPLES
 
 
-def test_they_go_with_their_cluster(cluster, delete, finish):
-    look_again_after(cluster, 6)
+def test_samples_are_deleted_with_their_cluster(cluster, delete, finish):
+    observe_after(cluster, 6)
     assert SpaceSample.objects.exists()
     assert finish(delete()).state == "succeeded"
     assert not SpaceSample.objects.exists()

@@ -43,17 +43,17 @@ from clusters.models.operation import ACTIVE_STATES
 from clusters.queries import ChangeRequest
 from tests.drivers.world import World
 from tests.engine import invariants
-from tests.engine.conftest import ASKER
-from tests.engine.failpoint_runs import in_a_child, status_of
-from tests.racing import at_once
-from tests.sampling import is_whole
+from tests.engine.conftest import ACTOR
+from tests.engine.failpoint_runs import run_in_child, wait_for_status
+from tests.racing import run_concurrently
+from tests.sampling import is_full_run
 
-STORIES = int(os.environ.get("ETCDPANEL_TEST_STORIES") or 0)
+EXAMPLE_COUNT = int(os.environ.get("ETCDPANEL_TEST_STORIES") or 0)
 STORE = "meet"
 CLUSTERS = st.sampled_from(["a", "b"])
 NAMES = st.sampled_from(["a", "b", STORE])
 MODES = st.sampled_from(["static", "discovery_v2", "dns_srv"])
-VERBS = st.sampled_from(
+DRIVER_METHODS = st.sampled_from(
     [
         "create_network",
         "create_volume",
@@ -67,15 +67,15 @@ VERBS = st.sampled_from(
     ]
 )
 NUMBER = st.integers(min_value=0, max_value=20)
-PAUSING = st.sampled_from(
+PAUSE_ACTIONS = st.sampled_from(
     [actions.pause_operation, actions.resume_operation, actions.roll_back_member]
 )
 # No create passes more borders than that in one slice.
 BORDERS = st.integers(min_value=1, max_value=70)
-MOST_TURNS = 100
+MAX_ROUNDS = 100
 
 
-def asked_for(name, mode, size):
+def build_request(name, mode, size):
     zone = DiscoveryRequest(domain=f"{name}.test" if mode == "dns_srv" else "")
     return ClusterRequest(
         name=name,
@@ -106,7 +106,7 @@ def die_at(number):
     ]
 
 
-class Panel(RuleBasedStateMachine):
+class PanelMachine(RuleBasedStateMachine):
     """A panel, its people, its workers, and the engine under it."""
 
     def __init__(self):
@@ -148,32 +148,32 @@ class Panel(RuleBasedStateMachine):
     @rule()
     def create_store(self):
         wanted = StoreRequest(name=STORE, protocol="v2", host="world", version="3.5.36")
-        self._ask(lambda: actions.create_managed_store(ASKER, wanted))
+        self._ask(lambda: actions.create_managed_store(ACTOR, wanted))
 
     @rule(name=CLUSTERS, mode=MODES, size=st.sampled_from([1, 3]))
     def create(self, name, mode, size):
-        wanted = asked_for(name, mode, size)
-        self._ask(lambda: actions.create_cluster(ASKER, wanted))
+        wanted = build_request(name, mode, size)
+        self._ask(lambda: actions.create_cluster(ACTOR, wanted))
 
     @rule(name=NAMES)
     def cancel(self, name):
         if operation := newest(name):
-            self._ask(lambda: actions.cancel_operation(ASKER, operation.pk))
+            self._ask(lambda: actions.cancel_operation(ACTOR, operation.pk))
 
-    @rule(name=NAMES, act=PAUSING)
+    @rule(name=NAMES, act=PAUSE_ACTIONS)
     def pause(self, name, act):
         if operation := newest(name):
-            self._ask(lambda: act(ASKER, operation.pk))
+            self._ask(lambda: act(ACTOR, operation.pk))
 
     @rule(name=NAMES)
     def retry(self, name):
         if operation := newest(name):
-            self._ask(lambda: actions.retry_operation(ASKER, operation.pk))
+            self._ask(lambda: actions.retry_operation(ACTOR, operation.pk))
 
     @rule(name=NAMES)
     def delete(self, name):
         act = actions.delete_store if name == STORE else actions.delete_cluster
-        self._ask(lambda: act(ASKER, name, confirm=name))
+        self._ask(lambda: act(ACTOR, name, confirm=name))
 
     @rule(
         name=CLUSTERS, number=st.integers(min_value=1, max_value=3), yes=st.booleans()
@@ -181,7 +181,7 @@ class Panel(RuleBasedStateMachine):
     def replace(self, name, number, yes):
         accept = ["member_not_lost"] if yes else []
         self._ask(
-            lambda: actions.replace_member(ASKER, name, f"etcd{number}", accept=accept)
+            lambda: actions.replace_member(ACTOR, name, f"etcd{number}", accept=accept)
         )
 
     @rule(
@@ -208,20 +208,20 @@ class Panel(RuleBasedStateMachine):
         accept = ["size_even"]
         self._ask(
             lambda: actions.change_members(
-                ASKER, name, wish, accept=accept, confirm=confirm
+                ACTOR, name, wish, accept=accept, confirm=confirm
             )
         )
 
     @rule(name=CLUSTERS)
     def enable_auto_replace(self, name):
         """Whoever is lost then has been lost for long."""
-        self._ask(lambda: actions.change_cluster(ASKER, name, {"replace_after": 1}))
+        self._ask(lambda: actions.change_cluster(ACTOR, name, {"replace_after": 1}))
         long_ago = Now() - timedelta(hours=1)
         Observation.objects.filter(status="lost").update(since=long_ago)
 
     @rule(name=CLUSTERS, hands_off=st.booleans())
     def set_repair_paused(self, name, hands_off):
-        self._ask(lambda: actions.set_repair_paused(ASKER, name, hands_off=hands_off))
+        self._ask(lambda: actions.set_repair_paused(ACTOR, name, hands_off=hands_off))
 
     def _ask(self, act):
         try:
@@ -247,7 +247,7 @@ class Panel(RuleBasedStateMachine):
                 run.advance_operation(operation.pk)
 
             connections.close_all()  # SQLite's locks do not outlive a fork well
-            status_of(in_a_child(work))
+            wait_for_status(run_in_child(work))
 
     @rule(number=NUMBER)
     def die_elsewhere(self, number):
@@ -263,7 +263,7 @@ class Panel(RuleBasedStateMachine):
 
     @rule()
     def take_over_twice(self):
-        for outcome in at_once(
+        for outcome in run_concurrently(
             2, lambda _: sweep.enqueue_due_operations(run.advance_operation)
         ):
             assert isinstance(outcome, int), outcome
@@ -281,7 +281,7 @@ class Panel(RuleBasedStateMachine):
 
     # The engine, and whoever else is at it
 
-    @rule(verb=VERBS, answers=st.booleans())
+    @rule(verb=DRIVER_METHODS, answers=st.booleans())
     def fail_once(self, verb, answers):
         """The engine says no, or does it and is not heard."""
         (self.world.refuse if answers else self.world.drop_answer)(verb)
@@ -318,8 +318,8 @@ class Panel(RuleBasedStateMachine):
     @invariant()
     def invariants_hold(self):
         self.is_sound = False
-        invariants.check_now(self.world)
-        self.volumes = invariants.data_went_only_as_asked(
+        invariants.check_invariants(self.world)
+        self.volumes = invariants.assert_no_unrequested_data_loss(
             self.volumes, self.world, self.by_hand
         )
         self.by_hand -= self.volumes
@@ -328,10 +328,10 @@ class Panel(RuleBasedStateMachine):
     def run_until_idle(self):
         """Heal, and run until nothing is left to do."""
         self.heal()
-        for _ in range(MOST_TURNS):
+        for _ in range(MAX_ROUNDS):
             if self._waiting(0):
                 for held in Operation.objects.exclude(paused_at=None):
-                    actions.resume_operation(ASKER, held.pk)
+                    actions.resume_operation(ACTOR, held.pk)
                 sweep.enqueue_due_operations(run.advance_operation)
             elif not sweep.check_clusters():
                 break
@@ -340,23 +340,23 @@ class Panel(RuleBasedStateMachine):
                 list(Operation.objects.filter(state__in=ACTIVE_STATES))
             )
         self.invariants_hold()
-        invariants.check_quiet(self.world)
+        invariants.check_idle_invariants(self.world)
 
     def delete_all_clusters(self):
         """Whatever became of a cluster, a delete ends well and leaves nothing."""
         stores_last = Cluster.objects.order_by("serves", "name")
         for name in stores_last.values_list("name", flat=True):
-            actions.delete_cluster(ASKER, name, confirm=name)
+            actions.delete_cluster(ACTOR, name, confirm=name)
             self.run_until_idle()
             assert (newest(name).kind, newest(name).state) == ("delete", "succeeded")
         assert self.world.things() == {"instances": [], "volumes": [], "networks": []}
 
 
 PROFILE = settings(
-    max_examples=STORIES or (10 if is_whole() else 6),
+    max_examples=EXAMPLE_COUNT or (10 if is_full_run() else 6),
     stateful_step_count=25,
-    derandomize=not STORIES,
-    phases=list(Phase) if STORIES else [Phase.generate],
+    derandomize=not EXAMPLE_COUNT,
+    phases=list(Phase) if EXAMPLE_COUNT else [Phase.generate],
     deadline=None,
     suppress_health_check=list(HealthCheck),
 )
@@ -375,5 +375,5 @@ def impatient(monkeypatch):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_whatever_happens_in_whatever_order_nothing_is_lost(impatient):
-    run_state_machine_as_test(Panel, settings=PROFILE)
+def test_invariants_hold_for_any_sequence_of_events(impatient):
+    run_state_machine_as_test(PanelMachine, settings=PROFILE)

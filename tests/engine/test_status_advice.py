@@ -9,7 +9,7 @@ from clusters.management.next_step import COMMANDS, next_step_lines
 from clusters.models import Snapshot
 from clusters.queries.next_acts import RecommendedActionView
 from clusters.web.timeline import build_timeline
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 
 def lose(world, cluster, *members):
@@ -38,7 +38,7 @@ def test_lost_data_has_one_next_step(cluster, world, lost, words, command, remed
     assert f"    etcdpanel {command}" in next_step_lines(page)
 
 
-def test_a_stopped_member_comes_back_before_a_lost_one_is_replaced(
+def test_stopped_member_is_started_before_a_lost_one_is_replaced(
     cluster, world, change
 ):
     change("stop", "etcd3")
@@ -48,7 +48,7 @@ def test_a_stopped_member_comes_back_before_a_lost_one_is_replaced(
     assert page.members[1].remedy == ""
 
 
-def test_a_full_database_names_the_command_of_the_panel(cluster, world):
+def test_full_database_advises_free_space(cluster, world):
     world.fill("a-etcd1", 2 * 1024**3)
     assert "    etcdpanel free-space a" in next_step_lines(lose(world, cluster))
 
@@ -76,9 +76,9 @@ def test_durations_restart_with_the_condition(cluster, world, change):
 
 
 def test_final_steps_are_listed_last(cluster, finish):
-    finish(actions.take_snapshot(ASKER, "a"))
+    finish(actions.take_snapshot(ACTOR, "a"))
     snapshot = Snapshot.objects.get().pk
-    done = finish(actions.restore_in_place(ASKER, snapshot, confirm="a"))
+    done = finish(actions.restore_in_place(ACTOR, snapshot, confirm="a"))
     titles = [phase.title for phase in build_timeline(done).phases]
     assert "Members" in titles
     assert titles[-1] == "Final steps"

@@ -13,7 +13,7 @@ from clusters.core.text import NOTHING, say
 from clusters.discovery.memory import MemoryRegistry
 from clusters.engine import sweep, token_writing, watch_stores, wiring
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
-from tests.engine.conftest import ASKER
+from tests.engine.conftest import ACTOR
 
 V2 = {"bootstrap": "discovery_v2", "version": "3.5.36"}
 V3 = {"bootstrap": "discovery_v3", "version": "3.7.4"}
@@ -32,7 +32,7 @@ def served(monkeypatch):
     monkeypatch.setattr(ring, token_writing.process_token)
 
 
-def look(name="meet"):
+def check_store(name="meet"):
     watch_stores.observe_stores()
     return queries.store_page(name)
 
@@ -40,44 +40,44 @@ def look(name="meet"):
 # How stores are
 
 
-def test_a_store_that_was_made_is_usable_at_once(create_store):
+def test_new_store_is_usable_immediately(create_store):
     create_store()
     page = queries.store_page("meet")
     assert (page.usable, page.verdict.state) == (True, "healthy")
 
 
-def test_a_store_at_whose_port_another_etcd_answers_is_not_used(store):
+def test_store_is_unusable_if_another_etcd_has_its_port(store):
     what = say("Another etcd answers on port 1.")
     facts = {"code": "stranger", "what": what.as_json(), "do": NOTHING.as_json()}
     Observation.keep("no_quorum", facts, cluster=store.cluster)
-    page = look()
+    page = check_store()
     assert (page.usable, page.code) == (False, "store_stranger")
     assert page.reason == str(what)
     Observation.keep("healthy", {}, cluster=store.cluster)
-    assert look().usable
+    assert check_store().usable
 
 
 @pytest.mark.usefixtures("store")
-def test_a_store_that_went_away_is_unusable_with_its_reason(world):
+def test_unreachable_store_is_unusable_with_a_reason(world):
     world.stop_registry()
-    page = look()
+    page = check_store()
     assert (page.usable, page.code) == (False, "store_unreachable")
     assert "does not answer" in page.reason
     assert page.cure
     world.start_registry()
-    assert look().usable
+    assert check_store().usable
 
 
-def test_one_store_that_can_not_be_read_does_not_hide_the_others(store, settings):
+def test_unreadable_store_does_not_block_the_others(store, settings):
     sealed = Store(name="far", protocol="v3", member_url="http://s.test:2379")
     sealed.seal_access(StoreAccess(user="u", password="p")).save()
     settings.SECRET_KEY = "another key, long enough to be one" * 2
     watch_stores.observe_stores()
-    assert look("far").code == "secret_key_lost"
-    assert look("meet").usable
+    assert check_store("far").code == "secret_key_lost"
+    assert check_store("meet").usable
 
 
-def test_a_cluster_is_watched_and_deleted_although_its_stores_key_is_lost(
+def test_lost_store_key_blocks_neither_checks_nor_delete(
     create, create_store, finish, delete, settings
 ):
     store = create_store(protocol="v3")
@@ -103,7 +103,7 @@ def test_a_lost_key_stops_a_create_before_anything_is_touched(
     assert world.things() == before
 
 
-def test_a_store_that_is_gone_is_not_looked_at(store):
+def test_deleted_store_is_not_checked(store):
     store.cluster.delete()
     watch_stores.observe_store(store.pk)
     assert not Store.objects.exists()
@@ -118,7 +118,7 @@ def test_a_store_that_is_gone_is_not_looked_at(store):
 @pytest.mark.usefixtures("served")
 def test_a_token_is_written_into_its_store(create_store, world, protocol, mode):
     store = create_store(protocol=protocol)
-    token = actions.new_token(ASKER, size=3, store="meet")
+    token = actions.new_token(ACTOR, size=3, store="meet")
     assert (token.state, token.mode, token.store) == ("fresh", mode, store)
     key = token.pk.hex
     url = f"http://127.0.0.1:{store.to_offer().client_port}"
@@ -127,9 +127,9 @@ def test_a_token_is_written_into_its_store(create_store, world, protocol, mode):
 
 
 @pytest.mark.usefixtures("store", "impatient")
-def test_a_token_that_nobody_writes_in_time_is_not_ready_and_never_written(world):
+def test_timed_out_token_request_is_never_written(world):
     with pytest.raises(PanelError) as error:
-        actions.new_token(ASKER, size=3)
+        actions.new_token(ACTOR, size=3)
     assert error.value.code == "token_not_ready"
     row = DiscoveryToken.objects.get()
     token_writing.process_token(row.pk)
@@ -158,7 +158,7 @@ def key_in_store(store, token):
 
 
 @pytest.mark.parametrize("protocol", ["v2", "v3"])
-def test_the_key_of_a_token_that_was_given_up_just_then_goes_again(
+def test_key_of_a_token_abandoned_meanwhile_is_deleted(
     create_store, written_while, protocol
 ):
     store = create_store(protocol=protocol)
@@ -173,7 +173,7 @@ def test_the_key_of_a_token_that_was_given_up_just_then_goes_again(
 
 
 @pytest.mark.parametrize("state", ["fresh", "in_use", "used"])
-def test_a_key_that_another_worker_wrote_in_time_stays(store, written_while, state):
+def test_key_written_by_another_worker_is_kept(store, written_while, state):
     row = DiscoveryToken.objects.create(
         mode="discovery_v2", store=store, size=3, state="asked"
     )
@@ -184,7 +184,7 @@ def test_a_key_that_another_worker_wrote_in_time_stays(store, written_while, sta
     assert key_in_store(store, row).size == "3"
 
 
-def test_the_sweep_writes_a_token_whose_bell_was_lost(store, monkeypatch):
+def test_sweep_writes_a_token_whose_task_was_lost(store, monkeypatch):
     monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(minutes=5))
     row = DiscoveryToken.objects.create(
         mode="discovery_v2", store=store, place="meet", size=3, state="asked"
@@ -200,18 +200,18 @@ def test_the_sweep_writes_a_token_whose_bell_was_lost(store, monkeypatch):
 
 
 @pytest.mark.usefixtures("store", "served")
-def test_a_store_that_does_not_answer_refuses_with_its_reason(world):
+def test_token_request_fails_if_the_store_is_unreachable(world):
     world.stop_registry()
     with pytest.raises(PanelError) as error:
-        actions.new_token(ASKER, size=3)
+        actions.new_token(ACTOR, size=3)
     assert error.value.code == "token_not_ready"
     assert "does not answer" in str(error.value.text)
     assert DiscoveryToken.objects.get().state == "refused"
 
 
 @pytest.mark.usefixtures("store", "served")
-def test_a_token_that_is_written_twice_is_one_token(world):
-    token = actions.new_token(ASKER, size=3)
+def test_writing_a_token_is_idempotent(world):
+    token = actions.new_token(ACTOR, size=3)
     DiscoveryToken.objects.update(state="asked")
     token_writing.process_token(token.pk)
     again = DiscoveryToken.objects.get()
@@ -219,81 +219,79 @@ def test_a_token_that_is_written_twice_is_one_token(world):
 
 
 @pytest.mark.parametrize("size", [0, -1, 8, 1000])
-def test_a_token_is_for_a_size_that_can_be(store, size):
+def test_invalid_token_size_is_rejected(store, size):
     with pytest.raises(SpecError) as error:
-        actions.new_token(ASKER, size=size)
+        actions.new_token(ACTOR, size=size)
     assert error.value.code == "size_invalid"
 
 
-def test_without_a_store_there_is_no_token(host):
+def test_token_request_needs_a_store(host):
     with pytest.raises(NotFoundError) as error:
-        actions.new_token(ASKER, size=3)
+        actions.new_token(ACTOR, size=3)
     assert error.value.code == "no_such_store"
 
 
 @pytest.mark.usefixtures("served")
-def test_nobody_in_particular_gets_tokens_of_open_stores_only(store):
+def test_anonymous_requests_need_an_open_store(store):
     for named in ("", "meet", "none"):
         with pytest.raises(PanelError) as error:
-            actions.new_token(ASKER, size=3, store=named, anonymous=True)
+            actions.new_token(ACTOR, size=3, store=named, anonymous=True)
         assert error.value.code == "login_needed"
-    actions.change_store(ASKER, "meet", anonymous=True)
-    assert actions.new_token(ASKER, size=3, anonymous=True).state == "fresh"
+    actions.change_store(ACTOR, "meet", anonymous=True)
+    assert actions.new_token(ACTOR, size=3, anonymous=True).state == "fresh"
     with pytest.raises(PanelError) as error:
-        actions.new_token(ASKER, size=3, store="none", anonymous=True)
+        actions.new_token(ACTOR, size=3, store="none", anonymous=True)
     assert error.value.code == "login_needed"
 
 
 @pytest.mark.usefixtures("served")
-def test_a_script_reaches_a_store_at_the_name_by_which_it_reached_the_panel(store):
+def test_token_url_uses_the_host_name_of_the_request(store):
     Cluster.objects.filter(name="meet").update(bind_address="0.0.0.0")
-    token = actions.new_token(ASKER, size=3, reached_as="panel.test")
+    token = actions.new_token(ACTOR, size=3, reached_as="panel.test")
     assert token.address.startswith("http://panel.test:23790/v2/keys/")
     Cluster.objects.filter(name="meet").update(bind_address="127.0.0.1")
-    token = actions.new_token(ASKER, size=3, reached_as="panel.test")
+    token = actions.new_token(ACTOR, size=3, reached_as="panel.test")
     assert token.address.startswith("http://127.0.0.1:23790/v2/keys/")
 
 
 @pytest.mark.usefixtures("store", "served")
-def test_a_token_that_was_discarded_leaves_its_store(world):
-    token = actions.new_token(ASKER, size=3)
-    gone = actions.discard_token(ASKER, token.pk)
+def test_discarded_token_is_revoked(world):
+    token = actions.new_token(ACTOR, size=3)
+    gone = actions.discard_token(ACTOR, token.pk)
     assert gone.state == "burnt"
     with pytest.raises(PanelError) as error:
-        actions.discard_token(ASKER, token.pk)
+        actions.discard_token(ACTOR, token.pk)
     assert error.value.code == "token_not_fresh"
 
 
 @pytest.mark.usefixtures("store", "served")
-def test_members_that_a_script_started_are_seen_under_its_token(world):
-    token = actions.new_token(ASKER, size=3)
+def test_external_registrations_are_recorded(world):
+    token = actions.new_token(ACTOR, size=3)
     world.register(token.address, "3", ["x", "y"])
-    look()
+    check_store()
     row = queries.token_row(token.pk)
     assert (row.state, [r.name for r in row.registrations]) == ("used", ["x", "y"])
 
 
 @pytest.mark.usefixtures("store", "served")
-def test_members_that_a_script_starts_later_are_seen_too(world):
+def test_later_external_registrations_are_recorded(world):
     """The first that registers makes it used; the others come after."""
-    token = actions.new_token(ASKER, size=3)
+    token = actions.new_token(ACTOR, size=3)
     world.register(token.address, "3", ["x"])
-    look()
+    check_store()
     world.register(token.address, "3", ["y", "z"])
-    look()
+    check_store()
     row = queries.token_row(token.pk)
     assert [r.name for r in row.registrations] == ["x", "y", "z"]
 
 
 @pytest.mark.usefixtures("served")
-def test_a_token_given_to_a_script_may_be_brought_to_a_create(
-    create, store, finish, world
-):
-    token = actions.new_token(ASKER, size=3)
+def test_issued_token_can_be_used_for_a_create(create, store, finish, world):
+    token = actions.new_token(ACTOR, size=3)
     path = token.address.partition("/v2/")[2]
     own = DiscoveryRequest(url=f"http://meet:2379/v2/{path}")
     assert finish(create(**V2, discovery=own)).state == "succeeded"
-    look()
+    check_store()
     token.refresh_from_db()
     assert token.state == "used"
 
@@ -301,9 +299,7 @@ def test_a_token_given_to_a_script_may_be_brought_to_a_create(
 # Stores and clusters
 
 
-def test_two_clusters_meet_in_one_store_under_tokens_of_their_own(
-    create, store, finish
-):
+def test_two_clusters_share_a_store_with_separate_tokens(create, store, finish):
     first, second = create("a", **V2), create("b", **V2)
     assert finish(first).state == "succeeded"
     assert finish(second).state == "succeeded"
@@ -315,9 +311,7 @@ def test_two_clusters_meet_in_one_store_under_tokens_of_their_own(
     assert rows[0].address != rows[1].address
 
 
-def test_a_store_that_goes_between_plan_and_start_rejects_the_create(
-    create, store, finish, world
-):
+def test_create_is_rejected_if_its_store_was_deleted(create, store, finish, world):
     operation = create(**V2)
     world.remove("meet")
     world.stop_registry()
@@ -338,7 +332,7 @@ def image(world):
 
 
 @pytest.mark.usefixtures("image")
-def test_a_service_that_does_not_answer_rejects_before_anything(create, finish, world):
+def test_unreachable_public_service_rejects_the_create(create, finish, world):
     world.stop_registry()
     progress = finish(create(**PUBLIC))
     assert (progress.state, progress.code) == ("rejected", "store_unreachable")
@@ -346,9 +340,7 @@ def test_a_service_that_does_not_answer_rejects_before_anything(create, finish, 
 
 
 @pytest.mark.usefixtures("image")
-def test_a_service_that_hangs_up_is_asked_again_and_the_first_token_is_nobodys(
-    create, finish, world
-):
+def test_lost_public_service_response_is_retried(create, finish, world):
     world.drop_answer("registry_new")
     progress = finish(create(**PUBLIC))
     assert progress.state == "succeeded", progress
@@ -358,20 +350,18 @@ def test_a_service_that_hangs_up_is_asked_again_and_the_first_token_is_nobodys(
 
 
 @pytest.mark.usefixtures("image")
-def test_a_service_that_refuses_fails_and_leaves_nothing(create, finish, world):
+def test_public_service_error_fails_and_leaves_nothing(create, finish, world):
     world.refuse("registry_new", code="service_answer_invalid")
     progress = finish(create(**PUBLIC))
     assert (progress.state, progress.code) == ("failed", "service_answer_invalid")
     assert world.things()["instances"] == []
     assert not DiscoveryToken.objects.exists()
     failed = Operation.objects.get()
-    assert finish(actions.retry_operation(ASKER, failed.pk)).state == "succeeded"
+    assert finish(actions.retry_operation(ACTOR, failed.pk)).state == "succeeded"
 
 
 @pytest.mark.usefixtures("image")
-def test_identities_of_a_public_token_are_unknown_when_the_plan_is_frozen(
-    create, finish
-):
+def test_ids_are_unknown_at_planning_with_a_public_token(create, finish):
     operation = create(**PUBLIC)
     assert finish(operation).state == "succeeded"
     operation.refresh_from_db()

@@ -7,8 +7,8 @@ from clusters.engine import watch
 from clusters.engine.steps import releases
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
-from tests.engine.changing import is_well, refused
-from tests.engine.conftest import ASKER
+from tests.engine.changing import assert_healthy, get_rejection_codes
+from tests.engine.conftest import ACTOR
 
 pytestmark = pytest.mark.siblings(one_in=2)
 
@@ -27,7 +27,7 @@ def begin(form, world):
     return ask
 
 
-def runs():
+def current_versions():
     page = queries.cluster_page("a")
     return page.version, {member.version for member in page.members}
 
@@ -37,71 +37,69 @@ def created(world, before):
     return [c["target"] for c in calls if c["verb"] == "create_instance"]
 
 
-def test_up_and_down_one_minor_release_at_a_time(begin, change, world):
+def test_upgrade_and_downgrade_one_minor_version_at_a_time(begin, change, world):
     begin()
     change("lead", "etcd1")
     before, volumes = len(world.calls()), world.things()["volumes"]
     revision = world.write(queries.cluster_page("a").endpoints[0])
     for release in (NEW, NEWEST):
         assert change("upgrade", version=release).state == "succeeded"
-        assert runs() == (release, {release})
+        assert current_versions() == (release, {release})
     assert created(world, before)[:3] == ["a-etcd2", "a-etcd3", "a-etcd1"]
     for release in (NEW, OLD):
         assert change("downgrade", version=release).state == "succeeded"
-        assert runs() == (release, {release})
-    is_well(3)
+        assert current_versions() == (release, {release})
+    assert_healthy(3)
     assert world.things()["volumes"] == volumes
     assert world.write(queries.cluster_page("a").endpoints[0]) == revision + 1
 
 
-def test_without_a_release_it_is_the_next_one_on_the_way(begin, change):
+def test_default_target_is_the_next_version_on_the_path(begin, change):
     begin("3.5.30")
     for release in (OLD, NEW, NEWEST):
         assert change("upgrade").state == "succeeded"
-        assert runs() == (release, {release})
-    assert refused("upgrade") == ["version_unchanged"]
+        assert current_versions() == (release, {release})
+    assert get_rejection_codes("upgrade") == ["version_unchanged"]
     assert change("downgrade").state == "succeeded"
-    assert runs() == (NEW, {NEW})
+    assert current_versions() == (NEW, {NEW})
 
 
-def test_who_began_to_look_before_its_end_sees_no_difference(begin, change):
+def test_check_with_a_stale_cluster_row_reports_no_drift(begin, change):
     cluster = begin()
     assert change("upgrade", version=NEW).state == "succeeded"
     watch.observe_cluster(cluster)  # still with the old release
     assert queries.cluster_page("a").drift == ()
 
 
-def test_one_that_does_not_come_back_takes_all_back(begin, change, world):
+def test_failed_member_rolls_back_the_upgrade(begin, change, world):
     begin()
     world.die_on_start("a-etcd3", ["it died"])
     done = change("upgrade", version=NEW)
     assert (done.state, done.code) == ("failed", "member_exited")
-    assert runs() == (OLD, {OLD})
-    is_well(3)
+    assert current_versions() == (OLD, {OLD})
+    assert_healthy(3)
 
 
 def test_a_downgrade_that_fails_leaves_the_newer_release(begin, change, world):
     begin(NEW)
     world.die_on_start("a-etcd3", ["it died"])
     assert change("downgrade", version=OLD).state == "failed"
-    assert runs() == (NEW, {NEW})
-    is_well(3)
+    assert current_versions() == (NEW, {NEW})
+    assert_healthy(3)
     assert change("upgrade", version=NEWEST).state == "succeeded"
 
 
-def test_nothing_goes_back_once_all_members_work_as_the_new_release(
-    begin, finish, monkeypatch
-):
+def test_no_rollback_once_the_cluster_version_has_changed(begin, finish, monkeypatch):
     """The last one serves, and only then does somebody cancel."""
     begin()
     wish = ChangeRequest(kind="upgrade", version=NEW)
-    operation = actions.change_members(ASKER, "a", wish)
+    operation = actions.change_members(ACTOR, "a", wish)
     judge = releases.CommitVersion.evaluate
 
     def cancelled_first(self, job, seen):
         row = Operation.objects.get(pk=operation.pk)
         if row.cancel_requested_at is None:
-            actions.cancel_operation(ASKER, operation.pk)
+            actions.cancel_operation(ACTOR, operation.pk)
             return releases._not_yet(releases.say("not yet"))
         return judge(self, job, seen)
 
@@ -110,17 +108,17 @@ def test_nothing_goes_back_once_all_members_work_as_the_new_release(
     watch.observe_cluster(Cluster.objects.get())
     assert done.state == "cancelled"
     assert "they cannot be rolled back" in done.advice
-    assert runs() == (NEW, {NEW})
-    is_well(3)
+    assert current_versions() == (NEW, {NEW})
+    assert_healthy(3)
 
 
-def test_an_image_that_one_cannot_get_changes_nothing(begin, change, world):
+def test_missing_image_changes_nothing(begin, change, world):
     begin()
     before = len(world.calls())
     done = change("upgrade", version="3.6.16")
     assert (done.state, done.code) == ("rejected", "image_not_found")
     assert created(world, before) == []
-    assert runs() == (OLD, {OLD})
+    assert current_versions() == (OLD, {OLD})
 
 
 @pytest.mark.parametrize(
@@ -139,28 +137,28 @@ def test_an_image_that_one_cannot_get_changes_nothing(begin, change, world):
         (OLD, f"downgrade {NEW}", "version_newer", "upgrade"),
     ],
 )
-def test_what_is_refused(begin, now, asked, code, words):
+def test_invalid_version_changes_are_rejected(begin, now, asked, code, words):
     kind, goal = asked.split()
     begin(now)
-    assert refused(kind, version=goal) == [code]
+    assert get_rejection_codes(kind, version=goal) == [code]
     found = queries.member_change("a", ChangeRequest(kind=kind, version=goal))
     assert words in str(found.problems[0].text)
 
 
-def test_whoever_is_down_must_serve_first(begin, change):
+def test_upgrade_is_rejected_while_a_member_is_down(begin, change):
     begin()
     change("stop", "etcd2")
-    assert refused("upgrade", version=NEW) == ["other_member_down"]
+    assert get_rejection_codes("upgrade", version=NEW) == ["other_member_down"]
 
 
-def test_a_cluster_of_one_is_told_that_nobody_serves_meanwhile(begin, change):
+def test_single_member_upgrade_warns_of_downtime(begin, change):
     begin(size=1)
-    assert refused("upgrade", version=NEW) == ["breaks_quorum"]
+    assert get_rejection_codes("upgrade", version=NEW) == ["breaks_quorum"]
     done = change("upgrade", version=NEW, accept=["breaks_quorum"], confirm="a")
     assert done.state == "succeeded"
-    assert runs() == (NEW, {NEW})
+    assert current_versions() == (NEW, {NEW})
 
 
-def test_an_option_that_the_release_does_not_know_is_named(begin, change):
+def test_option_unknown_to_the_target_version_is_rejected(begin, change):
     begin(NEW, options={"max_learners": 2})
-    assert refused("downgrade", version=OLD) == ["option_invalid"]
+    assert get_rejection_codes("downgrade", version=OLD) == ["option_invalid"]

@@ -4,8 +4,8 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.drivers.conftest import of_processes
-from tests.drivers.place import Site, cluster_of
+from tests.drivers.conftest import process_host
+from tests.drivers.place import Site, build_cluster_spec
 
 
 @pytest.fixture
@@ -13,8 +13,8 @@ def site_with(tmp_path):
     with ExitStack() as stack:
 
         def make(line, size):
-            place = of_processes(tmp_path, line)
-            site = Site(place, cluster_of(place, size), place.open())
+            place = process_host(tmp_path, line)
+            site = Site(place, build_cluster_spec(place, size), place.open())
             stack.callback(site.clear)
             return site
 

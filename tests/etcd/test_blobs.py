@@ -9,7 +9,7 @@ from clusters.etcd.compat import etcdrpc
 
 @pytest.mark.parametrize("blob", [b"", b"x", bytes(range(256)) * 128])
 @pytest.mark.parametrize("remaining", [0, 1, 300 * 10**6])
-def test_the_data_is_that_of_the_stub(blob, remaining):
+def test_blob_matches_the_stubs(blob, remaining):
     header = etcdrpc.ResponseHeader(cluster_id=2**63, revision=5)
     said = etcdrpc.SnapshotResponse(
         header=header, remaining_bytes=remaining, blob=blob
@@ -19,6 +19,6 @@ def test_the_data_is_that_of_the_stub(blob, remaining):
 
 
 @pytest.mark.parametrize("message", [b"\x1a\x05abc", b"\x1a", b"\x1d1234", b"\xff\xff"])
-def test_what_is_none_is_refused(message):
+def test_malformed_message_is_rejected(message):
     with pytest.raises(BackendError):
         extract_blob(message)

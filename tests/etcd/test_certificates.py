@@ -46,7 +46,7 @@ def greet(context, connection):
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "other.example"])
-def test_a_certificate_is_taken_with_a_name_that_stands_in_it(tmp_path, host):
+def test_certificate_is_fetched_with_one_of_its_names(tmp_path, host):
     made = make_certificates(tmp_path, host)
     with server(made) as port:
         text, name = fetch_server_identity("127.0.0.1", port, 60.0)
@@ -54,20 +54,20 @@ def test_a_certificate_is_taken_with_a_name_that_stands_in_it(tmp_path, host):
     assert name == host
 
 
-def test_what_speaks_no_tls_is_an_error_of_the_system():
+def test_non_tls_server_raises_os_error():
     with socket.create_server(("127.0.0.1", free_port())) as listener:
         port = listener.getsockname()[1]
         with pytest.raises(OSError, match="timed out"):
             fetch_server_identity("127.0.0.1", port, 0.2)
 
 
-def test_the_roots_are_those_that_the_machine_names(tmp_path, monkeypatch):
+def test_roots_come_from_ssl_cert_file(tmp_path, monkeypatch):
     bundle = tmp_path / "roots.pem"
     bundle.write_text("the machine's own")
     monkeypatch.setenv("SSL_CERT_FILE", str(bundle))
     assert system_roots() == "the machine's own"
 
 
-def test_without_a_name_the_usual_places_are_read(monkeypatch):
+def test_missing_cert_file_falls_back_to_default_paths(monkeypatch):
     monkeypatch.setenv("SSL_CERT_FILE", "/nowhere/roots.pem")
     assert system_roots() == "" or "BEGIN CERTIFICATE" in system_roots()

@@ -29,7 +29,7 @@ from tests.ports import free_port
 
 REPO = Path(__file__).resolve().parents[2]
 MIB = 1024**2
-PATIENCE = 60.0
+TIMEOUT = 60.0
 
 
 def kill(site, member):
@@ -44,12 +44,12 @@ def pid_of(site, member):
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
-def test_a_healthy_member_tells_everything_within_milliseconds(site_with, line):
+def test_healthy_member_reports_everything_quickly(site_with, line):
     site = site_with(line, 1)
     site.build()
     member = site.spec.members[0]
     endpoint = site.spec.endpoint(member)
-    report = probe(endpoint, PATIENCE)
+    report = probe(endpoint, TIMEOUT)
     assert report.serves
     assert report.error == ""
     assert report.version == site.spec.version
@@ -66,23 +66,23 @@ def test_a_healthy_member_tells_everything_within_milliseconds(site_with, line):
     assert (listed.id, listed.name) == (report.member_id, member.name)
     assert listed.peer_urls == (site.spec.peer_url(member),)
     assert listed.client_urls == (site.spec.client_url(member),)
-    assert median(seconds(endpoint) for _ in range(20)) < 0.05
+    assert median(probe_seconds(endpoint) for _ in range(20)) < 0.05
 
 
-def seconds(endpoint):
+def probe_seconds(endpoint):
     before = monotonic()
-    assert probe(endpoint, PATIENCE).serves
+    assert probe(endpoint, TIMEOUT).serves
     return monotonic() - before
 
 
-def test_a_port_where_nobody_listens_is_told_at_once():
+def test_closed_port_is_reported_immediately():
     before = monotonic()
-    report = probe(f"127.0.0.1:{free_port()}", PATIENCE)
+    report = probe(f"127.0.0.1:{free_port()}", TIMEOUT)
     assert monotonic() - before < 1.0
     assert (report.reachable, report.error) == (False, "connection refused")
 
 
-def test_a_port_that_accepts_and_says_nothing_costs_the_deadline_and_no_more():
+def test_unresponsive_port_times_out_at_the_deadline():
     with socket.create_server(("127.0.0.1", free_port())) as server:
         before = monotonic()
         report = probe(f"127.0.0.1:{server.getsockname()[1]}", 0.4)
@@ -90,7 +90,7 @@ def test_a_port_that_accepts_and_says_nothing_costs_the_deadline_and_no_more():
     assert (report.reachable, report.error) == (False, "deadline exceeded")
 
 
-def test_a_port_that_takes_no_connection_is_not_said_to_give_no_answer():
+def test_dropped_connection_is_reported_as_unavailable():
     """As behind a firewall that drops what comes for a port that nobody publishes."""
     with socket.create_server(("127.0.0.1", free_port()), backlog=0) as server:
         address = server.getsockname()
@@ -102,7 +102,7 @@ def test_a_port_that_takes_no_connection_is_not_said_to_give_no_answer():
 @pytest.mark.parametrize(
     "endpoint", ["", "here", ":23791", "127.0.0.1:", "127.0.0.1:x"]
 )
-def test_what_is_no_address_is_told_and_nothing_is_raised(endpoint):
+def test_invalid_endpoint_is_reported_without_raising(endpoint):
     report = probe(endpoint, 0.5)
     assert (report.endpoint, report.reachable) == (endpoint, False)
     assert report.error == "this is not HOST:PORT"
@@ -123,7 +123,7 @@ def test_another_program_at_the_port_is_not_a_member():
     assert report.error
 
 
-def test_a_member_that_still_bootstraps_is_answered_for_when_it_begins_to_serve(
+def test_probe_waits_for_a_bootstrapping_member(
     site_with,
 ):
     site = site_with("3.7", 3)
@@ -141,7 +141,7 @@ def test_a_member_that_still_bootstraps_is_answered_for_when_it_begins_to_serve(
     assert (report.reachable, report.error) == (False, "deadline exceeded")
     later = threading.Timer(0.3, lambda: [site.start(member) for member in others])
     later.start()
-    report = probe(site.spec.endpoint(first), PATIENCE)
+    report = probe(site.spec.endpoint(first), TIMEOUT)
     later.join()
     assert report.reachable
 
@@ -161,16 +161,16 @@ def test_without_a_quorum_a_member_is_reachable_and_does_not_serve(site_with):
     assert sorted(m.name for m in report.members) == ["etcd1", "etcd2", "etcd3"]
 
 
-def test_a_member_that_is_behind_tells_the_revision_that_the_cluster_has(site_with):
+def test_lagging_member_reports_the_cluster_revision(site_with):
     site = site_with("3.7", 3)
     site.build()
-    reports = {m.name: probe(site.spec.endpoint(m), PATIENCE) for m in site.spec.peers}
+    reports = {m.name: probe(site.spec.endpoint(m), TIMEOUT) for m in site.spec.peers}
     leader, other, *_ = sorted(
         site.spec.peers,
         key=lambda m: reports[m.name].member_id != reports[m.name].leader_id,
     )
     freeze(pid_of(site, other))
-    with open_client("127.0.0.1", leader.client_port, PATIENCE) as client:
+    with open_client("127.0.0.1", leader.client_port, TIMEOUT) as client:
         for _ in range(200):
             client.kvstub.Put(etcdrpc.PutRequest(key=b"k", value=b"x"))
     os.kill(pid_of(site, other), signal.SIGCONT)
@@ -178,7 +178,7 @@ def test_a_member_that_is_behind_tells_the_revision_that_the_cluster_has(site_wi
     assert report.revision == 201
 
 
-def test_a_frozen_member_costs_the_deadline_and_no_more(site_with):
+def test_frozen_member_times_out_at_the_deadline(site_with):
     site = site_with("3.5", 1)
     site.build()
     member = site.spec.members[0]
@@ -191,7 +191,7 @@ def test_a_frozen_member_costs_the_deadline_and_no_more(site_with):
     until(lambda: probe(site.spec.endpoint(member), 5.0), lambda r: r.serves)
 
 
-def test_a_learner_is_reachable_and_shows_as_what_it_is(site_with):
+def test_learner_is_reachable_and_reported_as_a_learner(site_with):
     site = site_with("3.6", 2)
     spec, (voter, learner) = site.spec, site.spec.members
     peers = f"--initial-cluster={voter.name}={spec.peer_url(voter)}"
@@ -200,7 +200,7 @@ def test_a_learner_is_reachable_and_shows_as_what_it_is(site_with):
     site.start(voter)
     until(lambda: probe(spec.endpoint(voter), 1.0), lambda report: report.serves)
     host, _, port = spec.endpoint(voter).rpartition(":")
-    with open_client(host, int(port), PATIENCE) as client:
+    with open_client(host, int(port), TIMEOUT) as client:
         client.clusterstub.MemberAdd(
             etcdrpc.MemberAddRequest(peerURLs=[spec.peer_url(learner)], isLearner=True)
         )
@@ -222,7 +222,7 @@ def test_a_learner_is_reachable_and_shows_as_what_it_is(site_with):
     assert voter.role is Role.VOTER
 
 
-def refusal_of(call, request):
+def rpc_error_of(call, request):
     try:
         call(request)
     except grpc.RpcError as error:
@@ -237,10 +237,10 @@ def test_a_full_database_shows_its_alarm(site_with):
     site.make(member, flags=flags)
     site.start(member)
     site.await_service(member)
-    with open_client("127.0.0.1", member.client_port, PATIENCE) as client:
+    with open_client("127.0.0.1", member.client_port, TIMEOUT) as client:
         request = etcdrpc.PutRequest(key=b"k", value=b"x" * (MIB // 2))
         until(
-            lambda: refusal_of(client.kvstub.Put, request),
+            lambda: rpc_error_of(client.kvstub.Put, request),
             lambda words: "database space exceeded" in words,
         )
     report = until(
@@ -250,12 +250,12 @@ def test_a_full_database_shows_its_alarm(site_with):
 
 
 def alarms_after(client, request):
-    refusal_of(client.kvstub.Put, request)
+    rpc_error_of(client.kvstub.Put, request)
     return len(client.maintenancestub.Alarm(etcdrpc.AlarmRequest()).alarms)
 
 
-def turn_login_on(member):
-    with open_client("127.0.0.1", member.client_port, PATIENCE) as client:
+def enable_auth(member):
+    with open_client("127.0.0.1", member.client_port, TIMEOUT) as client:
         auth = etcdrpc.AuthStub(client.channel)
         auth.UserAdd(etcdrpc.AuthUserAddRequest(name="root", password="x"))
         auth.RoleAdd(etcdrpc.AuthRoleAddRequest(name="root"))
@@ -265,25 +265,25 @@ def turn_login_on(member):
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
-def test_a_member_that_wants_a_login_tells_how_it_is_all_the_same(site_with, line):
+def test_member_with_auth_reports_status_without_credentials(site_with, line):
     site = site_with(line, 1)
     member = site.spec.members[0]
     site.build()
     endpoint = site.spec.endpoint(member)
-    before = probe(endpoint, PATIENCE)
+    before = probe(endpoint, TIMEOUT)
     assert (before.serves, before.wants_login) == (True, False)
-    turn_login_on(member)
-    report = probe(endpoint, PATIENCE)
+    enable_auth(member)
+    report = probe(endpoint, TIMEOUT)
     assert report.wants_login
     assert (report.serves, report.error, report.alarms) == (True, "", ())
     assert report.member_id == report.leader_id == before.member_id
     assert report.version == site.spec.version
     assert report.db_size >= before.db_size > 0
-    cluster, members = query_peer_port(site.spec.peer_endpoint(member), PATIENCE)
+    cluster, members = query_peer_port(site.spec.peer_endpoint(member), TIMEOUT)
     assert (cluster, members) == (before.cluster_id, before.members)
 
 
-def test_members_that_want_a_login_still_serve_when_several_are_full(site_with):
+def test_members_with_auth_serve_despite_several_alarms(site_with):
     site = site_with("3.5.1", 3)
     members = site.spec.members
     for member in members:
@@ -296,11 +296,11 @@ def test_members_that_want_a_login_still_serve_when_several_are_full(site_with):
     # More than fits anywhere: the size of each database depends on when it was written.
     request = etcdrpc.PutRequest(key=b"k", value=b"x" * MIB)
     for number, member in enumerate(members, 1):  # each raises one of its own
-        with open_client("127.0.0.1", member.client_port, PATIENCE) as client:
+        with open_client("127.0.0.1", member.client_port, TIMEOUT) as client:
             until(partial(alarms_after, client, request), partial(le, number))
-    turn_login_on(members[0])
+    enable_auth(members[0])
     report = until(
-        lambda: probe(site.spec.endpoint(members[0]), PATIENCE),
+        lambda: probe(site.spec.endpoint(members[0]), TIMEOUT),
         lambda said: said.wants_login,
     )
     assert (report.serves, report.alarms) == (True, ("NOSPACE",))
@@ -316,11 +316,11 @@ def test_members_that_want_a_login_still_serve_when_several_are_full(site_with):
         ("etcdserver: no leader", (), ()),
     ],
 )
-def test_alarms_are_read_as_each_line_of_etcd_writes_them(said, alarms, corrupt):
+def test_alarms_are_parsed_in_each_versions_format(said, alarms, corrupt):
     assert parse_alarms([said, said]) == (alarms, corrupt)
 
 
-def test_who_speaks_tls_at_the_port_is_named(tmp_path):
+def test_tls_listener_is_identified(tmp_path):
     made = make_certificates(tmp_path, "127.0.0.1")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(made.cert("server"), made.key("server"))
@@ -336,7 +336,7 @@ def test_who_speaks_tls_at_the_port_is_named(tmp_path):
     assert (report.reachable, report.port_holder) == (False, "tls")
 
 
-def test_an_answer_that_drips_costs_its_time_and_no_more():
+def test_slow_response_does_not_extend_the_timeout():
     with socket.create_server(("127.0.0.1", free_port())) as server:
 
         def drip():
@@ -353,7 +353,7 @@ def test_an_answer_that_drips_costs_its_time_and_no_more():
         assert monotonic() - before < 2.0
 
 
-def test_a_proxy_in_the_environment_is_not_asked(site_with, monkeypatch):
+def test_proxy_variables_are_ignored(site_with, monkeypatch):
     site = site_with("3.5", 1)
     site.build()
     nobody = f"http://127.0.0.1:{free_port()}"
@@ -361,7 +361,7 @@ def test_a_proxy_in_the_environment_is_not_asked(site_with, monkeypatch):
         monkeypatch.setenv(name, nobody)
     monkeypatch.delenv("no_proxy", raising=False)
     monkeypatch.delenv("NO_PROXY", raising=False)
-    assert probe(site.spec.endpoint(site.spec.members[0]), PATIENCE).serves
+    assert probe(site.spec.endpoint(site.spec.members[0]), TIMEOUT).serves
 
 
 def test_twenty_threads_probe_at_once(site_with):
@@ -370,7 +370,7 @@ def test_twenty_threads_probe_at_once(site_with):
     endpoint = site.spec.endpoint(site.spec.members[0])
     found = []
     threads = [
-        threading.Thread(target=lambda: found.append(probe(endpoint, PATIENCE).serves))
+        threading.Thread(target=lambda: found.append(probe(endpoint, TIMEOUT).serves))
         for _ in range(20)
     ]
     for thread in threads:
@@ -380,7 +380,7 @@ def test_twenty_threads_probe_at_once(site_with):
     assert found == [True] * 20
 
 
-def test_a_worker_that_forks_speaks_no_grpc_itself_and_its_children_do(site_with):
+def test_grpc_is_loaded_only_in_forked_children(site_with):
     """A process that has used gRPC may hang in a fork of it."""
     site = site_with("3.7", 1)
     site.build()
@@ -395,7 +395,7 @@ assert "grpc" not in sys.modules
 for _ in range(5):
     child = os.fork()
     if child == 0:
-        os._exit(0 if probe({endpoint!r}, {PATIENCE}).serves else 1)
+        os._exit(0 if probe({endpoint!r}, {TIMEOUT}).serves else 1)
     assert os.waitpid(child, 0)[1] == 0
 """
     done = subprocess.run(

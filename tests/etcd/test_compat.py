@@ -22,7 +22,7 @@ def test_etcd3_is_imported_without_any_warning():
     assert (done.returncode, done.stderr) == (0, "")
 
 
-def test_the_client_speaks_with_stubs_that_know_learners():
+def test_client_uses_stubs_that_support_learners():
     done = run(
         "from clusters.etcd.compat import etcd3, etcdrpc\n"
         "assert etcd3.etcdrpc is etcdrpc\n"
@@ -32,7 +32,7 @@ def test_the_client_speaks_with_stubs_that_know_learners():
     assert done.returncode == 0, done.stderr
 
 
-def test_the_wire_costs_a_web_process_nothing_before_the_first_probe():
+def test_grpc_is_not_imported_before_the_first_probe():
     done = run(
         "import sys\n"
         "import clusters.etcd.client, clusters.drivers.process\n"

@@ -18,7 +18,7 @@ from clusters.etcd.maintenance import EtcdMaintenance
 from clusters.etcd.membership import EtcdMembership
 from clusters.etcd.snapshots import EtcdSnapshots, accepts_writes
 from tests.drivers.place import until
-from tests.etcd.test_client import PATIENCE, turn_login_on
+from tests.etcd.test_client import TIMEOUT, enable_auth
 from tests.etcd.test_snapshots import put
 
 pytestmark = pytest.mark.sampled(rows=())
@@ -33,22 +33,22 @@ def _no_token_is_known():
     entrance._tokens.clear()
 
 
-def locked(site):
+def start_with_auth(site):
     """The endpoint of the first member, whose cluster wants a login by now."""
     site.build()
     member = site.spec.members[0]
     endpoint = site.spec.endpoint(member)
     put(endpoint, "key", "value")
-    turn_login_on(member)
+    enable_auth(member)
     return endpoint
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_whatever_the_panel_asks_is_answered(site_with, line):
+def test_all_calls_work_with_credentials(site_with, line):
     site = site_with(line, 1)
-    endpoint = locked(site)
+    endpoint = start_with_auth(site)
 
-    said = probe(endpoint, PATIENCE, ROOT)
+    said = probe(endpoint, TIMEOUT, ROOT)
     assert (said.serves, said.wants_login, said.is_authenticated) == (True, True, True)
     assert said.cluster_id
     assert [member.name for member in said.members] == ["etcd1"]
@@ -77,9 +77,9 @@ def test_whatever_the_panel_asks_is_answered(site_with, line):
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_wrong_password_is_named_and_makes_no_member_ill(site_with, line):
-    endpoint = locked(site_with(line, 1))
-    said = probe(endpoint, PATIENCE, WRONG)
+def test_wrong_password_is_reported_and_member_stays_healthy(site_with, line):
+    endpoint = start_with_auth(site_with(line, 1))
+    said = probe(endpoint, TIMEOUT, WRONG)
     assert (said.serves, said.wants_login, said.is_authenticated) == (True, True, False)
     assert said.is_login_refused
     for ask in (
@@ -98,36 +98,36 @@ def test_a_wrong_password_is_named_and_makes_no_member_ill(site_with, line):
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
-def test_only_a_login_that_may_do_everything_is_taken(site_with, line):
+def test_only_credentials_with_full_rights_are_accepted(site_with, line):
     site = site_with(line, 1)
     site.build()
     endpoint = site.spec.endpoint(site.spec.members[0])
-    assert refusal_of(endpoint, ROOT) == "login_not_wanted"
+    assert auth_error_code(endpoint, ROOT) == "login_not_wanted"
     member = site.spec.members[0]
-    with open_client("127.0.0.1", member.client_port, PATIENCE) as client:
+    with open_client("127.0.0.1", member.client_port, TIMEOUT) as client:
         auth = etcdrpc.AuthStub(client.channel)
         auth.UserAdd(etcdrpc.AuthUserAddRequest(name="reader", password="x"))
-    turn_login_on(member)
-    try_login(endpoint, ROOT, PATIENCE)
-    assert refusal_of(endpoint, WRONG) == "login_refused"
-    assert refusal_of(endpoint, replace(ROOT, user="nobody")) == "login_refused"
-    assert refusal_of(endpoint, replace(ROOT, user="reader")) == "login_too_weak"
+    enable_auth(member)
+    try_login(endpoint, ROOT, TIMEOUT)
+    assert auth_error_code(endpoint, WRONG) == "login_refused"
+    assert auth_error_code(endpoint, replace(ROOT, user="nobody")) == "login_refused"
+    assert auth_error_code(endpoint, replace(ROOT, user="reader")) == "login_too_weak"
     site.remove(member)
-    assert refusal_of(endpoint, ROOT) == "member_down"
+    assert auth_error_code(endpoint, ROOT) == "member_down"
 
 
-def refusal_of(endpoint, login):
+def auth_error_code(endpoint, login):
     with pytest.raises(BackendError) as refusal:
         try_login(endpoint, login, 5.0)
     return refusal.value.code
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
-def test_one_login_serves_many_clients_until_it_is_forgotten(site_with, line):
-    endpoint = locked(site_with(line, 1))
-    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
+def test_auth_token_is_cached_and_renewed_when_invalid(site_with, line):
+    endpoint = start_with_auth(site_with(line, 1))
+    assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
     ((key, token),) = entrance._tokens.items()
-    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
+    assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
     assert entrance._tokens == {key: token}
     entrance._tokens[key] = "nobody.1"
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
@@ -135,10 +135,10 @@ def test_one_login_serves_many_clients_until_it_is_forgotten(site_with, line):
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
-def test_a_token_from_before_a_restore_costs_no_answer(site_with, line, monkeypatch):
+def test_token_from_before_a_restore_is_replaced(site_with, line, monkeypatch):
     """etcd waits for the entry of its log that gave the token, which never comes."""
-    endpoint = locked(site_with(line, 1))
-    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
+    endpoint = start_with_auth(site_with(line, 1))
+    assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
     ((key, token),) = entrance._tokens.items()
     entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
     said = probe(endpoint, 4.0, ROOT)
@@ -152,10 +152,10 @@ def test_a_token_from_before_a_restore_costs_no_answer(site_with, line, monkeypa
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
-def test_without_a_quorum_only_an_earlier_login_counts(site_with, line):
+def test_without_quorum_only_a_cached_token_works(site_with, line):
     site = site_with(line, 3)
-    endpoint = locked(site)
-    assert probe(endpoint, PATIENCE, ROOT).is_authenticated
+    endpoint = start_with_auth(site)
+    assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
     for member in site.spec.members[1:]:
         site.remove(member)
     said = without_leader(endpoint)

@@ -13,7 +13,7 @@ def listening(port=0):
     return socket.create_server(("127.0.0.1", port or free_port()))
 
 
-def begin_to_answer(server, after=0.0):
+def start_responder(server, after=0.0):
     """Whoever asks is answered, also who was given up before and asks again."""
 
     def answer():
@@ -37,21 +37,21 @@ def address(server):
 
 def test_a_member_that_serves_its_peers_answers_at_once():
     with listening() as server:
-        begin_to_answer(server)
+        start_responder(server)
         began = time.monotonic()
         assert await_peer_answer(address(server), 60)
         assert time.monotonic() - began < 5
         server.shutdown(socket.SHUT_RDWR)
 
 
-def test_one_that_only_holds_its_port_is_waited_for_and_its_first_answer_counts():
+def test_late_response_is_awaited():
     with listening() as server:
-        begin_to_answer(server, after=0.2)
+        start_responder(server, after=0.2)
         assert await_peer_answer(address(server), 60)
         server.shutdown(socket.SHUT_RDWR)
 
 
-def test_one_that_never_answers_is_given_up_in_time():
+def test_unresponsive_peer_times_out():
     with listening() as server:
         began = time.monotonic()
         assert not await_peer_answer(address(server), 0.4)
@@ -66,7 +66,7 @@ def test_a_port_that_is_bound_later_is_found():
     def open_later():
         threading.Event().wait(0.2)
         opened.append(listening(port))
-        begin_to_answer(opened[0])
+        start_responder(opened[0])
 
     thread = threading.Thread(target=open_later, daemon=True)
     thread.start()
@@ -76,14 +76,14 @@ def test_a_port_that_is_bound_later_is_found():
     opened[0].close()
 
 
-def test_whoever_hangs_up_without_a_word_is_asked_again():
+def test_closed_connection_is_retried():
     """As the proxy of an engine does for a container that does not listen yet."""
     with listening() as server:
 
         def hang_up_first():
             wire, _ = server.accept()
             wire.close()
-            begin_to_answer(server)
+            start_responder(server)
 
         threading.Thread(target=hang_up_first, daemon=True).start()
         assert await_peer_answer(address(server), 60)

@@ -9,7 +9,7 @@ import pytest
 
 from clusters.etcd.client import probe
 from clusters.etcd.peers import probe_proxy
-from tests.meeting.hand import hand_started
+from tests.meeting.hand import started_manual_cluster
 from tests.meeting.program import await_true
 from tests.meeting.stores import v2_store
 from tests.ports import free_port
@@ -23,53 +23,58 @@ def formed(request):
     with v2_store() as store:
         url = store.discovery_url(store.new_token(3))
         meet = (f"--discovery={url}", "--discovery-fallback=exit", "--enable-v2")
-        with hand_started(request.param, *meet) as hand:
+        with started_manual_cluster(request.param, *meet) as hand:
             yield hand, store, url
 
 
 def start_proxy(hand, url, *flags):
     proxy = hand.start("extra", f"--discovery={url}", "--proxy=on", *flags)
-    proxy.program.await_answer(lambda: probe_proxy(at(proxy), 2))
+    proxy.program.await_answer(lambda: probe_proxy(endpoint_of(proxy), 2))
     return proxy
 
 
-def at(member):
+def endpoint_of(member):
     return member.client_url.removeprefix("http://")
 
 
-def ask(member, path, method="GET", body=None):
+def request_json(member, path, method="GET", body=None):
     asked = urllib.request.Request(member.client_url + path, body, method=method)
     with urllib.request.urlopen(asked, timeout=5) as answer:
         return json.load(answer)
 
 
-def answered(member, path, *how):
+def request_json_with_retries(member, path, *how):
     """The same, asked again while members elect a leader or fall behind."""
 
     def said():
         with suppress(OSError):
-            return ask(member, path, *how)
+            return request_json(member, path, *how)
 
     return await_true(said)
 
 
-def test_a_proxy_says_that_it_is_one_and_a_member_that_it_is_none(formed):
+def test_probe_distinguishes_proxies_from_members(formed):
     hand, _, url = formed
     first = hand.members[0]
     proxy = start_proxy(hand, url)
-    assert probe_proxy(at(proxy), 60) is True
-    assert probe_proxy(at(first), 60) is False
-    assert probe(at(proxy), 1).reachable is False  # it speaks no gRPC
-    assert answered(proxy, "/health")["health"] == "true"  # a member's, passed on
+    assert probe_proxy(endpoint_of(proxy), 60) is True
+    assert probe_proxy(endpoint_of(first), 60) is False
+    assert probe(endpoint_of(proxy), 1).reachable is False  # it speaks no gRPC
+    assert (
+        request_json_with_retries(proxy, "/health")["health"] == "true"
+    )  # a member's, passed on
 
 
-def test_a_proxy_passes_reads_and_writes_on_and_keeps_no_member_folder(formed):
+def test_proxy_forwards_requests_and_has_no_member_folder(formed):
     hand, store, url = formed
     proxy = start_proxy(hand, url)
-    answered(proxy, "/v2/keys/greeting", "PUT", b"value=hello")
-    agreed = answered(hand.members[1], "/v2/keys/greeting?quorum=true")
+    request_json_with_retries(proxy, "/v2/keys/greeting", "PUT", b"value=hello")
+    agreed = request_json_with_retries(hand.members[1], "/v2/keys/greeting?quorum=true")
     assert agreed["node"]["value"] == "hello"
-    assert answered(proxy, "/v2/keys/greeting")["node"]["value"] == "hello"
+    assert (
+        request_json_with_retries(proxy, "/v2/keys/greeting")["node"]["value"]
+        == "hello"
+    )
     made = sorted(path.name for path in (hand.folder / "extra").iterdir())
     assert made == ["proxy"]
     names = store.registrations(url.rpartition("/")[2]).values()
@@ -83,23 +88,23 @@ def test_a_proxy_starts_again_when_the_store_is_gone(formed):
     store.kill()
     for end in (proxy.program.stop, proxy.program.kill):
         end()
-        assert probe_proxy(at(proxy), 1) is None
+        assert probe_proxy(endpoint_of(proxy), 1) is None
         proxy.program.start()
-        proxy.program.await_answer(lambda: probe_proxy(at(proxy), 2))
-    assert answered(proxy, "/health")["health"] == "true"
+        proxy.program.await_answer(lambda: probe_proxy(endpoint_of(proxy), 2))
+    assert request_json_with_retries(proxy, "/health")["health"] == "true"
 
 
-def test_a_proxy_without_its_members_is_still_one(formed):
+def test_proxy_is_detected_while_its_members_are_down(formed):
     hand, _, url = formed
     proxy = start_proxy(hand, url)
     for member in hand.members:
         if member is not proxy:
             member.program.kill()
-    assert probe_proxy(at(proxy), 60) is True
+    assert probe_proxy(endpoint_of(proxy), 60) is True
 
     def fails():
         try:
-            ask(proxy, "/health")
+            request_json(proxy, "/health")
         except urllib.error.HTTPError as refusal:
             with refusal:
                 return refusal.code in {502, 503}
@@ -112,9 +117,9 @@ def test_a_proxy_that_waits_for_its_store_answers_nothing(formed):
     store.kill()
     proxy = hand.start("extra", f"--discovery={url}", "--proxy=on")
     proxy.program.await_answer(lambda: "retry connecting" in proxy.program.output)
-    assert probe_proxy(at(proxy), 0.5) is None
+    assert probe_proxy(endpoint_of(proxy), 0.5) is None
 
 
-def test_what_is_neither_is_not_taken_for_one():
+def test_closed_port_and_invalid_address_return_none():
     assert probe_proxy(f"127.0.0.1:{free_port()}", 0.5) is None
     assert probe_proxy("127.0.0.1:none", 0.5) is None

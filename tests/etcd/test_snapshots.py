@@ -20,10 +20,10 @@ from tests.etcd.test_client import pid_of
 from tests.manifests import manifest
 
 MIB = 1024**2
-MOST_MIB = 64
+MAX_MIB = 64
 
 
-def one(site):
+def start_seeded_member(site):
     """The endpoint of a member that serves, with a few keys in it."""
     site.build()
     endpoint = site.spec.endpoint(site.spec.members[0])
@@ -50,8 +50,8 @@ def etcdutl(*words):
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
-def test_what_is_kept_restores_with_the_same_hash(site_with, line, tmp_path):
-    endpoint = one(site_with(line, 1))
+def test_saved_snapshot_restores_with_the_same_hash(site_with, line, tmp_path):
+    endpoint = start_seeded_member(site_with(line, 1))
     calls, folder = EtcdSnapshots(endpoint), SnapshotFolder(tmp_path / "kept")
     hashed = calls.hashed(6)
     assert calls.keys(6) == 5
@@ -66,9 +66,9 @@ def test_what_is_kept_restores_with_the_same_hash(site_with, line, tmp_path):
     assert (status["revision"], status["totalSize"] > 0) == (6, True)
 
 
-def test_a_member_that_falls_silent_is_not_waited_for(site_with, tmp_path):
+def test_stalled_member_times_out(site_with, tmp_path):
     site = site_with("3.7", 1)
-    endpoint = one(site)
+    endpoint = start_seeded_member(site)
     for number in range(40):  # more than gRPC takes ahead
         put(endpoint, f"large-{number}", "x" * MIB)
     folder = SnapshotFolder(tmp_path / "kept")
@@ -89,9 +89,9 @@ def test_a_member_that_falls_silent_is_not_waited_for(site_with, tmp_path):
     assert not list((tmp_path / "kept").rglob("*.*"))
 
 
-def test_a_member_that_ends_in_the_middle_leaves_nothing(site_with, tmp_path):
+def test_member_killed_midway_leaves_no_files(site_with, tmp_path):
     site = site_with("3.7", 1)
-    endpoint = one(site)
+    endpoint = start_seeded_member(site)
     for number in range(40):
         put(endpoint, f"large-{number}", "x" * MIB)
     pieces = EtcdSnapshots(endpoint).copy(lambda: False)
@@ -107,8 +107,8 @@ def test_a_member_that_ends_in_the_middle_leaves_nothing(site_with, tmp_path):
     assert not list((tmp_path / "kept").rglob("*.*"))
 
 
-def test_a_copy_that_nobody_wants_any_more_ends(site_with, tmp_path):
-    endpoint = one(site_with("3.7", 1))
+def test_canceled_snapshot_stops_and_leaves_no_files(site_with, tmp_path):
+    endpoint = start_seeded_member(site_with("3.7", 1))
     for number in range(40):
         put(endpoint, f"large-{number}", "x" * MIB)
     stopped = threading.Event()
@@ -127,23 +127,23 @@ def test_a_copy_that_nobody_wants_any_more_ends(site_with, tmp_path):
     assert not list((tmp_path / "kept").rglob("*.*"))
 
 
-def test_a_full_disk_is_told_and_leaves_nothing(site_with, tmp_path, monkeypatch):
-    endpoint = one(site_with("3.7", 1))
+def test_full_disk_is_reported_and_leaves_no_files(site_with, tmp_path, monkeypatch):
+    endpoint = start_seeded_member(site_with("3.7", 1))
     pieces = EtcdSnapshots(endpoint).copy(lambda: False)
-    monkeypatch.setattr("os.fsync", no_room)
+    monkeypatch.setattr("os.fsync", raise_disk_full)
     with pytest.raises(BackendError) as refusal:
         SnapshotFolder(tmp_path / "kept").save(manifest(), pieces, lambda: None)
     assert refusal.value.code == "disk_full"
     assert not list((tmp_path / "kept").rglob("*.*"))
 
 
-def no_room(_):
+def raise_disk_full(_):
     raise OSError(28, "No space left on device")
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
-def test_a_cluster_with_a_login_says_so(site_with, line):
-    endpoint = one(site_with(line, 1))
+def test_missing_credentials_are_reported(site_with, line):
+    endpoint = start_seeded_member(site_with(line, 1))
     tool = parts.etcd_dir(line) / "etcdctl"
     for words in ("user add root:secret", "user grant-role root root", "auth enable"):
         subprocess.run(
@@ -176,7 +176,7 @@ print(taken.size, (peak() - before) // 1024)
 
 
 def test_memory_stays_flat_whatever_the_size(site_with, tmp_path, record_property):
-    endpoint = one(site_with("3.7", 1))
+    endpoint = start_seeded_member(site_with("3.7", 1))
     for number in range(300):
         put(endpoint, f"large-{number}", "x" * MIB)
     done = subprocess.run(
@@ -190,12 +190,12 @@ def test_memory_stays_flat_whatever_the_size(site_with, tmp_path, record_propert
     size, more = map(int, done.stdout.split())
     record_property("MiB more", more)
     assert size > 300 * MIB
-    assert more <= MOST_MIB
+    assert more <= MAX_MIB
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.5.1", "3.7"])
 def test_an_idle_member_is_hashed_at_its_compacted_revision(site_with, line):
-    endpoint = one(site_with(line, 1))
+    endpoint = start_seeded_member(site_with(line, 1))
     host, _, port = endpoint.rpartition(":")
     client = open_client(host, int(port), 30.0)
     client.compact(6, physical=True)

@@ -16,7 +16,7 @@ from clusters.etcd.compat import etcdrpc, open_client
 from clusters.etcd.connection import EtcdConnection
 from clusters.etcd.maintenance import EtcdMaintenance
 from tests.drivers.place import until
-from tests.etcd.test_client import PATIENCE, turn_login_on
+from tests.etcd.test_client import TIMEOUT, enable_auth
 from tests.etcd.test_entrance import LINES, ROOT, WRONG
 from tests.etcd.test_snapshots import put
 
@@ -28,7 +28,7 @@ FORMER_MEMBER = 0xABC
 def activate(endpoint, kind, member_id):
     host, _, port = endpoint.rpartition(":")
     request = etcdrpc.AlarmRequest(action="ACTIVATE", memberID=member_id, alarm=kind)
-    with open_client(host, int(port), PATIENCE) as client:
+    with open_client(host, int(port), TIMEOUT) as client:
         client.maintenancestub.Alarm(request)
 
 
@@ -37,7 +37,7 @@ def verify(site, login=None):
 
     class Patient(EtcdConnection):
         def probe(self, member, _timeout):
-            return super().probe(member, PATIENCE)
+            return super().probe(member, TIMEOUT)
 
     credentials = Credentials(login=login)
     etcd = Patient(lambda name: replace(site.access(name), credentials=credentials))
@@ -66,7 +66,7 @@ def test_only_obsolete_alarms_are_disarmed(site_with, line):
     activate(endpoint, CORRUPT, 0)
 
     assert str(verify(site).message) == "the cluster accepted a test write"
-    assert probe(endpoint, PATIENCE).revision == before.revision
+    assert probe(endpoint, TIMEOUT).revision == before.revision
     put(endpoint, "key", "value")
 
     activate(endpoint, CORRUPT, before.member_id)
@@ -89,7 +89,7 @@ def test_missing_credentials_never_hide_an_alarm(site_with, line):
     site = site_with(line, 1)
     endpoint = site.build()["etcd1"].endpoint
     activate(endpoint, NOSPACE, FORMER_MEMBER)
-    turn_login_on(site.spec.members[0])
+    enable_auth(site.spec.members[0])
 
     for login in (WRONG, None):
         outcome = verify(site, login)

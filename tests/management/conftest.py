@@ -17,7 +17,7 @@ from clusters.models import DiscoveryToken, Operation
 from tests.engine.conftest import host, one_world, world  # noqa: F401 (fixtures)
 
 
-class Terminal(io.StringIO):
+class FakeTerminal(io.StringIO):
     """What a person looks at."""
 
     def isatty(self):
@@ -60,7 +60,7 @@ def create(manage, host):  # noqa: F811 (the fixture)
 
 
 @contextmanager
-def working(begin):
+def worker_thread(begin):
     """A worker in a thread: it begins when it may, and ends with the test."""
     stop = Event()
 
@@ -89,7 +89,7 @@ def worker(host, monkeypatch):  # noqa: F811 (the fixture)
     monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 60.0)
     begin = Event()
     begin.set()
-    with working(begin):
+    with worker_thread(begin):
         yield
 
 
@@ -103,5 +103,5 @@ def late_worker(host, monkeypatch):  # noqa: F811 (the fixture)
         return notice(silence, progress)
 
     monkeypatch.setattr(following.StallDetector, "notice", shown)
-    with working(begin):
+    with worker_thread(begin):
         yield

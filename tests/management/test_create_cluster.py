@@ -16,10 +16,10 @@ from clusters.management.asking import _language
 from clusters.management.requests import parse_cluster_request
 from clusters.models import Cluster, Host, Member, Operation
 from tests import builders
-from tests.management.conftest import Terminal
+from tests.management.conftest import FakeTerminal
 
 
-def test_it_asks_the_desk_and_says_which_operation(create):
+def test_command_prints_the_queued_operation(create):
     done = create()
     operation = Operation.objects.get()
     assert (done.code, done.err) == (0, "")
@@ -27,7 +27,7 @@ def test_it_asks_the_desk_and_says_which_operation(create):
     assert (operation.actor_name, operation.via) == ("(command)", "command")
 
 
-def test_for_programs_it_prints_the_operation_and_the_cluster(create):
+def test_json_output_has_the_operation_and_cluster(create):
     answer = create("--json").json()
     operation = Operation.objects.get()
     assert answer == {
@@ -72,12 +72,12 @@ def test_every_argument_reaches_the_definition(create):
 
 
 @pytest.mark.parametrize("written", ["010000", "10_000", "0x2710"])
-def test_a_number_may_be_written_in_many_ways(create, written):
+def test_numeric_options_accept_several_notations(create, written):
     assert create("--option", f"snapshot-count={written}").code == 0
     assert Cluster.objects.get().options == {"snapshot_count": 10_000}
 
 
-def test_every_argument_of_discovery_reaches_the_request():
+def test_every_discovery_argument_reaches_the_request():
     command = load_command_class("clusters", "create_cluster")
     words = (
         "a --extra-members 2 --store meet --discovery-url u --discovery-token t"
@@ -103,7 +103,7 @@ def test_every_argument_of_discovery_reaches_the_request():
     )
 
 
-def test_a_plan_says_where_members_meet_and_what_the_zone_must_hold(create):
+def test_dns_plan_shows_the_domain_and_zone_records(create):
     words = "--bootstrap dns_srv --domain etcd.example --dry-run"
     done = create(*words.split())
     assert (done.code, done.err) == (0, "")
@@ -111,13 +111,13 @@ def test_a_plan_says_where_members_meet_and_what_the_zone_must_hold(create):
     assert "_etcd-server._tcp.etcd.example." in done.out
 
 
-def test_what_is_wrong_with_discovery_stands_at_its_field(create):
+def test_discovery_error_names_its_field(create):
     done = create("--bootstrap", "discovery_v2", "--version", "3.5.36")
     assert done.code == 2
     assert done.err.startswith("discovery.store: There is no discovery store for v2")
 
 
-def test_hosts_are_taken_in_turn(create):
+def test_hosts_are_assigned_round_robin(create):
     Host.objects.create(name="other", kind="memory")
     create("--host", "other")
     hosts = Member.objects.values_list("host__name", flat=True)
@@ -134,7 +134,7 @@ def test_each_problem_is_a_line_and_nothing_is_written(create):
     assert not Cluster.objects.exists()
 
 
-def test_problems_for_programs_stand_at_their_fields(create):
+def test_json_errors_are_grouped_by_field(create):
     done = create("--size", "4", "--json")
     answer = done.json()
     assert (done.code, done.err, answer["code"]) == (2, "", "size_even")
@@ -146,7 +146,7 @@ def test_an_option_without_a_value_is_refused(create, option):
     assert create("--option", option).err.startswith("option: Write KEY=VALUE")
 
 
-def test_an_unknown_option_names_those_there_are(create):
+def test_unknown_option_lists_the_supported_ones(create):
     done = create("--option", "data-dir=/tmp")
     assert done.err.startswith("options.data_dir: data_dir is not a supported option")
     assert "heartbeat_interval" in done.err
@@ -166,10 +166,10 @@ def test_a_warning_says_how_to_accept_it(create):
         ("\n", 2, []),
     ],
 )
-def test_at_a_terminal_it_asks_once_about_all_warnings(
+def test_terminal_prompts_once_for_all_warnings(
     create, monkeypatch, typed, code, accepted
 ):
-    monkeypatch.setattr(sys, "stdin", Terminal(typed))
+    monkeypatch.setattr(sys, "stdin", FakeTerminal(typed))
     done = create("--size", "4", "--version", "3.5.1")
     assert done.code == code
     assert done.err.startswith("size: With 4 members, the quorum is 3 ")
@@ -178,17 +178,17 @@ def test_at_a_terminal_it_asks_once_about_all_warnings(
     assert list(Cluster.objects.values_list("accepted", flat=True)) == accepted
 
 
-def test_at_a_terminal_errors_and_programs_are_not_asked(create, monkeypatch):
-    monkeypatch.setattr(sys, "stdin", Terminal("y\ny\n"))
+def test_no_prompt_for_errors_or_json_output(create, monkeypatch):
+    monkeypatch.setattr(sys, "stdin", FakeTerminal("y\ny\n"))
     assert create("--size", "4", "--json").json()["code"] == "size_even"
     done = create("--size", "4", "--bind-address", "x")
     assert (done.code, done.out) == (2, "")
     assert "To accept it: --accept size_even" in done.err
 
 
-def test_manage_py_asks_nobody(host, monkeypatch, capsys):
+def test_manage_py_never_prompts(host, monkeypatch, capsys):
     """Scripts of an earlier version, started at a terminal, would wait for ever."""
-    monkeypatch.setattr(sys, "stdin", Terminal("y\n"))
+    monkeypatch.setattr(sys, "stdin", FakeTerminal("y\n"))
     command = load_command_class("clusters", "create_cluster")
     words = ["create_cluster", "a", "--host", "world", "--size", "4"]
 
@@ -199,7 +199,7 @@ def test_manage_py_asks_nobody(host, monkeypatch, capsys):
     assert "To accept it: --accept size_even" in capsys.readouterr().err
 
 
-def test_while_something_runs_it_says_what_and_how_far(create):
+def test_conflict_reports_the_running_operation(create):
     create()
     done = create()
     operation = Operation.objects.get()
@@ -223,12 +223,12 @@ def test_a_dry_run_prints_the_plan_and_writes_nothing(create):
     assert not Operation.objects.exists()
 
 
-def test_a_cluster_of_one_is_spoken_of_as_one(create):
+def test_single_member_plan_uses_the_singular(create):
     plan = create("--dry-run", "--size", "1", "--version", "3.7.4").out
     assert plan.startswith("a: 1 member of etcd 3.7.4, survives no failure\n")
 
 
-def test_a_dry_run_for_programs_has_the_whole_plan(create):
+def test_json_dry_run_has_the_whole_plan(create):
     plan = create("--dry-run", "--json").json()
     assert plan["name"] == plan["spec"]["name"] == "a"
     assert [member["name"] for member in plan["members"]] == ["etcd1", "etcd2", "etcd3"]
@@ -238,7 +238,7 @@ def test_a_dry_run_for_programs_has_the_whole_plan(create):
 # Waiting for the end
 
 
-def test_waiting_shows_each_line_and_ends_with_the_members(create, late_worker):
+def test_wait_prints_each_line_and_then_the_members(create, late_worker):
     done = create("--wait", "--token", "etcd-cluster")
     assert (done.code, done.err) == (0, "")
     assert done.out.startswith("[0/0] ")
@@ -252,9 +252,9 @@ def test_waiting_shows_each_line_and_ends_with_the_members(create, late_worker):
     assert table[4].startswith("etcdctl --endpoints=127.0.0.1:23791,")
 
 
-def test_on_a_terminal_one_line_is_drawn_anew(create, late_worker, world):
+def test_terminal_progress_redraws_one_line(create, late_worker, world):
     world.delay(0.05)
-    done = create("--wait", on=Terminal)
+    done = create("--wait", on=FakeTerminal)
     assert done.code == 0
     drawn = done.out.split("\r\x1b[K")
     assert drawn[1].startswith("[------------------------] 0/0  queued")
@@ -263,7 +263,7 @@ def test_on_a_terminal_one_line_is_drawn_anew(create, late_worker, world):
     assert drawn[-1].startswith("a: All members are serving.\n")
 
 
-def test_waiting_for_programs_prints_one_answer(create, worker):
+def test_wait_with_json_prints_one_result(create, worker):
     done = create("--wait", "--json")
     answer = done.json()
     assert (done.code, answer["state"], answer["kind"]) == (0, "succeeded", "create")
@@ -272,7 +272,7 @@ def test_waiting_for_programs_prints_one_answer(create, worker):
     assert [member["status"] for member in answer["members"]] == ["started"] * 3
 
 
-def test_a_failure_says_what_why_what_to_do_and_shows_it(create, worker, world):
+def test_failure_prints_the_reason_and_advice(create, worker, world):
     world.add_volume("a-etcd1-data")
     done = create("--wait")
     assert done.code == 1
@@ -281,21 +281,21 @@ def test_a_failure_says_what_why_what_to_do_and_shows_it(create, worker, world):
     assert len(done.err.splitlines()) >= 2
 
 
-def test_the_last_words_of_a_member_are_its_evidence(create, worker, world):
+def test_failure_prints_the_last_log_lines_of_the_member(create, worker, world):
     world.die_on_start("a-etcd2", ["panic: tocommit(7) is out of range"], times=99)
     done = create("--wait")
     assert done.code == 1
     assert "  | panic: tocommit(7) is out of range" in done.err
 
 
-def test_a_failure_for_programs_has_the_same_and_exit_code_1(create, worker, world):
+def test_json_failure_has_a_code_and_exits_with_1(create, worker, world):
     world.add_volume("a-etcd1-data")
     done = create("--wait", "--json")
     assert (done.code, done.json()["state"]) == (1, "rejected")
     assert done.json()["code"] == "name_conflict"
 
 
-def test_when_time_is_up_it_goes_on_and_says_how_to_look(create):
+def test_timeout_leaves_the_operation_running(create):
     done = create("--wait", "--timeout", "0.3")
     assert done.code == 4
     assert "Not finished after 0.3 s; it is queued." in done.err
@@ -312,7 +312,7 @@ def test_when_time_is_up_it_goes_on_and_says_how_to_look(create):
         ("running", "No progress for"),
     ],
 )
-def test_silence_is_told_once(create, monkeypatch, state, words):
+def test_stall_notice_is_printed_once(create, monkeypatch, state, words):
     monkeypatch.setattr(following, "QUEUED_WARNING_SECONDS", 0.1)
     monkeypatch.setattr(following, "STALL_WARNING_SECONDS", 0.1)
     start = actions.create_cluster
@@ -327,7 +327,7 @@ def test_silence_is_told_once(create, monkeypatch, state, words):
     assert done.out.count(words) == 1
 
 
-def test_a_worker_that_comes_late_is_no_longer_missed(create, monkeypatch, worker):
+def test_no_stall_notice_if_a_worker_starts_in_time(create, monkeypatch, worker):
     monkeypatch.setattr(following, "QUEUED_WARNING_SECONDS", 120)
     assert "No worker" not in create("--wait").out
 
@@ -346,7 +346,7 @@ def test_ctrl_c_ends_the_waiting_and_not_the_operation(create, monkeypatch):
 # The shell around it
 
 
-def test_a_database_that_is_not_there_is_a_sentence(create, monkeypatch):
+def test_database_error_is_reported_with_advice(create, monkeypatch):
     def away(*_):
         raise OperationalError("no such table: clusters_cluster")
 
@@ -367,13 +367,13 @@ def test_a_database_that_is_not_there_is_a_sentence(create, monkeypatch):
         ({"LANG": "en_GB.UTF-8", "LC_ALL": "zh_CN"}, "zh-hans"),
     ],
 )
-def test_it_speaks_the_language_of_the_shell(monkeypatch, shell, language):
+def test_language_follows_the_shell_locale(monkeypatch, shell, language):
     for name, value in shell.items():
         monkeypatch.setenv(name, value)
     assert _language() == language
 
 
-def test_answers_for_programs_are_json_whatever_happens(create):
+def test_json_output_is_always_valid_json(create):
     for words in ([], ["--size", "4"], ["--dry-run"], ["--host", "nowhere"]):
         json.loads(create("--json", *words).out)
 
@@ -381,22 +381,20 @@ def test_answers_for_programs_are_json_whatever_happens(create):
 # Without a host
 
 
-def test_a_name_alone_is_enough_and_the_host_is_told(manage, host, worker):
+def test_host_is_chosen_automatically_and_reported(manage, host, worker):
     done = manage("create_cluster", "shop", "--wait")
     assert (done.code, done.err) == (0, "")
     assert done.out.startswith("Host: world. To choose another one, use --host.\n")
     assert "shop: All members are serving." in done.out
 
 
-def test_programs_are_told_the_host_too(manage, host):
+def test_json_output_includes_the_chosen_host(manage, host):
     assert manage("create_cluster", "a", "--json").json()["hosts"] == ["world"]
     plan = manage("create_cluster", "b", "--dry-run", "--json").json()
     assert {member["host"] for member in plan["members"]} == {"world"}
 
 
-def test_it_waits_until_a_panel_that_just_started_has_checked_its_hosts(
-    manage, host, monkeypatch
-):
+def test_command_waits_for_the_first_host_check(manage, host, monkeypatch):
     views = [[SimpleNamespace(usable=None)], [SimpleNamespace(usable=True)]]
     monkeypatch.setattr(queries, "host_list", lambda: views.pop(0))
     assert manage("create_cluster", "a").code == 0

@@ -19,13 +19,13 @@ def test_the_token_and_nothing_else_is_printed(manage):
     assert (done.code, done.err) == (0, "")
 
 
-def test_it_opens_the_door(manage, client):
+def test_token_authenticates_api_requests(manage, client):
     token = manage("create_token", "--user", "ann", "--name", "ci").out.strip()
     headers = {"Authorization": f"Bearer {token}"}
     assert client.get("/api/v1/clusters/", headers=headers).status_code == 200
 
 
-def test_it_ends_after_the_days_that_were_asked_for(manage):
+def test_token_expires_after_the_given_days(manage):
     manage("create_token", "--user", "ann", "--name", "ci", "--days", "7")
     token = ApiToken.objects.get()
     assert (token.name, round((token.expiry - token.created).total_seconds())) == (
@@ -54,7 +54,7 @@ def test_bad_input_makes_no_token(manage, words, complaint):
     assert not ApiToken.objects.exists()
 
 
-def test_for_programs_it_is_json(manage):
+def test_json_output(manage):
     answer = manage("create_token", "--user", "ann", "--name", "ci", "--json").json()
     assert answer["token"].startswith("pnl_")
     assert (answer["user"], answer["name"]) == ("ann", "ci")

@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from clusters.models import Cluster, Operation
-from tests.management.conftest import Terminal
+from tests.management.conftest import FakeTerminal
 
 
 @pytest.fixture
@@ -14,39 +14,39 @@ def cluster(create):
     Operation.objects.update(state="succeeded")
 
 
-def deletes():
+def count_deletes():
     return Operation.objects.filter(kind="delete").count()
 
 
-def test_the_name_once_more_starts_the_end(manage, cluster):
+def test_confirmed_delete_starts_an_operation(manage, cluster):
     done = manage("delete_cluster", "a", "--confirm", "a")
-    assert (done.code, deletes()) == (0, 1)
+    assert (done.code, count_deletes()) == (0, 1)
     assert "Requested: delete of a." in done.out
 
 
 @pytest.mark.parametrize("words", [[], ["--confirm", "b"], ["--json"]])
 def test_without_the_right_name_nothing_happens(manage, cluster, words):
     done = manage("delete_cluster", "a", *words)
-    assert (done.code, deletes()) == (2, 0)
+    assert (done.code, count_deletes()) == (2, 0)
     assert "Type a to confirm: its data will be deleted." in done.out + done.err
 
 
 @pytest.mark.parametrize(("typed", "code", "count"), [("a", 0, 1), ("b", 2, 0)])
-def test_at_a_terminal_it_shows_what_goes_and_asks(
+def test_terminal_lists_the_resources_and_prompts(
     manage, cluster, monkeypatch, typed, code, count
 ):
-    monkeypatch.setattr(sys, "stdin", Terminal(f"{typed}\n"))
+    monkeypatch.setattr(sys, "stdin", FakeTerminal(f"{typed}\n"))
     done = manage("delete_cluster", "a")
     assert "etcd1 on world: container a-etcd1, volume a-etcd1-data" in done.out
     assert "network a-net" in done.out
     assert "Type a to delete all this: " in done.out
-    assert (done.code, deletes()) == (code, count)
+    assert (done.code, count_deletes()) == (code, count)
 
 
-def test_programs_are_never_asked(manage, cluster, monkeypatch):
-    monkeypatch.setattr(sys, "stdin", Terminal("a\n"))
+def test_json_mode_never_prompts(manage, cluster, monkeypatch):
+    monkeypatch.setattr(sys, "stdin", FakeTerminal("a\n"))
     done = manage("delete_cluster", "a", "--json")
-    assert (done.code, done.json()["code"], deletes()) == (2, "not_confirmed", 0)
+    assert (done.code, done.json()["code"], count_deletes()) == (2, "not_confirmed", 0)
 
 
 def test_an_unknown_name_is_bad_input(manage):
@@ -54,7 +54,7 @@ def test_an_unknown_name_is_bad_input(manage):
     assert (done.code, done.err) == (2, "name: There is no cluster named nix.\n")
 
 
-def test_while_it_is_being_deleted_it_says_so(manage, cluster):
+def test_second_delete_is_a_conflict(manage, cluster):
     manage("delete_cluster", "a", "--confirm", "a")
     assert manage("delete_cluster", "a", "--confirm", "a").code == 3
 
@@ -68,9 +68,7 @@ def test_waiting_ends_when_nothing_is_left(manage, create, worker, world):
     assert not Cluster.objects.exists()
 
 
-def test_a_create_that_was_cancelled_instead_is_what_was_wanted(
-    manage, create, worker, world
-):
+def test_delete_that_cancels_a_create_exits_with_0(manage, create, worker, world):
     world.form_after(60)
     create()
     done = manage("delete_cluster", "a", "--confirm", "a", "--wait", "--json")

@@ -18,7 +18,7 @@ def hyphened(name):
     return name.replace("_", "-")
 
 
-def chapter(name):
+def doc_section(name):
     return re.search(
         rf"^###? {name}\n(.*?)(?=^##|\Z)", PAGE.read_text(), re.DOTALL | re.MULTILINE
     ).group(1)
@@ -35,7 +35,7 @@ def own_options(name):
     } - {"--help", "--skip-checks"}
 
 
-def test_there_are_these_commands_and_no_other():
+def test_command_list_is_complete():
     assert COMMANDS == [
         "accept_cluster_id",
         "add_destination",
@@ -110,16 +110,16 @@ def test_there_are_these_commands_and_no_other():
 
 
 def options_in(title):
-    lines = chapter(title).splitlines()
+    lines = doc_section(title).splitlines()
     rows = [line.split("|")[1] for line in lines if line.startswith("| `")]
     return set(re.findall(r"`(--[a-z-]+)", "".join(rows)))
 
 
 @pytest.mark.parametrize("name", sorted({*COMMANDS} - {*OLD_COMMANDS}))
-def test_its_chapter_names_every_option_and_no_other(name):
+def test_doc_section_lists_exactly_the_command_options(name):
     own = own_options(name) - options_in("Common options")
     assert options_in(hyphened(name)) == own
-    assert f"`etcdpanel {hyphened(name)}" in chapter(hyphened(name))
+    assert f"`etcdpanel {hyphened(name)}" in doc_section(hyphened(name))
     assert f"(#{hyphened(name)})" in PAGE.read_text()
 
 
@@ -139,12 +139,12 @@ def test_regenerating_restores_the_help_and_keeps_the_notes():
 
 
 def test_every_exit_code_is_explained():
-    text = chapter("Exit codes")
+    text = doc_section("Exit codes")
     for code in ExitCode:
         assert f"| {code.value} |" in text
 
 
-def test_django_s_version_gives_way_to_the_version_of_etcd():
+def test_version_option_means_the_etcd_version():
     parser = load_command_class("clusters", "create_cluster").create_parser("m", "c")
     given = parser.parse_args(["a", "--version", "3.6.17"])
     assert given.version == "3.6.17"

@@ -23,7 +23,7 @@ def helped(monkeypatch):
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_help_fits_a_terminal_and_names_the_program_as_it_was_called(helped, name):
+def test_help_fits_80_columns_and_uses_the_invoked_name(helped, name):
     _parser, told = helped(name)
 
     assert told.startswith(f"usage: etcdpanel {hyphened(name)} ")
@@ -33,7 +33,7 @@ def test_help_fits_a_terminal_and_names_the_program_as_it_was_called(helped, nam
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_its_examples_can_be_copied(helped, name):
+def test_help_examples_parse(helped, name):
     parser, told = helped(name)
 
     lines = told.split("Examples:\n")[1].splitlines()
@@ -50,7 +50,7 @@ def test_every_option_is_explained(helped):
         assert all(action.help for action in parser._actions), name
 
 
-def test_help_speaks_the_language_of_the_shell(helped, monkeypatch):
+def test_help_follows_the_shell_locale(helped, monkeypatch):
     monkeypatch.setenv("LANG", "zh_CN.UTF-8")
     _parser, told = helped("delete_cluster")
 
@@ -66,7 +66,7 @@ def test_help_speaks_the_language_of_the_shell(helped, monkeypatch):
         ("manage.py", "reconcile", "manage.py create_cluster NAME"),
     ],
 )
-def test_other_commands_are_named_as_this_one_was(program, name, line):
+def test_suggested_commands_match_the_invocation_style(program, name, line):
     command = load_command_class("clusters", name)
     command.create_parser(program, name if program == "manage.py" else hyphened(name))
 

@@ -6,7 +6,7 @@ from clusters.core.text import say
 from clusters.management.tables import display_width
 from clusters.models import Operation
 from tests import builders
-from tests.management.conftest import Terminal
+from tests.management.conftest import FakeTerminal
 from tests.queries.conftest import observe  # noqa: F401 (a fixture)
 
 
@@ -32,13 +32,13 @@ def test_the_worst_cluster_comes_first_with_its_problem(manage, three):
     assert rows[2].split()[3:] == []
 
 
-def test_programs_get_what_rest_lists(manage, three):
+def test_json_output_lists_clusters_in_the_same_order(manage, three):
     found = manage("list_clusters", "--json").json()
     assert [row["name"] for row in found] == ["c", "b", "a"]
     assert found[0]["verdict"]["state"] == "no_quorum"
 
 
-def test_states_are_chosen(manage, three):
+def test_clusters_can_be_filtered_by_state(manage, three):
     words = ("--state", "healthy", "--state", "degraded", "--json")
     assert [row["name"] for row in manage("list_clusters", *words).json()] == ["b", "a"]
     assert (
@@ -60,11 +60,11 @@ def test_states_are_chosen(manage, three):
         ([], 0),
     ],
 )
-def test_a_script_learns_from_the_exit_code(manage, three, words, code):
+def test_check_flag_sets_the_exit_code(manage, three, words, code):
     assert manage("list_clusters", *words).code == code
 
 
-def test_a_cluster_that_nobody_checks_is_a_problem(manage, db):
+def test_unchecked_cluster_fails_the_check(manage, db):
     builders.cluster_row("a")
     done = manage("list_clusters", "--check")
     assert done.code == 5
@@ -77,7 +77,7 @@ def test_without_clusters_it_says_how_to_create_one(manage, db):
     assert done.out.endswith("Create one with: manage.py create_cluster NAME --wait\n")
 
 
-def test_more_clusters_than_a_page_are_all_there(manage, db, monkeypatch):
+def test_all_pages_of_clusters_are_listed(manage, db, monkeypatch):
     from clusters.management.commands import list_clusters
 
     monkeypatch.setattr(list_clusters, "PAGE_SIZE", 2)
@@ -86,9 +86,9 @@ def test_more_clusters_than_a_page_are_all_there(manage, db, monkeypatch):
     assert len(manage("list_clusters", "--json").json()) == 5
 
 
-def test_at_a_terminal_each_line_fits(manage, three, monkeypatch):
+def test_lines_are_truncated_to_the_terminal_width(manage, three, monkeypatch):
     monkeypatch.setenv("COLUMNS", "40")
-    lines = manage("list_clusters", on=Terminal).out.splitlines()
+    lines = manage("list_clusters", on=FakeTerminal).out.splitlines()
     assert max(map(display_width, lines)) <= 40
     assert lines[1].endswith("…")
     assert len(lines) == 4
@@ -112,7 +112,7 @@ def test_hosts_say_why_they_cannot_be_used(manage, db):
     ]
 
 
-def test_without_hosts_it_says_so(manage, db):
+def test_empty_host_list_prints_a_notice(manage, db):
     assert manage("list_hosts").out.startswith("There are no hosts yet.")
 
 
@@ -129,7 +129,7 @@ def test_operations_are_listed_newest_first_with_their_reason(manage, create):
     assert oldest.startswith(str(Operation.objects.get(cluster_name="a").pk)[:8])
 
 
-def test_operations_are_chosen_by_cluster_and_state(manage, create):
+def test_operations_can_be_filtered_by_cluster_and_state(manage, create):
     create()
     create(name="b")
     Operation.objects.filter(cluster_name="a").update(state="failed")

@@ -6,12 +6,12 @@ import pytest
 
 from clusters.models import Operation
 from tests import builders
-from tests.management.conftest import Terminal
+from tests.management.conftest import FakeTerminal
 
 
 @pytest.fixture
 def cluster(db):
-    return builders.observed(builders.cluster_row(version="3.6.17"))
+    return builders.record_observations(builders.cluster_row(version="3.6.17"))
 
 
 @pytest.mark.parametrize(
@@ -34,7 +34,9 @@ def cluster(db):
         (["downgrade_cluster", "a", "3.5.36"], "downgrade"),
     ],
 )
-def test_each_shows_its_plan_and_starts_it(manage, cluster, words, kind):
+def test_each_command_supports_dry_run_and_starts_an_operation(
+    manage, cluster, words, kind
+):
     shown = manage(*words, "--dry-run")
     assert shown.code == 0
     assert "SURVIVES" in shown.out
@@ -43,7 +45,7 @@ def test_each_shows_its_plan_and_starts_it(manage, cluster, words, kind):
     assert Operation.objects.get().kind == kind
 
 
-def test_a_setting_without_a_value_is_no_longer_set(manage, cluster):
+def test_empty_value_unsets_a_setting(manage, cluster):
     type(cluster).objects.update(memory="2g", cpus="1", labels={"a": "b", "c": "d"})
     words = ["set_options", "a", "--memory=", "--label", "a="]
     assert manage(*words).code == 0
@@ -57,7 +59,7 @@ def test_a_stopped_member_is_started(manage, cluster):
     assert manage("start_member", "a", "etcd2").code == 0
 
 
-def test_a_removal_is_confirmed_by_a_script(manage, cluster):
+def test_removal_is_confirmed_with_a_flag(manage, cluster):
     words = ["remove_member", "a", "etcd3", "--accept", "size_even"]
     refused = manage(*words)
     assert (refused.code, refused.err) == (2, "confirm: Type etcd3 to confirm.\n")
@@ -65,7 +67,7 @@ def test_a_removal_is_confirmed_by_a_script(manage, cluster):
 
 
 def test_a_removal_is_confirmed_at_a_terminal(manage, cluster, monkeypatch):
-    monkeypatch.setattr(sys, "stdin", Terminal("etcd3\ny\n"))
+    monkeypatch.setattr(sys, "stdin", FakeTerminal("etcd3\ny\n"))
     for module in ("changing", "consent"):
         name = f"clusters.management.{module}.may_ask"
         monkeypatch.setattr(name, lambda _: True)

@@ -15,7 +15,7 @@ def test_a_create_is_cancelled_and_leaves_nothing(manage, create, worker, world)
     assert not Cluster.objects.exists()
 
 
-def test_without_waiting_it_says_what_is_being_cancelled(manage, create):
+def test_cancel_without_wait_prints_the_operation(manage, create):
     create()
     operation = Operation.objects.get()
     done = manage("cancel_operation", str(operation.pk)[:8])
@@ -26,7 +26,7 @@ def test_without_waiting_it_says_what_is_being_cancelled(manage, create):
     assert answer["operation"] == str(operation.pk)
 
 
-def test_what_is_over_cannot_be_cancelled(manage, create):
+def test_finished_operation_cannot_be_cancelled(manage, create):
     create()
     Operation.objects.update(state="succeeded")
     done = manage("cancel_operation", "a")
@@ -34,7 +34,7 @@ def test_what_is_over_cannot_be_cancelled(manage, create):
     assert "succeeded" in done.err
 
 
-def test_a_failed_create_is_retried_to_its_end(manage, create, worker, world):
+def test_failed_create_succeeds_on_retry(manage, create, worker, world):
     world.add_volume("a-etcd1-data")
     assert create("--wait").code == 1
     world.remove("a-etcd1-data")
@@ -44,7 +44,7 @@ def test_a_failed_create_is_retried_to_its_end(manage, create, worker, world):
     assert Operation.objects.count() == 2
 
 
-def test_what_succeeded_is_not_retried(manage, create):
+def test_succeeded_operation_cannot_be_retried(manage, create):
     create()
     Operation.objects.update(state="succeeded")
     done = manage("retry_operation", "a", "--json")
@@ -52,7 +52,7 @@ def test_what_succeeded_is_not_retried(manage, create):
 
 
 @pytest.mark.parametrize("name", ["cancel_operation", "retry_operation"])
-def test_what_is_not_there_is_bad_input(manage, db, name):
+def test_unknown_operation_is_bad_input(manage, db, name):
     done = manage(name, "nix")
     assert done.code == 2
     assert done.err.startswith("operation: There is no operation nix")

@@ -5,7 +5,9 @@ from clusters.models import Operation
 OLD, NEW = "3.5.36", "3.6.17"
 
 
-def test_an_upgrade_is_paused_looked_at_and_finished(manage, create, worker, world):
+def test_failing_upgrade_is_paused_rolled_back_resumed_and_cancelled(
+    manage, create, worker, world
+):
     for release in (OLD, NEW):
         world.offer_image(f"quay.io/coreos/etcd:v{release}")
     assert create("--version", OLD, "--wait").code == 0
@@ -28,7 +30,7 @@ def test_an_upgrade_is_paused_looked_at_and_finished(manage, create, worker, wor
     assert Operation.objects.first().code == "member_exited"
 
 
-def test_what_waits_is_paused_before_it_begins(manage, create, host):
+def test_queued_operation_can_be_paused_and_resumed(manage, create, host):
     create()
     Operation.objects.update(kind="restart")
     done = manage("pause_operation", "a")
@@ -37,7 +39,7 @@ def test_what_waits_is_paused_before_it_begins(manage, create, host):
     assert not Operation.objects.get().pause_actor
 
 
-def test_what_has_no_members_to_stop_between_is_refused(manage, create, host):
+def test_non_rolling_operation_cannot_be_paused(manage, create, host):
     create()
     done = manage("pause_operation", "a")
     assert done.code == 3

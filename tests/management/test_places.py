@@ -11,7 +11,7 @@ def _nobody_goes_there(monkeypatch):
     monkeypatch.setattr(places, "SYNC_TIMEOUT_SECONDS", 0.0)
 
 
-def test_one_is_added_listed_and_removed(manage, db, tmp_path):
+def test_destination_is_added_listed_changed_and_removed(manage, db, tmp_path):
     secret = tmp_path / "secret"
     secret.write_text("canary-7c1e\n")
     assert manage("list_places").out.startswith("No destinations")
@@ -34,14 +34,16 @@ def test_one_is_added_listed_and_removed(manage, db, tmp_path):
     assert not Place.objects.exists()
 
 
-def test_a_mistake_names_its_field(manage, db):
+def test_error_names_its_field(manage, db):
     done = manage("add_place", "offsite", "s3://backups")
     assert (done.code, done.out) == (2, "")
     assert done.err.startswith("access_key: An S3 server needs an access key ID")
 
 
 @pytest.mark.parametrize("folder", ["snapshots", "snapshots/inner", "link"])
-def test_the_snapshot_folder_is_no_destination(manage, db, settings, tmp_path, folder):
+def test_snapshot_folder_cannot_be_a_destination(
+    manage, db, settings, tmp_path, folder
+):
     settings.PANEL_HOME = tmp_path
     (tmp_path / "link").symlink_to(tmp_path / "snapshots")
     done = manage("add_place", "inner", str(tmp_path / folder))

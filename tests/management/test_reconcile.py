@@ -12,7 +12,7 @@ from clusters.management.commands import reconcile
 from clusters.models import Operation
 
 
-def test_once_goes_on_with_what_waits(manage, create):
+def test_single_pass_resumes_queued_operations(manage, create):
     create()
     done = manage("reconcile")
     assert (done.code, done.out) == (0, "Operations resumed: 1\n")
@@ -25,7 +25,7 @@ def test_once_goes_on_with_what_waits(manage, create):
     assert Operation.objects.get().state == "succeeded"
 
 
-def test_who_is_told_to_end_gives_back_what_it_holds(create, world):
+def test_stop_request_releases_the_claimed_operation(create, world):
     def is_told():
         return any(verb == "create_network" for verb, _ in world.counts())
 
@@ -36,12 +36,12 @@ def test_who_is_told_to_end_gives_back_what_it_holds(create, world):
     assert operation.crashes == 0
 
 
-def test_when_nothing_waits_it_says_so(manage, host):
+def test_nothing_queued_reports_zero_operations(manage, host):
     assert manage("reconcile", "--json").json() == {"operations": 0}
 
 
 @pytest.mark.parametrize("ended_by", [signal.SIGTERM, signal.SIGINT])
-def test_forever_goes_on_until_it_is_told_to_end(manage, monkeypatch, ended_by):
+def test_forever_runs_until_a_signal(manage, monkeypatch, ended_by):
     monkeypatch.setattr(reconcile, "PAUSE_SECONDS", 0.05)
     found = [1, 0, 2]
 

@@ -21,7 +21,7 @@ def away(create, worker, manage, world, settings, tmp_path):
         yield
 
 
-def test_it_goes_on_elsewhere_once_that_is_accepted(away, manage):
+def test_recovery_moves_to_another_host_once_accepted(away, manage):
     refused = manage("recover_cluster", "a", "--confirm", "a", "--wait")
     assert refused.code == 2
     assert "world is unreachable: etcd1 moves to other." in refused.out
@@ -37,7 +37,7 @@ def test_it_goes_on_elsewhere_once_that_is_accepted(away, manage):
     )
 
 
-def test_a_host_that_nobody_knows_is_refused(away, manage):
+def test_unknown_host_is_rejected(away, manage):
     done = manage("recover_cluster", "a", "--confirm", "a", "--hosts", "nowhere")
     assert done.code == 2
     assert "hosts: There is no host named nowhere." in done.err

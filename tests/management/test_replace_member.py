@@ -6,15 +6,15 @@ import pytest
 
 from clusters.models import Cluster, Operation
 from tests import builders
-from tests.management.conftest import Terminal
+from tests.management.conftest import FakeTerminal
 
 
 @pytest.fixture
 def cluster(db):
-    return builders.observed(builders.cluster_row(), lost=["etcd2"])
+    return builders.record_observations(builders.cluster_row(), lost=["etcd2"])
 
 
-def test_a_dry_run_shows_what_the_cluster_survives(manage, cluster):
+def test_dry_run_shows_the_fault_tolerance(manage, cluster):
     done = manage("replace_member", "a", "etcd2", "--dry-run")
     assert done.code == 0
     assert "meanwhile   2       2       0" in done.out
@@ -22,28 +22,28 @@ def test_a_dry_run_shows_what_the_cluster_survives(manage, cluster):
     assert not Operation.objects.exists()
 
 
-def test_it_starts_an_operation(manage, cluster):
+def test_replace_starts_an_operation(manage, cluster):
     done = manage("replace_member", "a", "etcd2")
     assert (done.code, Operation.objects.get().kind) == (0, "replace")
     assert "Requested: replace of a." in done.out
 
 
-def test_one_that_serves_is_refused_with_the_code_that_accepts_it(manage, cluster):
+def test_healthy_member_is_rejected_with_the_accept_code(manage, cluster):
     done = manage("replace_member", "a", "etcd1", "--json")
     assert done.code == 2
     assert "member_not_lost" in done.out
 
 
-def test_at_a_terminal_it_asks(manage, cluster, monkeypatch):
-    builders.observed(cluster)
-    monkeypatch.setattr(sys, "stdin", Terminal("y\n"))
+def test_terminal_prompts_for_confirmation(manage, cluster, monkeypatch):
+    builders.record_observations(cluster)
+    monkeypatch.setattr(sys, "stdin", FakeTerminal("y\n"))
     monkeypatch.setattr("clusters.management.consent.is_interactive", lambda _: True)
     done = manage("replace_member", "a", "etcd1")
     assert "Replace it anyway? [y/N] " in done.out
     assert Operation.objects.get().request["accept"] == ["member_not_lost"]
 
 
-def test_what_the_panel_does_by_itself_is_changed_and_said(manage, cluster):
+def test_automation_settings_are_changed_and_printed(manage, cluster):
     done = manage("change_cluster", "a", "--replace-after", "15", "--repair", "off")
     assert done.out.splitlines() == [
         "Automatic repair is paused",
@@ -54,7 +54,7 @@ def test_what_the_panel_does_by_itself_is_changed_and_said(manage, cluster):
     assert Cluster.objects.get().hands_off
 
 
-def test_minutes_that_cannot_be_are_bad_input(manage, cluster):
+def test_out_of_range_minutes_are_bad_input(manage, cluster):
     done = manage("change_cluster", "a", "--replace-after", "0")
     assert (done.code, done.err) == (
         2,

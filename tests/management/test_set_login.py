@@ -38,5 +38,5 @@ def test_without_a_password_nothing_is_set(manage, monkeypatch):
     assert (done.code, done.err) == (2, "password: This field is required.\n")
 
 
-def test_a_cluster_that_is_not_there(manage):
+def test_unknown_cluster_is_bad_input(manage):
     assert manage("set_login", "nobody").code == 2

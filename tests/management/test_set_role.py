@@ -19,18 +19,18 @@ def test_a_user_gets_the_role(manage, role):
     assert role_of(User.objects.get(username="ann")) == role
 
 
-def test_for_programs_it_is_json(manage):
+def test_json_output(manage):
     answer = manage("set_role", "ann", "look", "--json").json()
     assert answer == {"user": "ann", "role": "look"}
 
 
-def test_who_is_not_there_is_told(manage):
+def test_unknown_user_is_bad_input(manage):
     done = manage("set_role", "eve", "look")
     assert (done.code, done.out) == (2, "")
     assert "There is no user named eve." in done.err
 
 
-def test_the_last_superuser_stays_one(manage):
+def test_last_superuser_cannot_be_demoted(manage):
     done = manage("set_role", "root", "look")
     assert done.code == 3
     assert "root is the last admin who can log in." in done.err

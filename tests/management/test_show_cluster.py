@@ -12,7 +12,7 @@ def running(create, worker):
     assert create("--wait", "--token", "etcd-cluster").code == 0
 
 
-def test_it_says_how_the_cluster_is_and_lists_its_members(manage, running):
+def test_output_has_the_health_summary_and_members(manage, running):
     done = manage("show_cluster", "a")
     assert done.code == 0
     lines = done.out.splitlines()
@@ -36,7 +36,7 @@ def test_columns_are_aligned(manage, running):
         assert all(row[at - 1] == " " != row[at] for row in rows)
 
 
-def test_before_anybody_looked_the_ids_are_marked_as_computed(manage, create):
+def test_ids_are_marked_as_computed_before_the_first_check(manage, create):
     create()
     out = manage("show_cluster", "a").out
     assert out.startswith("a: creating.")
@@ -44,13 +44,13 @@ def test_before_anybody_looked_the_ids_are_marked_as_computed(manage, create):
     assert "An ID with a question mark was computed" in out
 
 
-def test_for_programs_it_is_the_whole_page(manage, running):
+def test_json_output_has_the_full_detail(manage, running):
     page = manage("show_cluster", "a", "--json").json()
     assert (page["name"], page["verdict"]["state"]) == ("a", "healthy")
     assert [member["status"] for member in page["members"]] == ["started"] * 3
 
 
-def test_hands_off_and_a_dangerous_release_are_named(manage, create):
+def test_paused_repair_and_a_risky_release_are_shown(manage, create):
     create("--version", "3.5.1", "--accept", "release_corrupting")
     Cluster.objects.update(hands_off=True)
     out = manage("show_cluster", "a").out
@@ -64,14 +64,14 @@ def test_an_unknown_name_is_bad_input(manage):
     assert manage("show_cluster", "nix", "--json").json()["code"] == "no_such_cluster"
 
 
-def test_wide_letters_take_two_columns():
+def test_wide_characters_take_two_columns():
     lines = format_table([("名称", "x"), ("a", "y")])
     assert lines == ["名称  x", "a     y"]
     assert display_width("é") == 1
     assert truncate("名称", 3) == "名"
 
 
-def test_what_mends_it_stands_below_the_verdict(manage, running):
+def test_remedies_are_printed_below_the_summary(manage, running):
     note = {"code": "auth_on", "what": say("A login.").as_json(), "do": None}
     Observation.keep(
         "degraded",
@@ -94,7 +94,7 @@ def test_what_mends_it_stands_below_the_verdict(manage, running):
     ]
 
 
-def test_why_a_member_is_down_stands_below_the_table(manage, running):
+def test_member_failure_reason_is_printed_below_the_table(manage, running):
     why, advice = say("Its data is damaged."), say("Restore it.")
     facts = {"why": why.as_json(), "advice": advice.as_json(), "cause": "data_damaged"}
     row = Cluster.objects.get().members.get(name="etcd3")
@@ -103,7 +103,7 @@ def test_why_a_member_is_down_stands_below_the_table(manage, running):
     assert "\netcd3: Its data is damaged. Replace etcd3: a new member" in out
 
 
-def test_another_id_is_accepted_by_a_command(manage, running):
+def test_changed_cluster_id_can_be_accepted(manage, running):
     refused = manage("accept_cluster_id", "a")
     assert refused.code != 0
     assert "report neither a different cluster ID" in refused.err
@@ -113,7 +113,7 @@ def test_another_id_is_accepted_by_a_command(manage, running):
     assert manage("accept_cluster_id", "a", "--json").json()["cluster_id"] == "abc"
 
 
-def test_the_database_has_a_line_of_its_own(manage, running):
+def test_database_size_is_shown(manage, running):
     Observation.objects.filter(cluster__name="a").update(
         facts={"space": {"size": 300 * 1024**2, "in_use": 1024**2, "quota": 1024**3}}
     )

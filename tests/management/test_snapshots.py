@@ -6,7 +6,7 @@ import pytest
 
 from clusters.models import Snapshot
 from tests import builders
-from tests.kept import keep
+from tests.kept import store_snapshot
 
 
 @pytest.fixture
@@ -15,16 +15,16 @@ def home(db, settings, tmp_path):
     return settings.PANEL_HOME
 
 
-def test_one_is_taken(manage, create, home, worker):
+def test_snapshot_can_be_taken(manage, create, home, worker):
     assert create("--wait").code == 0
     done = manage("snapshot_cluster", "a", "--wait")
     assert (done.code, done.err) == (0, "")
     assert "identical on all 3 members" in done.out
 
 
-def test_the_list(manage, home):
+def test_snapshots_are_listed(manage, home):
     assert manage("list_snapshots").out == "No snapshots found.\n"
-    row = keep(home, keys=5)
+    row = store_snapshot(home, keys=5)
     headings, line = manage("list_snapshots").out.splitlines()
     assert headings.split()[0] == "ID"
     assert line.startswith(str(row.pk)[:8])
@@ -33,9 +33,9 @@ def test_the_list(manage, home):
     assert manage("list_snapshots", "--cluster", "b", "--json").json() == []
 
 
-def test_the_newest_is_saved_by_the_name_of_its_cluster(manage, home, tmp_path):
-    keep(home)
-    keep(home, b"newer", taken_at="2026-12-18T15:00:00Z")
+def test_save_by_cluster_name_uses_the_newest_snapshot(manage, home, tmp_path):
+    store_snapshot(home)
+    store_snapshot(home, b"newer", taken_at="2026-12-18T15:00:00Z")
     done = manage("save_snapshot", "a", str(tmp_path))
     assert done.code == 0
     saved = tmp_path / "a-2026-12-18T15-00-00Z-r1.db"
@@ -46,8 +46,8 @@ def test_the_newest_is_saved_by_the_name_of_its_cluster(manage, home, tmp_path):
     assert done.err.startswith("file: Cannot write")
 
 
-def test_one_is_pinned_and_deleted_by_its_id_alone(manage, home):
-    row = keep(home)
+def test_snapshot_is_pinned_and_deleted_by_id_only(manage, home):
+    row = store_snapshot(home)
     identity = str(row.pk)[:8]
     assert manage("pin_snapshot", identity).out == f"{row.key} is pinned.\n"
     assert manage("pin_snapshot", identity, "--off").code == 0
@@ -57,7 +57,7 @@ def test_one_is_pinned_and_deleted_by_its_id_alone(manage, home):
     assert Snapshot.objects.get().deleted_at
 
 
-def test_the_schedule(manage, home):
+def test_schedule_is_shown_and_changed(manage, home):
     builders.cluster_row("a")
     assert "only on request" in manage("schedule_snapshots", "a").out
     done = manage("schedule_snapshots", "a", "--every", "2", "--weekly", "0")
@@ -68,7 +68,7 @@ def test_the_schedule(manage, home):
     assert off.json()["hours"] is None
 
 
-def test_one_is_tried_restored_and_returned_from(manage, create, home, worker):
+def test_snapshot_is_verified_restored_and_undone(manage, create, home, worker):
     assert create("--wait").code == 0
     assert manage("snapshot_cluster", "a", "--wait").code == 0
     tried = manage("prove_snapshot", "a", "--wait")
@@ -85,7 +85,7 @@ def test_one_is_tried_restored_and_returned_from(manage, create, home, worker):
     assert "a serves the pre-restore data again." in back.out
 
 
-def test_a_delete_whose_snapshot_fails_says_how_to_go_on(
+def test_failed_snapshot_before_delete_prints_the_retry_command(
     manage, create, home, worker, settings
 ):
     assert create("--wait").code == 0
@@ -104,7 +104,7 @@ def test_a_folder_is_adopted(manage, home):
 
 
 def test_a_damaged_file_is_not_saved(manage, home, tmp_path):
-    file = Path(home) / f"snapshots/{keep(home).key}.db"
+    file = Path(home) / f"snapshots/{store_snapshot(home).key}.db"
     file.write_bytes(file.read_bytes().replace(b"all", b"any"))
     done = manage("save_snapshot", "a", str(tmp_path / "a.db"))
     assert done.code != 0

@@ -10,7 +10,7 @@ from clusters.actions import discovery_tokens
 from clusters.core.meeting import StoreAccess
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
-from tests.management.conftest import Terminal
+from tests.management.conftest import FakeTerminal
 
 URL = re.compile(r"http://[a-z0-9.]+:\d+/v2/keys/_etcd/registry/[0-9a-f]{32}\n")
 CANARY = "canary-7c1e"
@@ -29,18 +29,20 @@ def meet(manage, host):
 
 @pytest.fixture
 def ours(manage, db):
-    done = manage("create_store", "ours", "--protocol", "v3", "--member-url", THEIRS)
+    done = manage(
+        "create_store", "ours", "--protocol", "v3", "--member-url", EXTERNAL_URL
+    )
     assert done.code == 0, done.err
     return Store.objects.get(name="ours")
 
 
-THEIRS = "http://10.0.0.5:2379"
+EXTERNAL_URL = "http://10.0.0.5:2379"
 
 
 # Stores
 
 
-def test_one_that_the_panel_runs_begins_with_an_operation(meet):
+def test_managed_store_starts_an_operation(meet):
     done = meet("--client-port", "23790", "--peer-port", "23800", "--anonymous")
     operation = Operation.objects.get()
     assert (done.code, done.err) == (0, "")
@@ -50,7 +52,7 @@ def test_one_that_the_panel_runs_begins_with_an_operation(meet):
     assert Store.objects.get().anonymous
 
 
-def test_waiting_ends_with_the_store_in_a_table(meet, worker):
+def test_wait_prints_the_store_in_a_table(meet, worker):
     done = meet("--wait")
     assert (done.code, done.err) == (0, "")
     headings, row = done.out.splitlines()[-2:]
@@ -58,14 +60,14 @@ def test_waiting_ends_with_the_store_in_a_table(meet, worker):
     assert row.split()[:2] == ["meet", "v2"]
 
 
-def test_waiting_tells_programs_the_whole_store(meet, worker):
+def test_wait_with_json_includes_the_store(meet, worker):
     answer = meet("--wait", "--json").json()
     assert answer["state"] == "succeeded"
     assert answer["store"]["name"] == "meet"
     assert answer["store"]["is_managed"]
 
 
-def test_each_problem_is_a_line_at_its_option(manage, host):
+def test_each_error_line_names_its_option(manage, host):
     done = manage("create_store", "B A", "--protocol", "v2", "--host", "nowhere")
     assert done.code == 2
     fields = [line.split(":")[0] for line in done.err.splitlines()]
@@ -74,8 +76,8 @@ def test_each_problem_is_a_line_at_its_option(manage, host):
     assert not Store.objects.exists()
 
 
-def test_one_that_is_there_is_remembered(ours, manage):
-    assert (ours.member_url, ours.protocol) == (THEIRS, "v3")
+def test_external_store_is_saved(ours, manage):
+    assert (ours.member_url, ours.protocol) == (EXTERNAL_URL, "v3")
     assert not Operation.objects.exists()
 
 
@@ -85,7 +87,15 @@ def test_secrets_come_from_files_and_are_never_printed(manage, db, tmp_path):
         path = tmp_path / name
         path.write_text(f"{CANARY}-{name}\n")
         files += [f"--{name}-file", str(path)]
-    words = ("--protocol", "v3", "--member-url", THEIRS, "--user", "panel", *files)
+    words = (
+        "--protocol",
+        "v3",
+        "--member-url",
+        EXTERNAL_URL,
+        "--user",
+        "panel",
+        *files,
+    )
     done = manage("create_store", "ours", *words, "--json")
     assert (done.code, done.json()["has_login"]) == (0, True)
     assert CANARY not in done.out + done.err + manage("list_stores", "--json").out
@@ -98,21 +108,21 @@ def test_secrets_come_from_files_and_are_never_printed(manage, db, tmp_path):
     )
 
 
-def test_a_password_may_come_on_standard_input(manage, db, monkeypatch):
+def test_password_can_be_read_from_stdin(manage, db, monkeypatch):
     monkeypatch.setattr(sys, "stdin", io.StringIO("secret\n"))
-    words = ("--protocol", "v3", "--member-url", THEIRS, "--user", "panel")
+    words = ("--protocol", "v3", "--member-url", EXTERNAL_URL, "--user", "panel")
     manage("create_store", "ours", *words, "--password-file", "-")
     assert Store.objects.get().access.password == "secret"
 
 
-def test_a_file_that_is_not_there_is_named(manage, db, tmp_path):
+def test_missing_file_is_reported(manage, db, tmp_path):
     gone = str(tmp_path / "gone")
-    done = manage("create_store", "a", "--member-url", THEIRS, "--ca-file", gone)
+    done = manage("create_store", "a", "--member-url", EXTERNAL_URL, "--ca-file", gone)
     assert done.code == 2
     assert done.err.startswith(f"ca-file: Cannot read {gone}")
 
 
-def test_the_list_says_where_each_is_and_why_one_can_not_be_used(manage, ours):
+def test_list_shows_the_address_and_why_a_store_is_unusable(manage, ours):
     facts = {
         "code": "x",
         "reason": say("No answer.").as_json(),
@@ -122,26 +132,26 @@ def test_the_list_says_where_each_is_and_why_one_can_not_be_used(manage, ours):
     done = manage("list_stores")
     _headings, row, why = done.out.splitlines()
     assert row.split()[:4] == ["ours", "v3", "unusable", "-"]
-    assert THEIRS in row
+    assert EXTERNAL_URL in row
     assert why == "ours: No answer. Start it."
     (found,) = manage("list_stores", "--json").json()
     assert (found["name"], found["usable"]) == ("ours", False)
 
 
-def test_a_store_that_is_being_made_says_so(manage, meet):
+def test_list_shows_a_store_being_created(manage, meet):
     meet()
     assert manage("list_stores").out.splitlines()[1].split()[2] == "creating"
 
 
 @pytest.mark.parametrize("words", [[], ["--confirm", "b"], ["--json"]])
-def test_without_the_right_name_nothing_goes(manage, ours, words):
+def test_delete_requires_the_exact_name(manage, ours, words):
     done = manage("delete_store", "ours", *words)
     assert done.code == 2
     assert "Type ours to confirm" in done.out + done.err
     assert Store.objects.exists()
 
 
-def test_one_of_ones_own_is_forgotten(manage, ours):
+def test_external_store_is_only_removed_from_the_panel(manage, ours):
     done = manage("delete_store", "ours", "--confirm", "ours")
     assert (done.code, done.err) == (0, "")
     assert done.out == (
@@ -150,8 +160,8 @@ def test_one_of_ones_own_is_forgotten(manage, ours):
     assert not Store.objects.exists()
 
 
-def test_at_a_terminal_it_asks_for_the_name(manage, ours, monkeypatch):
-    monkeypatch.setattr(sys, "stdin", Terminal("ours\n"))
+def test_terminal_prompts_for_the_name(manage, ours, monkeypatch):
+    monkeypatch.setattr(sys, "stdin", FakeTerminal("ours\n"))
     done = manage("delete_store", "ours", "--json")
     assert done.code == 2
     done = manage("delete_store", "ours")
@@ -159,7 +169,7 @@ def test_at_a_terminal_it_asks_for_the_name(manage, ours, monkeypatch):
     assert done.code == 0
 
 
-def test_one_that_the_panel_runs_goes_with_all_it_holds(manage, meet, worker, world):
+def test_managed_store_is_deleted_with_its_resources(manage, meet, worker, world):
     meet("--wait")
     done = manage("delete_store", "meet", "--confirm", "meet", "--wait")
     assert (done.code, done.err) == (0, "")
@@ -168,7 +178,7 @@ def test_one_that_the_panel_runs_goes_with_all_it_holds(manage, meet, worker, wo
     assert world.things()["instances"] == []
 
 
-def test_one_is_kept_while_members_register_there(manage, meet, create):
+def test_store_in_use_by_a_bootstrap_cannot_be_deleted(manage, meet, create):
     meet()
     Operation.objects.update(state="succeeded")
     create()
@@ -178,7 +188,7 @@ def test_one_is_kept_while_members_register_there(manage, meet, create):
     assert "Members of a are currently registering in meet." in done.err
 
 
-def test_a_store_that_is_not_there(manage, db):
+def test_unknown_store_is_bad_input(manage, db):
     done = manage("delete_store", "nix", "--confirm", "nix")
     assert (done.code, done.err) == (
         2,
@@ -199,7 +209,7 @@ def test_a_token_is_printed_and_nothing_else(manage, meet, worker):
     assert (found["size"], found["state"]) == (3, "fresh")
 
 
-def test_members_elsewhere_name_the_host_as_they_reach_it(manage, meet, worker):
+def test_reached_as_sets_the_host_in_the_url(manage, meet, worker):
     meet("--wait")
     Cluster.objects.update(bind_address="0.0.0.0")
     done = manage("new_token", "--reached-as", "box.example")
@@ -209,7 +219,7 @@ def test_members_elsewhere_name_the_host_as_they_reach_it(manage, meet, worker):
     assert odd.err.startswith("reached-as: ")
 
 
-def test_without_a_worker_a_token_is_a_failure_not_bad_input(manage, meet, monkeypatch):
+def test_missing_worker_is_a_failure_not_bad_input(manage, meet, monkeypatch):
     monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 0.0)
     meet()
     done = manage("new_token")
@@ -218,7 +228,7 @@ def test_without_a_worker_a_token_is_a_failure_not_bad_input(manage, meet, monke
     assert manage("new_token", "--size", "0").code == 2
 
 
-def test_tokens_are_listed_with_who_registered(manage, ours):
+def test_tokens_are_listed_with_their_registrations(manage, ours):
     rows = [{"member_id": "a1", "name": "etcd1", "peer_urls": []}]
     DiscoveryToken.objects.create(
         mode="discovery_v3",

@@ -38,7 +38,7 @@ def test_a_cluster_is_printed_as_a_compose_file(manage, create):
 
 
 @pytest.mark.parametrize("form", ["compose", "commands", "systemd", "zone"])
-def test_every_form_is_written_into_a_folder(manage, create, tmp_path, form):
+def test_every_format_can_be_written_to_a_folder(manage, create, tmp_path, form):
     create()
     folder = tmp_path / "out" / form
     done = manage("export_cluster", "a", "--format", form, "--to", str(folder))
@@ -48,7 +48,7 @@ def test_every_form_is_written_into_a_folder(manage, create, tmp_path, form):
     assert {path.name: path.read_text() for path in folder.iterdir()} == files
 
 
-def test_several_files_follow_one_another_below_their_names(manage, create):
+def test_multiple_files_are_printed_under_their_names(manage, create):
     create()
     out = manage("export_cluster", "a", "--format", "systemd").out
     names = manage("export_cluster", "a", "--format", "systemd", "--json").json()
@@ -56,7 +56,7 @@ def test_several_files_follow_one_another_below_their_names(manage, create):
         assert f"# {name}\n" in out
 
 
-def test_a_form_or_a_cluster_that_is_none(manage, create, tmp_path):
+def test_invalid_format_cluster_or_folder_is_bad_input(manage, create, tmp_path):
     create()
     done = manage("export_cluster", "a", "--format", "x")
     assert done.code == 2
@@ -68,7 +68,7 @@ def test_a_form_or_a_cluster_that_is_none(manage, create, tmp_path):
     assert done.err.startswith("to: ")
 
 
-def test_a_file_becomes_a_cluster(take_in):
+def test_import_creates_a_cluster(take_in):
     done = take_in()
     assert (done.code, done.err) == (0, "")
     assert f"operation {Operation.objects.get().pk}" in done.out
@@ -76,18 +76,18 @@ def test_a_file_becomes_a_cluster(take_in):
     assert list(names) == ["m1", "m2", "m3"]
 
 
-def test_waiting_ends_with_its_members(take_in, worker):
+def test_wait_reports_serving_members(take_in, worker):
     done = take_in("--wait")
     assert (done.code, done.err) == (0, "")
     assert "shop: All members are serving." in done.out
 
 
-def test_a_file_may_come_on_standard_input(take_in, monkeypatch):
+def test_file_can_be_read_from_stdin(take_in, monkeypatch):
     monkeypatch.setattr(sys, "stdin", io.StringIO(compose()))
     assert take_in(path="-").code == 0
 
 
-def test_a_file_may_be_what_powershell_writes(take_in, tmp_path, monkeypatch):
+def test_utf16_file_from_powershell_is_accepted(take_in, tmp_path, monkeypatch):
     path = tmp_path / "windows.yml"
     path.write_bytes(compose().replace("\n", "\r\n").encode("utf-16"))
     assert take_in("--dry-run", path=str(path)).code == 0
@@ -96,7 +96,7 @@ def test_a_file_may_be_what_powershell_writes(take_in, tmp_path, monkeypatch):
     assert take_in("--dry-run", path="-").code == 0
 
 
-def test_the_env_file_beside_a_file_is_read_as_compose_does(take_in, tmp_path, caplog):
+def test_adjacent_env_file_is_read_as_compose_does(take_in, tmp_path, caplog):
     caplog.set_level("DEBUG")
     path, other = tmp_path / "some.yml", tmp_path / "other.env"
     path.write_text(secrets.SERVICES)
@@ -120,7 +120,7 @@ def test_the_env_file_beside_a_file_is_read_as_compose_does(take_in, tmp_path, c
     assert secrets.PASSWORD not in shown + secrets.everything_stored() + caplog.text
 
 
-def test_a_dry_run_says_what_it_understood_and_the_plan(take_in):
+def test_dry_run_prints_the_parsed_settings_and_the_plan(take_in):
     done = take_in("--dry-run")
     assert (done.code, done.err) == (0, "")
     assert "Understood:" in done.out
@@ -131,7 +131,7 @@ def test_a_dry_run_says_what_it_understood_and_the_plan(take_in):
     assert not Cluster.objects.exists()
 
 
-def test_a_token_that_is_none_is_refused_or_renewed(take_in, tmp_path):
+def test_placeholder_token_is_rejected_unless_renewed(take_in, tmp_path):
     path = tmp_path / "public.yml"
     path.write_text(compose(PUBLIC))
     done = take_in(path=str(path))
@@ -143,7 +143,7 @@ def test_a_token_that_is_none_is_refused_or_renewed(take_in, tmp_path):
     assert "Cluster ID (computed once its token exists)" in done.out
 
 
-def test_a_file_that_is_no_compose_file(take_in, tmp_path):
+def test_invalid_or_missing_file_is_bad_input(take_in, tmp_path):
     path = tmp_path / "x.yml"
     path.write_text("hello")
     done = take_in(path=str(path))
@@ -153,12 +153,12 @@ def test_a_file_that_is_no_compose_file(take_in, tmp_path):
     assert done.err.startswith("file: ")
 
 
-def test_a_place_where_no_file_can_be_is_told_at_its_field(take_in, tmp_path):
+def test_overlong_path_is_a_field_error(take_in, tmp_path):
     done = take_in(path=str(tmp_path / ("x" * 300) / "compose.yml"))
     assert (done.code, done.err[:6]) == (2, "file: ")
 
 
-def test_one_of_several_clusters_is_chosen_by_a_service(manage, docker, tmp_path):
+def test_service_selects_one_of_several_clusters(manage, docker, tmp_path):
     one = "{image: 'quay.io/coreos/etcd:v3.6.17'}"
     compose = f"services: {{a: {one}, b: {one}}}"
     (tmp_path / "two.yml").write_text(compose)

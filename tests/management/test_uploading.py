@@ -15,7 +15,7 @@ def _home(db, settings, tmp_path):
     settings.PANEL_HOME = tmp_path / "home"
 
 
-def test_a_file_is_taken_in_and_shown(manage, tmp_path):
+def test_file_is_imported_and_shown(manage, tmp_path):
     file = tmp_path / "shop.db"
     file.write_bytes(sample())
     done = manage("upload_snapshot", str(file))
@@ -29,14 +29,14 @@ def test_a_file_is_taken_in_and_shown(manage, tmp_path):
     assert (told["cluster"], told["uploaded"]) == ("other", True)
 
 
-def test_it_comes_from_the_standard_input_too(manage, monkeypatch):
+def test_file_can_be_read_from_stdin(manage, monkeypatch):
     stream = SimpleNamespace(buffer=io.BytesIO(sample()))
     monkeypatch.setattr("sys.stdin", stream)
     assert manage("upload_snapshot", "-", "--name", "shop").code == 0
     assert Snapshot.objects.get().cluster_name == "shop"
 
 
-def test_a_refusal_says_why(manage, tmp_path):
+def test_rejection_gives_the_reason(manage, tmp_path):
     file = tmp_path / "notes.txt"
     file.write_text("no database")
     done = manage("upload_snapshot", str(file))
@@ -46,7 +46,9 @@ def test_a_refusal_says_why(manage, tmp_path):
     assert (done.code, done.err[:18]) == (2, "file: Cannot read ")
 
 
-def test_a_new_cluster_takes_a_version_size_ports_and_options(manage, tmp_path, docker):
+def test_restore_as_new_accepts_version_size_ports_and_options(
+    manage, tmp_path, docker
+):
     (tmp_path / "shop.db").write_bytes(sample("3.5"))
     manage("upload_snapshot", str(tmp_path / "shop.db"))
     flags = ["--version=3.6.17", "--size=1", "--client-port=14001", "--peer-port=14002"]
@@ -59,7 +61,7 @@ def test_a_new_cluster_takes_a_version_size_ports_and_options(manage, tmp_path, 
     assert [(m.client_port, m.peer_port) for m in spec.members] == [(14001, 14002)]
 
 
-def test_a_data_directory_is_taken_after_a_warning(manage, tmp_path):
+def test_data_directory_requires_accepting_a_warning(manage, tmp_path):
     folder = tmp_path / "shop.etcd"
     (folder / "member/snap").mkdir(parents=True)
     command = ("upload_snapshot", str(folder))

@@ -7,7 +7,7 @@ from clusters import actions, queries
 from clusters.management.requests import rewrite_etcd_flags
 from clusters.models import Cluster, Observation, Operation
 from tests import builders
-from tests.api.conftest import Caller
+from tests.api.conftest import ApiClient
 from tests.web.conftest import visitor
 
 __all__ = ["visitor"]
@@ -33,12 +33,12 @@ FIELDS = {
 
 @pytest.fixture
 def api(ann):
-    return Caller(actions.create_token(ann.username, "test"))
+    return ApiClient(actions.create_token(ann.username, "test"))
 
 
 @pytest.fixture
 def shop(docker):
-    return builders.observed(builders.cluster_row("shop", version="3.5.36"))
+    return builders.record_observations(builders.cluster_row("shop", version="3.5.36"))
 
 
 def test_each_interface_creates_the_same_cluster(visitor, api, manage, docker):
@@ -148,7 +148,7 @@ def test_a_dry_run_of_a_refused_change_exits_with_2(manage, shop, line, code, pr
 
 @pytest.mark.parametrize("note", ["auth_on", "logged_in"])
 def test_an_upgrade_from_3_4_with_authentication_needs_consent(manage, docker, note):
-    old = builders.observed(builders.cluster_row("old", version="3.4.45"))
+    old = builders.record_observations(builders.cluster_row("old", version="3.4.45"))
     upgrade = "upgrade_cluster", "old", "3.5"
     assert "upgrade_with_auth" not in manage(*upgrade, "--dry-run").out
     notes = [{"code": note, "what": None, "do": None, "commands": []}]
@@ -159,7 +159,7 @@ def test_an_upgrade_from_3_4_with_authentication_needs_consent(manage, docker, n
 
 
 def test_accepting_a_warning_does_not_skip_the_version_checks(manage, docker):
-    builders.observed(builders.cluster_row("new", version="3.7.4"))
+    builders.record_observations(builders.cluster_row("new", version="3.7.4"))
     result = manage("upgrade_cluster", "new", "3.5.1", "--accept=release_corrupting")
     assert "Request a downgrade" in result.err
 

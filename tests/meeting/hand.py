@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tests.meeting.program import Program, await_true, clean_environment
-from tests.meeting.stores import LOOPBACK, QUICK
+from tests.meeting.stores import FAST_ELECTIONS, LOOPBACK
 from tests.parts import etcd_dir
 from tests.ports import free_ports
 
@@ -23,7 +23,7 @@ TRIES = 3
 
 
 @dataclass(kw_only=True)
-class HandMember:
+class ManualMember:
     """One etcd on ports of its own; it advertises what it listens on."""
 
     name: str
@@ -42,23 +42,23 @@ class HandMember:
 
 
 @dataclass(kw_only=True)
-class Hand:
+class ManualCluster:
     """Starts members of one version, one by one; all of them end with the test."""
 
     version: str
     folder: Path
     host: str = LOOPBACK
-    members: list[HandMember] = field(default_factory=list)
+    members: list[ManualMember] = field(default_factory=list)
 
     @property
     def endpoints(self) -> str:
         return ",".join(member.client_url for member in self.members)
 
-    def add(self, name: str, *flags: str) -> HandMember:
+    def add(self, name: str, *flags: str) -> ManualMember:
         """A member that is not started yet, so that others may be told of it."""
         client_port, peer_port = free_ports(2)
         program = Program([], self.folder / f"{name}.log")
-        member = HandMember(
+        member = ManualMember(
             name=name,
             host=self.host,
             client_port=client_port,
@@ -74,13 +74,13 @@ class Hand:
             f"--advertise-client-urls={member.client_url}",
             f"--listen-peer-urls={member.peer_url}",
             f"--initial-advertise-peer-urls={member.peer_url}",
-            *QUICK,
+            *FAST_ELECTIONS,
             *flags,
         ]
         self.members.append(member)
         return member
 
-    def start(self, name: str, *flags: str) -> HandMember:
+    def start(self, name: str, *flags: str) -> ManualMember:
         """A member that listens; another suite may take a port just before it does."""
         for _ in range(TRIES):
             member = self.add(name, *flags)
@@ -95,7 +95,7 @@ class Hand:
         for member in self.members:
             member.program.await_answer(lambda m=member: self._is_healthy(m), seconds)
 
-    def _is_healthy(self, member: HandMember) -> bool:
+    def _is_healthy(self, member: ManualMember) -> bool:
         for other in self.members:
             assert other.program.exit_code is None, other.program.output[-2000:]
         asked = ("--command-timeout=5s", "endpoint", "health")
@@ -139,7 +139,7 @@ class Hand:
         )
 
 
-def _has_its_ports(member: HandMember) -> bool:
+def _has_its_ports(member: ManualMember) -> bool:
     """False when somebody else has them; a proxy without a store binds none."""
     ends_at = time.monotonic() + BIND_SECONDS
     while member.program.exit_code is None and time.monotonic() < ends_at:
@@ -151,10 +151,12 @@ def _has_its_ports(member: HandMember) -> bool:
 
 
 @contextmanager
-def hand(line: str, *, host: str = LOOPBACK) -> Iterator[Hand]:
+def manual_cluster(line: str, *, host: str = LOOPBACK) -> Iterator[ManualCluster]:
     """No member yet: the test starts each with flags of its own."""
     with tempfile.TemporaryDirectory(prefix="etcdpanel-meeting-") as folder:
-        ready = Hand(version=etcd_dir(line).name, folder=Path(folder), host=host)
+        ready = ManualCluster(
+            version=etcd_dir(line).name, folder=Path(folder), host=host
+        )
         try:
             yield ready
         finally:
@@ -162,11 +164,11 @@ def hand(line: str, *, host: str = LOOPBACK) -> Iterator[Hand]:
 
 
 @contextmanager
-def hand_started(
+def started_manual_cluster(
     line: str, *flags: str, size: int = 3, host: str = LOOPBACK
-) -> Iterator[Hand]:
+) -> Iterator[ManualCluster]:
     """Members hand1, hand2, …, all with these flags, healthy when it is entered."""
-    with hand(line, host=host) as ready:
+    with manual_cluster(line, host=host) as ready:
         for number in range(1, size + 1):
             ready.start(f"hand{number}", *flags)
         ready.await_healthy()

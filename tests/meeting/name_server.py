@@ -28,7 +28,7 @@ LARGEST = 65535
 SOA = "ns.{zone} hostmaster.{zone} 1 60 60 60 1"
 
 
-class Mood(StrEnum):
+class ServerBehavior(StrEnum):
     """What the server does with every question."""
 
     ANSWERS = "answers"
@@ -40,9 +40,9 @@ class Mood(StrEnum):
 
 
 RCODES = {
-    Mood.SERVFAIL: dns.rcode.SERVFAIL,
-    Mood.NXDOMAIN: dns.rcode.NXDOMAIN,
-    Mood.REFUSED: dns.rcode.REFUSED,
+    ServerBehavior.SERVFAIL: dns.rcode.SERVFAIL,
+    ServerBehavior.NXDOMAIN: dns.rcode.NXDOMAIN,
+    ServerBehavior.REFUSED: dns.rcode.REFUSED,
 }
 
 
@@ -56,7 +56,7 @@ class NameServer:
     address: str
     port: int
     records: list[Record]
-    behavior: Mood = Mood.ANSWERS
+    behavior: ServerBehavior = ServerBehavior.ANSWERS
     asked: list[tuple[str, str, str]] = field(default_factory=list)
 
     def count(self, kind: str, name: str) -> int:
@@ -69,7 +69,7 @@ class NameServer:
         name = question.name.to_text(omit_final_dot=True).lower()
         kind = dns.rdatatype.to_text(question.rdtype)
         self.asked.append((kind, name, way))
-        if self.behavior == Mood.SILENT:
+        if self.behavior == ServerBehavior.SILENT:
             return None
         answer = dns.message.make_response(query)
         if self.behavior in RCODES:
@@ -112,7 +112,7 @@ class NameServer:
             return answer.to_wire(max_size=LARGEST)
         room = max(query.payload, PLAIN_UDP)
         try:
-            if self.behavior != Mood.TRUNCATED:
+            if self.behavior != ServerBehavior.TRUNCATED:
                 return answer.to_wire(max_size=room)
         except dns.exception.TooBig:
             pass

@@ -14,21 +14,22 @@ from tests.freezing import freeze
 
 Answer = TypeVar("Answer")
 
-PATIENCE = 60.0
+TIMEOUT = 60.0
 NEVER = Event()
 # What a person's shell may hold and a program would obey.
-FOREIGN = ("ETCD_", "ETCDCTL_")
+ETCD_ENV_PREFIXES = ("ETCD_", "ETCDCTL_")
 
 
 def clean_environment() -> dict[str, str]:
     return {
         name: value
         for name, value in os.environ.items()
-        if not name.startswith(FOREIGN) and not name.lower().endswith("_proxy")
+        if not name.startswith(ETCD_ENV_PREFIXES)
+        and not name.lower().endswith("_proxy")
     }
 
 
-def await_true(asks: Callable[[], Answer], seconds: float = PATIENCE) -> Answer:
+def await_true(asks: Callable[[], Answer], seconds: float = TIMEOUT) -> Answer:
     """The first true answer; fails when time is over."""
     ends_at = time.monotonic() + seconds
     while not (answer := asks()):
@@ -87,7 +88,7 @@ class Program:
         os.kill(self.pid, signal.SIGCONT)
 
     def await_answer(
-        self, asks: Callable[[], Answer], seconds: float = PATIENCE
+        self, asks: Callable[[], Answer], seconds: float = TIMEOUT
     ) -> Answer:
         """The first true answer; fails when the program ends or time is over."""
         ends_at = time.monotonic() + seconds
@@ -113,10 +114,10 @@ class Program:
         self.thaw()  # a frozen one hears no other signal than KILL
         os.kill(self.pid, how)
         try:
-            self._process.wait(PATIENCE)
+            self._process.wait(TIMEOUT)
         except subprocess.TimeoutExpired:
             self._process.kill()
-            self._process.wait(PATIENCE)
+            self._process.wait(TIMEOUT)
 
 
 @dataclass(kw_only=True)

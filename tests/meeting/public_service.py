@@ -13,7 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from tests.meeting.program import PATIENCE, Program, Server
+from tests.meeting.program import TIMEOUT, Program, Server
 from tests.meeting.stores import EVERYWHERE, LOOPBACK, Store
 from tests.parts import discovery_service_binary
 from tests.ports import free_port
@@ -32,7 +32,7 @@ class PublicService(Server):
         """The URL of a new token, as a person gets it with curl."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         address = f"{self.panel_url}/new?size={size}"
-        with opener.open(address, timeout=PATIENCE) as answer:
+        with opener.open(address, timeout=TIMEOUT) as answer:
             return answer.read().decode()
 
     def _is_healthy(self) -> bool:
@@ -72,7 +72,7 @@ def public_service(
             service.kill()
 
 
-class Answer(StrEnum):
+class FakeResponse(StrEnum):
     """What a pretended service says to every /new."""
 
     TOKEN = "token"  # as the real one
@@ -94,12 +94,14 @@ class FakeService:
 
     url: str
     port: int
-    answer: Answer
+    answer: FakeResponse
     asked: list[str]
 
 
 @contextmanager
-def fake_service(answer: Answer | str = Answer.UNAVAILABLE) -> Iterator[FakeService]:
+def fake_service(
+    answer: FakeResponse | str = FakeResponse.UNAVAILABLE,
+) -> Iterator[FakeService]:
     """A service that fails in one way. Every path fails so, /health too."""
     over = threading.Event()
 
@@ -110,7 +112,10 @@ def fake_service(answer: Answer | str = Answer.UNAVAILABLE) -> Iterator[FakeServ
     with _Server((LOOPBACK, free_port()), Handler) as server:
         port = server.server_port
         fake = FakeService(
-            url=f"http://{LOOPBACK}:{port}", port=port, answer=Answer(answer), asked=[]
+            url=f"http://{LOOPBACK}:{port}",
+            port=port,
+            answer=FakeResponse(answer),
+            asked=[],
         )
         Handler.service = fake
         thread = threading.Thread(target=server.serve_forever, args=(0.05,))
@@ -140,22 +145,22 @@ class _FakeHandler(BaseHTTPRequestHandler):
         self.service.asked.append(f"{self.command} {self.path}")
         token = secrets.token_hex(16)
         match self.service.answer:
-            case Answer.SILENT:
+            case FakeResponse.SILENT:
                 self.is_over.wait(60)
                 self.close_connection = True
-            case Answer.CUT:
+            case FakeResponse.CUT:
                 self.close_connection = True
-            case Answer.ENDLESS:
+            case FakeResponse.ENDLESS:
                 self._pour()
-            case Answer.REDIRECT if urlsplit(self.path).path != "/elsewhere":
+            case FakeResponse.REDIRECT if urlsplit(self.path).path != "/elsewhere":
                 target = {"Location": f"{self.service.url}/elsewhere"}
                 self._say("", status=302, **target)
-            case Answer.TOKEN | Answer.REDIRECT:
+            case FakeResponse.TOKEN | FakeResponse.REDIRECT:
                 self._say(f"{self.service.url}/{token}")
-            case Answer.BAD_TOKEN:
+            case FakeResponse.BAD_TOKEN:
                 self._say(f"{self.service.url}/not-a-token")
             case other:
-                self._say(*SAID[other])
+                self._say(*CANNED_RESPONSES[other])
 
     do_PUT = do_GET  # noqa: N815
 
@@ -180,10 +185,10 @@ class _FakeHandler(BaseHTTPRequestHandler):
         pass
 
 
-SAID: dict[Answer, tuple[str, int]] = {
-    Answer.UNAVAILABLE: ("Service Temporarily Unavailable\n", 503),
-    Answer.NO_STORE: ("Unable to generate token\n", 400),
-    Answer.HTML: ("<!doctype html><title>Log in</title><p>Welcome", 200),
-    Answer.FOREIGN: (f"http://192.0.2.1:8087/{'ab' * 16}", 200),
-    Answer.EMPTY: ("", 200),
+CANNED_RESPONSES: dict[FakeResponse, tuple[str, int]] = {
+    FakeResponse.UNAVAILABLE: ("Service Temporarily Unavailable\n", 503),
+    FakeResponse.NO_STORE: ("Unable to generate token\n", 400),
+    FakeResponse.HTML: ("<!doctype html><title>Log in</title><p>Welcome", 200),
+    FakeResponse.FOREIGN: (f"http://192.0.2.1:8087/{'ab' * 16}", 200),
+    FakeResponse.EMPTY: ("", 200),
 }

@@ -40,11 +40,11 @@ def resolver_of(*name_servers: str) -> Iterator[None]:
             _call("mount", file.name.encode(), target, None, MS_BIND, None)
             yield
         finally:
-            await_true(lambda: _has_left_for(home.fileno()))
+            await_true(lambda: _try_enter_namespace(home.fileno()))
             os.chdir(folder)  # entering a namespace leads to its root
 
 
-def _has_left_for(namespace: int) -> bool:
+def _try_enter_namespace(namespace: int) -> bool:
     """The kernel refuses until threads that were started inside are gone for good,
     which is a moment after they were joined."""
     try:

@@ -26,14 +26,14 @@ from clusters.core.meeting import (
     StoreProtocol,
 )
 from tests.meeting.certificates import Certificates, make_certificates
-from tests.meeting.program import PATIENCE, Program, Server, clean_environment
+from tests.meeting.program import TIMEOUT, Program, Server, clean_environment
 from tests.parts import etcd_dir
 from tests.ports import free_ports
 
 LOOPBACK = "127.0.0.1"
 EVERYWHERE = "0.0.0.0"
 # Elections are ten times as quick as by default, on a machine that may be busy.
-QUICK = ("--heartbeat-interval=50", "--election-timeout=500")
+FAST_ELECTIONS = ("--heartbeat-interval=50", "--election-timeout=500")
 
 
 @dataclass(kw_only=True)
@@ -107,7 +107,7 @@ class Store(Server):
 
     def etcdctl(self, *arguments: str) -> str:
         """By the owner of the store, root where it has users."""
-        flags = [f"--endpoints={self.url}", f"--command-timeout={PATIENCE:.0f}s"]
+        flags = [f"--endpoints={self.url}", f"--command-timeout={TIMEOUT:.0f}s"]
         if self.certificates:
             made = self.certificates
             flags += [
@@ -132,7 +132,7 @@ class Store(Server):
         asked = urllib.request.Request(
             f"{self.url}{V2_KEYS}{key}", data=body, method=method
         )
-        with self._opener().open(asked, timeout=PATIENCE) as answer:
+        with self._opener().open(asked, timeout=TIMEOUT) as answer:
             return json.load(answer)
 
     def _is_healthy(self) -> bool:
@@ -183,7 +183,7 @@ def v3_store(
             folder, StoreProtocol.V3, line, listen=listen, host=host, scheme=scheme
         )
         if scheme == "https":
-            _identify(store, host or listen, asks_clients=client_certs)
+            _enable_tls(store, host or listen, asks_clients=client_certs)
         with _running(store):
             if auth:
                 _enable_auth(store, *auth)
@@ -230,7 +230,7 @@ def _new_store(
         f"--listen-peer-urls={peer_url}",
         f"--initial-advertise-peer-urls={peer_url}",
         f"--initial-cluster=store={peer_url}",
-        *QUICK,
+        *FAST_ELECTIONS,
     ]
     return Store(
         protocol=protocol,
@@ -243,7 +243,7 @@ def _new_store(
     )
 
 
-def _identify(store: Store, host: str, *, asks_clients: bool) -> None:
+def _enable_tls(store: Store, host: str, *, asks_clients: bool) -> None:
     hosts = {LOOPBACK, "localhost", host}
     made = make_certificates(store.folder / "tls", *sorted(hosts))
     store.certificates = made

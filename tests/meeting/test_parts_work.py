@@ -16,10 +16,10 @@ import pytest
 from clusters.core.meeting import AddressRecord, SrvRecord
 from tests.meeting.bridge import bridge
 from tests.meeting.dnsmasq import dnsmasq_container
-from tests.meeting.hand import hand, hand_started
-from tests.meeting.name_server import Mood, name_server
+from tests.meeting.hand import manual_cluster, started_manual_cluster
+from tests.meeting.name_server import ServerBehavior, name_server
 from tests.meeting.program import await_true
-from tests.meeting.public_service import Answer, fake_service, public_service
+from tests.meeting.public_service import FakeResponse, fake_service, public_service
 from tests.meeting.resolver import resolver_of
 from tests.meeting.stores import v2_store, v3_store
 from tests.parts import coredns_image, engine
@@ -43,7 +43,7 @@ def zone(address):
     ]
 
 
-def ask(server, name, kind="A", over=dns.query.udp, seconds=60):
+def query_dns(server, name, kind="A", over=dns.query.udp, seconds=60):
     query = dns.message.make_query(name, kind)
     return over(query, server.address, timeout=seconds, port=server.port)
 
@@ -52,7 +52,7 @@ def texts(answer):
     return sorted(str(record) for rrset in answer.answer for record in rrset)
 
 
-def started(network):
+def count_started(network):
     """How many its first member lists as started."""
     _, listed = network.etcdctl(network.made[0], "member", "list")
     return listed.count("started")
@@ -67,7 +67,7 @@ def test_members_form_a_cluster_through_a_v2_store(line):
     with v2_store() as store:
         token = store.new_token(3)
         url = f"--discovery={store.discovery_url(token)}"
-        with hand_started(line, url) as members:
+        with started_manual_cluster(line, url) as members:
             assert names_of(store.registrations(token)) == ["hand1", "hand2", "hand3"]
             members.await_listed(3)
 
@@ -75,7 +75,7 @@ def test_members_form_a_cluster_through_a_v2_store(line):
 def test_a_v2_store_of_3_4_serves_as_well():
     with v2_store("3.4") as store:
         url = f"--discovery={store.discovery_url(store.new_token(2))}"
-        with hand_started("3.5", url, size=2) as members:
+        with started_manual_cluster("3.5", url, size=2) as members:
             members.await_listed(2)
 
 
@@ -83,7 +83,7 @@ def test_members_form_a_cluster_through_the_public_service():
     with v2_store() as store, public_service(store) as service:
         url = service.new(3)
         assert url.startswith(f"{service.url}/")
-        with hand_started("3.5", f"--discovery={url}"):
+        with started_manual_cluster("3.5", f"--discovery={url}"):
             registered = store.registrations(url.rpartition("/")[2])
             assert names_of(registered) == ["hand1", "hand2", "hand3"]
 
@@ -100,11 +100,11 @@ def test_members_form_a_cluster_through_a_v3_store_with_tls_and_users(line):
             "--discovery-user=ann",
             "--discovery-password=secret of ann",
         )
-        with hand_started(line, *flags):
+        with started_manual_cluster(line, *flags):
             assert names_of(store.registrations(token)) == ["hand1", "hand2", "hand3"]
 
 
-def test_a_store_that_asks_for_certificates_shows_itself_to_nobody_else():
+def test_mutual_tls_store_rejects_plain_clients():
     with v3_store(client_certs=True) as store:
         assert store.size(store.new_token(5)) == "5"
         with pytest.raises(OSError, match=r"."):
@@ -133,8 +133,8 @@ def test_a_frozen_store_accepts_and_does_not_answer_until_it_thaws():
             assert json.load(answer)["health"] == "true"
 
 
-def test_a_member_by_hand_is_ended_by_its_pid_and_forgotten():
-    with hand("3.5") as members:
+def test_manual_member_is_killed_and_its_data_removed():
+    with manual_cluster("3.5") as members:
         first = members.add("one")
         first.program.command.append(f"--initial-cluster=one={first.peer_url}")
         first.program.start()
@@ -145,17 +145,17 @@ def test_a_member_by_hand_is_ended_by_its_pid_and_forgotten():
         assert not (members.folder / "one").exists()
 
 
-def test_a_pretended_service_fails_in_the_way_that_was_asked_for():
+def test_fake_service_fails_as_configured():
     with fake_service() as service:
         address = f"{service.url}/new?size=3"
         with pytest.raises(urllib.error.HTTPError) as refusal:
             urllib.request.urlopen(address, timeout=60)
         refusal.value.close()
         assert refusal.value.code == 503
-        service.answer = Answer.SILENT
+        service.answer = FakeResponse.SILENT
         with pytest.raises(OSError, match="timed out"):
             urllib.request.urlopen(address, timeout=0.3)
-        service.answer = Answer.REDIRECT
+        service.answer = FakeResponse.REDIRECT
         with urllib.request.urlopen(address, timeout=60) as answer:
             assert answer.read().decode().startswith(f"{service.url}/")
         assert service.asked == ["GET /new?size=3"] * 3 + ["GET /elsewhere"]
@@ -166,32 +166,32 @@ def test_a_zone_is_served_over_udp_and_tcp_and_may_change():
     with name_server(DOMAIN, records) as server:
         name = f"_etcd-server._tcp.{DOMAIN}"
         found = [f"0 0 2380 n{number}.{DOMAIN}." for number in (1, 2, 3)]
-        assert texts(ask(server, name, "SRV")) == found
-        assert texts(ask(server, name, "SRV", dns.query.tcp)) == found
-        assert texts(ask(server, f"N1.{DOMAIN}")) == ["127.0.0.11"]
+        assert texts(query_dns(server, name, "SRV")) == found
+        assert texts(query_dns(server, name, "SRV", dns.query.tcp)) == found
+        assert texts(query_dns(server, f"N1.{DOMAIN}")) == ["127.0.0.11"]
         server.records.append(AddressRecord(name=f"n1.{DOMAIN}", address="127.0.0.99"))
-        assert texts(ask(server, f"n1.{DOMAIN}")) == ["127.0.0.11", "127.0.0.99"]
+        assert texts(query_dns(server, f"n1.{DOMAIN}")) == ["127.0.0.11", "127.0.0.99"]
         assert server.count("A", f"n1.{DOMAIN}") == 2
-        assert ask(server, f"n9.{DOMAIN}").rcode() == dns.rcode.NXDOMAIN
-        assert ask(server, f"n1.{DOMAIN}", "AAAA").rcode() == dns.rcode.NOERROR
-        assert ask(server, "elsewhere.test").rcode() == dns.rcode.REFUSED
+        assert query_dns(server, f"n9.{DOMAIN}").rcode() == dns.rcode.NXDOMAIN
+        assert query_dns(server, f"n1.{DOMAIN}", "AAAA").rcode() == dns.rcode.NOERROR
+        assert query_dns(server, "elsewhere.test").rcode() == dns.rcode.REFUSED
 
 
-def test_a_name_server_fails_in_the_way_that_was_asked_for():
+def test_name_server_fails_as_configured():
     with name_server(DOMAIN) as server:
-        server.behavior = Mood.SERVFAIL
-        assert ask(server, DOMAIN).rcode() == dns.rcode.SERVFAIL
-        server.behavior = Mood.SILENT
+        server.behavior = ServerBehavior.SERVFAIL
+        assert query_dns(server, DOMAIN).rcode() == dns.rcode.SERVFAIL
+        server.behavior = ServerBehavior.SILENT
         with pytest.raises(dns.exception.Timeout):
-            ask(server, DOMAIN, seconds=0.3)
+            query_dns(server, DOMAIN, seconds=0.3)
 
 
-def test_processes_form_a_cluster_by_the_records_of_a_resolver_of_their_own():
+def test_processes_form_a_cluster_with_a_private_resolver():
     before = Path("/etc/resolv.conf").read_text()
     with (
         name_server(DOMAIN, also=("127.0.53.1", 53)) as server,
         resolver_of("127.0.53.1"),
-        hand("3.6") as members,
+        manual_cluster("3.6") as members,
     ):
         for number in (1, 2, 3):
             name = f"n{number}"
@@ -213,7 +213,7 @@ def test_processes_form_a_cluster_by_the_records_of_a_resolver_of_their_own():
 
 
 @pytest.mark.parametrize("which", ENGINES)
-def test_containers_reach_a_store_and_the_service_at_the_gateway_of_their_network(
+def test_containers_reach_services_at_the_network_gateway(
     which,
 ):
     with (
@@ -253,7 +253,7 @@ def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server
                     dns=place,
                 )
             network.await_healthy()
-            await_true(lambda: started(network) == 3)
+            await_true(lambda: count_started(network) == 3)
             assert name_servers.asked
             network.clear()
 

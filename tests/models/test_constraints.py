@@ -16,14 +16,14 @@ from clusters.models import (
 )
 from clusters.models.operation import ACTIVE_STATES, OperationState
 from tests.builders import cluster_row, host_row, operation_row
-from tests.racing import at_once
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
 BAD_NAMES = ["", "A", "1a", "-a", "a-", "a_b", "a.b", "a\n", "a\nb", "é"]
-OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
+FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 
-def refused(write):
+def get_integrity_error(write):
     """Run it in a savepoint; the name of the constraint is in what is returned."""
     with pytest.raises(IntegrityError) as error, transaction.atomic():
         write()
@@ -34,74 +34,82 @@ def refused(write):
 
 
 @pytest.mark.parametrize("name", BAD_NAMES)
-def test_the_name_of_a_cluster_is_a_label(name, docker):
+def test_cluster_name_must_be_a_dns_label(name, docker):
     cluster = cluster_row("good")
-    message = refused(lambda: Cluster.objects.filter(pk=cluster.pk).update(name=name))
+    message = get_integrity_error(
+        lambda: Cluster.objects.filter(pk=cluster.pk).update(name=name)
+    )
     assert "cluster_name_is_a_label" in message
 
 
 @pytest.mark.parametrize("name", BAD_NAMES)
-def test_the_name_of_a_member_is_a_label(name, docker):
+def test_member_name_must_be_a_dns_label(name, docker):
     cluster_row()
-    message = refused(lambda: Member.objects.filter(name="etcd1").update(name=name))
+    message = get_integrity_error(
+        lambda: Member.objects.filter(name="etcd1").update(name=name)
+    )
     assert "member_name_is_a_label" in message
 
 
 @pytest.mark.parametrize("name", BAD_NAMES)
-def test_the_name_of_a_host_is_a_label(name):
-    message = refused(lambda: Host.objects.create(name=name, kind="docker"))
+def test_host_name_must_be_a_dns_label(name):
+    message = get_integrity_error(lambda: Host.objects.create(name=name, kind="docker"))
     assert "host_name_is_a_label" in message
 
 
-def test_a_name_of_forty_characters_is_kept_whole(docker):
+def test_name_of_40_characters_is_not_truncated(docker):
     assert Cluster.objects.get(name=cluster_row("x" * 40).name).name == "x" * 40
 
 
-def test_a_cluster_name_is_there_once(docker):
+def test_cluster_name_is_unique(docker):
     cluster_row("a")
-    refused(lambda: cluster_row("a", first_port=21_000))
+    get_integrity_error(lambda: cluster_row("a", first_port=21_000))
 
 
-def test_a_member_name_is_there_once_in_a_cluster(docker):
+def test_member_name_is_unique_per_cluster(docker):
     cluster_row("a")
     rename = Member.objects.filter(name="etcd2")
-    refused(lambda: rename.update(name="etcd1"))
+    get_integrity_error(lambda: rename.update(name="etcd1"))
     cluster_row("b", first_port=21_000)
     assert Member.objects.filter(name="etcd1").count() == 2
 
 
-def test_a_host_name_is_there_once(docker):
-    refused(lambda: host_row("docker", looked_at=False))
+def test_host_name_is_unique(docker):
+    get_integrity_error(lambda: host_row("docker", looked_at=False))
 
 
-def test_a_host_is_of_a_known_kind():
-    message = refused(lambda: Host.objects.create(name="h", kind="cloud"))
+def test_host_kind_must_be_known():
+    message = get_integrity_error(lambda: Host.objects.create(name="h", kind="cloud"))
     assert "host_kind_is_known" in message
 
 
 @pytest.mark.parametrize("size", [0, 8, 100])
 def test_a_cluster_has_one_to_seven_members(size, docker):
     cluster = cluster_row()
-    message = refused(lambda: Cluster.objects.filter(pk=cluster.pk).update(size=size))
+    message = get_integrity_error(
+        lambda: Cluster.objects.filter(pk=cluster.pk).update(size=size)
+    )
     assert "cluster_size_1_to_7" in message
 
 
 # Ports
 
 
-def test_a_port_is_lent_once_on_a_host(docker):
+def test_port_is_unique_per_host(docker):
     member = cluster_row(first_port=20_000).members.first()
-    refused(lambda: PortLease.objects.create(host=docker, port=20_000, member=member))
+    get_integrity_error(
+        lambda: PortLease.objects.create(host=docker, port=20_000, member=member)
+    )
     other = host_row("engine-2", looked_at=False)
     PortLease.objects.create(host=other, port=20_000, member=member)
 
 
-def test_ports_come_back_with_their_cluster(docker):
+def test_ports_are_released_with_their_cluster(docker):
     cluster_row().delete()
     assert not PortLease.objects.exists()
 
 
-def test_a_host_with_members_stays(docker):
+def test_host_with_members_cannot_be_deleted(docker):
     cluster_row()
     with pytest.raises(IntegrityError):
         docker.delete()
@@ -114,31 +122,33 @@ def test_a_host_with_members_stays(docker):
 @pytest.mark.parametrize("second", ACTIVE_STATES)
 def test_a_cluster_has_one_active_operation(first, second):
     operation_row(state=first)
-    refused(lambda: operation_row(kind="delete", state=second))
+    get_integrity_error(lambda: operation_row(kind="delete", state=second))
     operation_row("b", state=second)
 
 
-@pytest.mark.parametrize("state", OVER)
-def test_what_is_over_is_in_nobodys_way(state):
+@pytest.mark.parametrize("state", FINAL_STATES)
+def test_finished_operations_do_not_block_new_ones(state):
     operation_row(state=state)
     operation_row(state=state)
     operation_row(kind="delete", state="queued")
 
 
-def test_an_ended_operation_can_not_come_back_beside_another():
+def test_finished_operation_cannot_run_beside_an_active_one():
     ended = operation_row(state="failed")
     operation_row(state="queued")
-    refused(lambda: Operation.objects.filter(pk=ended.pk).update(state="running"))
+    get_integrity_error(
+        lambda: Operation.objects.filter(pk=ended.pk).update(state="running")
+    )
 
 
-def test_an_idempotency_key_makes_one_operation_of_an_actor():
+def test_idempotency_key_is_unique_per_actor():
     operation_row(state="failed", idempotency_key="k")
-    refused(lambda: operation_row("b", idempotency_key="k"))
+    get_integrity_error(lambda: operation_row("b", idempotency_key="k"))
     operation_row("b", idempotency_key="k", actor_name="bob")
     operation_row("c", idempotency_key="other")
 
 
-def test_no_key_is_no_key_however_often():
+def test_empty_idempotency_key_can_repeat():
     operation_row("a", idempotency_key="")
     operation_row("b", idempotency_key="")
 
@@ -151,7 +161,7 @@ def test_an_operation_outlives_its_cluster(docker):
     assert (operation.cluster, operation.cluster_name) == (None, "a")
 
 
-def test_a_step_number_is_there_once_in_an_operation():
+def test_step_number_is_unique_per_operation():
     operation = operation_row()
 
     def step():
@@ -160,43 +170,47 @@ def test_a_step_number_is_there_once_in_an_operation():
         )
 
     step()
-    refused(step)
+    get_integrity_error(step)
 
 
-def test_an_event_number_is_there_once_in_an_operation():
+def test_event_number_is_unique_per_operation():
     operation, other = operation_row("a"), operation_row("b")
     Event.objects.create(operation=operation, number=1, code="x")
-    refused(lambda: Event.objects.create(operation=operation, number=1, code="y"))
+    get_integrity_error(
+        lambda: Event.objects.create(operation=operation, number=1, code="y")
+    )
     Event.objects.create(operation=other, number=1, code="x")
 
 
 # Observations
 
 
-def test_an_observation_is_of_one_thing(docker):
+def test_observation_has_exactly_one_subject(docker):
     cluster = cluster_row()
     member = cluster.members.first()
     for subject in ({}, {"cluster": cluster, "member": member}):
-        message = refused(lambda s=subject: Observation.objects.create(status="x", **s))
+        message = get_integrity_error(
+            lambda s=subject: Observation.objects.create(status="x", **s)
+        )
         assert "observation_of_one_subject" in message
 
 
-def test_a_thing_has_one_observation(docker):
-    refused(lambda: Observation.objects.create(host=docker, status="x"))
+def test_subject_has_at_most_one_observation(docker):
+    get_integrity_error(lambda: Observation.objects.create(host=docker, status="x"))
 
 
 # Races
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_twenty_that_start_at_once_one_operation_is_written():
-    outcomes = at_once(20, lambda _: operation_row(state="queued"))
+def test_concurrent_inserts_create_one_active_operation():
+    outcomes = run_concurrently(20, lambda _: operation_row(state="queued"))
     written = [one for one in outcomes if isinstance(one, Operation)]
     assert len(written) == Operation.objects.count() == 1
     assert all(isinstance(one, Operation | IntegrityError) for one in outcomes)
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_many_that_ask_at_once_all_are_told_the_same_installation():
-    marks = at_once(8, lambda _: Installation.mark())
+def test_concurrent_callers_get_the_same_installation_id():
+    marks = run_concurrently(8, lambda _: Installation.mark())
     assert len(set(marks)) == Installation.objects.count() == 1

@@ -8,12 +8,12 @@ from django.utils import timezone
 from clusters.models import Operation
 from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
 from tests.builders import cluster_row, operation_row
-from tests.racing import at_once
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
 LEASE = timedelta(seconds=30)
 PAST, FUTURE = -timedelta(minutes=5), timedelta(minutes=5)
-OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
+FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 
 def change(operation, **columns):
@@ -48,7 +48,7 @@ def test_a_new_operation_can_be_claimed_at_once(waiting):
     assert list(Operation.claimable()) == [waiting]
 
 
-def test_a_claim_names_the_owner_raises_the_fence_and_starts_the_clock(waiting):
+def test_claim_sets_owner_fence_and_start_time(waiting):
     assert waiting.claim("me", LEASE)
     assert (waiting.owner, waiting.fence, waiting.state) == ("me", 1, "running")
     assert waiting.started_at is not None
@@ -56,18 +56,18 @@ def test_a_claim_names_the_owner_raises_the_fence_and_starts_the_clock(waiting):
     assert waiting.crashes == 0
 
 
-def test_a_held_operation_can_not_be_claimed(held):
+def test_held_operation_cannot_be_claimed(held):
     other = Operation.objects.get(pk=held.pk)
     assert not other.claim("you", LEASE)
     held.refresh_from_db()
     assert (held.owner, held.fence) == ("me", 1)
 
 
-def test_the_owner_can_not_claim_twice_either(held):
+def test_owner_cannot_claim_twice(held):
     assert not held.claim("me", LEASE)
 
 
-def test_a_lease_that_ran_out_can_be_taken_over_and_counts_a_crash(held):
+def test_takeover_of_an_expired_lease_counts_a_crash(held):
     change(held, lease_until=Now() + PAST)
     began = held.started_at
     other = Operation.objects.get(pk=held.pk)
@@ -76,28 +76,28 @@ def test_a_lease_that_ran_out_can_be_taken_over_and_counts_a_crash(held):
     assert other.started_at == began
 
 
-def test_an_operation_that_was_given_back_counts_no_crash(held):
+def test_claim_after_a_release_counts_no_crash(held):
     change(held, owner="", lease_until=None)
     assert held.claim("you", LEASE)
     assert (held.fence, held.crashes) == (2, 0)
 
 
-def test_what_shall_wait_is_not_claimed_before_its_time(waiting):
+def test_operation_is_not_claimed_before_next_run_at(waiting):
     change(waiting, next_run_at=Now() + FUTURE)
     assert not waiting.claim("me", LEASE)
     change(waiting, next_run_at=Now() + PAST)
     assert waiting.claim("me", LEASE)
 
 
-@pytest.mark.parametrize("state", OVER)
-def test_what_is_over_is_never_claimed(state):
+@pytest.mark.parametrize("state", FINAL_STATES)
+def test_finished_operation_is_never_claimed(state):
     operation = operation_row(state=state)
     assert not operation.claim("me", LEASE)
     assert operation.is_over
     assert not Operation.claimable().exists()
 
 
-def test_what_the_winner_does_before_the_commit_is_part_of_the_claim(waiting):
+def test_failing_callback_rolls_back_the_claim(waiting):
     def fail(operation):
         raise RuntimeError(operation.fence)
 
@@ -108,13 +108,13 @@ def test_what_the_winner_does_before_the_commit_is_part_of_the_claim(waiting):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_ten_that_claim_at_once_one_wins():
+def test_one_of_ten_concurrent_claims_wins():
     operation = operation_row(state="queued")
 
     def claim(number):
         return Operation.objects.get(pk=operation.pk).claim(f"w{number}", LEASE)
 
-    assert sorted(at_once(10, claim)) == [False] * 9 + [True]
+    assert sorted(run_concurrently(10, claim)) == [False] * 9 + [True]
     operation.refresh_from_db()
     assert operation.fence == 1
 
@@ -149,7 +149,7 @@ def test_an_earlier_claim_of_the_same_owner_writes_nothing(held):
     assert held.held().exists()
 
 
-def test_the_clock_of_this_machine_has_no_say(held, monkeypatch):
+def test_leases_ignore_the_local_clock(held, monkeypatch):
     """A worker whose clock is an hour ahead does not take over what others hold."""
     late = timezone.now() + timedelta(hours=1)
     monkeypatch.setattr(timezone, "now", lambda: late)
@@ -160,7 +160,7 @@ def test_the_clock_of_this_machine_has_no_say(held, monkeypatch):
 # Dead owners
 
 
-def test_what_a_dead_owner_held_is_free_at_once_and_counts_a_crash(held):
+def test_releasing_a_dead_owner_counts_one_crash(held):
     assert Operation.release_left(held.pk, "me", 1)
     held.refresh_from_db()
     assert (held.owner, held.crashes) == ("", 1)
@@ -168,7 +168,7 @@ def test_what_a_dead_owner_held_is_free_at_once_and_counts_a_crash(held):
     assert (held.fence, held.crashes) == (2, 1)
 
 
-def test_what_a_dead_owner_held_is_rung_for_at_once(held):
+def test_released_operation_can_be_enqueued_immediately(held):
     """Who was rung for it a moment ago may be the one that died."""
     change(held, rung_at=timezone.now())
     assert Operation.release_left(held.pk, "me", 1)
@@ -182,7 +182,7 @@ def test_a_claim_that_changed_hands_is_not_released(held, owner, fence):
     assert held.held().exists()
 
 
-def test_what_is_over_is_not_released(held):
+def test_finished_operation_is_not_released(held):
     change(held, state="failed")
     assert not Operation.release_left(held.pk, "me", 1)
 
@@ -190,7 +190,7 @@ def test_what_is_over_is_not_released(held):
 # New ones
 
 
-def test_a_new_operation_remembers_who_asked_for_what(docker, ann):
+def test_new_operation_records_actor_and_request(docker, ann):
     cluster = cluster_row()
     made = Operation.open_for(
         cluster,
@@ -214,6 +214,6 @@ def test_a_refused_operation_leaves_the_transaction_usable(docker):
     assert Operation.objects.count() == 1
 
 
-def test_every_state_is_either_active_or_an_end():
+def test_every_state_is_active_or_final():
     assert {OperationState.QUEUED, OperationState.RUNNING} == set(ACTIVE_STATES)
-    assert len(OVER) == len(OperationState.values) - 2
+    assert len(FINAL_STATES) == len(OperationState.values) - 2

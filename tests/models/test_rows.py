@@ -19,8 +19,8 @@ from clusters.models import (
 )
 from clusters.models.check import LIFETIME
 from clusters.models.event import LogLevel, LogLine
-from tests.builders import cluster_row, operation_row, processes, spec
-from tests.racing import at_once
+from tests.builders import cluster_row, operation_row, process_host, spec
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.django_db
 LEASE = timedelta(seconds=30)
@@ -44,7 +44,7 @@ def test_the_first_event_has_the_number_one():
     assert event.text == {"text": "{n} lines", "params": {"n": 1}}
 
 
-def test_lines_are_numbered_up_to_the_number_that_was_taken():
+def test_events_are_numbered_up_to_the_reserved_number():
     operation = operation_row()
     lines = [
         line("a"),
@@ -61,7 +61,7 @@ def test_lines_are_numbered_up_to_the_number_that_was_taken():
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_numbers_of_many_writers_have_no_gap():
+def test_concurrent_writers_leave_no_gaps():
     """Each takes its number under the operation's row lock, as every writer does."""
     operation = operation_row()
 
@@ -72,12 +72,12 @@ def test_the_numbers_of_many_writers_have_no_gap():
             last = row.values_list("last_event", flat=True).get()
             Event.write(operation.pk, last, [line(), line()])
 
-    assert at_once(8, write) == [None] * 8
+    assert run_concurrently(8, write) == [None] * 8
     numbers = operation.events.values_list("number", flat=True)
     assert list(numbers) == list(range(1, 17))
 
 
-def test_events_go_with_their_operation_only(docker):
+def test_events_outlive_their_cluster(docker):
     cluster = cluster_row()
     operation = operation_row()
     Event.first(operation, line())
@@ -88,7 +88,7 @@ def test_events_go_with_their_operation_only(docker):
 # Steps
 
 
-def test_a_step_is_read_as_it_was_planned():
+def test_step_record_round_trips():
     planned = Step(
         kind=StepKind.START_MEMBER,
         target="etcd1",
@@ -111,7 +111,7 @@ def test_a_step_is_read_as_it_was_planned():
 # Observations
 
 
-def test_what_is_seen_first_is_seen_since_now(docker):
+def test_first_observation_sets_since_to_now(docker):
     cluster = cluster_row()
     before = timezone.now() - timedelta(milliseconds=1)  # SQLite counts no less
     Observation.keep("healthy", {"serving": 3}, cluster=cluster)
@@ -120,7 +120,7 @@ def test_what_is_seen_first_is_seen_since_now(docker):
     assert before <= row.since == row.seen_at <= timezone.now()
 
 
-def test_seeing_the_same_moves_only_the_time_it_was_seen(docker):
+def test_unchanged_status_updates_seen_at_but_not_since(docker):
     Observation.keep("usable", {"n": 1}, host=docker)
     first = Observation.objects.get(host=docker)
     threading.Event().wait(0.01)
@@ -132,14 +132,14 @@ def test_seeing_the_same_moves_only_the_time_it_was_seen(docker):
     assert second.facts == {"n": 2}
 
 
-def test_seeing_a_change_moves_the_time_since_when_it_is_so(docker):
+def test_changed_status_updates_since(docker):
     first = Observation.objects.get(host=docker)
     Observation.keep("unusable", {}, host=docker)
     second = Observation.objects.get(host=docker)
     assert second.since == second.seen_at > first.since
 
 
-def test_each_member_is_seen_for_itself(docker):
+def test_each_member_has_its_own_observation(docker):
     members = list(cluster_row().members.all())
     for member in members:
         Observation.keep(f"s{member.ordinal}", {}, member=member)
@@ -147,9 +147,9 @@ def test_each_member_is_seen_for_itself(docker):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_many_that_see_a_thing_first_at_once_do_no_harm(docker):
+def test_concurrent_first_observations_create_one_row(docker):
     member = cluster_row().members.first()
-    outcomes = at_once(
+    outcomes = run_concurrently(
         8, lambda n: Observation.keep("started", {"n": n}, member=member)
     )
     assert outcomes == [None] * 8
@@ -169,15 +169,15 @@ def test_a_check_is_claimed_once_and_again_when_its_worker_died():
     assert (check.owner, check.state, check.lines) == ("you", "running", [])
 
 
-def test_a_check_that_is_done_is_not_claimed():
+def test_finished_check_is_not_claimed():
     check = Check.objects.create(spec={}, state="done")
     assert not check.claim("me", LEASE)
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_many_that_claim_a_check_one_wins():
+def test_one_of_many_concurrent_check_claims_wins():
     check = Check.objects.create(spec={})
-    outcomes = at_once(8, lambda n: check.claim(f"w{n}", LEASE))
+    outcomes = run_concurrently(8, lambda n: check.claim(f"w{n}", LEASE))
     assert sorted(outcomes) == [False] * 7 + [True]
 
 
@@ -190,7 +190,7 @@ def test_a_check_expires():
 # Hosts
 
 
-def test_a_new_panel_begins_with_this_machine_and_its_engine():
+def test_new_panel_gets_the_default_hosts():
     Host.make_first()
     Host.make_first()
     assert list(Host.objects.values_list("name", "kind")) == [
@@ -199,7 +199,7 @@ def test_a_new_panel_begins_with_this_machine_and_its_engine():
     ]
 
 
-def test_a_first_host_that_was_removed_stays_removed():
+def test_deleted_default_host_is_not_recreated():
     Host.make_first()
     Host.objects.filter(name="docker").delete()
     Host.make_first()
@@ -210,9 +210,9 @@ def test_a_first_host_that_was_removed_stays_removed():
 
 
 @pytest.mark.parametrize("host", ["docker", "local"])
-def test_a_definition_is_read_as_it_was_drafted(host, request):
+def test_cluster_spec_round_trips(host, request):
     row = cluster_row(host=request.getfixturevalue(host), options={"pre_vote": True})
-    kind = () if host == "docker" else (processes(),)
+    kind = () if host == "docker" else (process_host(),)
     drafted = spec(
         *kind,
         client_ports=(20_000, 20_001, 20_002),
@@ -223,13 +223,13 @@ def test_a_definition_is_read_as_it_was_drafted(host, request):
     assert row.to_spec().fingerprint() == drafted.fingerprint()
 
 
-def test_members_are_read_in_the_order_they_were_asked_for(docker):
+def test_members_keep_their_original_order(docker):
     row = cluster_row()
     row.members.filter(name="etcd3").update(name="a-first")
     assert [m.name for m in row.to_spec().members] == ["etcd1", "etcd2", "a-first"]
 
 
-def test_rows_say_what_they_are(docker):
+def test_rows_have_readable_str(docker):
     cluster = cluster_row()
     operation = operation_row(state="failed")
     Event.first(operation, line("asked"))

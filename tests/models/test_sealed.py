@@ -20,12 +20,12 @@ def store(db):
     return Store.objects.get(name="far")
 
 
-def test_what_was_sealed_is_read_again(store):
+def test_encrypted_access_round_trips(store):
     assert store.access == SECRETS
     assert store.lost_key is None
 
 
-def test_nothing_is_sealed_as_nothing():
+def test_empty_access_is_stored_as_an_empty_string():
     assert encrypt_fields({"user": "", "skip_verify": False}) == ""
     assert decrypt_fields("") == {}
     assert (
@@ -33,12 +33,12 @@ def test_nothing_is_sealed_as_nothing():
     )
 
 
-def test_that_a_certificate_is_not_verified_is_kept_too():
+def test_skip_verify_is_stored():
     access = StoreAccess(skip_verify=True)
     assert Store(name="a", protocol="v3").seal_access(access).access == access
 
 
-def test_the_same_secret_never_looks_the_same_twice():
+def test_ciphertext_differs_each_time():
     assert encrypt_fields({"password": "x"}) != encrypt_fields({"password": "x"})
 
 
@@ -52,7 +52,7 @@ def test_a_dump_of_the_database_holds_no_secret(store, capsys):
         assert secret not in kept
 
 
-def test_an_earlier_key_still_opens(store, settings):
+def test_fallback_key_still_decrypts(store, settings):
     settings.SECRET_KEY_FALLBACKS = [settings.SECRET_KEY]
     settings.SECRET_KEY = "another key, long enough to be one" * 2
     assert store.access == SECRETS
@@ -61,7 +61,7 @@ def test_an_earlier_key_still_opens(store, settings):
     assert again.access == SECRETS
 
 
-def test_a_lost_key_is_said_with_what_to_do(store, settings):
+def test_lost_key_is_reported_with_advice(store, settings):
     settings.SECRET_KEY = "another key, long enough to be one" * 2
     with pytest.raises(DecryptionError) as error:
         _ = store.access
@@ -72,6 +72,6 @@ def test_a_lost_key_is_said_with_what_to_do(store, settings):
 
 
 @pytest.mark.parametrize("sealed", ["x", "gAAAAABno", "é"])
-def test_what_is_no_seal_is_a_lost_key_and_no_accident(sealed):
+def test_invalid_ciphertext_is_reported_as_a_lost_key(sealed):
     with pytest.raises(DecryptionError):
         decrypt_fields(sealed)

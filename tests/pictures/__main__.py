@@ -20,9 +20,9 @@ def main() -> None:
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="etcdpanel-screenshots-") as home:
         use_home(home)
-        from tests.pictures.camera import take_all
+        from tests.pictures.camera import take_screenshots
 
-        for picture in take_all(Path(home), Path(chromium), folder):
+        for picture in take_screenshots(Path(home), Path(chromium), folder):
             size = picture.stat().st_size / 1000
             sys.stdout.write(f"{picture}  {size:.0f} kB\n")
 

@@ -10,8 +10,8 @@ from django.db import connection
 from django.test import Client
 from playwright.sync_api import Page, sync_playwright
 
-from tests.browser.steady import steady
-from tests.browser.web import Web
+from tests.browser.steady import write_launcher
+from tests.browser.web import WebServer
 from tests.pictures import scene
 from tests.up.panels import until
 
@@ -21,33 +21,33 @@ PAGES = {
     "cluster": ("/clusters/metrics/", 740),
     "create": ("/clusters/new/", 740),
 }
-PATIENCE = 90_000
+TIMEOUT_MS = 90_000
 WIDTH = 1180
 SCHEMES = ("light", "dark")
-LOOK = {
+CONTEXT_OPTIONS = {
     "viewport": {"width": WIDTH, "height": 740},
     "locale": "en-US",
     "reduced_motion": "reduce",
 }
 
 
-def take_all(home: Path, chromium: Path, folder: Path) -> Iterator[Path]:
+def take_screenshots(home: Path, chromium: Path, folder: Path) -> Iterator[Path]:
     """Answer each picture as soon as it is there."""
     call_command("migrate", verbosity=0)
     scene.fill()
-    web = Web(home, connection.settings_dict)
+    web = WebServer(home, connection.settings_dict)
     web.environment["ETCDPANEL_LOG_LEVEL"] = "ERROR"  # it has no broker
     web.prepare()
     try:
         web.start()
         with sync_playwright() as playwright:
             browser = playwright.chromium.launch(
-                executable_path=steady(chromium, home),
+                executable_path=write_launcher(chromium, home),
                 args=["--no-sandbox", "--disable-gpu"],
             )
             for scheme in SCHEMES:
-                context = browser.new_context(color_scheme=scheme, **LOOK)
-                context.set_default_timeout(PATIENCE)
+                context = browser.new_context(color_scheme=scheme, **CONTEXT_OPTIONS)
+                context.set_default_timeout(TIMEOUT_MS)
                 context.add_cookies([_session(web)])
                 for name, (path, height) in PAGES.items():
                     file = folder / f"{name}-{scheme}.png"
@@ -70,12 +70,12 @@ def _open(page: Page, address: str) -> Page:
     if address.endswith("/new/"):
         page.get_by_label("Name", exact=True).fill("orders")
         page.get_by_text("orders-net").first.wait_for()
-        until(lambda: scene.answer_check("orders"))
+        until(lambda: scene.complete_check("orders"))
         page.wait_for_selector("#check:not([data-poll]) summary")
     return page
 
 
-def _session(web: Web) -> dict[str, str]:
+def _session(web: WebServer) -> dict[str, str]:
     user, _ = get_user_model().objects.get_or_create(username="ann", is_superuser=True)
     client = Client()
     client.force_login(user)

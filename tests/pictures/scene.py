@@ -16,7 +16,7 @@ from tests import builders
 MB = 1_000_000
 
 
-class Shown(NamedTuple):
+class SampleCluster(NamedTuple):
     """One cluster; its first members serve, the others are as `rest` says."""
 
     name: str
@@ -28,15 +28,15 @@ class Shown(NamedTuple):
 
 
 CLUSTERS = (
-    Shown("billing", "3.6.17"),
-    Shown("ci-cache", size=1, serving=1),
-    Shown("k8s-prod", size=5, serving=5, host="rack-2"),
-    Shown("k8s-staging", host="rack-2"),
-    Shown("metrics", serving=2),
-    Shown("payments", "3.6.17", size=5, serving=2, host="rack-2"),
-    Shown("search"),
-    Shown("sessions", "3.5.36"),
-    Shown("shop"),
+    SampleCluster("billing", "3.6.17"),
+    SampleCluster("ci-cache", size=1, serving=1),
+    SampleCluster("k8s-prod", size=5, serving=5, host="rack-2"),
+    SampleCluster("k8s-staging", host="rack-2"),
+    SampleCluster("metrics", serving=2),
+    SampleCluster("payments", "3.6.17", size=5, serving=2, host="rack-2"),
+    SampleCluster("search"),
+    SampleCluster("sessions", "3.5.36"),
+    SampleCluster("shop"),
 )
 
 
@@ -60,7 +60,7 @@ def refresh() -> None:
     Observation.objects.update(seen_at=Now())
 
 
-def answer_check(name: str) -> bool:
+def complete_check(name: str) -> bool:
     """Play the worker that checks the hosts; False while the page asks for no check."""
     lines = (
         say("3 members of etcd 3.7.4 fit: 41 GB of disk space are free."),

@@ -17,7 +17,7 @@ BOUNDS: Bounds = (
 )
 
 
-def missed(then: Schema, now: Schema) -> list[str]:
+def find_breaking_changes(then: Schema, now: Schema) -> list[str]:
     """A line for each thing that was promised then and is not kept now."""
     comparison = _Comparison(then, now)
     return [*comparison.shapes(), *comparison.paths()]
@@ -96,7 +96,7 @@ class _Comparison:
             if new is None:
                 yield f"{where}: {kind} no longer taken"
                 continue
-            yield from _narrower(where, old, new)
+            yield from _new_restrictions(where, old, new)
             for name in sorted({*new.get("required", ())} - {*old.get("required", ())}):
                 yield f"{where}.{name}: needed now"
             yield from self._inside(where, old, new, self.taken)
@@ -153,7 +153,7 @@ def _by_type(document: Schema, schema: Schema) -> dict[str, Schema]:
     return dict.fromkeys([kinds] if isinstance(kinds, str) else kinds, schema)
 
 
-def _narrower(where: str, old: Schema, new: Schema) -> Iterator[str]:
+def _new_restrictions(where: str, old: Schema, new: Schema) -> Iterator[str]:
     """How a field refuses what it took, or reads silence otherwise."""
     yield from _lost_values(where, old, new)
     if "enum" in new and "enum" not in old:

@@ -45,7 +45,7 @@ def parameters(value: Any) -> Parameters:
     ]
 
 
-def missed(promised: Exports, today: Exports) -> list[str]:
+def find_breaking_changes(promised: Exports, today: Exports) -> list[str]:
     """The changes that would break an import or a call."""
     broken = [f"{name}: gone" for name in promised if name not in today]
     for name in sorted(promised.keys() & today.keys()):

@@ -7,11 +7,11 @@ from django.core.management import get_commands, load_command_class
 
 from clusters.management.asking import ExitCode
 
-Words = dict[str, Any]
+Spec = dict[str, Any]
 DJANGO = {"--help", "--skip-checks"}
 
 
-def command_line() -> Words:
+def command_line() -> Spec:
     """Every command of the product with its arguments, and what exit codes mean."""
     names = sorted(name for name, app in get_commands().items() if app == "clusters")
     return {
@@ -20,7 +20,7 @@ def command_line() -> Words:
     }
 
 
-def _arguments(name: str) -> Words:
+def _arguments(name: str) -> Spec:
     """By flag, or by place for what has none; without those that Django adds."""
     parser = load_command_class("clusters", name).create_parser("manage.py", name)
     own = [
@@ -30,13 +30,15 @@ def _arguments(name: str) -> Words:
         and not DJANGO.intersection(action.option_strings)
     ]
     places = [action for action in own if not action.option_strings]
-    found = {f"place {at}": _told(action) for at, action in enumerate(places, 1)}
+    found = {
+        f"place {at}": _describe_action(action) for at, action in enumerate(places, 1)
+    }
     for action in own:
-        found |= {flag: _told(action) for flag in action.option_strings}
+        found |= {flag: _describe_action(action) for flag in action.option_strings}
     return found
 
 
-def _told(action: argparse.Action) -> Words:
+def _describe_action(action: argparse.Action) -> Spec:
     kind = type(action).__name__.strip("_").removesuffix("Action")
     return {
         "action": kind,
@@ -49,7 +51,7 @@ def _told(action: argparse.Action) -> Words:
     }
 
 
-def missed(then: Words, now: Words) -> list[str]:
+def find_breaking_changes(then: Spec, now: Spec) -> list[str]:
     """A line for each thing that a script misses now."""
     lost = []
     for name, arguments in then.items():
@@ -68,7 +70,7 @@ def missed(then: Words, now: Words) -> list[str]:
     return lost
 
 
-def _changes(then: Words, now: Words) -> list[str]:
+def _changes(then: Spec, now: Spec) -> list[str]:
     """What reads the same words in another way, or no longer."""
     found = [
         f"{key} {now[key]}, was {then[key]}"

@@ -15,22 +15,22 @@ import psutil
 
 from tests.ports import free_port
 from tests.scenarios.demo_places import Processes
-from tests.scenarios.panels import PASSWORD, Driven, etcds_of
+from tests.scenarios.panels import PASSWORD, PanelClient, find_member_processes
 from tests.up.panels import Panel
 
 # Where a home is made. Its members remember the place whole, and it opens at another.
-PLACE = Path("/tmp/etcdpanel-promised")
-MOVED = Path("/tmp/etcdpanel-promised-and-moved")
+RECORDED_PATH = Path("/tmp/etcdpanel-promised")
+MOVED_PATH = Path("/tmp/etcdpanel-promised-and-moved")
 # The home's backup destination, as on another disk: it does not move with the home.
 DESTINATION = Path("/tmp/etcdpanel-promised-destination")
 # Lent neither by tests/ports.py nor by a panel of its own accord.
-BROKER, FIRST = 21_000, 21_001
+BROKER_PORT, FIRST_PORT = 21_000, 21_001
 
 
 @contextlib.contextmanager
-def alone() -> Iterator[None]:
+def lock_home() -> Iterator[None]:
     """There is one such place on a machine: the next who wants it waits."""
-    with PLACE.with_suffix(".lock").open("w") as lock:
+    with RECORDED_PATH.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
@@ -46,7 +46,7 @@ def panel_at(place: Path, **environment: str) -> Panel:
     )
 
 
-class Remembering(Driven):
+class TokenClient(PanelClient):
     """A panel that is asked with a token from before."""
 
     def __init__(self, panel: Panel, token: str) -> None:
@@ -71,7 +71,7 @@ def etcdctl(endpoint: str, *words: str) -> str:
 # What is remembered, in a form that a later panel can be compared with
 
 
-def story(driven: Driven) -> dict[str, Any]:
+def describe_home(driven: PanelClient) -> dict[str, Any]:
     names = [row["name"] for row in driven.get("/clusters/")["results"]]
     operations = driven.get("/operations/?limit=200")["results"]
     tokens = driven.get("/discovery/tokens/")["results"]
@@ -83,7 +83,7 @@ def story(driven: Driven) -> dict[str, Any]:
     }
 
 
-def snapshots(driven: Driven) -> dict[str, Any]:
+def snapshots(driven: PanelClient) -> dict[str, Any]:
     kept = ("cluster", "taken_at", "revision", "keys", "size", "sha256", "pinned")
     rows = driven.get("/snapshots/?limit=200")["results"]
     return {row["id"]: {key: row[key] for key in (*kept, "places")} for row in rows}
@@ -95,7 +95,7 @@ def instances(panel: Panel) -> dict[str, str]:
     return {card.parent.name: json.loads(card.read_text())["id"] for card in cards}
 
 
-def _cluster(driven: Driven, name: str) -> dict[str, Any]:
+def _cluster(driven: PanelClient, name: str) -> dict[str, Any]:
     page = driven.get(f"/clusters/{name}/")
     kept = (
         *("size", "version", "bootstrap", "token", "cluster_id", "endpoints"),
@@ -105,7 +105,7 @@ def _cluster(driven: Driven, name: str) -> dict[str, Any]:
     return {key: page[key] for key in kept} | {"members": members}
 
 
-def _operation(driven: Driven, row: dict[str, Any]) -> dict[str, Any]:
+def _operation(driven: PanelClient, row: dict[str, Any]) -> dict[str, Any]:
     whole = driven.operation(row["id"])
     kept = ("kind", "cluster", "state", "code", "created_at", "finished_at")
     steps = [(step["kind"], step["state"]) for step in whole["steps"]]
@@ -123,10 +123,10 @@ def _token(row: dict[str, Any]) -> dict[str, Any]:
     return kept | {"registered": registered}
 
 
-def end_members(panel: Panel, how: signal.Signals = signal.SIGKILL) -> None:
+def stop_members(panel: Panel, how: signal.Signals = signal.SIGKILL) -> None:
     """Those of a panel that is stopped already, or it would start them again."""
-    members = etcds_of(panel)
+    members = find_member_processes(panel)
     for member in members:
         member.send_signal(how)
     psutil.wait_procs(members, timeout=60)
-    assert etcds_of(panel) == []
+    assert find_member_processes(panel) == []

@@ -11,39 +11,39 @@ from pathlib import Path
 
 from tests.promises.home import (
     DESTINATION,
-    MOVED,
-    Remembering,
-    alone,
-    end_members,
+    MOVED_PATH,
+    TokenClient,
+    lock_home,
     panel_at,
+    stop_members,
 )
-from tests.promises.stored import PROMISES, SAFELY, promised
+from tests.promises.stored import RECORDINGS_DIR, SAFE_EXTRACT, read_recording
 from tests.up.panels import until
 
 
 @contextmanager
-def open_home(name: str) -> Iterator[Remembering]:
+def open_home(name: str) -> Iterator[TokenClient]:
     """At another path than it was recorded at, with the API token from then."""
-    recorded = promised(f"{name}.json")
-    with alone():
+    recorded = read_recording(f"{name}.json")
+    with lock_home():
         _remove()
-        with tarfile.open(PROMISES / f"{name}.tar.xz") as packed:
-            packed.extractall(MOVED, **SAFELY)
-        panel = panel_at(MOVED)
+        with tarfile.open(RECORDINGS_DIR / f"{name}.tar.xz") as packed:
+            packed.extractall(MOVED_PATH, **SAFE_EXTRACT)
+        panel = panel_at(MOVED_PATH)
         if "backups" in recorded:
-            (MOVED / "destination").rename(DESTINATION)
+            (MOVED_PATH / "destination").rename(DESTINATION)
             _date_restore_today(panel.home.database)
         try:
-            yield Remembering(panel.start(), recorded["api_token"])
+            yield TokenClient(panel.start(), recorded["api_token"])
         finally:
             panel.command("stop")
             panel.end()
-            end_members(panel)
+            stop_members(panel)
             _remove()
 
 
 def _remove() -> None:
-    for folder in (MOVED, DESTINATION):
+    for folder in (MOVED_PATH, DESTINATION):
         shutil.rmtree(folder, ignore_errors=True)
 
 
@@ -59,7 +59,7 @@ def _date_restore_today(database: Path) -> None:
         )
 
 
-def seen(panel: Remembering, name: str) -> str:
+def get_fresh_state(panel: TokenClient, name: str) -> str:
     """The state of a cluster by a new health check, not by a stored one."""
     asked = datetime.now(UTC).isoformat()
 

@@ -16,71 +16,73 @@ from datetime import UTC, datetime
 from typing import Any
 
 from tests.promises.home import (
-    BROKER,
+    BROKER_PORT,
     DESTINATION,
-    FIRST,
-    PLACE,
-    alone,
-    end_members,
+    FIRST_PORT,
+    RECORDED_PATH,
+    describe_home,
     etcdctl,
+    lock_home,
     panel_at,
     snapshots,
-    story,
+    stop_members,
 )
-from tests.promises.stored import PROMISES, promise
-from tests.scenarios.panels import Driven
+from tests.promises.stored import RECORDINGS_DIR, write_recording
+from tests.scenarios.panels import PanelClient
 from tests.up.panels import until
 
 KEYS = {"/shop/greeting": "good morning", "/shop/早": "早上好"}
 LOGIN = {"user": "root", "password": "password of a recorded test cluster"}
 PASSPHRASE = "passphrase of a recorded test destination"
 # What is said of the packaged etcd.
-KNOWN = {"accept": ["release_corrupting"]}
+ACCEPT_WARNING = {"accept": ["release_corrupting"]}
 # So long that no leader is elected before the panel gives up.
 NO_LEADER = {"heartbeat_interval": 10_000, "election_timeout": 50_000}
 
 
 def main(name: str) -> None:
-    with alone():
-        shutil.rmtree(PLACE, ignore_errors=True)
+    with lock_home():
+        shutil.rmtree(RECORDED_PATH, ignore_errors=True)
         shutil.rmtree(DESTINATION, ignore_errors=True)
-        panel = panel_at(PLACE, ETCDPANEL_BOOTSTRAP_SECONDS="12")
+        panel = panel_at(RECORDED_PATH, ETCDPANEL_BOOTSTRAP_SECONDS="12")
         panel.home.create()
-        (panel.home.broker / "port").write_text(str(BROKER))
+        (panel.home.broker / "port").write_text(str(BROKER_PORT))
         try:
-            driven = Driven(panel.start())
+            driven = PanelClient(panel.start())
             _fill(driven)
             backups = _back_up(driven)
-            told = story(driven) | {"api_token": driven.token, "keys": KEYS}
+            told = describe_home(driven) | {"api_token": driven.token, "keys": KEYS}
             told |= {"backups": backups, "recorded_at": datetime.now(UTC).isoformat()}
         finally:
             panel.command("stop")
             panel.end()
-            end_members(panel, signal.SIGTERM)
-        _let_token_last(panel.home.database)
-        promise(f"home-{name}.json", told)
+            stop_members(panel, signal.SIGTERM)
+        _remove_token_expiry(panel.home.database)
+        write_recording(f"home-{name}.json", told)
         _pack(name)
-        shutil.rmtree(PLACE)
+        shutil.rmtree(RECORDED_PATH)
 
 
-def _fill(driven: Driven) -> None:
+def _fill(driven: PanelClient) -> None:
     options = {"heartbeat_interval": 150, "election_timeout": 1500}
-    driven.succeeded(_create(driven, "shop", 3, FIRST, options=options))
-    driven.succeeded(_create(driven, "watched", 1, FIRST + 6))
+    driven.succeeded(_create(driven, "shop", 3, FIRST_PORT, options=options))
+    driven.succeeded(_create(driven, "watched", 1, FIRST_PORT + 6))
     _change(driven, "PATCH", "/clusters/watched/", {"hands_off": True})
-    store = {"name": "meet", "protocol": "v2", "host": "local", **KNOWN}
-    ports = {"client_port": FIRST + 8, "peer_port": FIRST + 9}
+    store = {"name": "meet", "protocol": "v2", "host": "local", **ACCEPT_WARNING}
+    ports = {"client_port": FIRST_PORT + 8, "peer_port": FIRST_PORT + 9}
     made = _change(driven, "POST", "/discovery/stores/", store | ports)
     driven.succeeded(made["operation"])
     until(lambda: driven.get("/discovery/stores/meet/")["usable"])
     met = {"bootstrap": "discovery_v2", "discovery": {"store": "meet"}}
-    driven.succeeded(_create(driven, "met", 1, FIRST + 10, **met))
+    driven.succeeded(_create(driven, "met", 1, FIRST_PORT + 10, **met))
     _change(driven, "POST", "/discovery/tokens/", {"store": "meet", "size": 3})
     # History: what was deleted, what failed, what was cancelled.
-    driven.succeeded(_create(driven, "gone", 1, FIRST + 12))
+    driven.succeeded(_create(driven, "gone", 1, FIRST_PORT + 12))
     driven.succeeded(driven.delete("gone"))
-    assert _ended(driven, _create(driven, "late", 3, FIRST + 14, options=NO_LEADER))
-    unwanted = _create(driven, "unwanted", 3, FIRST + 14, options=NO_LEADER)
+    assert _ended(
+        driven, _create(driven, "late", 3, FIRST_PORT + 14, options=NO_LEADER)
+    )
+    unwanted = _create(driven, "unwanted", 3, FIRST_PORT + 14, options=NO_LEADER)
     until(lambda: driven.operation(unwanted)["steps_done"])
     _change(driven, "POST", f"/operations/{unwanted}/cancel/", None)
     assert _ended(driven, unwanted) == "cancelled"
@@ -91,7 +93,7 @@ def _fill(driven: Driven) -> None:
         driven.started(name)
 
 
-def _back_up(driven: Driven) -> dict[str, Any]:
+def _back_up(driven: PanelClient) -> dict[str, Any]:
     DESTINATION.mkdir()
     place = {"name": "offsite", "address": str(DESTINATION), "passphrase": PASSPHRASE}
     _change(driven, "POST", "/places/", place)
@@ -107,8 +109,8 @@ def _back_up(driven: Driven) -> dict[str, Any]:
     }
 
 
-def _with_authentication(driven: Driven) -> None:
-    driven.succeeded(_create(driven, "vault", 1, FIRST + 30))
+def _with_authentication(driven: PanelClient) -> None:
+    driven.succeeded(_create(driven, "vault", 1, FIRST_PORT + 30))
     endpoint = driven.started("vault")[0]["endpoint"]
     etcdctl(endpoint, "put", "/vault/key", "kept")
     etcdctl(endpoint, "user", "add", "{user}:{password}".format(**LOGIN))
@@ -118,12 +120,14 @@ def _with_authentication(driven: Driven) -> None:
     _change(driven, "PATCH", f"/snapshots/{pinned}/", {"pinned": True})
 
 
-def _resized_and_restored(driven: Driven) -> dict[str, Any]:
+def _resized_and_restored(driven: PanelClient) -> dict[str, Any]:
     """`/orders/2` is in no snapshot: only undoing the restore brings it back."""
-    ports = {"client_ports": [FIRST + 40], "peer_ports": [FIRST + 50]}
-    driven.succeeded(driven.create("orders", "local", size=1, **ports, **KNOWN))
+    ports = {"client_ports": [FIRST_PORT + 40], "peer_ports": [FIRST_PORT + 50]}
+    driven.succeeded(
+        driven.create("orders", "local", size=1, **ports, **ACCEPT_WARNING)
+    )
     endpoint = driven.started("orders")[0]["endpoint"]
-    _operate(driven, "/clusters/orders/resize/", {"size": 3, **KNOWN})
+    _operate(driven, "/clusters/orders/resize/", {"size": 3, **ACCEPT_WARNING})
     scheduled = _scheduled_snapshot(driven, "orders")
     etcdctl(endpoint, "put", "/orders/1", "before the snapshot")
     manual = _snapshot(driven, "orders")
@@ -136,7 +140,7 @@ def _resized_and_restored(driven: Driven) -> dict[str, Any]:
     return {"scheduled": scheduled, "manual": manual}
 
 
-def _scheduled_snapshot(driven: Driven, name: str) -> str:
+def _scheduled_snapshot(driven: PanelClient, name: str) -> str:
     """The first one is due when the cluster is an hour old."""
     with closing(sqlite3.connect(driven.panel.home.database)) as wire, wire:
         wire.execute(
@@ -150,34 +154,36 @@ def _scheduled_snapshot(driven: Driven, name: str) -> str:
     return tested[0]["id"]
 
 
-def _snapshot(driven: Driven, name: str) -> str:
+def _snapshot(driven: PanelClient, name: str) -> str:
     _operate(driven, f"/clusters/{name}/snapshots/", None)
     return driven.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
 
 
-def _operate(driven: Driven, path: str, body: Any) -> None:
+def _operate(driven: PanelClient, path: str, body: Any) -> None:
     driven.succeeded(_change(driven, "POST", path, body)["operation"])
 
 
-def _create(driven: Driven, name: str, size: int, first: int, **wanted: Any) -> str:
+def _create(
+    driven: PanelClient, name: str, size: int, first: int, **wanted: Any
+) -> str:
     ports = list(range(first, first + 2 * size))
     own = {"client_ports": ports[:size], "peer_ports": ports[size:]}
-    return driven.create(name, "local", size=size, **own, **KNOWN, **wanted)
+    return driven.create(name, "local", size=size, **own, **ACCEPT_WARNING, **wanted)
 
 
-def _ended(driven: Driven, operation: str) -> str:
+def _ended(driven: PanelClient, operation: str) -> str:
     state = driven.ended(operation)["state"]
     assert state in {"failed", "cancelled"}, driven.operation(operation)
     return state
 
 
-def _change(driven: Driven, method: str, path: str, body: Any) -> Any:
+def _change(driven: PanelClient, method: str, path: str, body: Any) -> Any:
     status, answer = driven.ask(method, path, body)
     assert status < 300, answer
     return answer
 
 
-def _let_token_last(database: Any) -> None:
+def _remove_token_expiry(database: Any) -> None:
     """Tokens are good for a year at most, and the promise for longer."""
     with closing(sqlite3.connect(database)) as wire, wire:
         wire.execute("UPDATE clusters_apitoken SET expiry = NULL")
@@ -185,16 +191,19 @@ def _let_token_last(database: Any) -> None:
 
 def _pack(name: str) -> None:
     """Without the static files, which each panel lays out anew."""
-    holed = PLACE / "packed"
+    holed = RECORDED_PATH / "packed"
     holed.mkdir()
-    copy = ("cp", "--archive", "--sparse=always", PLACE / "var", holed)
+    copy = ("cp", "--archive", "--sparse=always", RECORDED_PATH / "var", holed)
     subprocess.run(copy, check=True)
     shutil.move(DESTINATION, holed / "destination")
     subprocess.run(
         [
             *("tar", "--create", "--xz", "--sparse", "--hole-detection=raw"),
             *("--sort=name", "--owner=0", "--group=0", "--numeric-owner"),
-            *("--exclude=var/static", f"--file={PROMISES / f'home-{name}.tar.xz'}"),
+            *(
+                "--exclude=var/static",
+                f"--file={RECORDINGS_DIR / f'home-{name}.tar.xz'}",
+            ),
             *(f"--directory={holed}", "var", "destination"),
         ],
         check=True,

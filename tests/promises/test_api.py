@@ -5,13 +5,13 @@ import copy
 import pytest
 
 from clusters.api.schema import get_openapi_schema
-from tests.promises.description import missed
-from tests.promises.stored import promised, recordings
+from tests.promises.description import find_breaking_changes
+from tests.promises.stored import read_recording, recordings
 
 
 @pytest.mark.parametrize("recording", recordings("openapi"))
-def test_nothing_that_was_promised_is_missed_today(recording):
-    assert missed(promised(recording), get_openapi_schema()) == []
+def test_api_has_no_breaking_changes(recording):
+    assert find_breaking_changes(read_recording(recording), get_openapi_schema()) == []
 
 
 # That a broken promise is noticed: a small interface, and what may become of it.
@@ -67,7 +67,7 @@ def answered(today):
     return today["components"]["schemas"]["Answered"]
 
 
-def test_more_than_was_promised_is_no_loss(today, call, asked, answered):
+def test_additions_are_not_breaking(today, call, asked, answered):
     today["paths"]["/tools/"]["get"] = today["paths"]["/more/"] = call
     call["parameters"].append({"in": "query", "name": "new", "schema": {}})
     call["responses"]["409"] = {}
@@ -78,85 +78,87 @@ def test_more_than_was_promised_is_no_loss(today, call, asked, answered):
     asked["properties"]["marks"]["items"]["type"] = ["integer", "string"]
     answered["required"].append("colour")
 
-    assert missed(SMALL, today) == []
+    assert find_breaking_changes(SMALL, today) == []
 
 
-def test_a_lost_address_is_missed(today):
+def test_removed_path_is_reported(today):
     today["paths"] = {"/instruments/": today["paths"]["/tools/"]}
 
-    assert missed(SMALL, today) == ["POST /tools/: gone"]
+    assert find_breaking_changes(SMALL, today) == ["POST /tools/: gone"]
 
 
-def test_a_shape_of_another_name_is_missed(today, call):
+def test_renamed_component_is_reported(today, call):
     shapes = today["components"]["schemas"]
     shapes["Told"] = shapes.pop("Answered")
     schema = call["responses"]["200"]["content"]["json"]["schema"]
     schema["$ref"] = "#/s/Told"
 
-    assert missed(SMALL, today) == ["shape Answered: gone"]
+    assert find_breaking_changes(SMALL, today) == ["shape Answered: gone"]
 
 
-def test_what_a_call_no_longer_has_is_missed(today, call):
+def test_removed_parameter_status_and_auth_are_reported(today, call):
     call["parameters"].clear()
     call["security"].clear()
     del call["responses"]["404"]
 
-    assert missed(SMALL, today) == [
+    assert find_breaking_changes(SMALL, today) == [
         "POST /tools/ query dry: gone",
         "POST /tools/ 404: gone",
         "POST /tools/: login by token gone",
     ]
 
 
-def test_a_parameter_that_must_be_sent_now_is_told(today, call):
+def test_newly_required_parameter_is_reported(today, call):
     call["parameters"][0]["required"] = True
     new = {"in": "query", "name": "new", "schema": {}, "required": True}
     call["parameters"].append(new)
 
-    assert missed(SMALL, today) == [
+    assert find_breaking_changes(SMALL, today) == [
         "POST /tools/ query dry: needed now",
         "POST /tools/ query new: needed now",
     ]
 
 
-def test_a_lost_field_is_missed_both_ways(today, asked, answered):
+def test_removed_request_and_response_fields_are_reported(today, asked, answered):
     del asked["properties"]["marks"], answered["properties"]["weight"]
 
-    assert missed(SMALL, today) == [
+    assert find_breaking_changes(SMALL, today) == [
         "POST /tools/ body.marks: gone",
         "POST /tools/ 200.weight: gone",
     ]
 
 
-def test_a_field_that_became_required_is_told(today, asked):
+def test_newly_required_field_is_reported(today, asked):
     asked["required"].append("kind")
 
-    assert missed(SMALL, today) == ["POST /tools/ body.kind: needed now"]
+    assert find_breaking_changes(SMALL, today) == ["POST /tools/ body.kind: needed now"]
 
 
-def test_an_answer_that_may_leave_a_field_out_is_told(today, answered):
+def test_newly_optional_response_field_is_reported(today, answered):
     answered["required"].clear()
 
-    assert missed(SMALL, today) == ["POST /tools/ 200.name: may be missing now"]
+    assert find_breaking_changes(SMALL, today) == [
+        "POST /tools/ 200.name: may be missing now"
+    ]
 
 
-def test_a_lost_value_is_missed_both_ways(today, asked, answered):
+def test_removed_enum_value_is_reported(today, asked, answered):
     for shape in (asked, answered):
         shape["properties"]["kind"]["enum"].remove("file")
 
-    assert missed(SMALL, today) == [
+    assert find_breaking_changes(SMALL, today) == [
         "POST /tools/ body.kind: 'file' gone",
         "POST /tools/ 200.kind: 'file' gone",
     ]
 
 
-def test_a_request_that_takes_less_is_told(today, asked):
+def test_stricter_request_validation_is_reported(today, asked):
     fields = asked["properties"]
     fields["name"] |= {"maxLength": 20, "minLength": 1, "pattern": "^a"}
     fields["weight"]["type"] = "integer"
     fields["marks"]["items"] = {"type": "integer", "enum": [1]}
 
-    assert missed(SMALL, today) == [
+    assert find_breaking_changes(SMALL, today) == [
         "POST /tools/ body.name: pattern ^a, was any",
         "POST /tools/ body.name: maxLength 20, was 40",
         "POST /tools/ body.name: minLength 1, was any",
@@ -166,13 +168,13 @@ def test_a_request_that_takes_less_is_told(today, asked):
     ]
 
 
-def test_an_answer_in_another_form_is_told(today, answered):
+def test_changed_response_type_is_reported(today, answered):
     fields = answered["properties"]
     fields["name"]["type"] = ["string", "null"]
     fields["weight"]["type"] = ["string", "null"]
     fields["marks"] = {"$ref": "#/s/Asked"}
 
-    assert missed(SMALL, today) == [
+    assert find_breaking_changes(SMALL, today) == [
         "POST /tools/ 200.name: may be null now",
         "POST /tools/ 200.weight: may be string now",
         "POST /tools/ 200.weight: never number now",
@@ -181,7 +183,9 @@ def test_an_answer_in_another_form_is_told(today, answered):
     ]
 
 
-def test_silence_that_means_something_else_is_told(today, asked):
+def test_changed_default_is_reported(today, asked):
     asked["properties"]["kind"]["default"] = "file"
 
-    assert missed(SMALL, today) == ["POST /tools/ body.kind: default 'file', was 'saw'"]
+    assert find_breaking_changes(SMALL, today) == [
+        "POST /tools/ body.kind: default 'file', was 'saw'"
+    ]

@@ -7,32 +7,32 @@ import signal
 import pytest
 from django.core.management import load_command_class
 
-from tests.promises.flags import command_line, missed
-from tests.promises.stored import promised, recordings
+from tests.promises.flags import command_line, find_breaking_changes
+from tests.promises.stored import read_recording, recordings
 
-CODES = promised("command-line-e5bb1ff.json")["exit_codes"]
+CODES = read_recording("command-line-e5bb1ff.json")["exit_codes"]
 
 
 @pytest.mark.parametrize("recording", recordings("command-line"))
-def test_no_command_no_flag_and_no_choice_is_missed_today(recording):
-    then, today = promised(recording), command_line()
-    assert missed(then["commands"], today["commands"]) == []
+def test_command_line_has_no_breaking_changes(recording):
+    then, today = read_recording(recording), command_line()
+    assert find_breaking_changes(then["commands"], today["commands"]) == []
     assert then["exit_codes"].items() <= today["exit_codes"].items()
 
 
 # Exit codes, each by a command that ends with it
 
 
-def test_done(manage, db):
+def test_exit_code_for_success(manage, db):
     assert manage("list_stores").code == CODES["done"]
 
 
-def test_bad_input_and_what_is_not_there(manage, create):
+def test_exit_code_for_bad_input_and_not_found(manage, create):
     assert create("--size", "4").code == CODES["bad_input"]
     assert manage("show_cluster", "nix").code == CODES["bad_input"]
 
 
-def test_words_that_no_parser_takes():
+def test_exit_code_for_an_unknown_flag():
     command = load_command_class("clusters", "create_cluster")
 
     with pytest.raises(SystemExit) as ended:
@@ -41,18 +41,18 @@ def test_words_that_no_parser_takes():
     assert ended.value.code == CODES["bad_input"]
 
 
-def test_failed(create, worker, world):
+def test_exit_code_for_a_failure(create, worker, world):
     world.add_volume("a-etcd1-data")  # somebody else's
 
     assert create("--wait").code == CODES["failed"]
 
 
-def test_a_conflict_with_what_runs(create):
+def test_exit_code_for_a_conflict(create):
     assert create().code == CODES["done"]
     assert create().code == CODES["conflict"]
 
 
-def test_time_is_up(create):
+def test_exit_code_for_a_timeout(create):
     done = create("--wait", "--timeout", "0.1")
 
     assert done.code == CODES["timed_out"]
@@ -66,7 +66,7 @@ def heard():
     signal.signal(signal.SIGINT, before)
 
 
-def test_interrupted(create, worker, heard):
+def test_exit_code_for_an_interrupt(create, worker, heard):
     class Impatient(io.StringIO):
         """Ctrl-C at the first word."""
 
@@ -94,29 +94,32 @@ def today():
     return copy.deepcopy(SMALL)
 
 
-def test_more_than_was_promised_is_no_loss(today):
+def test_additions_are_not_breaking(today):
     today["file"] = today["saw"]
     today["saw"]["--new"] = {**today["saw"]["--kind"]}
     today["saw"]["--kind"]["choices"] = ["fine", "finer", "rough"]
 
-    assert missed(SMALL, today) == []
+    assert find_breaking_changes(SMALL, today) == []
 
 
-def test_a_lost_command_is_missed():
-    assert missed(SMALL, {}) == ["saw: gone"]
+def test_removed_command_is_reported():
+    assert find_breaking_changes(SMALL, {}) == ["saw: gone"]
 
 
-def test_a_lost_flag_and_a_new_one_that_must_be_there_are_told(today):
+def test_removed_and_newly_required_flags_are_reported(today):
     today["saw"]["--sort"] = today["saw"].pop("--kind") | {"required": True}
 
-    assert missed(SMALL, today) == ["saw --sort: needed now", "saw --kind: gone"]
+    assert find_breaking_changes(SMALL, today) == [
+        "saw --sort: needed now",
+        "saw --kind: gone",
+    ]
 
 
-def test_a_flag_that_reads_the_same_words_otherwise_is_told(today):
+def test_changed_argument_parsing_is_reported(today):
     today["saw"]["place 1"] |= {"nargs": "+", "choices": ["a"]}
     today["saw"]["--kind"] |= {"choices": ["fine"], "required": True, "type": "int"}
 
-    assert missed(SMALL, today) == [
+    assert find_breaking_changes(SMALL, today) == [
         "saw place 1: nargs +, was None",
         "saw place 1: only ['a'], was any",
         "saw --kind: type int, was str",

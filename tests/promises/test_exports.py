@@ -4,8 +4,8 @@ import pytest
 
 from etcdpanel.celery import app
 from tests.promises.classes import attributes, resolve
-from tests.promises.exports import exports, missed, parameters
-from tests.promises.stored import promised, recordings
+from tests.promises.exports import exports, find_breaking_changes, parameters
+from tests.promises.stored import read_recording, recordings
 
 # A broker may still hold messages with these names after an upgrade.
 TASK_NAMES = {
@@ -19,16 +19,16 @@ TASK_NAMES = {
 
 
 @pytest.mark.parametrize("recording", recordings("exports"))
-def test_no_name_and_no_parameter_is_missed_today(recording):
-    assert missed(promised(recording), exports()) == []
+def test_exports_have_no_breaking_changes(recording):
+    assert find_breaking_changes(read_recording(recording), exports()) == []
 
 
 @pytest.mark.parametrize("recording", recordings("classes"))
 def test_argument_and_result_classes_keep_their_import_path_and_attributes(recording):
     broken = [
         f"{path}.{change}"
-        for path, recorded in promised(recording).items()
-        for change in missed(recorded, attributes(resolve(path)))
+        for path, recorded in read_recording(recording).items()
+        for change in find_breaking_changes(recorded, attributes(resolve(path)))
     ]
     assert broken == []
 
@@ -51,8 +51,8 @@ OLD = {"f": parameters(lambda a, b=1, *, c=2: None)}
     ],
 )
 def test_only_changes_that_break_a_call_are_reported(function, broken):
-    assert missed(OLD, {"f": parameters(function)}) == broken
+    assert find_breaking_changes(OLD, {"f": parameters(function)}) == broken
 
 
 def test_a_removed_name_is_reported():
-    assert missed(OLD, {}) == ["f: gone"]
+    assert find_breaking_changes(OLD, {}) == ["f: gone"]

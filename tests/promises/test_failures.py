@@ -11,9 +11,9 @@ import pytest
 
 from etcdpanel.home import ROOT
 from tests.offline import OFFLINE
-from tests.promises.stored import PROMISES, SAFELY
+from tests.promises.stored import RECORDINGS_DIR, SAFE_EXTRACT
 
-HOME = PROMISES / "home-e5bb1ff.tar.xz"
+HOME = RECORDINGS_DIR / "home-e5bb1ff.tar.xz"
 FAILED = (
     "SELECT cluster_name, dismissed_at IS NULL FROM clusters_operation"
     " WHERE state = 'failed'"
@@ -24,7 +24,7 @@ FAILED = (
 def database(tmp_path):
     """What a panel of that time remembered."""
     with tarfile.open(HOME) as packed:
-        packed.extract("var/panel.sqlite3", tmp_path, **SAFELY)
+        packed.extract("var/panel.sqlite3", tmp_path, **SAFE_EXTRACT)
     return tmp_path / "var/panel.sqlite3"
 
 
@@ -48,12 +48,12 @@ def run(database, command, rows=()):
         return connection.execute(command).fetchall()
 
 
-def test_a_failure_that_was_shown_stays_until_somebody_dismisses_it(database):
+def test_visible_failure_stays_undismissed(database):
     migrate(database)
     assert run(database, FAILED) == [("late", 1)]
 
 
-def test_one_that_had_left_the_page_does_not_come_back(database):
+def test_failure_that_was_no_longer_shown_is_dismissed(database):
     columns = [
         name for _, name, *_ in run(database, "PRAGMA table_info(clusters_operation)")
     ]

@@ -6,24 +6,24 @@ import json
 import pytest
 
 from tests.promises.home import (
-    PLACE,
+    RECORDED_PATH,
+    describe_home,
     etcdctl,
     instances,
-    story,
 )
-from tests.promises.opening import open_home, seen
-from tests.promises.stored import PROMISES, promised
-from tests.scenarios.losing import lose, may_be_replaced
-from tests.scenarios.panels import etcds_of
+from tests.promises.opening import get_fresh_state, open_home
+from tests.promises.stored import RECORDINGS_DIR, read_recording
+from tests.scenarios.losing import lose_process, may_be_replaced
+from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 
-HOMES = sorted(path.name.split(".")[0] for path in PROMISES.glob("home-*.tar.xz"))
+HOMES = sorted(path.name.split(".")[0] for path in RECORDINGS_DIR.glob("home-*.tar.xz"))
 
 
 @pytest.fixture(scope="module", params=HOMES)
 def left(request):
     """What REST told of it when it was left."""
-    return promised(f"{request.param}.json") | {"home": request.param}
+    return read_recording(f"{request.param}.json") | {"home": request.param}
 
 
 @pytest.fixture(scope="module")
@@ -38,12 +38,12 @@ def repaired(opened, left):
     """Once the panel has brought back all members that it may."""
     for name, cluster in left["clusters"].items():
         if not cluster["hands_off"]:
-            until(lambda name=name: seen(opened, name) == "healthy")
+            until(lambda name=name: get_fresh_state(opened, name) == "healthy")
     return opened
 
 
-def test_clusters_tokens_and_history_are_as_they_were_left(repaired, left):
-    today = story(repaired)
+def test_clusters_tokens_and_history_are_preserved(repaired, left):
+    today = describe_home(repaired)
 
     assert today["clusters"] == left["clusters"]
     assert today["tokens"] == left["tokens"]
@@ -57,8 +57,8 @@ def test_clusters_tokens_and_history_are_as_they_were_left(repaired, left):
     assert lasting.items() <= today["operations"].items()
 
 
-def test_the_same_members_go_on_with_their_data(repaired, left):
-    assert story(repaired)["instances"] == left["instances"]
+def test_same_members_restart_with_their_data(repaired, left):
+    assert describe_home(repaired)["instances"] == left["instances"]
     endpoints = ",".join(left["clusters"]["shop"]["endpoints"])
     listed = json.loads(etcdctl(endpoints, "member", "list", "-w", "json"))["members"]
     members = {member["name"]: f"{member['ID']:x}" for member in listed}
@@ -67,36 +67,40 @@ def test_the_same_members_go_on_with_their_data(repaired, left):
         assert etcdctl(endpoints, "get", "--print-value-only", key) == f"{value}\n"
 
 
-def test_nothing_is_made_where_the_home_was(repaired):
-    assert not PLACE.exists()
-    lines = [" ".join(member.cmdline()) for member in etcds_of(repaired.panel)]
+def test_nothing_is_created_at_the_old_path(repaired):
+    assert not RECORDED_PATH.exists()
+    lines = [
+        " ".join(member.cmdline()) for member in find_member_processes(repaired.panel)
+    ]
     assert lines
-    assert not [line for line in lines if f"{PLACE}/" in line]
+    assert not [line for line in lines if f"{RECORDED_PATH}/" in line]
 
 
-def test_members_keep_the_options_that_were_asked_for(repaired, left):
-    running = [member.cmdline() for member in etcds_of(repaired.panel)]
+def test_members_keep_their_options(repaired, left):
+    running = [member.cmdline() for member in find_member_processes(repaired.panel)]
     shop = [line for line in running if "--heartbeat-interval=150" in line]
     assert len(shop) == len(left["clusters"]["shop"]["members"])
 
 
-def test_a_cluster_that_the_panel_only_watches_is_left_alone(repaired):
+def test_cluster_with_paused_repair_is_left_alone(repaired):
     """Also when the others are back."""
-    assert seen(repaired, "watched") == "no_quorum"
-    lines = [" ".join(member.cmdline()) for member in etcds_of(repaired.panel)]
+    assert get_fresh_state(repaired, "watched") == "no_quorum"
+    lines = [
+        " ".join(member.cmdline()) for member in find_member_processes(repaired.panel)
+    ]
     assert lines
     assert not [line for line in lines if "watched" in line]
 
 
-def test_a_member_that_loses_its_data_now_is_replaced(repaired, left):
+def test_member_that_loses_its_data_is_replaced(repaired, left):
     """Last: from here on the home is not what was left. No other member is touched."""
     shop, before = left["clusters"]["shop"], instances(repaired.panel)
-    lose(repaired.panel, "shop", "etcd2")
+    lose_process(repaired.panel, "shop", "etcd2")
     until(lambda: may_be_replaced(repaired, "shop", "etcd2"))
     status, answer = repaired.ask("POST", "/clusters/shop/members/etcd2/replace/")
     assert status == 202, answer
     repaired.succeeded(answer["operation"])
-    assert seen(repaired, "shop") == "healthy"
+    assert get_fresh_state(repaired, "shop") == "healthy"
     today = instances(repaired.panel)
     changed = {name for name in today if today[name] != before.get(name)}
     assert changed == {"shop-etcd2"}
@@ -109,13 +113,13 @@ def test_a_member_that_loses_its_data_now_is_replaced(repaired, left):
         assert etcdctl(endpoint, "get", "--print-value-only", key) == f"{value}\n"
 
 
-def test_its_cluster_grows_and_shrinks_now(repaired, left):
+def test_recorded_cluster_grows_and_shrinks(repaired, left):
     """After all others: the members are not those that were left."""
     for size in (5, 3):
         status, answer = repaired.ask("POST", "/clusters/shop/resize/", {"size": size})
         assert status == 202, answer
         repaired.succeeded(answer["operation"])
-        assert seen(repaired, "shop") == "healthy"
+        assert get_fresh_state(repaired, "shop") == "healthy"
     endpoint = repaired.members("shop")[0]["endpoint"]
     for key, value in left["keys"].items():
         assert etcdctl(endpoint, "get", "--print-value-only", key) == f"{value}\n"

@@ -6,13 +6,13 @@ import urllib.request
 import pytest
 
 from tests.promises.home import etcdctl, snapshots
-from tests.promises.opening import open_home, seen
-from tests.promises.stored import promised, recordings
-from tests.up.panels import PATIENCE, until
+from tests.promises.opening import get_fresh_state, open_home
+from tests.promises.stored import read_recording, recordings
+from tests.up.panels import TIMEOUT_SECONDS, until
 
 pytestmark = pytest.mark.guarantee
 
-HOMES = [name for name in recordings("home") if "backups" in promised(name)]
+HOMES = [name for name in recordings("home") if "backups" in read_recording(name)]
 
 
 @pytest.fixture(scope="module", params=HOMES)
@@ -22,14 +22,14 @@ def home(request):
 
 @pytest.fixture
 def backups(home):
-    return promised(home)["backups"]
+    return read_recording(home)["backups"]
 
 
 @pytest.fixture(scope="module")
 def driven(home):
     with open_home(home.removesuffix(".json")) as driven:
         for name in ("orders", "vault"):
-            until(lambda name=name: seen(driven, name) == "healthy")
+            until(lambda name=name: get_fresh_state(driven, name) == "healthy")
         yield driven
 
 
@@ -52,7 +52,7 @@ def download(driven, pk):
         f"http://127.0.0.1:{driven.panel.port}/api/v1/snapshots/{pk}/file/",
         headers={"Authorization": f"Bearer {driven.token}"},
     )
-    with urllib.request.urlopen(request, timeout=PATIENCE) as answer:
+    with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as answer:
         return answer.read()
 
 
@@ -77,7 +77,7 @@ def test_stored_snapshots_outlive_a_new_one(driven, backups):
         assert hashlib.sha256(download(driven, pk)).hexdigest() == recorded["sha256"]
 
 
-def test_a_lost_file_comes_back_from_the_encrypted_destination(driven, backups):
+def test_lost_file_is_fetched_from_the_encrypted_destination(driven, backups):
     pk = backups["scheduled"]
     path, content = f"/snapshots/{pk}/", download(driven, pk)
     assert driven.get("/places/offsite/")["is_encrypted"]

@@ -9,10 +9,10 @@ import pytest
 from django.utils import translation
 
 from clusters.queries.texts import current_template, translate_stored
-from tests.promises.stored import PROMISES, SAFELY
-from tests.test_translations import HAN, catalogue, forms
+from tests.promises.stored import RECORDINGS_DIR, SAFE_EXTRACT
+from tests.test_translations import HAN, catalog_messages, forms
 
-HOMES = sorted(PROMISES.glob("home-*.tar.xz"))
+HOMES = sorted(RECORDINGS_DIR.glob("home-*.tar.xz"))
 
 
 @pytest.fixture(scope="module", params=HOMES, ids=lambda path: path.name.split(".")[0])
@@ -20,7 +20,7 @@ def sentences(request, tmp_path_factory):
     """Each sentence of a home's database, whatever table keeps it."""
     place = tmp_path_factory.mktemp("home")
     with tarfile.open(request.param) as packed:
-        packed.extract("var/panel.sqlite3", place, **SAFELY)
+        packed.extract("var/panel.sqlite3", place, **SAFE_EXTRACT)
     database = sqlite3.connect(place / "var/panel.sqlite3")
     tables = database.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
     cells = [
@@ -31,12 +31,12 @@ def sentences(request, tmp_path_factory):
         if isinstance(cell, str) and '"params"' in cell
     ]
     database.close()
-    found = [each for cell in cells for each in within(json.loads(cell))]
+    found = [each for cell in cells for each in find_messages(json.loads(cell))]
     assert found
     return {each["text"]: each for each in found if each["text"]}
 
 
-def within(value):
+def find_messages(value):
     """The sentences in a stored value, also those that are values of others."""
     if isinstance(value, dict):
         if "text" in value and "params" in value:
@@ -44,22 +44,24 @@ def within(value):
         value = list(value.values())
     if isinstance(value, list):
         for each in value:
-            yield from within(each)
+            yield from find_messages(each)
 
 
-def test_no_stored_sentence_has_lost_its_words(sentences):
-    known = {form for message in catalogue() for form in forms(message.id)}
+def test_every_stored_message_is_in_the_catalog(sentences):
+    known = {form for message in catalog_messages() for form in forms(message.id)}
     assert {old for old in sentences if current_template(old) not in known} <= {
         "{words}"
     }
 
 
-def test_stored_sentences_are_read_in_chinese(sentences):
+def test_stored_messages_are_translated_to_chinese(sentences):
     with translation.override("zh-hans"):
         shown = {old: translate_stored(kept) for old, kept in sentences.items()}
-    has_words = {old for old in sentences if re.search("[a-z]{3}", bare(old))}
+    has_words = {
+        old for old in sentences if re.search("[a-z]{3}", strip_placeholders(old))
+    }
     assert [old for old in has_words if not re.search(HAN, shown[old])] == []
 
 
-def bare(template):
+def strip_placeholders(template):
     return re.sub(r"\{\w*\}", "", template)

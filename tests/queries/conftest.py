@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.verdict import summarize_health
 from clusters.models import Cluster, Observation
-from tests.builders import member_facts, members_now
+from tests.builders import member_facts, member_states
 
 
 @pytest.fixture
@@ -21,7 +21,7 @@ def observe():
             silent = {"why": {"text": "{words}", "params": {"words": "refused"}}}
             statuses.append("started" if serves else status)
             Observation.keep(statuses[-1], facts if serves else silent, member=row)
-        judged = summarize_health(members_now(statuses, serving))
+        judged = summarize_health(member_states(statuses, serving))
         facts = judged.as_json() | {"serving": serving}
         Observation.keep(judged.state, facts, cluster=cluster)
         return cluster

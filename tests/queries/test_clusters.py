@@ -26,22 +26,22 @@ def five(docker):
 # The list
 
 
-def test_an_empty_list_is_empty(db):
+def test_list_is_empty_without_clusters(db):
     assert names() == ([], None)
 
 
-def test_the_list_is_by_name(five):
+def test_list_is_sorted_by_name(five):
     assert names() == (["a", "b", "b-test", "c", "orders"], None)
 
 
-def test_the_list_comes_in_pages_and_each_names_where_the_next_begins(five):
+def test_list_is_paginated_with_a_cursor(five):
     assert names(limit=2) == (["a", "b"], "b")
     assert names(limit=2, after="b") == (["b-test", "c"], "c")
     assert names(limit=2, after="c") == (["orders"], None)
     assert names(limit=5) == (["a", "b", "b-test", "c", "orders"], None)
 
 
-def test_a_page_begins_after_a_name_that_is_gone(five):
+def test_cursor_can_be_a_deleted_name(five):
     assert names(after="aa")[0] == ["b", "b-test", "c", "orders"]
 
 
@@ -49,16 +49,16 @@ def test_a_page_begins_after_a_name_that_is_gone(five):
     ("words", "found"),
     [("b", ["b", "b-test"]), ("TEST", ["b-test"]), ("%", []), ("_", []), ("zz", [])],
 )
-def test_the_list_is_searched_by_a_part_of_the_name(words, found, five):
+def test_search_matches_a_substring_of_the_name(words, found, five):
     assert names(search=words)[0] == found
 
 
-def test_search_and_pages_go_together(five):
+def test_search_works_with_pagination(five):
     assert names(search="b", limit=1) == (["b"], "b")
     assert names(search="b", limit=1, after="b") == (["b-test"], None)
 
 
-def test_the_list_is_filtered_by_the_state_it_shows(five, observe):
+def test_state_filter_matches_the_displayed_state(five, observe):
     observe("a")
     observe("b", serving=2)
     observe("c")
@@ -78,11 +78,11 @@ def test_the_list_is_filtered_by_the_state_it_shows(five, observe):
     assert names(state="unknown")[0] == []
 
 
-def test_what_was_not_looked_at_is_unknown(five):
+def test_unchecked_cluster_is_unknown(five):
     assert len(names(state="unknown")[0]) == 5
 
 
-def test_what_was_seen_long_ago_is_told_and_not_believed(five, observe):
+def test_stale_observation_is_unknown_with_the_last_state(five, observe):
     observe("a")
     observe("b", serving=2)
     long_ago = timezone.now() - 2 * STALE_AFTER
@@ -99,7 +99,7 @@ def test_what_was_seen_long_ago_is_told_and_not_believed(five, observe):
     assert "b" not in names(state="unknown")[0]
 
 
-def test_a_line_of_the_list_says_what_is_asked_and_what_is_seen(docker, observe):
+def test_row_combines_definition_and_health(docker, observe):
     cluster_row(version="3.5.1")
     observe(serving=2)
     row = queries.cluster_row("a")
@@ -112,14 +112,14 @@ def test_a_line_of_the_list_says_what_is_asked_and_what_is_seen(docker, observe)
     assert (row.operation, row.operation_kind) == (None, None)
 
 
-def test_a_line_before_the_first_look_says_so(docker):
+def test_row_before_the_first_check_says_so(docker):
     cluster_row()
     row = queries.cluster_row("a")
     assert (row.verdict.state, row.verdict.what) == ("unknown", "Not checked yet.")
     assert (row.serving, row.seen_at, row.marks) == (None, None, ())
 
 
-def test_a_line_names_the_operation_that_runs(docker, observe):
+def test_row_names_the_running_operation(docker, observe):
     cluster_row()
     observe()
     end(operation_row())
@@ -171,7 +171,7 @@ def test_the_page_shows_the_newest_operations(docker):
 
 
 @pytest.mark.parametrize("look", [queries.cluster_page, queries.cluster_row])
-def test_what_is_not_there_is_not_found(look, db):
+def test_unknown_cluster_is_not_found(look, db):
     with pytest.raises(NotFoundError) as error:
         look("gone")
     assert error.value.code == "no_such_cluster"
@@ -184,7 +184,7 @@ def members(name="a"):
     return {row.name: row for row in queries.cluster_page(name).members}
 
 
-def test_before_the_first_look_members_have_their_predicted_identities(docker):
+def test_member_ids_are_predicted_before_the_first_check(docker):
     cluster_row(token="etcd-cluster")
     found = members()
     assert {name: row.id for name, row in found.items()} == {
@@ -202,7 +202,7 @@ def test_before_the_first_look_members_have_their_predicted_identities(docker):
     assert first.client_urls == ("http://etcd1:2379",)
 
 
-def test_after_a_look_members_are_as_they_were_seen(docker, observe):
+def test_members_show_observed_values_after_a_check(docker, observe):
     cluster_row(token="etcd-cluster")
     before = timezone.now() - timedelta(milliseconds=1)  # SQLite counts no less
     observe(serving=2, leader="etcd2")
@@ -226,7 +226,7 @@ def test_after_a_look_members_are_as_they_were_seen(docker, observe):
     assert not third.is_leader
 
 
-def test_what_members_list_wins_over_what_was_asked(docker, observe):
+def test_observed_values_override_the_definition(docker, observe):
     cluster = cluster_row()
     observe()
     seen = cluster.members.first().observation
@@ -240,7 +240,7 @@ def test_what_members_list_wins_over_what_was_asked(docker, observe):
 # Names
 
 
-def test_a_free_name_is_the_first_number_that_nobody_has(docker):
+def test_free_name_uses_the_first_unused_number(docker):
     assert queries.free_name("demo") == "demo-1"
     cluster_row("demo-1", first_port=20_000)
     cluster_row("demo-3", first_port=20_020)
@@ -251,7 +251,7 @@ def test_a_free_name_is_the_first_number_that_nobody_has(docker):
 # What a deletion removes
 
 
-def test_a_removal_lists_everything_that_will_be_gone(docker):
+def test_removal_lists_all_resources_to_delete(docker):
     cluster_row(members=1, generation=2)
     view = queries.preview_removal("a")
     assert (view.name, view.generation, view.running) == ("a", 2, None)
@@ -261,7 +261,7 @@ def test_a_removal_lists_everything_that_will_be_gone(docker):
     assert (member.host, member.ports) == ("docker", (20_000, 20_010))
 
 
-def test_a_removal_keeps_a_network_that_is_not_its_own(docker):
+def test_removal_keeps_an_external_network(docker):
     cluster_row(network="theirs")
     view = queries.preview_removal("a")
     assert (view.network, view.kept_network) == ("", "theirs")
@@ -273,7 +273,7 @@ def test_a_removal_of_processes_has_no_network(local):
     assert (view.network, view.kept_network, view.in_containers) == ("", "", False)
 
 
-def test_a_removal_says_what_runs(docker):
+def test_removal_names_the_running_operation(docker):
     cluster_row()
     end(operation_row())
     assert queries.preview_removal("a").running is None
@@ -281,7 +281,7 @@ def test_a_removal_says_what_runs(docker):
     assert queries.preview_removal("a").running.kind == "repair"
 
 
-def test_a_removal_of_nothing_is_not_found(db):
+def test_removal_of_an_unknown_cluster_is_not_found(db):
     with pytest.raises(NotFoundError):
         queries.preview_removal("gone")
 
@@ -289,9 +289,7 @@ def test_a_removal_of_nothing_is_not_found(db):
 # Cost
 
 
-def test_a_list_of_fifty_takes_as_many_questions_as_a_list_of_five(
-    docker, observe, django_assert_max_num_queries
-):
+def test_list_query_count_is_constant(docker, observe, django_assert_max_num_queries):
     far = host_row("far", address="tcp://10.0.0.2:2376")
     for number in range(50):
         host = docker if number % 2 else far
@@ -303,9 +301,7 @@ def test_a_list_of_fifty_takes_as_many_questions_as_a_list_of_five(
     assert all(row.verdict.state == "healthy" for row in rows)
 
 
-def test_a_page_takes_a_few_questions_whatever_its_size(
-    docker, observe, django_assert_max_num_queries
-):
+def test_page_query_count_is_constant(docker, observe, django_assert_max_num_queries):
     cluster_row(members=7)
     observe(serving=7)
     for _ in range(20):

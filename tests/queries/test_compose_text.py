@@ -9,7 +9,7 @@ from clusters.core.errors import SpecError
 from clusters.queries.compose_text import MAX_COMPOSE_SIZE, dump_compose, load_compose
 
 
-def refusal(text):
+def read_error(text):
     with pytest.raises(SpecError) as error:
         load_compose(text)
     (problem,) = error.value.problems
@@ -17,7 +17,7 @@ def refusal(text):
     return f"{problem.code}: {problem.text}"
 
 
-def test_numbers_are_texts_as_compose_hands_them_on():
+def test_numbers_become_strings_as_in_compose():
     text = "a: 1e3\nb: 22:22\nc: 0x10\nd: 10_000\ne: yes\nf: '3.0'\ng: on\nh: 3.0"
     assert load_compose(text) == {
         "a": "1000",
@@ -31,7 +31,7 @@ def test_numbers_are_texts_as_compose_hands_them_on():
     }
 
 
-def test_tags_are_read_as_compose_reads_them_in_a_file_alone():
+def test_tags_are_read_as_compose_does_for_a_single_file():
     text = """
 a: !override [1, 2]
 b: !reset [3]
@@ -49,7 +49,7 @@ h: [i, !reset j]
     }
 
 
-def test_a_tab_may_stand_anywhere_but_in_an_indentation():
+def test_tabs_are_allowed_outside_indentation():
     text = "a:\tb\t# why\nc: d\te\t\nf: [\tg\t,\th]\t\ni:\t\n  j: k"
     assert load_compose(text) == {
         "a": "b",
@@ -59,7 +59,7 @@ def test_a_tab_may_stand_anywhere_but_in_an_indentation():
     }
 
 
-def test_an_anchor_may_be_given_again():
+def test_anchor_can_be_redefined():
     assert load_compose("a: &x 1\nb: *x\nc: &x 2\nd: *x") == {
         "a": "1",
         "b": "1",
@@ -68,7 +68,7 @@ def test_an_anchor_may_be_given_again():
     }
 
 
-def test_true_false_and_nothing_are_read():
+def test_booleans_and_null_are_parsed():
     assert load_compose("a: true\nb: False\nc: ~\nd:\ne: null") == {
         "a": True,
         "b": False,
@@ -130,47 +130,47 @@ def test_json_is_read_too():
         ),
     ],
 )
-def test_what_can_not_be_read_says_where_and_why(text, said):
-    assert refusal(text).startswith(said)
+def test_invalid_yaml_reports_position_and_reason(text, said):
+    assert read_error(text).startswith(said)
 
 
-def test_a_large_file_is_refused_unread():
-    assert refusal("#" * (MAX_COMPOSE_SIZE + 1)) == (
+def test_oversized_file_is_rejected_before_parsing():
+    assert read_error("#" * (MAX_COMPOSE_SIZE + 1)) == (
         "compose_too_large: The file is larger than 256 KiB."
     )
 
 
-def test_a_billion_laughs_are_not_laughed():
+def test_billion_laughs_is_rejected():
     lines = ["a0: &a0 [x, x, x, x, x, x, x, x, x, x]"]
     lines += [f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] * 10)}]" for n in range(1, 10)]
-    assert "More than 20000 values" in refusal("\n".join(lines))
+    assert "More than 20000 values" in read_error("\n".join(lines))
 
 
-def test_thousands_of_anchors_are_refused_before_they_cost_anything():
+def test_too_many_anchors_are_rejected_early():
     anchors = "".join(f"a{number}: &a{number} x\n" for number in range(10_000))
-    assert refusal(anchors) == (
+    assert read_error(anchors) == (
         "compose_not_yaml: Line 1001, column 8: More than 1000 anchors."
     )
 
 
-def test_merge_keys_do_not_multiply_either():
+def test_merge_key_expansion_is_limited():
     lines = ["a0: &a0 {" + ", ".join(f"k{n}: v" for n in range(100)) + "}"]
     lines += [
         f"a{n}: &a{n} {{<<: [{', '.join([f'*a{n - 1}'] * 9)}]}}" for n in range(1, 9)
     ]
-    assert "More than 20000 values" in refusal("\n".join(lines))
+    assert "More than 20000 values" in read_error("\n".join(lines))
 
 
 @pytest.mark.parametrize(
     "text", ["a: " + "[" * 5000, "a: " + "{b: " * 5000, "- " * 5000]
 )
-def test_depth_is_refused_before_it_costs_anything(text):
-    assert "More than 32 levels" in refusal(text)
+def test_deep_nesting_is_rejected_early(text):
+    assert "More than 32 levels" in read_error(text)
 
 
-def test_a_chain_of_aliases_is_as_deep_as_what_it_stands_for():
+def test_alias_chains_count_toward_the_depth_limit():
     lines = ["a0: &a0 [x]", *(f"a{n}: &a{n} [*a{n - 1}]" for n in range(1, 60))]
-    assert "More than 32 levels" in refusal("\n".join(lines))
+    assert "More than 32 levels" in read_error("\n".join(lines))
 
 
 @given(st.text(max_size=200))
@@ -188,16 +188,16 @@ DATA = st.dictionaries(
 
 
 @given(DATA)
-def test_what_is_written_is_read_as_it_was(data):
+def test_written_yaml_round_trips(data):
     assert load_compose(dump_compose(data)) == data
 
 
 @given(DATA)
-def test_every_other_reader_agrees(data):
+def test_pyyaml_reads_written_yaml_identically(data):
     assert yaml.safe_load(dump_compose(data)) == data
 
 
-def test_values_stand_in_quotes_and_keys_do_not():
+def test_values_are_quoted_and_plain_keys_are_not():
     assert dump_compose({"a": "1", "on": ["22:22"]}, ("said first",)) == (
         '# said first\na: "1"\n"on":\n- "22:22"\n'
     )
@@ -215,7 +215,7 @@ ETCD = """services:
 """
 
 
-def test_typographic_quotation_marks_are_letters_where_etcd_has_none():
+def test_curly_quotes_are_literal_outside_etcd_settings():
     services = load_compose(ETCD)["services"]
     assert services["web"]["command"] == "“hello”"
 
@@ -233,6 +233,6 @@ def test_typographic_quotation_marks_are_letters_where_etcd_has_none():
         ("  etcd1:", "  “etcd1”:", "2, column 3"),
     ],
 )
-def test_they_are_refused_where_etcd_is_told_something(old, new, place):
-    said = refusal(ETCD.replace(old, new, 1))
+def test_curly_quotes_in_etcd_settings_are_rejected(old, new, place):
+    said = read_error(ETCD.replace(old, new, 1))
     assert said.startswith(f"compose_not_yaml: Line {place}: YAML does not treat")

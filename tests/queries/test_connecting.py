@@ -9,10 +9,10 @@ from clusters.core.joining import join_network_snippet
 from clusters.core.meeting import DiscoveryConfig
 from clusters.core.spec import BootstrapMode
 from clusters.queries.connecting import container_access
-from tests.builders import processes, spec
+from tests.builders import process_host, spec
 
 
-def test_on_the_network_of_the_cluster_members_have_their_names():
+def test_members_are_reached_by_name_on_the_cluster_network():
     access = container_access(spec(name="shop", member_aliases={"etcd2": ("kv",)}))
     assert access.network == "shop-net"
     assert access.urls == tuple(f"http://etcd{n}:2379" for n in (1, 2, 3))
@@ -24,13 +24,13 @@ def test_on_the_network_of_the_cluster_members_have_their_names():
     }
 
 
-def test_a_network_that_was_there_before_is_named():
+def test_existing_network_is_named():
     access = container_access(spec(network="shared"))
     assert access.network == "shared"
     assert "shared" in access.compose
 
 
-def test_members_of_a_zone_are_found_by_their_names_in_it():
+def test_dns_srv_members_use_their_zone_names():
     ticket = DiscoveryConfig(domain="example.test", dns="external")
     met = replace(spec(), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
     assert container_access(met).urls[0] == "http://etcd1.example.test:2379"
@@ -48,8 +48,8 @@ def test_etcdctl_is_offered_where_the_image_has_it(image, has_etcdctl):
     assert bool(container_access(spec(image=image)).etcdctl) == has_etcdctl
 
 
-def test_processes_are_found_on_the_network_of_their_machine():
-    local = container_access(spec(processes()))
+def test_process_members_are_reached_through_the_host_network():
+    local = container_access(spec(process_host()))
     assert (local.network, local.aliases, local.etcdctl) == ("", (), "")
     assert local.urls[0].startswith("http://127.0.0.1:2")
     assert yaml.safe_load(local.compose) == {
@@ -57,13 +57,13 @@ def test_processes_are_found_on_the_network_of_their_machine():
     }
     accepted = ("published_beyond_loopback",)
     beyond = container_access(
-        spec(processes(), bind_address="10.0.0.5", accept=accepted)
+        spec(process_host(), bind_address="10.0.0.5", accept=accepted)
     )
     assert beyond.urls[0].startswith("http://10.0.0.5:2")
     assert beyond.compose == ""
 
 
-def test_a_key_that_means_another_network_in_the_file_is_left_to_it():
+def test_conflicting_network_key_gets_another_name():
     lines = join_network_snippet("shop-net", {"app": ("front",)}, ("front", "shop-net"))
     assert lines == {
         "services": {"app": {"networks": ["front", "etcd-cluster"]}},

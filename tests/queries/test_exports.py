@@ -15,7 +15,7 @@ def cluster():
     return cluster_row("demo", version="3.6.17")
 
 
-def test_a_compose_file_says_what_it_is_and_can_be_read(cluster):
+def test_compose_export_has_a_header_and_is_valid_yaml(cluster):
     shown = export_cluster("demo", "compose")
     assert (shown.format, shown.media) == ("compose", "application/yaml")
     ((name, text),) = shown.files
@@ -33,14 +33,14 @@ def test_a_compose_file_says_what_it_is_and_can_be_read(cluster):
     assert read["services"]["etcd1"]["image"] == "quay.io/coreos/etcd:v3.6.17"
 
 
-def test_the_image_is_that_of_the_host():
+def test_image_comes_from_the_host_repository():
     host = host_row(image_repository="mine.local/etcd")
     cluster_row("demo", host=host, version="3.6.17")
     read = yaml.safe_load(export_cluster("demo", "compose").text)
     assert read["services"]["etcd1"]["image"] == "mine.local/etcd:v3.6.17"
 
 
-def test_a_zone_of_others_is_left_as_it_is():
+def test_external_dns_export_keeps_the_subnet():
     """Its addresses need the subnet that the panel's network has."""
     ticket = {"domain": "a.test", "dns": "external", "subnet": "10.9.0.0/24"}
     cluster_row("demo", bootstrap="dns_srv", ticket=ticket)
@@ -51,7 +51,7 @@ def test_a_zone_of_others_is_left_as_it_is():
     }
 
 
-def test_every_engine_has_a_file_of_its_own(cluster):
+def test_each_engine_gets_its_own_file(cluster):
     other = host_row("second")
     member = cluster.members.get(name="etcd2")
     member.host = other
@@ -68,7 +68,7 @@ def test_commands_are_one_script(cluster):
     assert shown.text.count("docker run ") == 3
 
 
-def test_units_are_one_file_a_member(cluster):
+def test_systemd_export_has_one_unit_per_member(cluster):
     shown = export_cluster("demo", "systemd")
     assert [name for name, _ in shown.files] == [
         f"demo-etcd{number}.service" for number in (1, 2, 3)
@@ -77,7 +77,7 @@ def test_units_are_one_file_a_member(cluster):
     assert "first pause automatic repair" in shown.text.partition("[Unit]")[0]
 
 
-def test_a_cluster_without_a_domain_has_records_for_its_clients(cluster):
+def test_zone_without_a_domain_has_client_records(cluster):
     ((name, text),) = export_cluster("demo", "zone").files
     assert name == "demo.internal.zone"
     assert text.splitlines() == [
@@ -90,7 +90,7 @@ def test_a_cluster_without_a_domain_has_records_for_its_clients(cluster):
     ]
 
 
-def test_a_cluster_of_a_domain_has_the_records_it_met_by():
+def test_zone_of_a_dns_cluster_has_its_discovery_records():
     ticket = {"domain": "a.test", "dns": "external"}
     cluster = cluster_row("demo", version="3.7.4", bootstrap="dns_srv", ticket=ticket)
     for number, member in enumerate(cluster.members.all(), start=1):
@@ -102,7 +102,7 @@ def test_a_cluster_of_a_domain_has_the_records_it_met_by():
     assert "etcd2.a.test. 60 IN A 10.9.0.2" in text
 
 
-def test_processes_can_leave_in_every_form():
+def test_process_cluster_exports_in_every_format():
     cluster_row("demo", host=host_row("local", "process"), version="3.6.17")
     assert Host.objects.get().kind == "process"
     for written in FORMATS:
@@ -110,7 +110,7 @@ def test_processes_can_leave_in_every_form():
     assert 'network_mode: "host"' in export_cluster("demo", "compose").text
 
 
-def test_an_unknown_form_is_refused_with_those_there_are(cluster):
+def test_unknown_format_lists_the_supported_ones(cluster):
     with pytest.raises(SpecError) as error:
         export_cluster("demo", "helm")
     (problem,) = error.value.problems
@@ -123,7 +123,7 @@ def test_an_unknown_cluster_is_not_found():
         export_cluster("nobody", "compose")
 
 
-def test_the_same_identity_is_written_that_the_panel_predicts(cluster):
+def test_export_keeps_the_cluster_token(cluster):
     text = export_cluster("demo", "compose").text
     assert "--initial-cluster-token=demo" in text
     assert as_hex(cluster.to_spec().predicted_cluster_id())

@@ -24,14 +24,14 @@ def three(db):
     ]
 
 
-def test_its_whole_id_and_what_begins_it(three):
+def test_operation_is_found_by_id_or_prefix(three):
     for written in (str(three[0]), str(three[0]).upper()):
         assert str(find_operation(written)) == str(three[0])
     for written in ("beef", "beef0000", "beef0000-0000-40"):
         assert str(find_operation(written)) == str(three[2])
 
 
-def test_the_name_of_a_cluster_is_its_newest_operation(three):
+def test_cluster_name_finds_its_newest_operation(three):
     assert str(find_operation("shop")) == str(three[1])
     assert str(find_operation("stock")) == str(three[2])
 
@@ -47,7 +47,7 @@ def test_the_name_of_a_cluster_is_its_newest_operation(three):
         ("----", "There is no operation"),
     ],
 )
-def test_what_is_none_or_several_is_refused(three, written, words):
+def test_unknown_or_ambiguous_input_is_rejected(three, written, words):
     with pytest.raises(SpecError) as refused:
         find_operation(written)
 
@@ -56,7 +56,7 @@ def test_what_is_none_or_several_is_refused(three, written, words):
     assert str(problem.text).startswith(words)
 
 
-def test_a_cluster_without_operations_has_none_to_find(db):
+def test_cluster_without_operations_is_rejected(db):
     builders.cluster_row("shop")
 
     with pytest.raises(SpecError):

@@ -26,7 +26,7 @@ def read(name, **asked):
     return read_import(text(name), **{"name": "demo", "hosts": ("docker",), **asked})
 
 
-def test_a_file_is_shown_as_the_request_it_makes():
+def test_preview_shows_the_resulting_request():
     view = read("static-official")
     assert view.problems == ()
     assert view.request.hosts == ("docker",)
@@ -39,12 +39,12 @@ def test_a_file_is_shown_as_the_request_it_makes():
     assert view.volumes[0] == "demo-etcd1-data"
 
 
-def test_its_plan_is_that_of_any_request():
+def test_imported_request_has_the_usual_plan():
     asked = replace(read("static-official").request, accept=("release_corrupting",))
     assert preview_cluster(asked).cluster_id == "8f2a2ec5c0087dcb"
 
 
-def test_a_text_that_is_no_file_says_where():
+def test_invalid_yaml_is_a_compose_field_error():
     view = read_import("a: [", name="demo")
     assert view.request is None
     assert [(p.field, p.code) for p in view.problems] == [
@@ -52,13 +52,13 @@ def test_a_text_that_is_no_file_says_where():
     ]
 
 
-def test_contradictions_stop_it():
+def test_contradictory_file_gives_no_request():
     view = read("contradictions")
     assert view.request is None
     assert len(view.problems) == 7
 
 
-def test_a_placeholder_is_to_be_renewed():
+def test_placeholder_token_needs_renewal():
     kept = read("public-placeholder")
     assert (kept.needs_renewal, kept.request) == (True, None)
     assert [problem.code for problem in kept.problems] == ["discovery_not_fresh"]
@@ -67,7 +67,7 @@ def test_a_placeholder_is_to_be_renewed():
     assert renewed.request.bootstrap == "discovery_public"
 
 
-def test_a_url_that_this_panel_has_used_is_not_kept():
+def test_used_discovery_url_needs_renewal():
     fresh = read("private-discovery")
     assert (fresh.needs_renewal, fresh.problems) == (False, ())
     DiscoveryToken.objects.create(

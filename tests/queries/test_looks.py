@@ -24,7 +24,7 @@ def hosts():
     return {view.name: view for view in queries.host_list()}
 
 
-def test_a_host_that_can_be_used_says_what_it_offers(db):
+def test_usable_host_reports_its_versions_and_disk_space(db):
     host_row(
         engine="Docker 20.10",
         versions=("3.5.36",),
@@ -40,7 +40,7 @@ def test_a_host_that_can_be_used_says_what_it_offers(db):
     assert view.seen_at is not None
 
 
-def test_a_host_that_can_not_be_used_says_why_and_the_cure(db):
+def test_unusable_host_reports_reason_and_remedy(db):
     host_row(
         usable=False,
         code="socket_absent",
@@ -53,7 +53,7 @@ def test_a_host_that_can_not_be_used_says_why_and_the_cure(db):
     assert view.cure == "Start Docker."
 
 
-def test_a_host_that_nobody_looked_at_is_neither(db):
+def test_unchecked_host_has_unknown_usability(db):
     host_row(looked_at=False)
     view = hosts()["docker"]
     assert (view.usable, view.seen_at, view.versions) == (None, None, ())
@@ -68,14 +68,14 @@ def test_a_host_counts_its_members(docker, local):
     }
 
 
-def test_hosts_take_one_question(db, django_assert_max_num_queries):
+def test_host_list_takes_one_query(db, django_assert_max_num_queries):
     for number in range(10):
         host_row(f"h{number}")
     with django_assert_max_num_queries(1):
         assert len(hosts()) == 10
 
 
-def test_a_draft_sees_the_ports_lent_on_the_same_machine(docker, local):
+def test_candidates_include_ports_leased_on_the_same_machine(docker, local):
     host_row("far", address="tcp://10.0.0.2:2376")
     host_row("far-again", address="tcp://10.0.0.2:2376")
     host_row("socket", address="unix:///run/user/1000/docker.sock")
@@ -91,7 +91,7 @@ def test_a_draft_sees_the_ports_lent_on_the_same_machine(docker, local):
     }
 
 
-def test_a_draft_sees_where_images_come_from(db):
+def test_candidates_include_the_image_repository(db):
     host_row("seen", "docker")
     host_row("named", "docker", image_repository="127.0.0.1:5000/etcd")
     host_row("unseen", "docker", looked_at=False)
@@ -110,7 +110,7 @@ def finding(level, code="x", **given):
     return Finding(code=code, level=level, text=say("{n} ports", n=6), **given)
 
 
-def test_a_check_shows_the_lines_that_arrived(db):
+def test_check_shows_the_results_so_far(db):
     lines = [
         finding(FindingLevel.PASS, host="docker", data={"free": 1}).as_json(),
         finding(FindingLevel.WARN, advice=say("Free {n} GiB.", n=2)).as_json(),
@@ -124,13 +124,13 @@ def test_a_check_shows_the_lines_that_arrived(db):
     assert (second.level, second.advice) == ("warn", "Free 2 GiB.")
 
 
-def test_one_line_that_blocks_blocks(db):
+def test_one_blocking_result_blocks_the_check(db):
     lines = [finding(level).as_json() for level in FindingLevel]
     check = Check.objects.create(spec={}, state="done", lines=lines)
     assert queries.check_view(check.pk).blocked
 
 
-def test_a_check_that_expired_or_never_was_is_not_found(db):
+def test_expired_or_unknown_check_is_not_found(db):
     old = Check.objects.create(spec={}, expires_at=timezone.now() - timedelta(1))
     for missing in (old.pk, uuid.uuid4()):
         with pytest.raises(NotFoundError) as error:

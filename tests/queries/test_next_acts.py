@@ -12,7 +12,7 @@ from tests import builders
 STARTED, UNSTARTED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 
 
-def seen(cluster, *statuses, concerns=(), **more):
+def record_health(cluster, *statuses, concerns=(), **more):
     """Its members as a worker keeps them, with the verdict of them."""
     for member, status in zip(
         cluster.members.order_by("ordinal"), statuses, strict=True
@@ -20,84 +20,98 @@ def seen(cluster, *statuses, concerns=(), **more):
         facts = {"serves": status == STARTED, "started_at": "2026-01-01T00:00:00Z"}
         Observation.keep(status.value, facts, member=member)
     serving = statuses.count(STARTED)
-    judged = summarize_health(builders.members_now(statuses, serving), concerns)
+    judged = summarize_health(builders.member_states(statuses, serving), concerns)
     facts = judged.as_json() | {"serving": serving, **more}
     Observation.keep(judged.state.value, facts, cluster=cluster)
     return cluster
 
 
-def formed(name="demo", **columns):
+def created_cluster(name="demo", **columns):
     cluster = builders.cluster_row(name, **columns)
     builders.end(builders.operation_row(name))
     return cluster
 
 
-def act(name="demo"):
+def recommended_action(name="demo"):
     (row,) = (row for row in cluster_list()[0] if row.name == name)
     assert row.next_act == cluster_page(name).next_act
     return row.next_act
 
 
 def test_a_healthy_cluster_needs_nothing(docker):
-    seen(formed(), STARTED, STARTED, STARTED)
-    assert act() is None
+    record_health(created_cluster(), STARTED, STARTED, STARTED)
+    assert recommended_action() is None
 
 
-def test_a_stopped_member_waits_for_the_panel_or_for_a_person(docker):
-    cluster = seen(formed(), STARTED, STARTED, UNSTARTED)
-    assert act().words == "Wait: the panel starts etcd3 again"
+def test_stopped_member_recommends_waiting_or_resuming_repair(docker):
+    cluster = record_health(created_cluster(), STARTED, STARTED, UNSTARTED)
+    assert recommended_action().words == "Wait: the panel starts etcd3 again"
     type(cluster).objects.update(hands_off=True)
-    assert (act().offer, act().words) == ("resume", "Resume automatic repair")
+    assert (recommended_action().offer, recommended_action().words) == (
+        "resume",
+        "Resume automatic repair",
+    )
 
 
 def test_after_three_repairs_the_last_one_can_be_retried(docker):
-    seen(formed(), STARTED, STARTED, UNSTARTED)
+    record_health(created_cluster(), STARTED, STARTED, UNSTARTED)
     for _ in range(3):
         last = builders.end(builders.operation_row("demo", "repair"), "failed")
-    assert (act().offer, act().operation) == ("retry", str(last.pk))
+    assert (recommended_action().offer, recommended_action().operation) == (
+        "retry",
+        str(last.pk),
+    )
 
 
-def test_what_runs_is_watched_also_of_a_healthy_cluster(docker):
-    seen(formed(), STARTED, STARTED, STARTED)
+def test_running_operation_is_recommended_even_if_healthy(docker):
+    record_health(created_cluster(), STARTED, STARTED, STARTED)
     running = builders.operation_row("demo", "repair")
-    assert (act().offer, act().operation) == ("watch", str(running.pk))
+    assert (recommended_action().offer, recommended_action().operation) == (
+        "watch",
+        str(running.pk),
+    )
 
 
-def test_a_create_that_was_kept_is_retried_unless_its_token_is_spent(docker):
-    cluster = seen(builders.cluster_row("demo"), STARTED, UNSTARTED, UNSTARTED)
+def test_kept_create_is_retried_unless_its_token_is_used(docker):
+    cluster = record_health(builders.cluster_row("demo"), STARTED, UNSTARTED, UNSTARTED)
     old = builders.end(builders.operation_row("demo"), "failed")
-    assert (act().words, act().operation) == ("Retry the create", str(old.pk))
+    assert (recommended_action().words, recommended_action().operation) == (
+        "Retry the create",
+        str(old.pk),
+    )
     type(cluster).objects.update(bootstrap="discovery_v2")
-    assert act().words == "Delete and recreate the cluster"
+    assert recommended_action().words == "Delete and recreate the cluster"
 
 
-def test_a_delete_that_was_cancelled_in_time_is_no_act(docker):
-    seen(formed(), STARTED, STARTED, UNSTARTED)
+def test_cancelled_delete_is_retried_only_if_it_changed_something(docker):
+    record_health(created_cluster(), STARTED, STARTED, UNSTARTED)
     old = builders.end(builders.operation_row("demo", "delete"), "cancelled")
-    assert act().words == "Wait: the panel starts etcd3 again"
+    assert recommended_action().words == "Wait: the panel starts etcd3 again"
     type(old).objects.filter(pk=old.pk).update(touched=True, state="failed")
-    assert act().words == "Retry the delete"
+    assert recommended_action().words == "Retry the delete"
 
 
-def test_data_that_went_back_are_accepted(docker):
+def test_revision_rollback_recommends_accepting_the_data(docker):
     anew = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
     fell = RevisionWatermark(revision=9, fell_to=2).as_facts()
-    seen(formed(), STARTED, STARTED, STARTED, concerns=(anew,), **fell)
-    assert act().offer == "accept"
+    record_health(
+        created_cluster(), STARTED, STARTED, STARTED, concerns=(anew,), **fell
+    )
+    assert recommended_action().offer == "accept"
 
 
-def test_a_verdict_that_is_old_leads_to_the_worker(docker):
-    cluster = seen(formed(), STARTED, STARTED, STARTED)
+def test_stale_summary_recommends_checking_the_worker(docker):
+    cluster = record_health(created_cluster(), STARTED, STARTED, STARTED)
     Observation.objects.filter(cluster=cluster).update(seen_at="2026-01-01T00:00:00Z")
-    assert act().words == "Check that the panel's worker is running"
+    assert recommended_action().words == "Check that the panel's worker is running"
 
 
-def test_many_ill_clusters_cost_as_many_questions_as_one(
+def test_query_count_is_constant_for_unhealthy_clusters(
     docker, django_assert_max_num_queries
 ):
     for number in range(12):
-        cluster = formed(f"c{number}", first_port=2000 + 30 * number)
-        seen(cluster, STARTED, STARTED, UNSTARTED)
+        cluster = created_cluster(f"c{number}", first_port=2000 + 30 * number)
+        record_health(cluster, STARTED, STARTED, UNSTARTED)
     with django_assert_max_num_queries(8):
         rows, _ = cluster_list()
     assert all(row.next_act for row in rows)

@@ -12,7 +12,7 @@ from clusters.models.operation import ACTIVE_STATES, OperationState
 from tests.builders import cluster_row, end, operation_row
 
 pytestmark = pytest.mark.django_db
-OVER = sorted(set(OperationState.values) - set(ACTIVE_STATES))
+FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 
 def progress(operation):
@@ -42,7 +42,7 @@ def ids(**asked):
 # Progress
 
 
-def test_progress_says_how_far_it_is():
+def test_progress_counts_the_finished_steps():
     operation = with_steps(operation_row(), "succeeded", "succeeded", "running")
     found = progress(operation)
     assert (found.steps_done, found.steps_total) == (2, 3)
@@ -57,13 +57,13 @@ def test_progress_says_how_far_it_is():
     assert (step.cause, step.message, step.rollback) == ("not started", "", False)
 
 
-def test_the_way_back_follows_the_way_there():
+def test_rollback_steps_follow_the_forward_steps():
     operation = with_steps(operation_row(), "failed", "cancelled")
     with_steps(operation, "running", rollback=True)
     assert [step.rollback for step in progress(operation).steps] == [False, False, True]
 
 
-def test_an_end_explains_itself():
+def test_failure_has_explanation_advice_and_evidence():
     operation = end(
         operation_row(),
         "failed",
@@ -90,7 +90,7 @@ def test_progress_stays_when_the_cluster_is_gone(docker):
 
 
 @pytest.mark.parametrize("state", ACTIVE_STATES)
-def test_what_runs_can_be_cancelled_once_and_not_retried(state):
+def test_active_operation_can_be_cancelled_once_and_not_retried(state):
     operation = operation_row(state=state)
     found = progress(operation)
     assert (found.can_cancel, found.is_cancelling, found.can_retry) == (
@@ -103,14 +103,14 @@ def test_what_runs_can_be_cancelled_once_and_not_retried(state):
     assert (found.can_cancel, found.is_cancelling) == (False, True)
 
 
-@pytest.mark.parametrize("state", OVER)
-def test_what_is_over_can_be_retried_unless_it_succeeded(state):
+@pytest.mark.parametrize("state", FINAL_STATES)
+def test_finished_operation_can_be_retried_unless_it_succeeded(state):
     found = progress(end(operation_row(), state, cancel_requested_at=timezone.now()))
     assert (found.can_cancel, found.is_cancelling) == (False, False)
     assert found.can_retry == (state != "succeeded")
 
 
-def test_what_a_later_operation_finished_is_not_offered_to_be_retried():
+def test_superseded_operation_cannot_be_retried():
     old = end(operation_row(), "failed")
     newer = end(operation_row(), "failed")
     assert progress(old).can_retry
@@ -124,13 +124,13 @@ def test_a_delete_that_removed_something_can_not_be_cancelled():
     assert progress(operation_row("c", "create", touched=True)).can_cancel
 
 
-def test_progress_of_nothing_is_not_found():
+def test_unknown_operation_is_not_found():
     with pytest.raises(NotFoundError) as error:
         queries.operation_progress(uuid.uuid4())
     assert error.value.code == "no_such_operation"
 
 
-def test_progress_takes_a_few_questions_whatever_its_steps(
+def test_progress_query_count_is_constant(
     django_assert_max_num_queries,
 ):
     operation = with_steps(operation_row(), *["queued"] * 60)
@@ -138,7 +138,7 @@ def test_progress_takes_a_few_questions_whatever_its_steps(
         assert progress(operation).steps_total == 60
 
 
-def test_a_mark_differs_whenever_something_changed(docker):
+def test_change_marker_differs_after_every_change(docker):
     cluster = cluster_row()
     operation = operation_row()
     marks = [queries.operation_change_marker(operation.pk)]
@@ -151,7 +151,7 @@ def test_a_mark_differs_whenever_something_changed(docker):
     assert queries.operation_change_marker(operation.pk) == marks[-1]
 
 
-def test_what_never_was_has_no_mark():
+def test_unknown_operation_has_no_change_marker():
     assert queries.operation_change_marker(uuid.uuid4()) is None
 
 
@@ -168,7 +168,7 @@ def test_the_list_is_newest_first_and_filtered():
     assert ids(cluster_name="b", state="failed")[0] == []
 
 
-def test_the_list_comes_in_pages_without_loss_even_at_one_moment():
+def test_pagination_handles_equal_timestamps():
     moment = timezone.now()
     made = [operation_row(f"c{n}", created_at=moment) for n in range(7)]
     seen, before = [], ""
@@ -181,12 +181,12 @@ def test_the_list_comes_in_pages_without_loss_even_at_one_moment():
     assert len(seen) == 7
 
 
-def test_a_page_after_an_operation_that_never_was_is_not_found():
+def test_unknown_cursor_is_not_found():
     with pytest.raises(NotFoundError):
         queries.operation_list(before=str(uuid.uuid4()))
 
 
-def test_the_list_takes_one_question(django_assert_max_num_queries):
+def test_list_takes_one_query(django_assert_max_num_queries):
     for number in range(50):
         operation_row(f"c{number}")
     with django_assert_max_num_queries(1):
@@ -216,7 +216,7 @@ def test_the_log_is_read_in_order_from_any_number(log):
     assert numbers(log, 0, 2) == [1, 2]
 
 
-def test_a_line_carries_its_words_level_step_and_data(log):
+def test_line_has_message_level_step_and_data(log):
     line = LogLine(
         code="x",
         text=say("{why}", why=say("no {n}", n=1)),
@@ -230,11 +230,11 @@ def test_a_line_carries_its_words_level_step_and_data(log):
     assert (found.step, found.data) == (2, {"k": 1})
 
 
-def test_the_log_of_nothing_is_empty(db):
+def test_log_of_an_unknown_operation_is_empty(db):
     assert queries.events_after(uuid.uuid4()) == ()
 
 
-def test_the_log_is_read_in_the_language_of_the_reader(db):
+def test_log_is_translated_when_read(db):
     operation = operation_row()
     Event.first(operation, LogLine(code="x", text=say("Yes")))
     with translation.override("zh-hans"):

@@ -19,7 +19,7 @@ def names(**asked):
     return [row.name for row in queries.overview(**asked).rows]
 
 
-def facts(name, **changes):
+def update_facts(name, **changes):
     seen = Observation.objects.get(cluster__name=name)
     seen.facts |= changes
     seen.save()
@@ -35,7 +35,7 @@ def eight(docker, observe):
     operation_row("c", kind="delete")
     observe("e", serving=2)
     observe("f", serving=2)
-    facts("f", code="no_space")
+    update_facts("f", code="no_space")
     observe("g", serving=0)
     observe("h", serving=1, status="unstarted")
 
@@ -68,7 +68,7 @@ def test_clusters_are_counted_by_state(eight):
     }
 
 
-def test_a_filter_narrows_the_rows_and_a_search_the_counts_too(eight):
+def test_state_filters_rows_and_search_also_filters_counts(eight):
     assert names(state="degraded") == ["f", "e"]
     found = queries.overview(search="F", state="degraded")
     assert [row.name for row in found.rows] == ["f"]
@@ -82,7 +82,7 @@ def test_stores_are_not_counted(eight):
     assert (found.total, found.ill) == (7, 3)
 
 
-def test_what_was_seen_long_ago_is_unknown_since_then(docker, observe):
+def test_stale_cluster_is_unknown_since_its_last_check(docker, observe):
     cluster_row()
     observe("a", serving=2)
     seen_at = timezone.now() - 2 * STALE_AFTER
@@ -94,16 +94,16 @@ def test_what_was_seen_long_ago_is_unknown_since_then(docker, observe):
     assert found.out_of_date.do == "Check that the panel's worker is running."
 
 
-def test_what_was_ill_when_it_was_last_seen_comes_first_among_the_unknown(eight):
+def test_last_known_unhealthy_sorts_first_among_the_unknown(eight):
     Observation.objects.update(seen_at=timezone.now() - 2 * STALE_AFTER)
     assert names(state="unknown") == list("hgefad")
 
 
-def test_a_row_says_the_cause_and_the_next_step_in_short(docker, observe):
+def test_row_has_a_short_cause_and_next_step(docker, observe):
     cluster_row()
     observe("a", serving=2)
     short = HealthBrief(say("etcd3 stopped"), say("Start it"))
-    facts("a", brief=short.as_json(), db_size=20_480)
+    update_facts("a", brief=short.as_json(), db_size=20_480)
     (row,) = queries.overview().rows
     assert (row.cause, row.act, row.db_size) == (
         "etcd3 stopped",
@@ -112,7 +112,7 @@ def test_a_row_says_the_cause_and_the_next_step_in_short(docker, observe):
     )
 
 
-def test_what_an_earlier_panel_saw_is_told_in_its_words(docker, observe):
+def test_legacy_observation_falls_back_to_the_summary_text(docker, observe):
     cluster_row()
     observe("a", serving=2)
     (row,) = queries.overview().rows
@@ -121,7 +121,7 @@ def test_what_an_earlier_panel_saw_is_told_in_its_words(docker, observe):
     assert row.db_size is None
 
 
-def test_a_healthy_cluster_needs_no_words(docker, observe):
+def test_healthy_cluster_has_no_cause_or_next_step(docker, observe):
     cluster_row()
     observe("a")
     (row,) = queries.overview().rows
@@ -147,8 +147,8 @@ def three(docker, observe):
         observe(name, serving=size)
         began = timezone.now() - timedelta(hours=number)
         Observation.objects.filter(cluster__name=name).update(since=began)
-    facts("x", db_size=900_000)
-    facts("y", db_size=1_000_000)
+    update_facts("x", db_size=900_000)
+    update_facts("y", db_size=1_000_000)
     snapshot_row("x", hours=1)
     snapshot_row("z", hours=50)
     Cluster.objects.filter(name="y").update(
@@ -180,11 +180,11 @@ def test_clusters_are_sorted_by_any_column(sort, order, three):
     assert names(sort=sort) == list(order)
 
 
-def test_the_same_in_a_column_are_told_apart_by_severity(eight):
+def test_ties_are_broken_by_severity(eight):
     assert names(sort="version") == list("hgfedcba")
 
 
-def test_a_backup_is_as_old_as_the_newest_that_was_tested(three):
+def test_backup_age_is_that_of_the_newest_verified_snapshot(three):
     snapshot_row("x", hours=0, is_proven=False)
     found = {row.name: row for row in queries.overview().rows}
     age = timezone.now() - found["x"].backed_up_at
@@ -204,7 +204,7 @@ def test_pages_keep_the_order_and_the_filter(eight):
 
 
 @pytest.mark.parametrize(("asked", "shown"), [(0, 1), (9, 3)])
-def test_a_page_that_is_not_there_is_the_nearest(eight, asked, shown):
+def test_out_of_range_page_is_clamped(eight, asked, shown):
     assert queries.overview(limit=3, page=asked).page == shown
 
 
@@ -219,7 +219,7 @@ def test_an_empty_panel_has_one_empty_page(db):
 @pytest.mark.parametrize(
     ("sort", "most"), [("state", 9), ("version", 10), ("host", 9), ("backup", 9)]
 )
-def test_many_clusters_take_as_many_questions_as_few(
+def test_query_count_is_constant(
     docker, observe, django_assert_max_num_queries, sort, most
 ):
     for number in range(60):

@@ -3,7 +3,7 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import SpecError
 from clusters.models import Check, Cluster, Installation, Operation, PortLease
-from tests.builders import asker, cluster_row, end, host_row, request
+from tests.builders import cluster_row, end, host_row, make_actor, request
 
 pytestmark = pytest.mark.django_db
 
@@ -14,7 +14,7 @@ def codes(asked):
     return [f"{problem.field}: {problem.code}" for problem in error.value.problems]
 
 
-def test_a_plan_shows_what_will_be_made_where_and_under_which_identities(docker):
+def test_plan_shows_resources_addresses_and_ids(docker):
     shown = queries.preview_cluster(request(cluster_token="etcd-cluster"))
     assert (shown.name, shown.version) == ("a", "3.7.4")
     assert shown.image == "quay.io/coreos/etcd:v3.7.4"
@@ -34,7 +34,7 @@ def test_a_plan_shows_what_will_be_made_where_and_under_which_identities(docker)
     )
 
 
-def test_a_plan_prints_one_line_a_step(docker):
+def test_plan_prints_one_line_per_step(docker):
     shown = queries.preview_cluster(request(size=1))
     assert shown.text.splitlines()[:2] == [
         "check_host docker@docker: everything is checked before the first change",
@@ -53,7 +53,7 @@ def test_a_plan_prints_one_line_a_step(docker):
         ({"image": "127.0.0.1:5000/etcd:v3.6.17"}, True),
     ],
 )
-def test_a_plan_pulls_what_was_not_seen_on_the_host(asked, pulls, docker):
+def test_plan_pulls_images_missing_on_the_host(asked, pulls, docker):
     shown = queries.preview_cluster(request(**asked))
     assert any(step.kind == "pull_image" for step in shown.steps) == pulls
 
@@ -64,35 +64,35 @@ def test_a_plan_of_processes_has_neither_image_nor_network(local):
     assert shown.members[0].peer_url == "http://127.0.0.1:23801"
 
 
-def test_a_plan_for_a_host_that_nobody_looked_at_names_no_image(db):
+def test_plan_for_an_unchecked_host_has_no_image(db):
     host_row(looked_at=False)
     shown = queries.preview_cluster(request())
     assert (shown.image, shown.version) == ("", "3.7.4")
 
 
-def test_a_plan_carries_the_marks_of_its_release(docker):
+def test_plan_includes_the_release_advisories(docker):
     shown = queries.preview_cluster(request(version="3.4.45"))
     assert [mark.code for mark in shown.marks] == ["release_end_of_life"]
 
 
-def test_what_is_shown_is_what_is_made(docker, ann):
+def test_created_cluster_matches_the_preview(docker, ann):
     asked = request(size=5, options={"pre_vote": False}, network="theirs")
     shown = queries.preview_cluster(asked)
-    made = actions.create_cluster(asker(ann), asked, previewed=shown.fingerprint)
+    made = actions.create_cluster(make_actor(ann), asked, previewed=shown.fingerprint)
     assert made.cluster.to_spec().fingerprint() == shown.fingerprint
 
 
-def test_looking_writes_nothing(docker):
+def test_preview_writes_nothing(docker):
     queries.preview_cluster(request())
     for model in (Cluster, Operation, PortLease, Check, Installation):
         assert not model.objects.exists()
 
 
-def test_looking_twice_shows_the_same(docker):
+def test_preview_is_deterministic(docker):
     assert queries.preview_cluster(request()) == queries.preview_cluster(request())
 
 
-def test_a_neighbour_changes_the_plan(docker):
+def test_another_cluster_changes_the_planned_ports(docker):
     before = queries.preview_cluster(request("b")).fingerprint
     cluster_row("a", first_port=23791)
     after = queries.preview_cluster(request("b"))
@@ -100,7 +100,7 @@ def test_a_neighbour_changes_the_plan(docker):
     assert after.members[0].client_port == 23811
 
 
-def test_every_mistake_is_told_at_once_the_taken_name_too(docker):
+def test_all_errors_are_reported_including_a_taken_name(docker):
     cluster_row("a")
     assert codes(request("a", size=2, bind_address="x")) == [
         "name: name_taken",
@@ -111,7 +111,7 @@ def test_every_mistake_is_told_at_once_the_taken_name_too(docker):
 
 
 def test_a_taken_name_is_free_again_when_its_cluster_is_gone(docker, ann):
-    operation = end(actions.create_cluster(asker(ann), request()), "cancelled")
+    operation = end(actions.create_cluster(make_actor(ann), request()), "cancelled")
     operation.cluster.delete()
     assert queries.preview_cluster(request()).name == "a"
 
@@ -130,19 +130,17 @@ def test_warnings_are_listed_whether_accepted_or_not(docker):
         ]
 
 
-def test_the_version_that_would_be_chosen_is_warned_of_too(db):
+def test_default_version_gets_warnings_too(db):
     host_row("local", "process", versions=("3.5.1",))
     found = queries.request_warnings(request(hosts=("local",)))
     assert [problem.code for problem in found] == ["release_corrupting"]
 
 
-def test_errors_are_no_warnings(docker):
+def test_errors_are_not_listed_as_warnings(docker):
     assert queries.request_warnings(request("A", size=0, hosts=("moon",))) == ()
 
 
-def test_a_preview_takes_a_few_questions_whatever_the_neighbours(
-    docker, django_assert_max_num_queries
-):
+def test_preview_query_count_is_constant(docker, django_assert_max_num_queries):
     for number in range(20):
         cluster_row(f"c{number}", first_port=2000 + 20 * number)
     with django_assert_max_num_queries(6):

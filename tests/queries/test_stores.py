@@ -51,7 +51,7 @@ def token(store, number=0, **columns):
 # Stores
 
 
-def test_a_managed_store_has_the_addresses_of_members_and_of_the_panel(managed):
+def test_managed_store_has_member_and_panel_urls(managed):
     page = store_page("meet")
     assert (page.is_managed, page.protocol, page.version) == (True, "v2", "3.5.36")
     assert page.member_url == "http://meet:2379"
@@ -61,7 +61,7 @@ def test_a_managed_store_has_the_addresses_of_members_and_of_the_panel(managed):
     assert (page.usable, page.generation, page.needed_by) == (None, 1, ())
 
 
-def test_a_store_of_processes_is_dialled_at_its_port(local):
+def test_process_store_uses_its_local_port(local):
     cluster = cluster_row("meet", host=local, members=1, serves="v2")
     Store.objects.create(name="meet", protocol="v2", cluster=cluster)
     page = store_page("meet")
@@ -69,7 +69,7 @@ def test_a_store_of_processes_is_dialled_at_its_port(local):
     assert page.network == ""
 
 
-def test_an_external_store_says_what_is_known_of_it():
+def test_external_store_shows_its_health_and_urls():
     store = external(panel_url="https://10.0.0.5:2379")
     why = {"code": "store_unreachable", "reason": say("It sleeps.").as_json()}
     Observation.keep("unusable", why | {"cure": say("Wake it.").as_json()}, store=store)
@@ -81,7 +81,7 @@ def test_an_external_store_says_what_is_known_of_it():
     assert (page.has_tls, page.has_login, page.verdict) == (True, False, None)
 
 
-def test_secrets_are_on_no_page():
+def test_store_page_contains_no_secrets():
     store = external()
     store.seal_access(StoreAccess(user="u", password="hunter2", key="KEY")).save()
     page = store_page("far")
@@ -90,7 +90,7 @@ def test_secrets_are_on_no_page():
     assert "KEY" not in repr(page)
 
 
-def test_a_lost_key_is_a_sentence_on_the_page_and_in_the_list(settings):
+def test_lost_secret_key_is_reported_on_the_page_and_list(settings):
     store = external()
     store.seal_access(StoreAccess(user="u", password="p")).save()
     Observation.keep("usable", {}, store=store)
@@ -102,13 +102,13 @@ def test_a_lost_key_is_a_sentence_on_the_page_and_in_the_list(settings):
     assert [row.code for row in store_list()] == ["secret_key_lost"]
 
 
-def test_a_store_that_is_not_there_has_no_page():
+def test_unknown_store_is_not_found():
     with pytest.raises(NotFoundError) as error:
         store_page("x" * 100)
     assert error.value.code == "no_such_store"
 
 
-def test_stores_come_by_name(managed):
+def test_stores_are_sorted_by_name(managed):
     external()
     assert [row.name for row in store_list()] == ["far", "meet"]
 
@@ -134,7 +134,7 @@ def test_a_store_is_needed_while_members_may_register(managed, kind, state, need
     assert queries.store_page("meet").needed_by == needs
 
 
-def test_places_for_members_to_meet_know_stores_and_lent_subnets(managed):
+def test_discovery_resources_list_stores_and_allocated_subnets(managed):
     external("zfar")
     cluster = cluster_row("a", first_port=21_000)
     Cluster.objects.filter(pk=cluster.pk).update(ticket={"subnet": "10.213.7.0/24"})
@@ -147,7 +147,7 @@ def test_places_for_members_to_meet_know_stores_and_lent_subnets(managed):
 # Tokens
 
 
-def test_tokens_come_newest_first_and_in_pages(managed):
+def test_tokens_are_paginated_newest_first(managed):
     now = timezone.now()
     made = [token(managed, n, created_at=now + timedelta(seconds=n)) for n in range(5)]
     newest = [str(row.pk) for row in reversed(made)]
@@ -159,7 +159,7 @@ def test_tokens_come_newest_first_and_in_pages(managed):
     assert ([row.id for row in last], none) == (newest[4:], None)
 
 
-def test_tokens_of_one_moment_are_on_one_page_each(managed):
+def test_token_pagination_handles_equal_timestamps(managed):
     now = timezone.now()
     made = {str(token(managed, n, created_at=now).pk) for n in range(5)}
     seen, before = [], ""
@@ -172,20 +172,20 @@ def test_tokens_of_one_moment_are_on_one_page_each(managed):
 
 
 @pytest.mark.parametrize("before", ["x", "1", "0d9d9242-3043-45c0-860d-b8d9590007e4"])
-def test_a_page_after_a_token_that_is_not_there_is_not_found(managed, before):
+def test_unknown_token_cursor_is_not_found(managed, before):
     with pytest.raises(NotFoundError) as error:
         token_list(before=before)
     assert error.value.code == "no_such_token"
 
 
-def test_tokens_of_one_store_are_its_own(managed):
+def test_tokens_are_filtered_by_store(managed):
     mine, other = token(managed, 1), token(external(), 2)
     assert [row.id for row in token_list(store="meet")[0]] == [str(mine.pk)]
     assert [row.id for row in store_page("far").tokens] == [str(other.pk)]
     assert token_list(store="none")[0] == ()
 
 
-def test_a_token_tells_who_registered_and_from_where(managed):
+def test_token_lists_its_registrations(managed):
     kept = [{"member_id": "ab", "name": "etcd1", "peer_urls": ["http://e1:2380"]}]
     row = token_row(token(managed, registrations=kept).pk)
     assert (row.store, row.place, row.size) == ("meet", "meet", 3)
@@ -223,6 +223,6 @@ def test_a_refused_token_says_why(managed):
     assert token_row(row.pk).problem == "The store sleeps."
 
 
-def test_a_host_is_no_store():
+def test_hosts_are_not_listed_as_stores():
     host_row("plain")
     assert store_list() == ()

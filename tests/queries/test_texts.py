@@ -5,7 +5,7 @@ from django.utils import translation
 
 from clusters.core.text import say
 from clusters.queries import texts
-from tests.test_translations import catalogue, forms, placeholders
+from tests.test_translations import catalog_messages, forms, placeholders
 
 PAIRS = sorted(texts.load_rewordings().items())
 
@@ -19,25 +19,25 @@ def reworded(monkeypatch):
     monkeypatch.setattr(texts, "load_rewordings", lambda: newer)
 
 
-def test_a_stored_sentence_is_shown_as_it_reads_today(reworded):
+def test_stored_message_uses_the_current_wording(reworded):
     old = {"text": "Log in, please.", "params": {}}
     assert texts.translate_stored(old) == "Log in to do this."
     with translation.override("zh-hans"):
         assert texts.translate_stored(old) == "请先登录。"
 
 
-def test_a_sentence_that_was_reworded_twice_has_its_latest_words(reworded):
+def test_twice_reworded_message_uses_the_latest_wording(reworded):
     old = say("No quorom: {what}", kind="repair", cluster="shop", what="").as_json()
     assert texts.translate_stored(old) == "repair of shop"
 
 
-def test_a_sentence_within_another_is_shown_as_it_reads_today(reworded):
+def test_nested_message_uses_the_current_wording(reworded):
     old = say("{what}: {state}", what=say("Log in, please."), state="failed")
     assert texts.translate_stored(old.as_json()) == "Log in to do this.: failed"
 
 
-def test_every_chain_ends_at_a_sentence_of_the_catalogue():
-    known = {form for message in catalogue() for form in forms(message.id)}
+def test_every_rewording_chain_ends_in_the_catalog():
+    known = {form for message in catalog_messages() for form in forms(message.id)}
     assert known.isdisjoint(texts.load_rewordings()), (
         "these are in use again: take them out"
     )
@@ -53,6 +53,6 @@ def last_of_chain(template):
     return passed[-1]
 
 
-def test_what_replaced_a_sentence_names_the_same_values():
+def test_rewording_keeps_the_placeholders():
     for old, new in PAIRS:
         assert placeholders(new) == placeholders(old), old

@@ -14,8 +14,8 @@ from pathlib import Path
 from tests import sampling
 from tests.prepared import prepare
 from tests.run.process import Result, run_suite
-from tests.run.second_look import look_again
-from tests.run.suites import AT_ONCE, SUITES, Suite
+from tests.run.second_look import retry_quarantined
+from tests.run.suites import MAX_PARALLEL, SUITES, Suite
 from tests.run.summary import is_green, lines
 
 
@@ -34,9 +34,9 @@ def main(wanted: list[str]) -> int:
     with tempfile.TemporaryDirectory(prefix="etcdpanel-suites-") as name:
         folder = Path(name)
         prepare(folder / "prepared")
-        with ThreadPoolExecutor(max_workers=AT_ONCE) as workers:
+        with ThreadPoolExecutor(max_workers=MAX_PARALLEL) as workers:
             results = list(workers.map(lambda suite: _run(suite, folder), chosen))
-        look_again(results, folder)
+        retry_quarantined(results, folder)
     print("\n" + "\n".join(lines(results, time.monotonic() - began)))
     return 0 if is_green(results) else 1
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 SYSTEM = ("/usr/bin", "/bin", "/usr/sbin", "/sbin")
 # How the names of the programs begin that are, or belong to, a real part.
-PARTS = (
+DEPENDENCY_PREFIXES = (
     *("chrom", "containerd", "coredns", "ctr", "discovery.etcd.io", "dnsmasq"),
     *("docker", "etcd", "initdb", "pg_", "podman", "postgres", "psql"),
     *("redis", "runc", "valkey"),
@@ -36,6 +36,8 @@ def _programs() -> list[Path]:
     found: dict[str, Path] = {}
     for folder in SYSTEM:
         for program in sorted(Path(folder).glob("*")):
-            if not program.name.startswith(PARTS) and os.access(program, os.X_OK):
+            if not program.name.startswith(DEPENDENCY_PREFIXES) and os.access(
+                program, os.X_OK
+            ):
                 found.setdefault(program.name, program)
     return list(found.values())

@@ -19,12 +19,12 @@ from tests.prepared import VARIABLE
 from tests.run.bare import bare_environment
 from tests.run.suites import ROOT, Suite
 
-SLOWEST_SUITE = 3600
+SUITE_TIMEOUT = 3600
 # Tests on a bare machine: the same ones run whole elsewhere.
-OF_EACH_FILE = 2
+TESTS_PER_FILE = 2
 # Where requests are made from the description of REST: to import what makes them takes
 # a second of each other suite.
-DESCRIBED = "tests/api"
+SCHEMATHESIS_SUITE = "tests/api"
 COUNTED = ("tests", "failures", "errors", "skipped")
 
 
@@ -87,7 +87,7 @@ def _run(
             command, cwd=ROOT, env=environment, stdout=out, stderr=subprocess.STDOUT
         )
         # As Ctrl-C does it: fixtures still take back what they made.
-        end = threading.Timer(SLOWEST_SUITE, os.kill, (process.pid, signal.SIGINT))
+        end = threading.Timer(SUITE_TIMEOUT, os.kill, (process.pid, signal.SIGINT))
         end.start()
         _, status, used = os.wait4(process.pid, 0)
         end.cancel()
@@ -97,7 +97,9 @@ def _run(
 
 def _command(suite: Suite, folder: Path, tests: tuple[str, ...]) -> list[str]:
     paths = tests or suite.paths
-    is_described = any(path == "tests" or path.startswith(DESCRIBED) for path in paths)
+    is_described = any(
+        path == "tests" or path.startswith(SCHEMATHESIS_SUITE) for path in paths
+    )
     return [
         *(sys.executable, "-m", "pytest", "-rfEx", "--durations=5"),
         *(
@@ -116,8 +118,8 @@ def _environment(suite: Suite, folder: Path) -> dict[str, str]:
     environment["ETCDPANEL_HOME"] = str(folder / "home")
     environment["ETCDPANEL_SEED"] = str(sampling.seed())
     environment[VARIABLE] = os.environ.get(VARIABLE, "")
-    if bare and not sampling.is_whole():
-        environment["ETCDPANEL_TEST_OF_EACH_FILE"] = str(OF_EACH_FILE)
+    if bare and not sampling.is_full_run():
+        environment["ETCDPANEL_TEST_OF_EACH_FILE"] = str(TESTS_PER_FILE)
     environment.pop("ETCDPANEL_DATABASE_URL", None)
     if suite.on_postgres:
         # Of this run and this thread: others may use the same server.

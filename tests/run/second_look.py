@@ -10,23 +10,23 @@ from pathlib import Path
 from tests.quarantine import is_quarantined
 from tests.run.process import Result, run_suite
 
-BORNE = 3
-LOOKS = 2
+MAX_FLAKY = 3
+REQUIRED_PASSES = 2
 # With more failures than that the run has failed, and it is no question of load.
-WORTH_A_LOOK = 10
+MAX_FAILURES_TO_RETRY = 10
 
 
-def look_again(
+def retry_quarantined(
     results: list[Result], folder: Path, run: Callable[..., Result] = run_suite
 ) -> None:
     """Run each quarantined test alone, each time in a new process and home."""
     broken = [(result, test) for result in results for test in result.broken]
-    if len(broken) > WORTH_A_LOOK:
+    if len(broken) > MAX_FAILURES_TO_RETRY:
         return
     for number, (result, test) in enumerate(broken):
         if not is_quarantined(test):
             continue
-        homes = [folder / f"alone-{number}-{look}" for look in range(LOOKS)]
+        homes = [folder / f"alone-{number}-{look}" for look in range(REQUIRED_PASSES)]
         if all(_passes(run(result.suite, home, test)) for home in homes):
             result.flaky.append(test)
 

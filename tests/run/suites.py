@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests.parts import postgres_address
-from tests.sampling import is_whole, seed
+from tests.sampling import is_full_run, seed
 
 ROOT = Path(__file__).resolve().parents[2]
-DESK = ("tests/models", "tests/actions", "tests/queries")
-DOORS = ("tests/api", "tests/web", "tests/admin", "tests/management")
+DATA_LAYERS = ("tests/models", "tests/actions", "tests/queries")
+INTERFACES = ("tests/api", "tests/web", "tests/admin", "tests/management")
 # Where sessions and locks decide. The rest of the engine does not notice its database.
 _LEASES = tuple(
     f"tests/engine/test_{name}.py"
@@ -17,23 +17,23 @@ _LEASES = tuple(
         *("cancel", "crashes", "failpoints", "leases", "old_data", "state_machine"),
     )
 )
-SESSIONS = (*_LEASES, "tests/engine/health/test_concurrency.py")
+LOCKING_TESTS = (*_LEASES, "tests/engine/health/test_concurrency.py")
 
 # Both work on both databases. Each run has one of them on PostgreSQL, if that is there,
 # and the other on SQLite; a whole run has all on both.
-CHOSEN = DESK if seed() % 2 else SESSIONS
-ON_POSTGRES = ("tests/engine", *DESK) if is_whole() else CHOSEN
-ELSEWHERE = CHOSEN if postgres_address() and not is_whole() else ()
+CHOSEN = DATA_LAYERS if seed() % 2 else LOCKING_TESTS
+ON_POSTGRES = ("tests/engine", *DATA_LAYERS) if is_full_run() else CHOSEN
+POSTGRES_ONLY = CHOSEN if postgres_address() and not is_full_run() else ()
 
 
-def _of(folder: str) -> tuple[str, ...]:
+def _test_files(folder: str) -> tuple[str, ...]:
     files = (f"{folder}/{file.name}" for file in (ROOT / folder).glob("test_*.py"))
     return tuple(sorted(files))
 
 
 # Real clusters that lose something, and what brings it back: half of all scenarios, so
 # that no suite is begun first and ends last.
-LOSSES = tuple(
+RECOVERY_SCENARIOS = tuple(
     f"tests/scenarios/test_{name}.py"
     for name in (
         *("login", "lost_machines", "lost_name_server", "lost_stores", "places"),
@@ -41,10 +41,12 @@ LOSSES = tuple(
         *("panel_backup", "restore_safety"),
     )
 )
-LIVES = tuple(file for file in _of("tests/scenarios") if file not in LOSSES)
-_ENGINE = (*_of("tests/engine"), *_of("tests/engine/health"))
-ENGINE = tuple(file for file in _ENGINE if file not in ELSEWHERE)
-SHAPE = _of("tests")
+LIFECYCLE_SCENARIOS = tuple(
+    file for file in _test_files("tests/scenarios") if file not in RECOVERY_SCENARIOS
+)
+_ENGINE = (*_test_files("tests/engine"), *_test_files("tests/engine/health"))
+ENGINE = tuple(file for file in _ENGINE if file not in POSTGRES_ONLY)
+TOP_LEVEL_TESTS = _test_files("tests")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -62,23 +64,23 @@ class Suite:
     def is_enabled(self) -> bool:
         """Only where all parts are there must their absence be pretended."""
         if self.only_in_test_all:
-            return is_whole()
+            return is_full_run()
         return not self.on_bare_machine or os.environ.get("CI") == "true"
 
 
 # For two cores: whoever breaks things, or asks a real engine, waits more than it works.
-AT_ONCE = 3
+MAX_PARALLEL = 3
 # The longest first: each worker takes the next one that is left, so all end together.
 SUITES: tuple[Suite, ...] = (
-    Suite(name="scenarios-lifecycle", paths=LIVES),
-    Suite(name="scenarios-recovery", paths=LOSSES),
+    Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
+    Suite(name="scenarios-recovery", paths=RECOVERY_SCENARIOS),
     Suite(name="sequences", paths=("tests/sequences",)),
     Suite(name="engine", paths=ENGINE),
     Suite(
         name="drivers",
         paths=("tests/drivers", "tests/etcd", "tests/snapshots"),
     ),
-    Suite(name="interfaces", paths=DOORS),
+    Suite(name="interfaces", paths=INTERFACES),
     Suite(
         name="postgres",
         paths=ON_POSTGRES,
@@ -86,7 +88,11 @@ SUITES: tuple[Suite, ...] = (
     ),
     Suite(
         name="unit",
-        paths=("tests/core", *SHAPE, *(path for path in DESK if path not in ELSEWHERE)),
+        paths=(
+            "tests/core",
+            *TOP_LEVEL_TESTS,
+            *(path for path in DATA_LAYERS if path not in POSTGRES_ONLY),
+        ),
     ),
     Suite(name="browser", paths=("tests/browser",)),
     Suite(name="faults-panel", paths=("tests/faults/panel",)),
@@ -98,7 +104,14 @@ SUITES: tuple[Suite, ...] = (
     Suite(
         name="bare-machine",
         paths=("tests",),
-        read_only=("tests/engine", "tests/up", "tests/promises", *DOORS, *DESK, *SHAPE),
+        read_only=(
+            "tests/engine",
+            "tests/up",
+            "tests/promises",
+            *INTERFACES,
+            *DATA_LAYERS,
+            *TOP_LEVEL_TESTS,
+        ),
         on_bare_machine=True,
     ),
     Suite(name="promises", paths=("tests/promises",)),

@@ -4,15 +4,15 @@ from collections import Counter
 from collections.abc import Iterator
 
 from tests.run.process import Result
-from tests.run.second_look import BORNE, LOOKS
+from tests.run.second_look import MAX_FLAKY, REQUIRED_PASSES
 
-CURE = "; get it with: "
+INSTALL_HINT = "; get it with: "
 
 
 def is_green(results: list[Result]) -> bool:
     """Whether every suite is good, and no more tests are unsteady than a run bears."""
     unsteady = sum(len(result.flaky) for result in results)
-    return all(result.is_good for result in results) and unsteady <= BORNE
+    return all(result.is_good for result in results) and unsteady <= MAX_FLAKY
 
 
 def lines(results: list[Result], seconds: float) -> Iterator[str]:
@@ -44,7 +44,7 @@ def _left_out(title: str, reasons: Counter[str]) -> Iterator[str]:
     """By the command that gets what is missing: one has many reasons."""
     cures: Counter[str] = Counter()
     for reason, number in reasons.items():
-        cures[reason.partition(CURE)[2] or reason] += number
+        cures[reason.partition(INSTALL_HINT)[2] or reason] += number
     if cures:
         yield f"\n{title} {cures.total()} tests were left out; what gets them:"
     for cure, number in cures.most_common():
@@ -58,9 +58,11 @@ def _broken(results: list[Result]) -> Iterator[str]:
         yield f"\n{len(failed)} failed:"
         yield from (f"  {test}" for test in failed)
     if unsteady:
-        verdict = "borne" if len(unsteady) <= BORNE else f"more than {BORNE}: FAILED"
+        verdict = (
+            "borne" if len(unsteady) <= MAX_FLAKY else f"more than {MAX_FLAKY}: FAILED"
+        )
         yield (
-            f"\n{len(unsteady)} unsteady, failed beside others and passed {LOOKS} times"
+            f"\n{len(unsteady)} unsteady, failed beside others and passed {REQUIRED_PASSES} times"
             f" alone ({verdict}):"
         )
         yield from (f"  {test}" for test in unsteady)

@@ -8,8 +8,8 @@ from tempfile import TemporaryDirectory
 from playwright.sync_api import Error, Page, sync_playwright
 
 from tests import parts
-from tests.browser.steady import steady
-from tests.scenarios.panels import PASSWORD, Driven
+from tests.browser.steady import write_launcher
+from tests.scenarios.panels import PASSWORD, PanelClient
 from tests.up.panels import until
 
 ARGUMENTS = [
@@ -20,28 +20,28 @@ ARGUMENTS = [
     "--disable-sync",
     "--no-first-run",
 ]
-PATIENCE = 90_000
+TIMEOUT_MS = 90_000
 LONGEST_LOAD = 300.0
 LOGIN = "/accounts/login/"
 
 
 @contextmanager
-def logged_in(driven: Driven) -> Iterator[Page]:
+def logged_in(driven: PanelClient) -> Iterator[Page]:
     with TemporaryDirectory() as folder, sync_playwright() as playwright:
-        binary = steady(parts.chromium(), Path(folder))
+        binary = write_launcher(parts.chromium(), Path(folder))
         browser = playwright.chromium.launch(executable_path=binary, args=ARGUMENTS)
         page = browser.new_page()
-        page.set_default_timeout(PATIENCE)
+        page.set_default_timeout(TIMEOUT_MS)
         try:
-            until(lambda: _knows_who_it_is(page, driven), LONGEST_LOAD)
+            until(lambda: _ensure_logged_in(page, driven), LONGEST_LOAD)
             yield page
         finally:
             browser.close()
 
 
-def _knows_who_it_is(page: Page, driven: Driven) -> bool:
-    """Log in unless that is done; what was sent may be lost, see `opened`."""
-    opened(page, driven, "/")
+def _ensure_logged_in(page: Page, driven: PanelClient) -> bool:
+    """Log in unless that is done; what was sent may be lost, see `open_page`."""
+    open_page(page, driven, "/")
     if LOGIN not in page.url:
         return True
     page.fill("#id_username", "admin")
@@ -52,7 +52,7 @@ def _knows_who_it_is(page: Page, driven: Driven) -> bool:
     return False
 
 
-def opened(page: Page, driven: Driven, path: str) -> Page:
+def open_page(page: Page, driven: PanelClient, path: str) -> Page:
     """Load a page, though one that is just being loaded may come between."""
     address = f"http://127.0.0.1:{driven.panel.port}{path}"
 

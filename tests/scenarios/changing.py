@@ -1,7 +1,7 @@
 """Ask for a change of a cluster as a script does, and see it through."""
 
 
-def ask(driven, method, path, body=None):
+def submit_and_wait(driven, method, path, body=None):
     status, answer = driven.ask(method, path, body)
     assert status == 202, answer
     return driven.succeeded(answer["operation"])

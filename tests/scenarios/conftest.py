@@ -8,10 +8,10 @@ import redis
 
 from tests import parts
 from tests.ports import FIRST, free_port
-from tests.scenarios.meeting import meeting_panel
+from tests.scenarios.meeting import start_discovery_panel
 from tests.scenarios.panels import (
     PASSWORD,
-    Driven,
+    PanelClient,
     home_of,
     remove_containers,
     remove_members,
@@ -38,7 +38,7 @@ def environment() -> dict[str, str]:
 def met(tmp_path_factory):
     """One panel for all tests that need nothing special of it, with every line of etcd
     and all that members may meet by."""
-    with meeting_panel(tmp_path_factory.mktemp("met")) as met:
+    with start_discovery_panel(tmp_path_factory.mktemp("met")) as met:
         yield met
 
 
@@ -96,7 +96,7 @@ def driven_panel(folder, outside):
     """What a fixture yields: a panel with these settings, driven by REST."""
     panel = Panel(home_of(folder), free_port(), **environment(), **outside)
     try:
-        yield Driven(panel.start())
+        yield PanelClient(panel.start())
     finally:
         panel.end()
         remove_members(panel)

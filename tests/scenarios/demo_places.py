@@ -9,9 +9,9 @@ from pathlib import Path
 import docker.errors
 
 from tests import parts
-from tests.drivers.mirror import Mirror, packed_etcd
+from tests.drivers.mirror import Mirror, build_etcd_archive
 from tests.ports import free_port
-from tests.scenarios.panels import engine_client, etcds_of, remove_members
+from tests.scenarios.panels import engine_client, find_member_processes, remove_members
 from tests.up.panels import Panel
 
 NAME = "demo"
@@ -87,7 +87,7 @@ class Processes:
         return "3.5.1"
 
     def members(self, panel: Panel) -> set[tuple[int, float]]:
-        return {(etcd.pid, etcd.create_time()) for etcd in etcds_of(panel)}
+        return {(etcd.pid, etcd.create_time()) for etcd in find_member_processes(panel)}
 
     def left(self, panel: Panel) -> list[str]:
         folders = (panel.home.path / "hosts").rglob(f"{NAME}-*")
@@ -106,7 +106,7 @@ class Fetched(Processes):
     def environment(self) -> dict[str, str]:
         etcd = parts.etcd_dir(self.etcdctl)
         self.mirror = Mirror(free_port())
-        self.mirror.add(etcd.name, packed_etcd(etcd))
+        self.mirror.add(etcd.name, build_etcd_archive(etcd))
         self.mirror.__enter__()
         return {
             **super().environment(),

@@ -6,12 +6,12 @@ from pathlib import Path
 
 from tests import parts
 from tests.ports import free_port
-from tests.scenarios.panels import PASSWORD, Driven, home_of, remove_members
+from tests.scenarios.panels import PASSWORD, PanelClient, home_of, remove_members
 from tests.up.panels import Panel
 
 
 @contextmanager
-def engineless_panel(folder: Path, line: str, **more: str) -> Iterator[Driven]:
+def engineless_panel(folder: Path, line: str, **more: str) -> Iterator[PanelClient]:
     """With the etcd of one line, and more settings."""
     wanted = {
         "ETCDPANEL_ETCD_DIRS": str(parts.etcd_dir(line)),
@@ -20,7 +20,7 @@ def engineless_panel(folder: Path, line: str, **more: str) -> Iterator[Driven]:
     }
     panel = Panel(home_of(folder), free_port(), **wanted, **more)
     try:
-        yield Driven(panel.start())
+        yield PanelClient(panel.start())
     finally:
         panel.end()
         remove_members(panel)

@@ -4,17 +4,17 @@ import re
 import shutil
 import signal
 
-from tests.scenarios.panels import Driven, engine_client, etcds_of
+from tests.scenarios.panels import PanelClient, engine_client, find_member_processes
 from tests.up.panels import Panel
 
 
-def lose(panel: Panel, name: str, member: str) -> None:
+def lose_process(panel: Panel, name: str, member: str) -> None:
     """All data of a member that runs as a process, and the member with it."""
     mine = re.compile(rf"{name}-{member}-data(-\w+)?")
     volumes = panel.home.path / "hosts/local/volumes"
     for folder in [each for each in volumes.iterdir() if mine.fullmatch(each.name)]:
         shutil.rmtree(folder)
-    for process in etcds_of(panel):
+    for process in find_member_processes(panel):
         if re.search(rf"/{mine.pattern}/", " ".join(process.cmdline())):
             process.send_signal(signal.SIGKILL)
 
@@ -28,13 +28,13 @@ def lose_container(name: str, member: str) -> None:
     client.close()
 
 
-def is_lost(driven: Driven, name: str, member: str) -> bool:
+def is_lost(driven: PanelClient, name: str, member: str) -> bool:
     """The panel has seen it, and offers to replace the member."""
     rows = {row["name"]: row for row in driven.members(name)}
     return rows[member]["status"] == "lost" and rows[member]["remedy"] == "replace"
 
 
-def may_be_replaced(driven: Driven, name: str, member: str) -> bool:
+def may_be_replaced(driven: PanelClient, name: str, member: str) -> bool:
     """It is lost, and the others have elected a leader again."""
     if not is_lost(driven, name, member):
         return False

@@ -23,7 +23,7 @@ import psutil
 import pytest
 
 from tests import parts
-from tests.faults.outside.own_engine import OwnEngine
+from tests.faults.outside.own_engine import PrivateEngine
 from tests.offline import REPOSITORY
 from tests.up.panels import until
 
@@ -32,7 +32,7 @@ GATEWAY = "10.99.0.1"
 PREFIX = "RACK"
 
 
-class Machine(OwnEngine):
+class Machine(PrivateEngine):
     """One engine; `number` keeps its addresses apart from those of the others."""
 
     def __init__(self, folder: Path, network: str, number: int) -> None:
@@ -105,7 +105,7 @@ class Machine(OwnEngine):
 
 
 @contextmanager
-def machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Machine]]:
+def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Machine]]:
     """Running, with this etcd; tests/parts.py knows them as rack1, rack2 …"""
     network = f"etcdpanel-racks-{secrets.token_hex(3)}"
     subprocess.run(["ip", "netns", "add", network], check=True)
@@ -127,12 +127,12 @@ def machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Machin
             machine.make_image(version)
             made.append(machine)
         stack.enter_context(parts.network_of(f"{PREFIX}1"))
-        stack.enter_context(_names(made))
+        stack.enter_context(_name_server(made))
         yield made
 
 
 @contextmanager
-def _names(there: Sequence[Machine]) -> Iterator[None]:
+def _name_server(there: Sequence[Machine]) -> Iterator[None]:
     """Tell containers of one machine where those of another are."""
     over = threading.Event()
     wire = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -143,7 +143,7 @@ def _names(there: Sequence[Machine]) -> Iterator[None]:
         while not over.is_set():
             with suppress(TimeoutError, OSError, docker.errors.DockerException):
                 asked, whom = wire.recvfrom(4096)
-                wire.sendto(_answer(asked, there), whom)
+                wire.sendto(_build_dns_reply(asked, there), whom)
 
     server = threading.Thread(target=serve)
     server.start()
@@ -155,7 +155,7 @@ def _names(there: Sequence[Machine]) -> Iterator[None]:
         wire.close()
 
 
-def _answer(asked: bytes, there: Sequence[Machine]) -> bytes:
+def _build_dns_reply(asked: bytes, there: Sequence[Machine]) -> bytes:
     query = dns.message.from_wire(asked)
     reply = dns.message.make_response(query)
     question = query.question[0]

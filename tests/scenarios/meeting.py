@@ -17,7 +17,7 @@ from tests.meeting.stores import v2_store
 from tests.ports import free_port, free_ports
 from tests.scenarios.panels import (
     PASSWORD,
-    Driven,
+    PanelClient,
     engine_client,
     home_of,
     remove_containers,
@@ -29,21 +29,21 @@ from tests.up.panels import Panel
 LINES = ("3.4", "3.5", "3.6", "3.7")
 DOMAIN = "grid.test"
 # Of each process of the panel, its members among them.
-MOST_MEMORY = 100 * 1024**3
+MAX_MEMORY = 100 * 1024**3
 KINDS = {"docker": "containers", "local": "processes"}
 # What a member of either kind of store says once nothing but others is missing. It has
 # registered before: a v2 store that dies between the two ends it at once.
-WAITS = re.compile(
+WAITING_FOR_PEERS = re.compile(
     "found peers from discovery server; waiting for more"
     "|waiting for peers from discovery service"
 )
 
 
-class Met:
+class DiscoveryPanel:
     """A driven panel, the public service, and the name server of its processes."""
 
     def __init__(
-        self, driven: Driven, service: PublicService, servers: NameServer
+        self, driven: PanelClient, service: PublicService, servers: NameServer
     ) -> None:
         self.driven = driven
         self.service = service
@@ -110,13 +110,13 @@ def version(line: str) -> str:
     return parts.etcd_dir(line).name
 
 
-def waiting(logs: Iterable[str]) -> int:
+def count_waiting(logs: Iterable[str]) -> int:
     """How many members say that they wait for others."""
-    return sum(WAITS.search(log) is not None for log in logs)
+    return sum(WAITING_FOR_PEERS.search(log) is not None for log in logs)
 
 
 @contextmanager
-def meeting_panel(folder: Path, **environment: str) -> Iterator[Met]:
+def start_discovery_panel(folder: Path, **environment: str) -> Iterator[DiscoveryPanel]:
     """A panel whose processes ask a name server of the test's own."""
     with ExitStack() as stack:
         own = gateway()
@@ -131,11 +131,11 @@ def meeting_panel(folder: Path, **environment: str) -> Iterator[Met]:
             "DOCKER_HOST": parts.engine("old"),
         }
         panel = Panel(home_of(folder), free_port(), **usual | environment)
-        limit = ("prlimit", f"--as={MOST_MEMORY}")
+        limit = ("prlimit", f"--as={MAX_MEMORY}")
         panel.prefix = (*limit, *_with_resolver(folder, resolver))
         stores: dict[tuple[str, str], str] = {}
         try:
-            met = Met(Driven(panel.start()), service, servers)
+            met = DiscoveryPanel(PanelClient(panel.start()), service, servers)
             stores = met.stores
             yield met
             for name in stores.values():

@@ -25,13 +25,13 @@ from tests.prepared import (
 from tests.up.panels import Panel, until
 
 # What the panel itself does not end is ended here.
-ANSWER_SECONDS = 120
+RESPONSE_SECONDS = 120
 NEW_TOKEN = ("create_token", "--user", "admin", "--name", "tests")
 OPERATION_SECONDS = 300.0
-JOINING = 4
+SPARE_PORTS = 4
 
 
-class Driven:
+class PanelClient:
     """A running panel, a token for it, and what a script does with both."""
 
     def __init__(self, panel: Panel) -> None:
@@ -68,7 +68,7 @@ class Driven:
             },
         )
         try:
-            with urllib.request.urlopen(request, timeout=ANSWER_SECONDS) as reply:
+            with urllib.request.urlopen(request, timeout=RESPONSE_SECONDS) as reply:
                 return reply.status, json.loads(reply.read() or b"null")
         except urllib.error.HTTPError as error:
             return error.code, json.load(error)
@@ -128,7 +128,7 @@ class Driven:
 
 def ports(count: int = 3) -> dict[str, list[int]]:
     """Free ports for a cluster of its own; those behind them are for who joins."""
-    half = count + JOINING
+    half = count + SPARE_PORTS
     both = sorted(free_ports(2 * half))
     return {"client_ports": both[:count], "peer_ports": both[half : half + count]}
 
@@ -147,13 +147,13 @@ def _listed(line: str, endpoint: str) -> list[Any]:
         env={"ETCDCTL_API": "3"},
         capture_output=True,
         text=True,
-        timeout=ANSWER_SECONDS,
+        timeout=RESPONSE_SECONDS,
         check=False,
     )
     return [] if listed.returncode else json.loads(listed.stdout)["members"]
 
 
-def etcds_of(panel: Panel, name: str = "") -> list[psutil.Process]:
+def find_member_processes(panel: Panel, name: str = "") -> list[psutil.Process]:
     """The member processes that live in this panel's home, or those of one cluster."""
     home, own = str(panel.home.path), f"/{name}-" if name else ""
     found = []
@@ -164,7 +164,7 @@ def etcds_of(panel: Panel, name: str = "") -> list[psutil.Process]:
     return found
 
 
-def containers_of(client: docker.DockerClient, name: str = "") -> list[Any]:
+def find_containers(client: docker.DockerClient, name: str = "") -> list[Any]:
     """Those with that in their names, also stopped ones; without any that went while
     they were listed, as those of other tests do."""
     chosen = {"filters": {"name": name}} if name else {}
@@ -173,7 +173,7 @@ def containers_of(client: docker.DockerClient, name: str = "") -> list[Any]:
 
 def engine_client(which: str = "old") -> docker.DockerClient:
     engine = parts.engine(which)
-    return docker.DockerClient(engine, version="auto", timeout=ANSWER_SECONDS)
+    return docker.DockerClient(engine, version="auto", timeout=RESPONSE_SECONDS)
 
 
 def unique(prefix: str) -> str:
@@ -182,7 +182,7 @@ def unique(prefix: str) -> str:
 
 def remove_members(panel: Panel) -> None:
     """Whatever a failed test left of its members."""
-    for process in etcds_of(panel):
+    for process in find_member_processes(panel):
         with suppress(psutil.NoSuchProcess):
             process.kill()
 

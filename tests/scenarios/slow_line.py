@@ -7,10 +7,10 @@ from contextlib import contextmanager, suppress
 
 from tests.ports import free_port
 
-PIECE = 64 * 1024
+CHUNK_SIZE = 64 * 1024
 
 
-class SlowLine:
+class ThrottledProxy:
     """Bytes from the registry come at a rate, or not at all while it stands still."""
 
     def __init__(self, registry: str, bytes_per_second: float) -> None:
@@ -69,13 +69,13 @@ class SlowLine:
 
     def _pass(self, source: socket.socket, sink: socket.socket) -> None:
         with suppress(OSError):
-            while piece := source.recv(PIECE):
+            while piece := source.recv(CHUNK_SIZE):
                 sink.sendall(piece)
         self._hang_up(source, sink)
 
     def _pass_slowly(self, source: socket.socket, sink: socket.socket) -> None:
         with suppress(OSError):
-            while piece := source.recv(PIECE):
+            while piece := source.recv(CHUNK_SIZE):
                 self.closing.wait(len(piece) / self.rate)
                 while self._is_stalled() and not self.closing.is_set():
                     self.closing.wait(0.05)
@@ -95,8 +95,10 @@ class SlowLine:
 
 
 @contextmanager
-def slow_line(registry: str, bytes_per_second: float) -> Iterator[SlowLine]:
-    line = SlowLine(registry, bytes_per_second)
+def run_throttled_proxy(
+    registry: str, bytes_per_second: float
+) -> Iterator[ThrottledProxy]:
+    line = ThrottledProxy(registry, bytes_per_second)
     try:
         yield line
     finally:

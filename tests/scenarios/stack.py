@@ -14,7 +14,7 @@ from etcdpanel.home import ROOT
 from tests import parts
 from tests.offline import OFFLINE
 from tests.ports import free_port
-from tests.scenarios.panels import Driven, engine_client, unique
+from tests.scenarios.panels import PanelClient, engine_client, unique
 
 BASE = "etcdpanel/base:bookworm"
 # Stays on the engine between runs, so that the next build finds its layers.
@@ -37,7 +37,7 @@ class Compose:
         self.project = unique("stack")
         self.port = free_port()
         self.override = folder / "build.json"
-        self.override.write_text(json.dumps(_build_of_the_machine()))
+        self.override.write_text(json.dumps(_build_override()))
         foreign = ("ETCDPANEL_", "COMPOSE_", "DOCKER_")
         kept = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
         self.environment = {
@@ -104,7 +104,7 @@ class Compose:
         return [thing.name for thing in found]
 
 
-class Stack(Driven):
+class Stack(PanelClient):
     """The running stack, and what a script does with it."""
 
     def __init__(self, compose: Compose) -> None:
@@ -119,7 +119,7 @@ class Stack(Driven):
         return self.compose(*inside, *arguments).strip()
 
 
-def _build_of_the_machine() -> dict:
+def _build_override() -> dict:
     """Packages come from where this machine gets them, which is its own business."""
     build = {"network": "host", "args": _package_index()}
     services = ("migrate", "web", "worker", "beat")

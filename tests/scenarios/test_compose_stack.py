@@ -7,9 +7,9 @@ import pytest
 
 from tests import parts
 from tests.scenarios.panels import (
-    containers_of,
     engine_client,
     etcdctl,
+    find_containers,
     ports,
     remove_containers,
     unique,
@@ -54,11 +54,11 @@ def logs_of_a_failure(request, compose):
 def name(stack):
     chosen = unique("c")
     yield chosen
-    take_off(stack, f"{chosen}-net")
+    disconnect_workers(stack, f"{chosen}-net")
     remove_containers(chosen)
 
 
-def take_off(stack, network):
+def disconnect_workers(stack, network):
     """Should the test have failed: with a worker on it, it could not be removed."""
     client = engine_client()
     for worker in stack.compose.container("worker").split():
@@ -74,10 +74,10 @@ def on_network(container, network):
     return network in seen.attrs["NetworkSettings"]["Networks"]
 
 
-def things_of(name):
+def list_objects(name):
     client = engine_client()
     found = [
-        *containers_of(client),
+        *find_containers(client),
         *client.networks.list(),
         *client.volumes.list(),
     ]
@@ -85,7 +85,7 @@ def things_of(name):
     return sorted(thing.name for thing in found if thing.name.startswith(name))
 
 
-def verdict(stack, name):
+def health_state(stack, name):
     return stack.get(f"/clusters/{name}/")["verdict"]["state"]
 
 
@@ -127,7 +127,7 @@ def owners(compose, service):
 
 
 @quick
-def test_only_the_worker_has_the_socket_of_the_engine(compose):
+def test_only_the_worker_has_the_docker_socket(compose):
     asks = ("sh", "-c", "test -S /var/run/docker.sock && echo yes || echo no")
     found = {
         service: compose("exec", "-T", service, *asks).strip()
@@ -138,14 +138,14 @@ def test_only_the_worker_has_the_socket_of_the_engine(compose):
 
 
 @quick
-def test_the_panels_command_is_in_the_container(compose):
+def test_etcdpanel_command_works_in_the_container(compose):
     inside = ("exec", "-T", "web", "etcdpanel")
 
     assert "Home of this panel: /var/lib/etcdpanel" in compose(*inside, "help")
     assert "NAME" in compose(*inside, "list-stores")
 
 
-def test_the_worker_joins_the_network_of_a_cluster_while_the_cluster_lives(stack, name):
+def test_worker_joins_and_leaves_the_cluster_network(stack, name):
     wanted = {
         "cluster_token": "etcd-cluster",
         "version": parts.etcd_dir(LINE).name,
@@ -169,11 +169,11 @@ def test_the_worker_joins_the_network_of_a_cluster_while_the_cluster_lives(stack
         }
     )
     stack.succeeded(stack.delete(name))
-    assert things_of(name) == []
+    assert list_objects(name) == []
     assert not on_network(stack.compose.container("worker"), f"{name}-net")
 
 
-def test_a_worker_that_compose_made_anew_finds_its_clusters_again(stack, name):
+def test_recreated_worker_rejoins_its_clusters(stack, name):
     stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
     before = stack.compose.container("worker")
     stack.compose.up("--force-recreate", "--no-deps", "worker")
@@ -181,23 +181,23 @@ def test_a_worker_that_compose_made_anew_finds_its_clusters_again(stack, name):
     until(lambda: on_network(stack.compose.container("worker"), f"{name}-net"))
     seen = stack.get(f"/clusters/{name}/")["seen_at"]
     until(lambda: stack.get(f"/clusters/{name}/")["seen_at"] != seen)
-    until(lambda: verdict(stack, name) == "healthy")
+    until(lambda: health_state(stack, name) == "healthy")
     stack.succeeded(stack.delete(name))
-    assert things_of(name) == []
+    assert list_objects(name) == []
 
 
-def test_a_cluster_goes_while_a_second_worker_is_on_its_network(stack, name):
+def test_delete_works_with_a_second_worker_on_the_network(stack, name):
     stack.succeeded(stack.create(name, "docker", size=1, **ports(1)))
     stack.compose.up("--scale", "worker=2", "--no-recreate", "--no-deps", "worker")
     workers = stack.compose.container("worker").split()
     assert len(workers) == 2
     until(lambda: all(on_network(worker, f"{name}-net") for worker in workers))
     stack.succeeded(stack.delete(name))
-    assert things_of(name) == []
+    assert list_objects(name) == []
     stack.compose.up("--scale", "worker=1", "--no-recreate", "--no-deps", "worker")
 
 
-def test_members_may_have_the_names_of_the_stacks_own_services(stack, name):
+def test_members_can_be_named_like_stack_services(stack, name):
     names = ["postgres", "redis", "web"]
     wanted = {"member_names": names, **ports()}
     stack.succeeded(stack.create(name, "docker", **wanted))
@@ -205,9 +205,9 @@ def test_members_may_have_the_names_of_the_stacks_own_services(stack, name):
     stack.compose("restart", "worker")
     seen = stack.get(f"/clusters/{name}/")["seen_at"]
     until(lambda: stack.get(f"/clusters/{name}/")["seen_at"] > seen)
-    until(lambda: verdict(stack, name) == "healthy")
+    until(lambda: health_state(stack, name) == "healthy")
     stack.succeeded(stack.delete(name))
-    assert things_of(name) == []
+    assert list_objects(name) == []
 
 
 def test_a_create_that_fails_leaves_the_worker_off_the_network(stack, name):
@@ -218,11 +218,11 @@ def test_a_create_that_fails_leaves_the_worker_off_the_network(stack, name):
     assert failed["state"] in {"failed", "rejected"}
     assert failed["code"] == "port_in_use", failed
     assert str(taken) in failed["explanation"]
-    assert things_of(name) == []
+    assert list_objects(name) == []
     assert not on_network(stack.compose.container("worker"), f"{name}-net")
 
 
-def test_taken_down_it_leaves_nothing(compose):
+def test_compose_down_leaves_nothing(compose):
     assert compose.left() != []
     compose.down()
     assert compose.left() == []

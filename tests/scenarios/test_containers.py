@@ -5,14 +5,14 @@ import pytest
 
 from tests import parts
 from tests.offline import REPOSITORY
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.panels import (
     engine_client,
     remove_containers,
     unique,
 )
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 OLD, NEW = (parts.etcd_dir(line).name for line in ("3.6", "3.7"))
 MIRROR = "127.0.0.1:1/mirror/etcd"
@@ -48,7 +48,7 @@ def name(driven, mirrored):
     chosen = unique("limited")
     driven.succeeded(driven.create(chosen, "docker", version=OLD))
     yield chosen
-    ask(driven, "DELETE", f"/clusters/{chosen}/?confirm={chosen}")
+    submit_and_wait(driven, "DELETE", f"/clusters/{chosen}/?confirm={chosen}")
     remove_containers(chosen)
 
 
@@ -59,9 +59,9 @@ def containers(engine, name):
 
 def test_limits_labels_and_images_change_while_the_cluster_serves(driven, engine, name):
     address = f"/clusters/{name}/"
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         wish = {"memory": "256m", "cpus": "0.5", "labels": {"team": "payments"}}
-        ask(driven, "PATCH", address, {**wish, "image": f"{MIRROR}:v{OLD}"})
+        submit_and_wait(driven, "PATCH", address, {**wish, "image": f"{MIRROR}:v{OLD}"})
         made = containers(engine, name)
         body = {"image": f"{MIRROR}:stable", "accept": ["image_release_untold"]}
         status, answer = driven.ask("PATCH", address, body)

@@ -7,7 +7,7 @@ import pytest
 
 from tests.ports import free_port
 from tests.scenarios.demo_places import Containers, Fetched, Processes
-from tests.scenarios.panels import Driven, etcdctl
+from tests.scenarios.panels import PanelClient, etcdctl
 from tests.up.panels import Panel, until
 
 ROW = re.compile(r"^(etcd\d) +([0-9a-f]+) +started +(?:voter|leader) ", re.MULTILINE)
@@ -28,46 +28,46 @@ def panel(place, tmp_path):
     place.clear(panel)
 
 
-def told(panel, command):
+def run_command(panel, command):
     done = panel.command(command)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
 
-def listed(printed):
+def parse_output(printed):
     """Name by ID, and an endpoint, as the demo printed them."""
     endpoint = re.search(r"--endpoints=([^, ]+)", printed)[1]
     return {number: name for name, number in ROW.findall(printed)}, endpoint
 
 
-def carries_the_mark_it_deserves(place, panel, printed):
-    cluster = Driven(panel).get("/clusters/demo/")
+def has_expected_warning(place, panel, printed):
+    cluster = PanelClient(panel).get("/clusters/demo/")
     marks = {mark["code"] for mark in cluster["marks"]}
     warned = "it can corrupt data" in printed
     return ("release_corrupting" in marks) == place.corrupts == warned
 
 
 @pytest.mark.sampled(rows=())
-def test_from_nothing_to_three_started_members_and_back(place, panel, record_property):
+def test_demo_starts_three_members_and_cleans_up(place, panel, record_property):
     began = time.monotonic()
-    printed = told(panel, "demo")
+    printed = run_command(panel, "demo")
     record_property("seconds_to_the_table", round(time.monotonic() - began, 1))
     words = f"3 members of etcd {place.version()} as {place.words}."
     assert f"Creating demo: {words}" in printed
     assert place.why in printed
     assert re.search(r"login  admin / \S{20}", printed)
-    shown, endpoint = listed(printed)
+    shown, endpoint = parse_output(printed)
     assert sorted(shown.values()) == ["etcd1", "etcd2", "etcd3"]
     assert shown == etcdctl(place.etcdctl, endpoint)
-    assert carries_the_mark_it_deserves(place, panel, printed)
+    assert has_expected_warning(place, panel, printed)
     members = place.members(panel)
     assert len(members) == 3
-    assert "The cluster demo already exists." in told(panel, "demo")
+    assert "The cluster demo already exists." in run_command(panel, "demo")
     assert place.members(panel) == members
-    assert "Members keep running." in told(panel, "stop")
+    assert "Members keep running." in run_command(panel, "stop")
     assert panel.pids() == {}
     assert place.members(panel) == members
     assert shown == etcdctl(place.etcdctl, endpoint)
-    assert "Deleting the cluster demo." in told(panel, "demo-clean")
+    assert "Deleting the cluster demo." in run_command(panel, "demo-clean")
     until(lambda: place.left(panel) == [])
     assert panel.pids() == {}

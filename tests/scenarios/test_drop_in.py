@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests import parts
-from tests.meeting.hand import hand
+from tests.meeting.hand import manual_cluster
 from tests.ports import free_port
 from tests.scenarios.panels import etcdctl, remove_containers, unique
 from tests.up.panels import until
@@ -55,9 +55,9 @@ def curl(*words):
     return done.stdout
 
 
-def three_of(line, url):
+def start_three_members(line, url):
     """Members that were started by hand with nothing but the URL; their names."""
-    with hand(line) as members:
+    with manual_cluster(line) as members:
         for number in (1, 2, 3):
             members.start(f"hand{number}", f"--discovery={url}")
         members.await_healthy()
@@ -77,28 +77,28 @@ NAMES = {"hand1", "hand2", "hand3"}
 @pytest.mark.parametrize(
     ("host", "line"), [("local", "3.4"), ("docker", "3.5"), ("local", "3.6")]
 )
-def test_members_started_by_hand_form_a_cluster_by_the_answer(embedded, host, line):
+def test_manually_started_members_form_a_cluster_from_the_url(embedded, host, line):
     with store(embedded, host) as made:
         url = curl(f"http://127.0.0.1:{embedded.panel.port}/new?size=3")
 
         begin = f"http://127.0.0.1:{made['client_port']}/v2/keys/_etcd/registry/"
         assert url.startswith(begin)
         assert len(url) == len(begin) + 32
-        assert three_of(line, url) == NAMES
+        assert start_three_members(line, url) == NAMES
         assert registered(embedded, made["name"], url) == NAMES
 
 
-def test_a_store_at_every_address_is_reached_as_the_panel_was(embedded):
+def test_wildcard_store_url_uses_the_request_host(embedded):
     wanted = {"bind_address": "0.0.0.0", "accept": ["published_beyond_loopback"]}
     with store(embedded, "local", **wanted) as made:
         panel = f"http://localhost:{embedded.panel.port}"
         url = curl("--request", "PUT", "--data", "size=3", f"{panel}/new")
 
         assert url.startswith(f"http://localhost:{made['client_port']}/v2/keys/")
-        assert three_of("3.6", url) == NAMES
+        assert start_three_members("3.6", url) == NAMES
 
 
-def test_with_a_token_of_the_panel_no_store_must_be_open(embedded):
+def test_api_token_works_without_an_anonymous_store(embedded):
     with store(embedded, "local", anonymous=False):
         address = f"http://127.0.0.1:{embedded.panel.port}/api/v1/discovery/new?size=3"
         status, words, _ = embedded.panel.ask("/new?size=3")
@@ -106,7 +106,7 @@ def test_with_a_token_of_the_panel_no_store_must_be_open(embedded):
 
         url = curl("--header", f"Authorization: Bearer {embedded.token}", address)
 
-        assert three_of("3.5", url) == NAMES
+        assert start_three_members("3.5", url) == NAMES
 
 
 def registered(driven, name, url):

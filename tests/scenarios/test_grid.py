@@ -6,7 +6,7 @@ from tests.scenarios.meeting import KINDS, LINES, version
 from tests.scenarios.panels import etcdctl
 
 MODES = ("static", "discovery_v2", "discovery_public", "discovery_v3", "dns_srv")
-REFUSED = {
+REJECTED = {
     ("discovery_v2", "3.7"): "v2_discovery_gone",
     ("discovery_public", "3.7"): "public_discovery_gone",
     ("discovery_v3", "3.4"): "v3_discovery_not_yet",
@@ -14,7 +14,9 @@ REFUSED = {
     ("dns_srv", "3.4"): "srv_needs_tls",
 }
 CELLS = [
-    (mode, line, REFUSED.get((mode, line), "forms")) for mode in MODES for line in LINES
+    (mode, line, REJECTED.get((mode, line), "forms"))
+    for mode in MODES
+    for line in LINES
 ]
 
 
@@ -22,18 +24,18 @@ CELLS = [
 @pytest.mark.sampled(rows=[("mode", "wanted"), "host", "line"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("mode", "line", "wanted"), CELLS)
-def test_a_cell_is_as_the_panel_says(met, mode, line, wanted, host, name):
-    assert _cell(met, mode, host, line, name) == wanted
+def test_mode_and_version_form_or_are_rejected(met, mode, line, wanted, host, name):
+    assert _try_create(met, mode, host, line, name) == wanted
 
 
-def test_the_five_reasons_are_five_sentences(met):
+def test_each_unsupported_combination_has_its_own_reason(met):
     grid = met.driven.get("/discovery/modes/")["results"]
     reasons = {cell["reason"] for cell in grid if cell["reason"]}
     assert len(grid) == 20
-    assert sum(bool(cell["reason"]) for cell in grid) == len(REFUSED) == len(reasons)
+    assert sum(bool(cell["reason"]) for cell in grid) == len(REJECTED) == len(reasons)
 
 
-def _cell(met, mode, host, line, name) -> str:
+def _try_create(met, mode, host, line, name) -> str:
     """`forms` when three members do, and etcdctl says so too; else the refusal."""
     body = met.body(mode, host, name, version=version(line))
     status, answer = met.driven.ask("POST", "/clusters/", body)

@@ -17,14 +17,14 @@ import pytest
 
 from tests import parts, sampling
 from tests.scenarios.conftest import driven_panel
-from tests.scenarios.losing import lose, may_be_replaced
-from tests.scenarios.panels import etcdctl, etcds_of, unique
+from tests.scenarios.losing import lose_process, may_be_replaced
+from tests.scenarios.panels import etcdctl, find_member_processes, unique
 from tests.up.panels import NEVER, is_monitor, until
 
 KILLS = 10
-RECOVERY = 10.0
+RECOVERY_SECONDS = 10.0
 # So many children of a worker take operations.
-POOL = 2
+POOL_SIZE = 2
 LEASE = 600
 NEWEST = "3.7"
 pytestmark = pytest.mark.siblings
@@ -47,7 +47,7 @@ def kill_group(driven):
     worker = driven.panel.pids()["worker"]
     os.killpg(worker, signal.SIGKILL)
     driven.panel.replaced("worker", worker)
-    until(lambda: len(children_of_worker(driven)) >= POOL)
+    until(lambda: len(children_of_worker(driven)) >= POOL_SIZE)
 
 
 def kill_child(driven):
@@ -75,20 +75,26 @@ def test_a_killed_create_finishes_by_itself(
     name = unique("k")
     operation = driven.create(name, "local", version=parts.etcd_dir(NEWEST).name)
     NEVER.wait(dice.uniform(0.0, 1.2))
-    before = {process.pid: process.create_time() for process in etcds_of(driven.panel)}
+    before = {
+        process.pid: process.create_time()
+        for process in find_member_processes(driven.panel)
+    }
     kill(driven)
     killed = time.monotonic()
     progress = driven.succeeded(operation)
     seconds = time.monotonic() - killed
     record_property("recovered_after", round(seconds, 1))
-    assert seconds < RECOVERY
-    now = {process.pid: process.create_time() for process in etcds_of(driven.panel)}
+    assert seconds < RECOVERY_SECONDS
+    now = {
+        process.pid: process.create_time()
+        for process in find_member_processes(driven.panel)
+    }
     assert before.items() <= now.items(), "a started member keeps its start time"
     assert len(now) == 3
     numbers = [event["number"] for event in driven.events(operation)]
     assert numbers == list(range(1, progress["last_event"] + 1))
     driven.succeeded(driven.delete(name))
-    assert etcds_of(driven.panel) == []
+    assert find_member_processes(driven.panel) == []
 
 
 @pytest.fixture(scope="module")
@@ -109,7 +115,7 @@ def test_a_killed_replacement_finishes_by_itself(
 ):
     driven, member = embedded, dice.choice(["etcd1", "etcd2", "etcd3"])
     others = [row for row in driven.started(losing) if row["name"] != member]
-    lose(driven.panel, losing, member)
+    lose_process(driven.panel, losing, member)
     until(lambda: may_be_replaced(driven, losing, member))
     status, answer = driven.ask("POST", f"/clusters/{losing}/members/{member}/replace/")
     assert status == 202, answer
@@ -120,11 +126,11 @@ def test_a_killed_replacement_finishes_by_itself(
     record_property("recovered_after", round(time.monotonic() - killed, 1))
     members = driven.started(losing)
     assert [row for row in members if row["name"] != member] == [
-        row | _of_now(members, row["name"]) for row in others
+        row | _volatile_fields(members, row["name"]) for row in others
     ]
     listed = etcdctl(NEWEST, others[0]["endpoint"])
     assert listed == {row["id"]: row["name"] for row in members}
-    assert len(etcds_of(driven.panel)) == len(members)
+    assert len(find_member_processes(driven.panel)) == len(members)
 
 
 @pytest.mark.sampled(rows=())
@@ -147,7 +153,7 @@ def test_a_killed_resize_finishes_by_itself(
     members = driven.started(losing)
     listed = etcdctl(NEWEST, members[0]["endpoint"])
     assert listed == {row["id"]: row["name"] for row in members}
-    assert len(etcds_of(driven.panel)) == len(members) == size
+    assert len(find_member_processes(driven.panel)) == len(members) == size
 
 
 @pytest.mark.sampled(rows=())
@@ -161,7 +167,7 @@ def test_a_killed_upgrade_finishes_by_itself(
     is_new = driven.get(f"/clusters/{losing}/")["version"].startswith(NEWEST)
     act = "downgrade" if is_new else "upgrade"
     then = parts.etcd_dir("3.6" if is_new else NEWEST).name
-    with fewest_etcds(driven.panel) as fewest:
+    with track_min_members(driven.panel) as fewest:
         status, answer = driven.ask(
             "POST", f"/clusters/{losing}/{act}/", {"version": then}
         )
@@ -173,18 +179,18 @@ def test_a_killed_upgrade_finishes_by_itself(
         record_property("recovered_after", round(time.monotonic() - killed, 1))
     members = driven.started(losing)
     assert {row["version"] for row in members} == {then}
-    assert len(etcds_of(driven.panel)) == len(members)
+    assert len(find_member_processes(driven.panel)) == len(members)
     assert fewest == [len(members) - 1]
 
 
 @contextmanager
-def fewest_etcds(panel):
+def track_min_members(panel):
     """How many members ran at the worst moment, once it is over."""
     seen, over = [], threading.Event()
 
     def look():
         while not over.wait(0.1):
-            seen.append(len(etcds_of(panel)))
+            seen.append(len(find_member_processes(panel)))
             seen[:] = [min(seen)]
 
     looking = threading.Thread(target=look)
@@ -196,7 +202,7 @@ def fewest_etcds(panel):
         looking.join()
 
 
-def _of_now(members, name):
+def _volatile_fields(members, name):
     """What changes while a member goes on."""
     row = next(row for row in members if row["name"] == name)
     changing = ("is_leader", "raft_index", "db_size", "db_size_in_use", "seen_at")

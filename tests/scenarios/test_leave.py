@@ -19,7 +19,7 @@ DOMAIN = "production.eu-central-1.compute.internal.example-company.test"
 
 
 def etcdctl(endpoint, *words):
-    """What it says as JSON, or False; see `answered`."""
+    """What it says as JSON, or False; see `etcdctl_until_success`."""
     done = subprocess.run(
         [parts.etcd_dir(LINE) / "etcdctl", f"--endpoints={endpoint}", *words, "-wjson"],
         env={"ETCDCTL_API": "3"},
@@ -31,7 +31,7 @@ def etcdctl(endpoint, *words):
     return done.returncode == 0 and json.loads(done.stdout)
 
 
-def answered(endpoint, *words):
+def etcdctl_until_success(endpoint, *words):
     """What it says once the members have a leader."""
     return until(lambda: etcdctl(endpoint, *words))
 
@@ -50,7 +50,7 @@ def compose(file, *words):
 
 
 def cluster_id(endpoint):
-    found = answered(endpoint, "get", "nothing")
+    found = etcdctl_until_success(endpoint, "get", "nothing")
     return format(found["header"]["cluster_id"], "x")
 
 
@@ -67,7 +67,7 @@ def page(met, mode, name):
     _, made = met.driven.ask("POST", "/clusters/", body)
     met.driven.succeeded(made["operation"])
     page = met.driven.get(f"/clusters/{name}/")
-    answered(page["endpoints"][0], "put", "written", "before")
+    etcdctl_until_success(page["endpoints"][0], "put", "written", "before")
     return page
 
 
@@ -90,25 +90,25 @@ def stopped(met, name, page):
 
 
 @pytest.mark.sampled(one_of=["mode"])
-def test_a_cluster_leaves_with_its_data_and_is_itself_anew(
+def test_exported_cluster_keeps_its_data_and_cluster_id(
     met, name, page, text, stopped, tmp_path
 ):
     endpoint, file = page["endpoints"][0], tmp_path / "compose.yml"
     file.write_text(text)
     compose(file, "up", "--detach")
-    kept = answered(endpoint, "get", "written")
+    kept = etcdctl_until_success(endpoint, "get", "written")
     assert kept["kvs"][0]["value"] == "YmVmb3Jl"  # "before" in base64
     assert cluster_id(endpoint) == page["cluster_id"]
     compose(file, "down")
     met.driven.succeeded(met.driven.delete(name))
     compose(file, "up", "--detach")
     assert cluster_id(endpoint) == page["cluster_id"]
-    assert not answered(endpoint, "get", "written").get("kvs")
+    assert not etcdctl_until_success(endpoint, "get", "written").get("kvs")
     compose(file, "down", "--volumes")
 
 
 @pytest.mark.sampled(one_of=["mode"])
-def test_the_file_brings_the_same_definition_back(met, name, mode, page, text):
+def test_exported_file_imports_to_the_same_definition(met, name, mode, page, text):
     met.driven.succeeded(met.driven.delete(name))
     wanted = {"compose": text, "name": name, "hosts": ["docker"], "discovery": "renew"}
     _, plan = met.driven.ask("POST", "/clusters/import/?dry_run=true", wanted)

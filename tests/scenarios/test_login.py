@@ -5,8 +5,8 @@ import pytest
 from clusters.core.login import EtcdLogin
 from clusters.etcd.compat import etcdrpc
 from clusters.etcd.entrance import open_member
-from tests.scenarios.changing import ask, endpoints
-from tests.scenarios.losing import lose, lose_container
+from tests.scenarios.changing import endpoints, submit_and_wait
+from tests.scenarios.losing import lose_container, lose_process
 from tests.scenarios.meeting import KINDS, LINES, version
 from tests.up.panels import until
 
@@ -14,7 +14,7 @@ FIRST = EtcdLogin(user="root", password="first: one")
 SECOND = EtcdLogin(user="root", password="second")
 
 
-def called(endpoint, login, call):
+def call_member(endpoint, login, call):
     host, _, port = endpoint.rpartition(":")
     client = open_member(host, int(port), 6.0, login)
     try:
@@ -31,12 +31,12 @@ def keys(driven, name, login):
             found.key for _, found in client.get_prefix("key-", keys_only=True)
         )
 
-    found = {called(one, login, held) for one in endpoints(driven, name)}
+    found = {call_member(one, login, held) for one in endpoints(driven, name)}
     assert len(found) == 1
     return found.pop()
 
 
-def turn_on(client):
+def enable_authentication(client):
     auth = etcdrpc.AuthStub(client.channel)
     auth.UserAdd(etcdrpc.AuthUserAddRequest(name="root", password=FIRST.password))
     auth.RoleAdd(etcdrpc.AuthRoleAddRequest(name="root"))
@@ -61,7 +61,7 @@ def set_login(driven, name, login):
     return driven.ask("PUT", f"/clusters/{name}/login/", body)
 
 
-def says(driven, name, code, words=""):
+def wait_for_note(driven, name, code, words=""):
     """Wait for what the panel says of the login, and that the cluster is well.
 
     etcd 3.4 answers nothing while it hashes a new password.
@@ -80,51 +80,51 @@ def locked(met, host, line, name):
     """A cluster with keys, which lets nobody in without a login."""
     driven = met.driven
     body = met.body("static", host, name, version=version(line))
-    ask(driven, "POST", "/clusters/", body)
+    submit_and_wait(driven, "POST", "/clusters/", body)
     (first, *_) = endpoints(driven, name)
     for number in range(20):
-        called(first, None, lambda client, n=number: client.put(f"key-{n}", "x"))
-    called(first, None, turn_on)
+        call_member(first, None, lambda client, n=number: client.put(f"key-{n}", "x"))
+    call_member(first, None, enable_authentication)
     return driven
 
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_a_cluster_with_a_login_is_backed_up_and_restored(locked, line, host, name):
+def test_authenticated_cluster_is_backed_up_and_restored(locked, line, host, name):
     driven = locked
     before = keys(driven, name, FIRST)
-    says(driven, name, "auth_on", "has no etcd credentials")
+    wait_for_note(driven, name, "auth_on", "has no etcd credentials")
     _, answer = driven.ask("POST", f"/clusters/{name}/snapshots/")
     assert driven.ended(answer["operation"])["code"] == "login_needed"
     status, answer = set_login(driven, name, SECOND)
     assert (status, answer["errors"]["password"][0]["code"]) == (400, "login_refused")
     assert set_login(driven, name, FIRST)[0] == 200
-    says(driven, name, "logged_in")
+    wait_for_note(driven, name, "logged_in")
 
-    ask(driven, "POST", f"/clusters/{name}/snapshots/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
     (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
     assert kept["manifest"]["authentication"]
     assert (kept["is_sound"], kept["keys"]) == (True, 20)
-    ask(driven, "POST", f"/snapshots/{kept['id']}/prove/")
+    submit_and_wait(driven, "POST", f"/snapshots/{kept['id']}/prove/")
     proof = driven.get(f"/snapshots/{kept['id']}/")["manifest"]["proof"]
     assert (proof["sound"], proof["same"]) == (True, True)
-    ask(driven, "POST", f"/clusters/{name}/free-space/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/free-space/")
 
     # The old password comes back with the snapshot.
-    called(endpoints(driven, name)[0], None, change_password)
-    says(driven, name, "auth_on", "refuses")
+    call_member(endpoints(driven, name)[0], None, change_password)
+    wait_for_note(driven, name, "auth_on", "refuses")
     assert set_login(driven, name, SECOND)[0] == 200
     restore = f"/snapshots/{kept['id']}/restore/"
-    ask(driven, "POST", restore, {"in_place": True, "confirm": name})
-    says(driven, name, "auth_on", "refuses")
+    submit_and_wait(driven, "POST", restore, {"in_place": True, "confirm": name})
+    wait_for_note(driven, name, "auth_on", "refuses")
     assert set_login(driven, name, FIRST)[0] == 200
     assert keys(driven, name, FIRST) == before
 
     other = f"{name}-2"
     try:
-        ask(driven, "POST", restore, {"name": other})
-        says(driven, other, "logged_in")
+        submit_and_wait(driven, "POST", restore, {"name": other})
+        wait_for_note(driven, other, "logged_in")
         assert keys(driven, other, FIRST) == before
     finally:
         driven.succeeded(driven.delete(other))
@@ -133,7 +133,7 @@ def test_a_cluster_with_a_login_is_backed_up_and_restored(locked, line, host, na
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
-def test_a_majority_that_is_gone_is_recovered_with_a_login(locked, line, host, name):
+def test_authenticated_cluster_is_recovered_from_quorum_loss(locked, line, host, name):
     driven = locked
     before = keys(driven, name, FIRST)
     assert set_login(driven, name, FIRST)[0] == 200
@@ -141,15 +141,15 @@ def test_a_majority_that_is_gone_is_recovered_with_a_login(locked, line, host, n
         if host == "docker":
             lose_container(name, member)
         else:
-            lose(driven.panel, name, member)
-    until(lambda: _next(driven, name) == "recover", 120)
-    ask(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
+            lose_process(driven.panel, name, member)
+    until(lambda: _recommended_action(driven, name) == "recover", 120)
+    submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
     assert keys(driven, name, FIRST) == before
-    says(driven, name, "logged_in")
+    wait_for_note(driven, name, "logged_in")
     (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
     assert kept["manifest"]["authentication"]
 
 
-def _next(driven, name):
+def _recommended_action(driven, name):
     found = driven.get(f"/clusters/{name}/")["next_act"]
     return found and found["offer"]

@@ -9,33 +9,33 @@ import pytest
 from clusters.etcd.compat import etcd3
 from tests import parts
 from tests.ports import free_port
-from tests.scenarios.changing import ask, endpoints
-from tests.scenarios.machines import NETWORK, machines
+from tests.scenarios.changing import endpoints, submit_and_wait
+from tests.scenarios.machines import NETWORK, run_machines
 from tests.scenarios.panels import (
     PASSWORD,
-    Driven,
-    containers_of,
+    PanelClient,
+    find_containers,
     home_of,
     ports,
     unique,
 )
 from tests.scenarios.test_kills import dice, kill_group
 from tests.scenarios.test_recovering import keys
-from tests.scenarios.test_restore_kills import at_a_moment, write
+from tests.scenarios.test_restore_kills import wait_for_random_step, write
 from tests.up.panels import Panel, until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 __all__ = ["dice"]
 
 LINE = "3.6"
 # Hosts are looked at every 10 s, clusters every 5 s; the rest is for a busy machine.
-SEEN_SECONDS = 120.0
+OBSERVE_SECONDS = 120.0
 
 
 @pytest.fixture(scope="module")
 def racks(tmp_path_factory):
     folder = tmp_path_factory.mktemp("racks")
-    with machines(folder, 2, parts.etcd_dir(LINE).name) as racks:
+    with run_machines(folder, 2, parts.etcd_dir(LINE).name) as racks:
         yield racks
 
 
@@ -49,11 +49,11 @@ def driven(racks, tmp_path_factory):
     }
     panel = Panel(home_of(tmp_path_factory.mktemp("panel")), free_port(), **wanted)
     try:
-        driven = Driven(panel.start())
+        driven = PanelClient(panel.start())
         row = f"name='rack2', kind='docker', address='{racks[1].url}'"
         line = f"from clusters.models import Host; Host.objects.create({row})"
         driven.manage("shell", "-c", line)
-        until(lambda: usable(driven)["rack2"], SEEN_SECONDS)
+        until(lambda: usable(driven)["rack2"], OBSERVE_SECONDS)
         yield driven
     finally:
         panel.end()
@@ -68,19 +68,19 @@ def usable(driven):
 def spread(driven, racks):
     """Two members on the first machine and one on the second, with keys in them."""
     name = unique("spread")
-    until(lambda: usable(driven)["docker"], SEEN_SECONDS)
+    until(lambda: usable(driven)["docker"], OBSERVE_SECONDS)
     wanted = {"hosts": ["docker", "rack2"], "network": NETWORK, **ports()}
     version = parts.etcd_dir(LINE).name
     driven.succeeded(driven.create(name, "docker", version=version, **wanted))
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
     yield name
     driven.succeeded(driven.delete(name))
 
 
-def things(rack, name):
+def list_objects(rack, name):
     client = rack.client()
-    found = [one.name for one in containers_of(client, name)]
+    found = [one.name for one in find_containers(client, name)]
     kept = [one.name for one in client.volumes.list(filters={"name": name})]
     client.close()
     return found, kept
@@ -91,7 +91,7 @@ def state(driven, name):
 
 
 @pytest.mark.parametrize("are_taken", [False, True])
-def test_a_cluster_goes_on_without_a_machine_and_ignores_it_later(
+def test_recovered_cluster_ignores_a_machine_that_returns(
     driven, racks, spread, are_taken, record_property
 ):
     """Its old members can not even start while the new ones have their ports. On other
@@ -102,14 +102,14 @@ def test_a_cluster_goes_on_without_a_machine_and_ignores_it_later(
     assert len(old) == 2
     before = keys(members[1]["endpoint"])
     first.die()
-    until(lambda: usable(driven)["docker"] is False, SEEN_SECONDS)
-    until(lambda: state(driven, name) == "no_quorum", SEEN_SECONDS)
+    until(lambda: usable(driven)["docker"] is False, OBSERVE_SECONDS)
+    until(lambda: state(driven, name) == "no_quorum", OBSERVE_SECONDS)
 
     with ExitStack() as stack:
         for endpoint in old if are_taken else ():
             port = int(endpoint.rpartition(":")[2])
             stack.enter_context(socket.create_server(("127.0.0.1", port)))
-        ask(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
+        submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
     now = driven.started(name)
     assert {row["host"] for row in now} == {"rack2"}
     assert old == [m["endpoint"] for m in now if m["endpoint"] in old] or are_taken
@@ -118,22 +118,24 @@ def test_a_cluster_goes_on_without_a_machine_and_ignores_it_later(
 
     first.start()
     began, answered = time.monotonic(), 0.0
-    while things(first, name)[0]:
-        assert time.monotonic() - began < SEEN_SECONDS
-        if are_taken and answers(old[0]):
+    while list_objects(first, name)[0]:
+        assert time.monotonic() - began < OBSERVE_SECONDS
+        if are_taken and serves_keys(old[0]):
             answered = time.monotonic() - began
     record_property("old_members_answered_for", round(answered, 1))
     record_property("ended_after", round(time.monotonic() - began, 1))
-    assert len(things(first, name)[1]) == 2, "their data is kept"
+    assert len(list_objects(first, name)[1]) == 2, "their data is kept"
     seen_at = driven.get(f"/clusters/{name}/")["seen_at"]
-    until(lambda: driven.get(f"/clusters/{name}/")["seen_at"] > seen_at, SEEN_SECONDS)
+    until(
+        lambda: driven.get(f"/clusters/{name}/")["seen_at"] > seen_at, OBSERVE_SECONDS
+    )
     assert state(driven, name) == "healthy"
     assert [row["id"] for row in driven.members(name)] == [row["id"] for row in now]
     for row in now:
         assert keys(row["endpoint"]) == before
 
 
-def answers(endpoint):
+def serves_keys(endpoint):
     try:
         return bool(keys(endpoint))
     except etcd3.exceptions.Etcd3Exception:
@@ -144,12 +146,12 @@ def answers(endpoint):
 def kept(driven, racks):
     """A cluster on one machine, with a snapshot and one more key."""
     name = unique("kept")
-    until(lambda: usable(driven)["rack2"], SEEN_SECONDS)
+    until(lambda: usable(driven)["rack2"], OBSERVE_SECONDS)
     version = parts.etcd_dir(LINE).name
     wanted = {"hosts": ["rack2"], "version": version, **ports()}
     driven.succeeded(driven.create(name, "rack2", **wanted))
     write(driven, name, "key-1", "key-2")
-    ask(driven, "POST", f"/clusters/{name}/snapshots/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
     (row,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
     write(driven, name, "key-3")
     yield name, row["id"], racks[1]
@@ -159,7 +161,7 @@ def kept(driven, racks):
 @pytest.mark.sampled(rows=["is_cancelled"])
 @pytest.mark.parametrize("is_cancelled", [False, True])
 @pytest.mark.parametrize("moment", range(5))
-def test_a_killed_restore_on_an_engine_leaves_nothing_half_done(
+def test_killed_restore_on_docker_leaves_nothing_half_done(
     driven, kept, dice, moment, is_cancelled, record_property
 ):
     """Also when somebody cancels it then: its containers would hold the new volumes."""
@@ -168,7 +170,7 @@ def test_a_killed_restore_on_an_engine_leaves_nothing_half_done(
     status, answer = driven.ask("POST", f"/snapshots/{snapshot}/restore/", body)
     assert status == 202, answer
     operation = answer["operation"]
-    at_a_moment(driven, operation, dice)
+    wait_for_random_step(driven, operation, dice)
     kill_group(driven)
     if is_cancelled:
         driven.ask("POST", f"/operations/{operation}/cancel/")
@@ -178,6 +180,6 @@ def test_a_killed_restore_on_an_engine_leaves_nothing_half_done(
     then = {b"key-1", b"key-2"} | (set() if state == "succeeded" else {b"key-3"})
     for endpoint in endpoints(driven, name):
         assert keys(endpoint) == then
-    containers, volumes = things(rack, name)
+    containers, volumes = list_objects(rack, name)
     assert len(containers) == 3
     assert len(volumes) == (6 if state == "succeeded" else 3)

@@ -25,7 +25,7 @@ def formed(met, name, **wanted):
     return [member["peer_urls"] for member in met.driven.started(name)]
 
 
-def test_members_that_start_again_find_one_another_without_it(met, name, containers):
+def test_restarted_members_do_not_need_the_name_server(met, name, containers):
     formed(met, name)
     # Otherwise the panel brings the name server back.
     status, answer = met.driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
@@ -43,7 +43,7 @@ def test_members_that_start_again_find_one_another_without_it(met, name, contain
     met.driven.succeeded(met.driven.delete(name))
 
 
-def test_the_longest_domain_is_no_host_name_and_yet_a_peer_url(met, name, containers):
+def test_longest_domain_is_used_in_peer_urls_but_not_hostnames(met, name, containers):
     domain = ".".join(["a" * 60, "b" * 60, "c" * (MAX_DOMAIN_LENGTH - 122)])
     found = formed(met, name, discovery={"domain": domain})
     assert sorted(found) == [[f"http://etcd{n}.{domain}:2380"] for n in (1, 2, 3)]

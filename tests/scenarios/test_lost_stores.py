@@ -8,8 +8,8 @@ import pytest
 
 from tests import parts
 from tests.meeting.stores import v2_store, v3_store
-from tests.scenarios.meeting import meeting_panel, version, waiting
-from tests.scenarios.panels import etcds_of, unique
+from tests.scenarios.meeting import count_waiting, start_discovery_panel, version
+from tests.scenarios.panels import find_member_processes, unique
 from tests.up.panels import until
 
 LINES = ("3.6", "3.7")
@@ -27,8 +27,10 @@ def late(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def met(tmp_path_factory, late):
-    folders = [_slowed(tmp_path_factory.mktemp(line), line, late) for line in LINES]
-    with meeting_panel(
+    folders = [
+        _build_delayed_etcd(tmp_path_factory.mktemp(line), line, late) for line in LINES
+    ]
+    with start_discovery_panel(
         tmp_path_factory.mktemp("lost"),
         ETCDPANEL_ETCD_DIRS=os.pathsep.join(folders),
         ETCDPANEL_BOOTSTRAP_SECONDS=f"{DEADLINE}",
@@ -58,7 +60,7 @@ func main() {
 """
 
 
-def _slowed(folder, line, late) -> str:
+def _build_delayed_etcd(folder, line, late) -> str:
     """The real etcd behind a program that lets one member wait."""
     source = folder / "wait.go"
     source.write_text(WRAPPER % (SLOW, late, parts.etcd_dir(line) / "etcd"))
@@ -89,7 +91,7 @@ def place(met, mode, store):
 
 
 @pytest.mark.sampled(one_of=["mode"])
-def test_members_that_wait_in_vain_are_taken_back_and_a_new_token_works(
+def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
     met, mode, late, store, place
 ):
     name = unique("lost")
@@ -106,11 +108,11 @@ def test_members_that_wait_in_vain_are_taken_back_and_a_new_token_works(
     told = until(lambda: _registered(met, first, 2))["message"]
     assert told.startswith("2 of 3 registered: etcd")
     assert told.endswith(f"waiting for {SLOW}")
-    until(lambda: waiting(_logs(met, name)) == 2)
+    until(lambda: count_waiting(_logs(met, name)) == 2)
     store.kill()
     ended = met.driven.ended(first)
     assert (ended["state"], ended["code"]) == ("failed", "discovery_timeout")
-    assert etcds_of(met.driven.panel) == []
+    assert find_member_processes(met.driven.panel) == []
     assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
     store.start()
     late.unlink()

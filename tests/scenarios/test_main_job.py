@@ -5,10 +5,10 @@ import pytest
 from tests import parts
 from tests.ports import free_ports
 from tests.scenarios.panels import (
-    containers_of,
     engine_client,
     etcdctl,
-    etcds_of,
+    find_containers,
+    find_member_processes,
     unique,
 )
 from tests.up.panels import until
@@ -20,7 +20,7 @@ def version(line):
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("line", ["3.5", "3.7"])
-def test_three_processes_form_a_cluster_and_go_without_a_trace(driven, name, line):
+def test_process_cluster_is_created_and_fully_deleted(driven, name, line):
     made = driven.create(name, "local", version=version(line))
     progress = driven.succeeded(made)
     assert all(step["state"] == "succeeded" for step in progress["steps"])
@@ -30,18 +30,16 @@ def test_three_processes_form_a_cluster_and_go_without_a_trace(driven, name, lin
     assert len(members) == 3
     shown = {member["id"]: member["name"] for member in members}
     assert shown == etcdctl(line, members[0]["endpoint"])
-    assert len(etcds_of(driven.panel, name)) == 3
+    assert len(find_member_processes(driven.panel, name)) == 3
     driven.succeeded(driven.delete(name))
-    assert etcds_of(driven.panel, name) == []
+    assert find_member_processes(driven.panel, name) == []
     assert not list((driven.panel.home.path / "hosts").rglob(f"{name}-*"))
     assert driven.ask("GET", f"/clusters/{name}/")[0] == 404
     assert driven.operation(made)["state"] == "succeeded"
 
 
 @pytest.mark.sampled(rows=())
-def test_containers_form_a_cluster_beside_a_neighbour_and_go_without_a_trace(
-    driven, name
-):
+def test_docker_cluster_is_deleted_without_touching_others(driven, name):
     neighbour = unique(name)
     volume = f"{name}-etcd9-data"
     client = engine_client()
@@ -63,7 +61,7 @@ def test_containers_form_a_cluster_beside_a_neighbour_and_go_without_a_trace(
     }
     assert policies == {"unless-stopped"}
     driven.succeeded(driven.delete(name))
-    left = {c.name for c in containers_of(client) if c.name.startswith(name)}
+    left = {c.name for c in find_containers(client) if c.name.startswith(name)}
     assert left == {f"{neighbour}-etcd{n}" for n in (1, 2, 3)}
     assert [
         v.name for v in client.volumes.list() if v.name.startswith(f"{name}-etcd")
@@ -73,7 +71,7 @@ def test_containers_form_a_cluster_beside_a_neighbour_and_go_without_a_trace(
     client.close()
 
 
-def test_the_command_line_does_the_same(embedded, name):
+def test_command_line_creates_and_deletes_a_cluster(embedded, name):
     client, peer = free_ports(2)
     arguments = ["--size", "1", "--bootstrap", "static", "--host", "local", "--wait"]
     arguments += ["--client-port", f"{client}", "--peer-port", f"{peer}"]
@@ -84,10 +82,10 @@ def test_the_command_line_does_the_same(embedded, name):
     assert embedded.ask("GET", f"/clusters/{name}/")[0] == 404
 
 
-def test_a_stopped_member_comes_back_by_itself_on_its_data(embedded, name):
+def test_killed_member_is_restarted_on_its_data(embedded, name):
     embedded.succeeded(embedded.create(name, "local", version=version("3.7")))
     before = {member["name"]: member for member in embedded.started(name)}
-    victim = etcds_of(embedded.panel, name)[0]
+    victim = find_member_processes(embedded.panel, name)[0]
     victim.kill()
 
     def whole():
@@ -98,7 +96,7 @@ def test_a_stopped_member_comes_back_by_itself_on_its_data(embedded, name):
         return changed == 1 and all(m["status"] == "started" for m in members)
 
     until(whole)
-    assert len(etcds_of(embedded.panel, name)) == 3
+    assert len(find_member_processes(embedded.panel, name)) == 3
     after = {member["name"]: member["id"] for member in embedded.members(name)}
     assert after == {member: row["id"] for member, row in before.items()}
     embedded.succeeded(embedded.delete(name))

@@ -13,15 +13,15 @@ import pytest
 from clusters.core.meeting import AddressRecord, SrvRecord
 from tests.meeting.bridge import bridge
 from tests.meeting.name_server import name_server
-from tests.meeting.public_service import Answer, fake_service
+from tests.meeting.public_service import FakeResponse, fake_service
 from tests.meeting.stores import v3_store
 from tests.ports import free_port
 from tests.scenarios.meeting import DOMAIN, gateway, version
 from tests.scenarios.panels import (
-    containers_of,
     engine_client,
     etcdctl,
-    etcds_of,
+    find_containers,
+    find_member_processes,
     remove_containers,
     unique,
 )
@@ -73,13 +73,13 @@ def test_a_fourth_member_on_a_token_for_three_becomes_a_proxy(met, host, name):
     members = met.driven.started(name, "proxy")
     assert len(members) == 4
     assert members[3]["role"] == "proxy"
-    until(lambda: len(proxied(members[3]["endpoint"])) == 3)
+    until(lambda: len(proxy_targets(members[3]["endpoint"])) == 3)
     page = until(lambda: healthy(met, name))
     assert len(page["endpoints"]) == 3
     met.driven.succeeded(met.driven.delete(name))
 
 
-def proxied(endpoint):
+def proxy_targets(endpoint):
     """Whom a proxy passes requests on to; it leaves out who did not answer lately."""
     address = f"http://{endpoint}/v2/config/local/proxy"
     with suppress(OSError), urllib.request.urlopen(address, timeout=60) as answer:
@@ -92,21 +92,22 @@ def healthy(met, name):
     return page if page["verdict"]["state"] == "healthy" else None
 
 
-def _lines(met, name):
+def _command_lines(met, name):
     """Each member process with its command line."""
-    for process in etcds_of(met.driven.panel, name):
+    for process in find_member_processes(met.driven.panel, name):
         with suppress(psutil.NoSuchProcess):
             yield process, process.cmdline()
 
 
-def test_a_proxy_comes_back_by_itself_though_its_store_is_gone(met, name):
+def test_proxy_is_restarted_automatically(met, name):
     wanted = {"extra_members": 1, "version": version("3.5")}
     formed(met, name, create(met, "discovery_public", "local", name, **wanted))
-    (proxy,) = [p for p, line in _lines(met, name) if "--proxy=on" in line]
+    (proxy,) = [p for p, line in _command_lines(met, name) if "--proxy=on" in line]
     proxy.kill()
     until(
         lambda: any(
-            "--proxy=on" in line and p.pid != proxy.pid for p, line in _lines(met, name)
+            "--proxy=on" in line and p.pid != proxy.pid
+            for p, line in _command_lines(met, name)
         )
     )
     until(lambda: met.driven.members(name)[3]["status"] == "proxy")
@@ -114,7 +115,7 @@ def test_a_proxy_comes_back_by_itself_though_its_store_is_gone(met, name):
     met.driven.succeeded(met.driven.delete(name))
 
 
-def test_members_beyond_the_size_are_refused_where_there_are_no_proxies(met, name):
+def test_extra_members_are_rejected_without_proxy_support(met, name):
     wanted = {"extra_members": 1, "version": version("3.6")}
     status, answer = create(met, "discovery_v2", "local", name, **wanted)
     assert status == 400, answer
@@ -123,7 +124,7 @@ def test_members_beyond_the_size_are_refused_where_there_are_no_proxies(met, nam
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("mode", ["discovery_v2", "discovery_v3"])
-def test_a_token_that_a_cluster_had_is_refused(met, mode, name):
+def test_used_token_is_rejected(met, mode, name):
     line, token = MODES[mode], uuid.uuid4().hex
     store = met.store("local", mode[-2:])
     own = {"store": store, "token": token}
@@ -134,10 +135,10 @@ def test_a_token_that_a_cluster_had_is_refused(met, mode, name):
     assert (ended["state"], ended["code"]) == ("rejected", "token_used")
     assert name in ended["explanation"]
     met.driven.succeeded(met.driven.delete(name))
-    until(lambda: told(met, store, token) == ("used", 3))
+    until(lambda: token_state(met, store, token) == ("used", 3))
 
 
-def told(met, store, token):
+def token_state(met, store, token):
     """The state of a token, and how many registered by it."""
     tokens = met.driven.get(f"/discovery/tokens/?store={store}")["results"]
     (row,) = [row for row in tokens if token in row["address"]]
@@ -145,15 +146,15 @@ def told(met, store, token):
 
 
 FAULTS = {
-    Answer.UNAVAILABLE: "service_unavailable",
-    Answer.HTML: "service_not_discovery",
-    Answer.REDIRECT: "service_redirects",
-    Answer.SILENT: "service_unreachable",
+    FakeResponse.UNAVAILABLE: "service_unavailable",
+    FakeResponse.HTML: "service_not_discovery",
+    FakeResponse.REDIRECT: "service_redirects",
+    FakeResponse.SILENT: "service_unreachable",
 }
 
 
 @pytest.mark.parametrize("answer", FAULTS)
-def test_a_public_service_that_fails_is_named_before_anything_starts(met, answer, name):
+def test_public_service_failure_is_reported_before_any_start(met, answer, name):
     with fake_service(answer) as service:
         wanted = {"discovery": {"service": service.url}, "version": version("3.5")}
         made = create(met, "discovery_public", "local", name, **wanted)
@@ -162,7 +163,7 @@ def test_a_public_service_that_fails_is_named_before_anything_starts(met, answer
     assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
 
 
-def test_a_wrong_record_is_named_before_anything_starts(met, name):
+def test_wrong_dns_record_is_reported_before_any_start(met, name):
     body = met.body("dns_srv", "local", name, version=version("3.6"))
     domain = body["discovery"]["domain"]
     last = met.servers.records.pop()
@@ -213,7 +214,7 @@ def put_size(port, path):
     return False
 
 
-def test_a_token_of_ones_own_under_any_prefix_on_an_existing_network(
+def test_own_token_works_with_any_prefix_on_an_existing_network(
     met, name, outer, store
 ):
     port = free_port()
@@ -252,9 +253,7 @@ def test_a_token_of_ones_own_under_any_prefix_on_an_existing_network(
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", ["docker", "local"])
-def test_members_log_in_to_a_store_with_tls_that_the_panel_did_not_make(
-    met, host, name
-):
+def test_members_authenticate_to_an_external_tls_store(met, host, name):
     place = unique("secured")
     login = ("panel", SECRET)
     with v3_store(tls=True, client_certs=True, auth=login, listen=gateway()) as store:
@@ -312,7 +311,7 @@ def zone():
         yield server, own.gateway
 
 
-def test_containers_meet_by_a_zone_that_a_person_keeps(met, zone, name):
+def test_containers_discover_through_an_external_zone(met, zone, name):
     server, address = zone
     domain = f"{name}.own.test"
     wanted = {
@@ -351,7 +350,7 @@ def successful(done):
     return done.output if done.exit_code == 0 else None
 
 
-def test_the_name_server_of_the_panel_serves_clients_too(met, name):
+def test_managed_name_server_also_serves_clients(met, name):
     wanted = {"version": version("3.7")}
     formed(met, name, create(met, "dns_srv", "docker", name, **wanted))
     client = engine_client()
@@ -367,5 +366,5 @@ def test_the_name_server_of_the_panel_serves_clients_too(met, name):
     said = until(lambda: successful(member.exec_run(command)))
     assert said.decode().count(f".{domain}:2380") == 3
     met.driven.succeeded(met.driven.delete(name))
-    assert f"{name}-dns" not in {c.name for c in containers_of(client)}
+    assert f"{name}-dns" not in {c.name for c in find_containers(client)}
     client.close()

@@ -10,10 +10,10 @@ from tests import parts
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
 from tests.scenarios.panels import (
-    Driven,
-    containers_of,
+    PanelClient,
     engine_client,
     etcdctl,
+    find_containers,
     home_of,
     remove_containers,
     unique,
@@ -29,7 +29,7 @@ def driven(tmp_path):
     with parts.network_of("new"):
         panel = Panel(home_of(tmp_path), free_port(), **environment() | engine)
         try:
-            yield Driven(panel.start())
+            yield PanelClient(panel.start())
         finally:
             panel.end()
 
@@ -41,10 +41,10 @@ def name():
     remove_containers(chosen, "new")
 
 
-def things_of(name):
+def list_objects(name):
     client = engine_client("new")
     found = [
-        *containers_of(client),
+        *find_containers(client),
         *client.networks.list(),
         *client.volumes.list(),
     ]
@@ -52,9 +52,7 @@ def things_of(name):
     return sorted(thing.name for thing in found if thing.name.startswith(name))
 
 
-def test_three_containers_form_the_cluster_that_was_predicted_and_go_again(
-    driven, name
-):
+def test_cluster_forms_with_the_predicted_ids_and_is_deleted(driven, name):
     host = driven.get("/hosts/")["results"][0]
     assert "API 1.56" in host["engine"], host
     wanted = {"cluster_token": "etcd-cluster", "version": parts.etcd_dir(LINE).name}
@@ -71,10 +69,10 @@ def test_three_containers_form_the_cluster_that_was_predicted_and_go_again(
             "d282ac2ce600c1ce": "etcd2",
         }
     )
-    assert things_of(name) == sorted(
+    assert list_objects(name) == sorted(
         [f"{name}-net"]
         + [f"{name}-etcd{n}" for n in (1, 2, 3)]
         + [f"{name}-etcd{n}-data" for n in (1, 2, 3)]
     )
     driven.succeeded(driven.delete(name))
-    assert things_of(name) == []
+    assert list_objects(name) == []

@@ -6,13 +6,13 @@ from contextlib import closing
 import pytest
 
 from clusters.etcd.compat import open_client
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.meeting import KINDS, version
 from tests.scenarios.panels import (
-    containers_of,
     engine_client,
-    etcds_of,
+    find_containers,
+    find_member_processes,
     ports,
     remove_containers,
     unique,
@@ -53,10 +53,12 @@ def running(driven, name):
     with closing(engine_client()) as engine:
         containers = {
             container.id
-            for container in containers_of(engine, name)
+            for container in find_containers(engine, name)
             if "io.etcdpanel.member" in container.labels
         }
-    return containers | {process.pid for process in etcds_of(driven.panel, name)}
+    return containers | {
+        process.pid for process in find_member_processes(driven.panel, name)
+    }
 
 
 def definition(driven, name):
@@ -71,23 +73,27 @@ def definition(driven, name):
 
 
 @pytest.mark.parametrize("host", KINDS)
-def test_no_write_is_lost_and_no_member_is_left(name, driven, host, tmp_path):
+def test_adoption_loses_no_write_and_leaves_no_member_behind(
+    name, driven, host, tmp_path
+):
     path, panel = f"/clusters/{name}", driven.panel
     database, backup = panel.home.path / "panel.sqlite3", tmp_path / "backup"
     alone = ports(1) | {"size": 1, "version": version("3.6")}
     driven.succeeded(driven.create(name, host, **alone))
-    ask(driven, "POST", f"{path}/snapshots/")
+    submit_and_wait(driven, "POST", f"{path}/snapshots/")
     snapshot = driven.get(f"{path}/snapshots/")["results"][0]["id"]
     copy_database(database, backup)
 
     in_place = {"in_place": True, "confirm": name}
-    ask(driven, "POST", f"/snapshots/{snapshot}/restore/", in_place)
+    submit_and_wait(driven, "POST", f"/snapshots/{snapshot}/restore/", in_place)
     accept = {"accept": ["breaks_quorum"], "confirm": name}
-    ask(driven, "POST", f"{path}/upgrade/", {"version": version("3.7"), **accept})
+    submit_and_wait(
+        driven, "POST", f"{path}/upgrade/", {"version": version("3.7"), **accept}
+    )
     limits = {"memory": "1g", "cpus": "1.5", "labels": {"team": "a"}}
     changes = {"options": {"max_txn_ops": 256}, **(limits if host == "docker" else {})}
-    ask(driven, "POST", f"{path}/options/", changes | accept)
-    ask(driven, "POST", f"{path}/resize/", {"size": 3})
+    submit_and_wait(driven, "POST", f"{path}/options/", changes | accept)
+    submit_and_wait(driven, "POST", f"{path}/resize/", {"size": 3})
     with client_of(endpoints(driven, name)[0]) as client:
         client.put("written", "after the backup")
     current, members = definition(driven, name), running(driven, name)
@@ -108,7 +114,7 @@ def test_no_write_is_lost_and_no_member_is_left(name, driven, host, tmp_path):
     assert driven.ask("POST", f"{path}/adopt/")[0] == 200
     assert definition(driven, name) == current
     assert running(driven, name) == members
-    ask(driven, "POST", f"{path}/options/", options)
+    submit_and_wait(driven, "POST", f"{path}/options/", options)
     for endpoint in endpoints(driven, name):
         with client_of(endpoint) as client:
             assert client.get("written")[0] == b"after the backup"

@@ -16,7 +16,7 @@ from tests.up.panels import until
 __all__ = ["create", "delete", "finish", "host", "one_world", "world"]
 pytestmark = pytest.mark.django_db(transaction=True)
 NOTHING = {"instances": [], "volumes": [], "networks": []}
-LEAVE = "/api/v1/clusters/a/?confirm=a"
+DELETE_URL = "/api/v1/clusters/a/?confirm=a"
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def press_delete(browser, **answers):
     return browser.post("/clusters/a/delete/", sent)
 
 
-def test_a_double_click_and_a_program_that_tries_again_are_one_each(
+def test_double_click_and_api_retry_are_idempotent(
     browser, program, create, finish, world
 ):
     finish(create())
@@ -58,19 +58,18 @@ def test_a_double_click_and_a_program_that_tries_again_are_one_each(
     assert again.headers["Location"] in pressed
     finish(create())
     answers = [
-        program.delete(LEAVE, headers={"Idempotency-Key": "again"}) for _ in range(2)
+        program.delete(DELETE_URL, headers={"Idempotency-Key": "again"})
+        for _ in range(2)
     ]
     assert [answer.status_code for answer in answers] == [202, 202]
     assert answers[0].json() == answers[1].json()
     assert Operation.objects.filter(kind="delete").count() == 2
 
 
-def test_the_second_of_two_operators_is_told_who_was_first(
-    browser, program, create, finish
-):
+def test_second_operator_is_told_who_was_first(browser, program, create, finish):
     finish(create())
     first = press_delete(browser)
-    answer = program.delete(LEAVE)
+    answer = program.delete(DELETE_URL)
     assert answer.status_code == 409
     told = answer.json()
     assert (told["code"], told["kind"], told["actor"]) == (
@@ -82,9 +81,7 @@ def test_the_second_of_two_operators_is_told_who_was_first(
     assert {"steps_done", "steps_total", "created_at"} <= set(told)
 
 
-def test_a_form_that_is_older_than_a_change_by_another_is_shown_anew(
-    browser, program, create, finish
-):
+def test_stale_form_is_shown_again_after_a_change(browser, program, create, finish):
     finish(create())
     changed = program.patch(
         "/api/v1/clusters/a/", {"hands_off": True}, content_type="application/json"
@@ -93,7 +90,7 @@ def test_a_form_that_is_older_than_a_change_by_another_is_shown_anew(
     page = press_delete(browser)
     assert page.status_code == 409
     assert "has changed since this form was opened" in page.content.decode()
-    stale = program.delete(f"{LEAVE}&generation=1")
+    stale = program.delete(f"{DELETE_URL}&generation=1")
     assert stale.json()["difference"]["generation"] == {"yours": 1, "now": 2}
     assert not Operation.objects.filter(kind="delete").exists()
 
@@ -109,7 +106,7 @@ def test_a_delete_in_the_middle_of_a_create_leaves_nothing(
     if door == "form":
         press_delete(browser)
     else:
-        assert program.delete(LEAVE).json()["operation"] == str(operation.pk)
+        assert program.delete(DELETE_URL).json()["operation"] == str(operation.pk)
     worker.join(120)
     assert finish(operation).state == "cancelled"
     assert Operation.objects.count() == 1
@@ -118,13 +115,13 @@ def test_a_delete_in_the_middle_of_a_create_leaves_nothing(
 
 
 @pytest.mark.parametrize("door", ["form", "rest"])
-def test_a_delete_before_a_repair_began_takes_its_place(
+def test_delete_preempts_a_pending_repair(
     door, browser, program, repairing, finish, world
 ):
     if door == "form":
         press_delete(browser)
     else:
-        assert program.delete(LEAVE).status_code == 202
+        assert program.delete(DELETE_URL).status_code == 202
     repairing.refresh_from_db()
     assert repairing.state == "cancelled"
     assert not run.advance_operation(repairing.pk)
@@ -132,7 +129,7 @@ def test_a_delete_before_a_repair_began_takes_its_place(
     assert world.things() == NOTHING
 
 
-def test_a_delete_in_the_middle_of_a_repair_lets_its_last_call_end_first(
+def test_delete_waits_for_the_current_call_of_a_repair(
     browser, repairing, finish, world
 ):
     world.hang("create_instance", 120.0)
@@ -149,7 +146,7 @@ def test_a_delete_in_the_middle_of_a_repair_lets_its_last_call_end_first(
     assert repairing.state == "cancelled"
 
 
-def test_a_host_with_members_stays_and_the_page_lists_them(
+def test_host_with_members_cannot_be_deleted_in_the_admin(
     create, finish, django_user_model
 ):
     finish(create())
@@ -164,7 +161,7 @@ def test_a_host_with_members_stays_and_the_page_lists_them(
     assert Host.objects.exists()
 
 
-def test_who_is_disabled_is_out_at_once_and_what_they_began_goes_on(
+def test_disabled_user_is_locked_out_but_their_operation_runs(
     browser, program, ann, create, finish, world
 ):
     finish(create())
@@ -180,7 +177,7 @@ def test_who_is_disabled_is_out_at_once_and_what_they_began_goes_on(
     assert world.things() == NOTHING
 
 
-def test_the_dialog_of_the_wrong_cluster_says_whose_data_would_be_gone(
+def test_delete_dialog_names_the_data_of_its_own_cluster(
     browser, program, create, finish, world
 ):
     finish(create("a"))

@@ -4,16 +4,16 @@ its key and a passphrase."""
 from contextlib import contextmanager
 
 from tests.s3 import BUCKET, KEY, s3_server
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.meeting import version
 from tests.scenarios.panels import unique
 from tests.scenarios.test_restoring import keys
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 
-def place(url):
+def destination_body(url):
     return {
         "name": "offsite",
         "address": f"s3://{BUCKET}/etcd",
@@ -24,9 +24,9 @@ def place(url):
     }
 
 
-def opened(driven, url):
+def add_destination(driven, url):
     """Add the place, and wait until a worker was there."""
-    status, answer = driven.ask("POST", "/places/", place(url))
+    status, answer = driven.ask("POST", "/places/", destination_body(url))
     assert status == 201, answer
     until(lambda: driven.get("/places/offsite/")["usable"])
 
@@ -44,29 +44,33 @@ def another_panel(folder):
 def test_a_new_panel_restores_from_the_copies_of_the_old_one(met, name, tmp_path):
     driven = met.driven
     body = met.body("static", "local", name, version=version("3.7"), size=1)
-    ask(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
+    submit_and_wait(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
     with s3_server(tmp_path) as url:
-        opened(driven, url)
+        add_destination(driven, url)
         try:
-            ask(driven, "POST", f"/clusters/{name}/snapshots/")
-            with Writes(endpoints(driven, name)).going_on() as writes:
+            submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
+            with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
                 until(lambda: len(writes.kept) > 20)
             before = keys(driven, name)
-            ask(driven, "POST", f"/clusters/{name}/snapshots/")
+            submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
             both = driven.get(f"/clusters/{name}/snapshots/")["results"]
             oldest, newest = sorted(both, key=lambda row: row["revision"])
-            until(lambda: copies(driven) and _places(driven, newest) == ["offsite"])
+            until(
+                lambda: (
+                    copies(driven) and _destinations_of(driven, newest) == ["offsite"]
+                )
+            )
             driven.ask("DELETE", f"/snapshots/{oldest['id']}/")
         finally:
             driven.ask("DELETE", "/places/offsite/?confirm=offsite")
 
         with another_panel(tmp_path / "new") as fresh:
-            opened(fresh, url)
+            add_destination(fresh, url)
             until(lambda: _ids(fresh) >= {newest["id"]})
             found = fresh.get(f"/snapshots/{newest['id']}/")
             assert (found["is_here"], found["places"]) == (False, ["offsite"])
             other = unique("returned")
-            ask(
+            submit_and_wait(
                 fresh,
                 "POST",
                 f"/snapshots/{newest['id']}/restore/",
@@ -76,7 +80,7 @@ def test_a_new_panel_restores_from_the_copies_of_the_old_one(met, name, tmp_path
             fresh.succeeded(fresh.delete(other))
 
 
-def _places(driven, snapshot):
+def _destinations_of(driven, snapshot):
     return driven.get(f"/snapshots/{snapshot['id']}/")["places"]
 
 

@@ -11,25 +11,25 @@ from tests.drivers.docker_registry import publish_image, real_registry
 from tests.drivers.docker_world import docker_world
 from tests.offline import REPOSITORY
 from tests.ports import free_port
-from tests.scenarios.browser import logged_in, opened
+from tests.scenarios.browser import logged_in, open_page
 from tests.scenarios.conftest import environment
 from tests.scenarios.panels import (
-    Driven,
-    containers_of,
+    PanelClient,
     engine_client,
+    find_containers,
     home_of,
     remove_containers,
     unique,
 )
-from tests.scenarios.slow_line import slow_line
+from tests.scenarios.slow_line import run_throttled_proxy
 from tests.up.panels import Panel, until
 
 VERSION = "3.6.17"
 MEGABYTES = 8
 RATE = 1_000_000
 # So often the line stands still while the layer comes, until that was seen.
-STOPS = 4
-PORTION = MEGABYTES * 1_000_000 // (STOPS + 1)
+STALL_COUNT = 4
+PORTION = MEGABYTES * 1_000_000 // (STALL_COUNT + 1)
 # Who waits for the pull waits for ever; nothing else ends so soon by itself.
 CANCEL_SECONDS = 2.0
 pytestmark = pytest.mark.siblings
@@ -41,7 +41,7 @@ def line(tmp_path_factory):
     folder = tmp_path_factory.mktemp("registry")
     with docker_world("old") as world, real_registry(folder) as registry:
         publish_image(world, registry, MEGABYTES)
-        with slow_line(registry, RATE) as line:
+        with run_throttled_proxy(registry, RATE) as line:
             world.images.add(f"{line.repository}:v{VERSION}")
             yield line
 
@@ -51,7 +51,7 @@ def driven(line, tmp_path_factory):
     wanted = environment() | {"ETCDPANEL_ETCD_IMAGE": line.repository}
     panel = Panel(home_of(tmp_path_factory.mktemp("pulling")), free_port(), **wanted)
     try:
-        yield Driven(panel.start())
+        yield PanelClient(panel.start())
     finally:
         panel.end()
 
@@ -62,21 +62,21 @@ def name(line, driven):
     yield chosen
     line.flow()
     remove_containers(chosen)
-    forget(f"{line.repository}:v{VERSION}")
+    remove_image(f"{line.repository}:v{VERSION}")
 
 
-def forget(reference):
+def remove_image(reference):
     client = engine_client()
     if client.images.list(reference):
         client.images.remove(reference, force=True)
     client.close()
 
 
-def left_of(name, reference):
+def list_leftovers(name, reference):
     """What the engine has of a cluster, and of the image that it wanted."""
     client = engine_client()
     things = [
-        *containers_of(client),
+        *find_containers(client),
         *client.networks.list(),
         *client.volumes.list(),
     ]
@@ -85,7 +85,7 @@ def left_of(name, reference):
     return [thing.name for thing in things if thing.name.startswith(name)] + images
 
 
-def pulled(operation):
+def pull_progress(operation):
     """The numbers of the step that pulls, as far as there are any."""
     steps = [step for step in operation["steps"] if step["kind"] == "pull_image"]
     return steps[0]["progress"] if steps else {}
@@ -118,7 +118,7 @@ class Stream:
 
     def current(self):
         """How many bytes have come, by the last event that says so."""
-        numbers = [pulled(news).get("current") for news in self.all("progress")]
+        numbers = [pull_progress(news).get("current") for news in self.all("progress")]
         return next((number for number in reversed(numbers) if number), 0)
 
     def all(self, kind):
@@ -138,18 +138,18 @@ GAUGE = """() => {
 }"""
 
 
-def watched(driven, line, operation, page):
+def watch_progress(driven, line, operation, page):
     """What REST, the page and the stream show of the pull, as often as the line stands
     still; each time there must be news in all of them."""
     stream = Stream(driven, operation)
-    opened(page, driven, f"/operations/{operation}/")
+    open_page(page, driven, f"/operations/{operation}/")
     ways = {
-        "told": lambda: pulled(driven.operation(operation)).get("current"),
+        "told": lambda: pull_progress(driven.operation(operation)).get("current"),
         "shown": lambda: (page.evaluate(GAUGE) or [None])[0],
         "streamed": stream.current,
     }
     seen = {way: [0] for way in ways}
-    for _ in range(STOPS):
+    for _ in range(STALL_COUNT):
         for way, asks in ways.items():
             seen[way].append(more_than(seen[way][-1], asks))
         words = page.evaluate(GAUGE)[1]
@@ -178,18 +178,18 @@ def images_of(name, reference):
     return [member.attrs["Config"]["Image"] for member in members], digest
 
 
-def test_the_layers_are_seen_coming_and_members_run_from_the_digest(driven, line, name):
+def test_pull_progress_is_shown_and_members_use_the_digest(driven, line, name):
     with logged_in(driven) as page:
         line.stall_after(PORTION)
         operation = driven.create(name, "docker", version=VERSION)
-        seen, words, stream = watched(driven, line, operation, page)
-    last = pulled(driven.succeeded(operation))
+        seen, words, stream = watch_progress(driven, line, operation, page)
+    last = pull_progress(driven.succeeded(operation))
     assert last["current"] == last["total"] > MEGABYTES * 1_000_000
     assert last["layers_done"] == last["layers"] > 1
-    assert {len(rising(numbers)) for numbers in seen.values()} == {STOPS}
+    assert {len(rising(numbers)) for numbers in seen.values()} == {STALL_COUNT}
     assert "MB" in words
-    streamed = [pulled(news).get("current") for news in stream.all("progress")]
-    assert len(rising(streamed)) >= STOPS
+    streamed = [pull_progress(news).get("current") for news in stream.all("progress")]
+    assert len(rising(streamed)) >= STALL_COUNT
     assert stream.all("end") == [{"state": "succeeded"}]
     images, digest = images_of(name, f"{line.repository}:v{VERSION}")
     assert images == [digest] * 3
@@ -197,18 +197,16 @@ def test_the_layers_are_seen_coming_and_members_run_from_the_digest(driven, line
     driven.succeeded(driven.delete(name))
 
 
-def test_a_pull_that_stands_still_is_cancelled_at_once_and_leaves_nothing(
-    driven, line, name
-):
+def test_stalled_pull_is_cancelled_at_once_and_leaves_nothing(driven, line, name):
     line.stall_after(MEGABYTES * 1_000_000 // 4)
     operation = driven.create(name, "docker", version=VERSION)
-    until(lambda: pulled(driven.operation(operation)).get("current"))
+    until(lambda: pull_progress(driven.operation(operation)).get("current"))
     status, answer = driven.ask("POST", f"/operations/{operation}/cancel/")
     assert status == 202, answer
     progress = driven.ended(operation)
     assert seconds_to_the_end(driven, progress) < CANCEL_SECONDS
     assert progress["state"] == "cancelled", progress
-    assert left_of(name, f"{line.repository}:v{VERSION}") == []
+    assert list_leftovers(name, f"{line.repository}:v{VERSION}") == []
     assert driven.ask("GET", f"/clusters/{name}/")[0] == 404
 
 
@@ -220,7 +218,7 @@ def seconds_to_the_end(driven, progress):
     return (end - start).total_seconds()
 
 
-def test_a_registry_that_is_away_is_named_with_the_images_there_are(driven, name):
+def test_unreachable_registry_error_lists_available_images(driven, name):
     reference = f"127.0.0.1:{free_port()}/coreos/etcd:v{VERSION}"
     wanted = {"version": VERSION, "image": reference}
     progress = driven.ended(driven.create(name, "docker", **wanted))
@@ -229,14 +227,14 @@ def test_a_registry_that_is_away_is_named_with_the_images_there_are(driven, name
     assert reference in progress["explanation"]
     assert f"{REPOSITORY}:v{VERSION}" in progress["explanation"]
     assert progress["advice"]
-    assert left_of(name, reference) == []
+    assert list_leftovers(name, reference) == []
 
 
-def test_an_image_that_does_not_exist_is_named_with_those_that_do(driven, line, name):
+def test_missing_image_error_lists_available_images(driven, line, name):
     reference = f"{line.repository}:v3.6.15"
     progress = driven.ended(driven.create(name, "docker", version="3.6.15"))
     assert progress["state"] == "failed", progress
     assert progress["code"] == "image_not_found"
     assert reference in progress["explanation"]
     assert f"{REPOSITORY}:v{VERSION}" in progress["explanation"]
-    assert left_of(name, reference) == []
+    assert list_leftovers(name, reference) == []

@@ -9,12 +9,12 @@ import pytest
 from clusters.etcd.compat import etcd3, open_client
 from tests import parts
 from tests.ports import free_ports
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.engineless import engineless_panel
-from tests.scenarios.losing import lose
-from tests.scenarios.panels import etcdctl, etcds_of, unique
+from tests.scenarios.losing import lose_process
+from tests.scenarios.panels import etcdctl, find_member_processes, unique
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 LINES = ("3.5", "3.7")
 GONE = ("etcd1", "etcd2")
@@ -44,12 +44,14 @@ def command_of(driven, name, member):
     """How a member was started, with its data."""
     part = f"/{name}-{member}-data"
     (process,) = [
-        p for p in etcds_of(driven.panel, name) if part in " ".join(p.cmdline())
+        p
+        for p in find_member_processes(driven.panel, name)
+        if part in " ".join(p.cmdline())
     ]
     return process.cmdline()
 
 
-def put_aside(command, folder):
+def copy_member(command, folder):
     """A copy of a member's data, and the flags that start it there at other ports: the
     new members have the old ones."""
     (data,) = [flag.partition("=")[2] for flag in command if "--data-dir=" in flag]
@@ -69,7 +71,7 @@ def put_aside(command, folder):
 
 
 @contextmanager
-def started(commands, log):
+def run_manually(commands, log):
     """By hand, as somebody does it who has found the old disks."""
     with log.open("wb") as written:
         running = [
@@ -85,34 +87,32 @@ def started(commands, log):
 
 
 @pytest.mark.sampled(rows=())
-def test_members_that_come_back_with_their_old_data_are_kept_out(
-    driven, line, tmp_path
-):
+def test_stale_members_cannot_rejoin_a_recovered_cluster(driven, line, tmp_path):
     name = unique("back")
     version = parts.etcd_dir(line).name
     driven.succeeded(driven.create(name, "local", version=version))
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
     before = keys(endpoints(driven, name)[2])
     assert len(before) > 20
     old = [
-        put_aside(command_of(driven, name, member), tmp_path / member)
+        copy_member(command_of(driven, name, member), tmp_path / member)
         for member in GONE
     ]
     for member in GONE:
-        lose(driven.panel, name, member)
+        lose_process(driven.panel, name, member)
 
     def offered():
         return driven.get(f"/clusters/{name}/")["next_act"]
 
     until(lambda: (offered() or {}).get("offer") == "recover", 120)
-    ask(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
+    submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
     for endpoint in endpoints(driven, name):
         assert keys(endpoint) == before
     members = driven.started(name)
 
     log = tmp_path / "old.log"
-    with started([command for _, command in old], log) as running:
+    with run_manually([command for _, command in old], log) as running:
         until(lambda: b"cluster ID mismatch" in log.read_bytes(), 60)
         for endpoint, _ in old:
             with pytest.raises(etcd3.exceptions.Etcd3Exception):

@@ -2,23 +2,23 @@
 
 import pytest
 
-from tests.faults.outside.asking import becomes
+from tests.faults.outside.asking import await_state
 from tests.faults.outside.asking import etcdctl as ask_etcd
-from tests.scenarios.losing import lose, lose_container, may_be_replaced
+from tests.scenarios.losing import lose_container, lose_process, may_be_replaced
 from tests.scenarios.meeting import KINDS, LINES, version
 from tests.scenarios.panels import etcdctl
 from tests.up.panels import until
 
 KEYS = 20
-SEEN_SECONDS = 60.0
+OBSERVE_SECONDS = 60.0
 # How the members of a cluster met; some lines know only some of them.
-MET = {
+MODES_BY_VERSION = {
     "3.4": ("static", "discovery_v2"),
     "3.5": ("static", "discovery_v2", "dns_srv"),
     "3.6": ("static", "discovery_v2", "discovery_v3", "dns_srv"),
     "3.7": ("static", "discovery_v3", "dns_srv"),
 }
-CASES = [(line, mode) for line in LINES for mode in MET[line]]
+CASES = [(line, mode) for line in LINES for mode in MODES_BY_VERSION[line]]
 
 
 @pytest.mark.sampled(rows=["host"])
@@ -35,15 +35,15 @@ def test_a_lost_member_is_replaced_and_has_all_keys(met, line, mode, host, name)
     for number in range(KEYS):
         ask_etcd(first, "put", f"key-{number}", "kept")
     if host == "local":
-        lose(driven.panel, name, "etcd2")
+        lose_process(driven.panel, name, "etcd2")
     else:
         lose_container(name, "etcd2")
-    until(lambda: may_be_replaced(driven, name, "etcd2"), SEEN_SECONDS)
+    until(lambda: may_be_replaced(driven, name, "etcd2"), OBSERVE_SECONDS)
     path = f"/clusters/{name}/members/etcd2/replace/"
     status, answer = driven.ask("POST", path)
     assert status == 202, answer
     driven.succeeded(answer["operation"])
-    becomes(driven, name, "healthy")
+    await_state(driven, name, "healthy")
     after = {row["name"]: row for row in driven.started(name)}
     assert after["etcd2"]["id"] != before["etcd2"]["id"]
     assert after["etcd2"]["endpoint"] == before["etcd2"]["endpoint"]

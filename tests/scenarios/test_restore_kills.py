@@ -11,10 +11,10 @@ import pytest
 
 from clusters.etcd.compat import etcd3, open_client
 from tests import parts
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.engineless import engineless_panel
-from tests.scenarios.losing import lose
-from tests.scenarios.panels import etcds_of, unique
+from tests.scenarios.losing import lose_process
+from tests.scenarios.panels import find_member_processes, unique
 from tests.scenarios.test_kills import LEASE, NEWEST, dice, kill_child, kill_group
 from tests.up.panels import NEVER, until
 
@@ -23,7 +23,7 @@ __all__ = ["dice"]
 MOMENTS = 7
 KEYS = 40
 # Nobody who waits for the end of a lease is in time.
-RECOVERY = 90.0
+RECOVERY_SECONDS = 90.0
 READ_SECONDS = 2.0
 
 
@@ -86,7 +86,7 @@ def kept(driven):
     version = parts.etcd_dir(NEWEST).name
     driven.succeeded(driven.create(name, "local", version=version))
     write(driven, name, *(f"key-{number}" for number in range(KEYS)))
-    ask(driven, "POST", f"/clusters/{name}/snapshots/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
     (row,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
     write(driven, name, "key-later", "key-latest")
     yield name, row["id"]
@@ -102,24 +102,24 @@ def restore(driven, name, snapshot):
 def undo(driven, name, snapshot):
     """Forth again, after a restore that nobody disturbed."""
     path, body, _ = restore(driven, name, snapshot)
-    ask(driven, "POST", path, body)
+    submit_and_wait(driven, "POST", path, body)
     return f"/clusters/{name}/undo-restore/", {"confirm": name}, 2
 
 
 def recover(driven, name, snapshot):
     """All that the last member has."""
     for member in ("etcd1", "etcd2"):
-        lose(driven.panel, name, member)
-    until(lambda: next_act(driven, name) == "recover", 120)
+        lose_process(driven.panel, name, member)
+    until(lambda: recommended_action(driven, name) == "recover", 120)
     return f"/clusters/{name}/recover/", {"confirm": name}, 0
 
 
-def next_act(driven, name):
+def recommended_action(driven, name):
     found = driven.get(f"/clusters/{name}/")["next_act"]
     return found and found["offer"]
 
 
-def at_a_moment(driven, operation, dice):
+def wait_for_random_step(driven, operation, dice):
     """Somewhere between the first step and the last."""
     part = dice.random()
 
@@ -135,7 +135,7 @@ def at_a_moment(driven, operation, dice):
 @pytest.mark.sampled(rows=["act"])
 @pytest.mark.parametrize("act", [restore, undo, recover])
 @pytest.mark.parametrize("moment", range(MOMENTS))
-def test_a_killed_restore_ends_by_itself_with_whole_data(
+def test_killed_restore_finishes_with_consistent_data(
     driven,
     kept,
     dice,
@@ -151,15 +151,15 @@ def test_a_killed_restore_ends_by_itself_with_whole_data(
     with readers(driven, name) as seen:
         status, answer = driven.ask("POST", path, body)
         assert status == 202, answer
-        at_a_moment(driven, answer["operation"], dice)
+        wait_for_random_step(driven, answer["operation"], dice)
         (kill_group, kill_child)[moment % 2](driven)
         killed = time.monotonic()
         driven.succeeded(answer["operation"])
         seconds = time.monotonic() - killed
     record_property("ended_after", round(seconds, 1))
-    assert seconds < RECOVERY
+    assert seconds < RECOVERY_SECONDS
     then = whole if more < 0 else latest
     assert {read(endpoint) for endpoint in endpoints(driven, name)} == {then}
     assert seen <= {whole, latest}, [len(one) for one in seen]
-    assert len(etcds_of(driven.panel, name)) == 3
+    assert len(find_member_processes(driven.panel, name)) == 3
     assert driven.get(f"/clusters/{name}/")["verdict"]["state"] == "healthy"

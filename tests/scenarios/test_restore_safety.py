@@ -8,16 +8,16 @@ import pytest
 from clusters.core.revisions import MARGIN
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from tests import parts
-from tests.drivers.mirror import Mirror, packed
+from tests.drivers.mirror import Mirror, build_archive
 from tests.ports import free_port
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.engineless import engineless_panel
-from tests.scenarios.losing import lose, lose_container
+from tests.scenarios.losing import lose_container, lose_process
 from tests.scenarios.meeting import KINDS, version
-from tests.scenarios.panels import etcds_of, ports
+from tests.scenarios.panels import find_member_processes, ports
 from tests.scenarios.test_restoring import keys
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 pytestmark = pytest.mark.guarantee
 
@@ -35,7 +35,7 @@ def put(endpoint, key, value=b"1"):
 
 def create(met, host, name, **more):
     body = met.body("static", host, name, version=version("3.6"), **more)
-    ask(met.driven, "POST", "/clusters/", body)
+    submit_and_wait(met.driven, "POST", "/clusters/", body)
     return endpoints(met.driven, name)
 
 
@@ -44,7 +44,7 @@ def snapshots(driven, name):
 
 
 def snapshot(driven, name):
-    ask(driven, "POST", f"/clusters/{name}/snapshots/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
     return snapshots(driven, name)[0]["id"]
 
 
@@ -56,15 +56,19 @@ def attempt(driven, path, **body):
 
 def restore(driven, name, pk, **more):
     body = {"in_place": True, "confirm": name, **more}
-    ask(driven, "POST", f"/snapshots/{pk}/restore/", body)
+    submit_and_wait(driven, "POST", f"/snapshots/{pk}/restore/", body)
 
 
 def undo(driven, name, **more):
-    ask(driven, "POST", f"/clusters/{name}/undo-restore/", {"confirm": name, **more})
+    submit_and_wait(
+        driven, "POST", f"/clusters/{name}/undo-restore/", {"confirm": name, **more}
+    )
 
 
 def recover(driven, name, **more):
-    ask(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name, **more})
+    submit_and_wait(
+        driven, "POST", f"/clusters/{name}/recover/", {"confirm": name, **more}
+    )
 
 
 def data_dir(driven, name, member):
@@ -76,9 +80,9 @@ def test_replaced_data_survives_a_resize_and_a_second_restore(met, host, name):
     driven = met.driven
     create(met, host, name)
     path = f"/clusters/{name}/members/etcd2/replace/"
-    ask(driven, "POST", path, {"accept": ["member_not_lost"]})
+    submit_and_wait(driven, "POST", path, {"accept": ["member_not_lost"]})
     empty, first = snapshot(driven, name), endpoints(driven, name)[0]
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
         restore(driven, name, empty)
     original = snapshots(driven, name)[0]
@@ -90,7 +94,9 @@ def test_replaced_data_survives_a_resize_and_a_second_restore(met, host, name):
 
     restore(driven, name, empty)
     revisions.append(put(first, "other"))
-    ask(driven, "POST", f"/clusters/{name}/resize/", {"size": 1, "confirm": name})
+    submit_and_wait(
+        driven, "POST", f"/clusters/{name}/resize/", {"size": 1, "confirm": name}
+    )
     (first,) = endpoints(driven, name)
     undo(driven, name)
     assert keys(driven, name) == between
@@ -106,12 +112,12 @@ def test_recovery_takes_the_most_advanced_member_with_its_last_write(met, name):
     driven = met.driven
     first, *_ = create(met, "local", name)
     driven.manage("change_cluster", name, "--repair", "off")
-    ask(driven, "POST", f"/clusters/{name}/members/etcd3/stop/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/members/etcd3/stop/")
     for number in range(50):
         put(first, f"key-{number}")
-    for process in etcds_of(driven.panel, name):
+    for process in find_member_processes(driven.panel, name):
         process.kill()
-    lose(driven.panel, name, "etcd1")
+    lose_process(driven.panel, name, "etcd1")
     recover(driven, name, accept=["can_return"])
     assert len(keys(driven, name)) == 50
     assert snapshots(driven, name)[0]["member"] == "etcd2"
@@ -122,7 +128,7 @@ def test_a_running_member_whose_volume_was_deleted_is_saved_before_it_stops(met,
     *_, last = create(met, "local", name)
     put(last, "key-1")
     for member in ("etcd1", "etcd2"):
-        lose(driven.panel, name, member)
+        lose_process(driven.panel, name, member)
     shutil.rmtree(data_dir(driven, name, "etcd3") / "member/wal")
     recover(driven, name)
     assert keys(driven, name) == {b"key-1"}
@@ -133,7 +139,7 @@ def test_a_damaged_only_member_is_recovered_from_its_snapshot(met, name):
     (only,) = create(met, "local", name, size=1)
     put(only, "key-1")
     snapshot(driven, name)
-    (process,) = etcds_of(driven.panel, name)
+    (process,) = find_member_processes(driven.panel, name)
     process.suspend()
     (data_dir(driven, name, "etcd1") / "member/snap/db").write_bytes(b"x" * 65536)
     process.kill()
@@ -157,17 +163,17 @@ def test_a_full_cluster_is_recovered_and_its_snapshot_verified(met, host, name):
         return False
 
     until(is_full)
-    ask(driven, "POST", f"/snapshots/{snapshot(driven, name)}/prove/")
+    submit_and_wait(driven, "POST", f"/snapshots/{snapshot(driven, name)}/prove/")
     for member in ("etcd1", "etcd2"):
         if host == "docker":
             lose_container(name, member)
         else:
-            lose(driven.panel, name, member)
+            lose_process(driven.panel, name, member)
     done = attempt(driven, f"/clusters/{name}/recover/", confirm=name)
     assert keys(driven, name) == {b"key-big"}
     if done["state"] != "succeeded":  # the last value may have crossed the quota
         assert done["code"] == "writes_blocked", done
-        ask(driven, "POST", f"/clusters/{name}/free-space/")
+        submit_and_wait(driven, "POST", f"/clusters/{name}/free-space/")
     assert put(last, "key-small") > MARGIN
 
 
@@ -186,18 +192,18 @@ def test_an_old_etcdutl_is_reported_before_anything_stops_or_replaced(tmp_path):
         (only,) = endpoints(driven, "old")
         empty = snapshot(driven, "old")
         put(only, "key-1")
-        running = etcds_of(driven.panel, "old")
+        running = find_member_processes(driven.panel, "old")
         path = f"/snapshots/{empty}/restore/"
         done = attempt(driven, path, in_place=True, confirm="old")
         assert (done["state"], done["code"]) == ("rejected", "cannot_raise_revision")
-        assert etcds_of(driven.panel, "old") == running
+        assert find_member_processes(driven.panel, "old") == running
 
         restore(driven, "old", empty, raise_revision=False)
         assert put(only, "other") == 2
 
         folder = parts.etcd_dir("3.6")
         programs = {file.name: file.read_bytes() for file in folder.glob("etcd*")}
-        mirror.add(folder.name, packed(folder.name, programs))
+        mirror.add(folder.name, build_archive(folder.name, programs))
         undo(driven, "old")
         assert keys(driven, "old") == {b"key-1"}
         assert put(only, "other") > MARGIN

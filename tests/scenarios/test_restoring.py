@@ -5,12 +5,12 @@ import json
 import pytest
 
 from clusters.etcd.compat import open_client
-from tests.scenarios.changing import ask, endpoints
-from tests.scenarios.losing import lose, lose_container
+from tests.scenarios.changing import endpoints, submit_and_wait
+from tests.scenarios.losing import lose_container, lose_process
 from tests.scenarios.meeting import KINDS, LINES, version
-from tests.scenarios.panels import engine_client, etcds_of
+from tests.scenarios.panels import engine_client, find_member_processes
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 
 def keys(driven, name):
@@ -29,7 +29,7 @@ def _keys(endpoint):
         client.close()
 
 
-def empty(driven, name):
+def delete_keys(driven, name):
     host, _, port = endpoints(driven, name)[0].rpartition(":")
     client = open_client(host, int(port), 10.0)
     client.delete_prefix("key-")
@@ -41,13 +41,13 @@ def kept(met, host, line, name):
     """A snapshot with keys that are deleted afterwards."""
     driven = met.driven
     body = met.body("static", host, name, version=version(line))
-    ask(driven, "POST", "/clusters/", body)
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    submit_and_wait(driven, "POST", "/clusters/", body)
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
-    ask(driven, "POST", f"/clusters/{name}/snapshots/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
     before = keys(driven, name)
     assert len(before) > 20
-    empty(driven, name)
+    delete_keys(driven, name)
     (row,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
     return row, before
 
@@ -55,26 +55,30 @@ def kept(met, host, line, name):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_deleted_keys_come_back_and_go_again(met, line, host, name, kept):
+def test_deleted_keys_are_restored_and_the_restore_is_undone(
+    met, line, host, name, kept
+):
     driven = met.driven
     snapshot, before = kept
     restore = f"/snapshots/{snapshot['id']}/restore/"
 
-    ask(driven, "POST", f"/snapshots/{snapshot['id']}/prove/")
+    submit_and_wait(driven, "POST", f"/snapshots/{snapshot['id']}/prove/")
     proof = driven.get(f"/snapshots/{snapshot['id']}/")["manifest"]["proof"]
     assert proof["sound"], proof
     assert proof["same"], proof
 
-    ask(driven, "POST", restore, {"in_place": True, "confirm": name})
+    submit_and_wait(driven, "POST", restore, {"in_place": True, "confirm": name})
     assert keys(driven, name) == before
     assert driven.get(f"/clusters/{name}/")["verdict"]["state"] == "healthy"
 
-    ask(driven, "POST", f"/clusters/{name}/undo-restore/", {"confirm": name})
+    submit_and_wait(
+        driven, "POST", f"/clusters/{name}/undo-restore/", {"confirm": name}
+    )
     assert keys(driven, name) == frozenset()
 
     other = f"{name}-2"
     try:
-        ask(driven, "POST", restore, {"name": other})
+        submit_and_wait(driven, "POST", restore, {"name": other})
         assert keys(driven, other) == before
         assert keys(driven, name) == frozenset()
         page = driven.get(f"/clusters/{other}/")
@@ -87,25 +91,25 @@ def test_deleted_keys_come_back_and_go_again(met, line, host, name, kept):
 @pytest.mark.parametrize("is_restarted", [False, True])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_a_majority_that_is_gone_for_good_costs_no_key_that_is_left(
+def test_recovery_keeps_all_keys_of_the_last_member(
     met, line, host, name, is_restarted
 ):
     driven = met.driven
     body = met.body("static", host, name, version=version(line))
-    ask(driven, "POST", "/clusters/", body)
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    submit_and_wait(driven, "POST", "/clusters/", body)
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
     before = keys(driven, name)
     for member in ("etcd1", "etcd2"):
         if host == "docker":
             lose_container(name, member)
         else:
-            lose(driven.panel, name, member)
+            lose_process(driven.panel, name, member)
     if is_restarted:
         restart(driven, host, f"{name}-etcd3")
-    until(lambda: _next(driven, name) == "recover", 120)
+    until(lambda: _recommended_action(driven, name) == "recover", 120)
 
-    ask(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
+    submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
     assert keys(driven, name) == before
     assert driven.get(f"/clusters/{name}/")["verdict"]["state"] == "healthy"
     (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
@@ -119,16 +123,16 @@ def restart(driven, host, instance):
         client.containers.get(instance).restart(timeout=1)
         client.close()
         return
-    (process,) = etcds_of(driven.panel, instance.removesuffix("-etcd3"))
+    (process,) = find_member_processes(driven.panel, instance.removesuffix("-etcd3"))
     process.kill()
     until(lambda: _pids(driven, instance) - {process.pid})
 
 
 def _pids(driven, instance):
-    found = etcds_of(driven.panel, instance.removesuffix("-etcd3"))
+    found = find_member_processes(driven.panel, instance.removesuffix("-etcd3"))
     return {process.pid for process in found}
 
 
-def _next(driven, name):
+def _recommended_action(driven, name):
     found = driven.get(f"/clusters/{name}/")["next_act"]
     return found and found["offer"]

@@ -2,9 +2,15 @@
 
 import pytest
 
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.meeting import KINDS, version
-from tests.scenarios.test_login import FIRST, called, keys, set_login, turn_on
+from tests.scenarios.test_login import (
+    FIRST,
+    call_member,
+    enable_authentication,
+    keys,
+    set_login,
+)
 
 pytestmark = pytest.mark.guarantee
 
@@ -21,14 +27,14 @@ def failed_delete(met, host, name):
     """Delete a cluster for which the panel has no credentials; the path to retry it."""
     driven = met.driven
     body = met.body("static", host, name, size=1, version=version("3.6"))
-    ask(driven, "POST", "/clusters/", body)
+    submit_and_wait(driven, "POST", "/clusters/", body)
     (endpoint,) = endpoints(driven, name)
-    called(endpoint, None, lambda client: client.put("key-1", "x"))
-    called(endpoint, None, turn_on)
+    call_member(endpoint, None, lambda client: client.put("key-1", "x"))
+    call_member(endpoint, None, enable_authentication)
     retry = rejected(
         driven, "DELETE", f"/clusters/{name}/?confirm={name}&snapshot=true"
     )
-    called(endpoint, FIRST, lambda client: client.put("key-2", "x"))
+    call_member(endpoint, FIRST, lambda client: client.put("key-2", "x"))
     assert keys(driven, name, FIRST) == {b"key-1", b"key-2"}
     return retry
 
@@ -41,14 +47,14 @@ def snapshots(driven, name):
 def test_a_retried_delete_takes_its_final_snapshot(met, host, name):
     retry = failed_delete(met, host, name)
     assert set_login(met.driven, name, FIRST)[0] == 200
-    ask(met.driven, "POST", retry)
+    submit_and_wait(met.driven, "POST", retry)
     (final,) = snapshots(met.driven, name)
     assert (final["reason"], final["expires_at"]) == ("before_delete", None)
     assert (final["keys"], final["is_there"]) == (2, False)
 
 
-def test_a_delete_goes_on_without_its_snapshot_on_request(met, name):
+def test_delete_can_continue_without_its_snapshot(met, name):
     retry = failed_delete(met, "local", name)
-    ask(met.driven, "POST", f"{retry}?snapshot=false")
+    submit_and_wait(met.driven, "POST", f"{retry}?snapshot=false")
     assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
     assert snapshots(met.driven, name) == []

@@ -14,10 +14,10 @@ from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, until
 
-PLACES = ("one", "two")  # as many as the worker has processes
+DESTINATIONS = ("one", "two")  # as many as the worker has processes
 
 
-def test_operations_run_while_every_place_is_in_a_long_upload(tmp_path):
+def test_operations_run_during_long_uploads_to_all_destinations(tmp_path):
     parts, released = [], threading.Event()
 
     def hold(request):
@@ -35,15 +35,15 @@ def test_operations_run_while_every_place_is_in_a_long_upload(tmp_path):
             manifest(), [b"keys", hashlib.sha256(b"keys").digest()], lambda: None
         )
         key = {"access_key": KEY.access_key, "secret_key": KEY.secret_key}
-        for place in PLACES:
+        for place in DESTINATIONS:
             body = {"name": place, "address": f"{url}/{BUCKET}/{place}", **key}
             assert driven.ask("POST", "/places/", body)[0] == 201
-        until(lambda: len(parts) == len(PLACES), 120)
+        until(lambda: len(parts) == len(DESTINATIONS), 120)
 
         name = unique("meanwhile")
         driven.succeeded(driven.create(name, "local"))
         until(lambda: driven.get(f"/clusters/{name}/")["verdict"]["state"] == "healthy")
-        assert len(parts) == len(PLACES)
+        assert len(parts) == len(DESTINATIONS)
 
         worker = psutil.Process(driven.panel.pids()["worker"])
         copiers = [
@@ -51,8 +51,11 @@ def test_operations_run_while_every_place_is_in_a_long_upload(tmp_path):
             for child in worker.children(recursive=True)
             if "clusters.engine.copy_process" in child.cmdline()
         ]
-        assert len(copiers) == len(PLACES)
+        assert len(copiers) == len(DESTINATIONS)
         worker.kill()
         until(lambda: not any(map(alive, copiers)), 60)
         released.set()
-        until(lambda: all(driven.get(f"/places/{p}/")["copies"] for p in PLACES), 120)
+        until(
+            lambda: all(driven.get(f"/places/{p}/")["copies"] for p in DESTINATIONS),
+            120,
+        )

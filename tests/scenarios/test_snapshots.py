@@ -10,10 +10,10 @@ import pytest
 
 from clusters.etcd.compat import open_client
 from tests import parts
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.meeting import KINDS, LINES, version
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 
 def etcdutl(*words):
@@ -29,17 +29,15 @@ def etcdutl(*words):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_what_was_written_is_in_the_file_that_is_downloaded(
-    met, line, host, name, tmp_path
-):
+def test_downloaded_snapshot_contains_the_written_data(met, line, host, name, tmp_path):
     driven = met.driven
     folder = driven.panel.home.path / "snapshots"
     others = {*folder.rglob("*.*")}
     body = met.body("static", host, name, version=version(line))
-    ask(driven, "POST", "/clusters/", body)
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    submit_and_wait(driven, "POST", "/clusters/", body)
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
-        ask(driven, "POST", f"/clusters/{name}/snapshots/")
+        submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
     (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
     assert kept["is_sound"], kept
     assert kept["agreement"] == "identical on all 3 members"
@@ -69,10 +67,10 @@ def test_what_was_written_is_in_the_file_that_is_downloaded(
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_an_hour_later_there_is_one_by_itself(met, line, host, name):
+def test_scheduled_snapshot_is_taken_after_an_hour(met, line, host, name):
     driven = met.driven
     body = met.body("static", host, name, size=1, version=version(line))
-    ask(driven, "POST", "/clusters/", body)
+    submit_and_wait(driven, "POST", "/clusters/", body)
     with sqlite3.connect(driven.panel.home.database, timeout=30) as database:
         # Nobody waits for an hour.
         database.execute(
@@ -88,20 +86,20 @@ def test_an_hour_later_there_is_one_by_itself(met, line, host, name):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_an_altered_value_is_found_though_the_checksum_is_right(met, line, host, name):
+def test_altered_value_is_detected_despite_a_valid_checksum(met, line, host, name):
     driven = met.driven
     body = met.body("static", host, name, size=1, version=version(line))
-    ask(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
+    submit_and_wait(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
     (endpoint,) = endpoints(driven, name)
     address, _, port = endpoint.rpartition(":")
     client = open_client(address, int(port), 10.0)
     client.put("key", "as it was")
     client.close()
-    ask(driven, "POST", f"/clusters/{name}/snapshots/")
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
     (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
-    ask(driven, "POST", f"/snapshots/{kept['id']}/prove/")
+    submit_and_wait(driven, "POST", f"/snapshots/{kept['id']}/prove/")
 
-    alter(driven.panel.home.path / kept["path"], b"as it was", b"as it is!")
+    tamper_with(driven.panel.home.path / kept["path"], b"as it was", b"as it is!")
     _, answer = driven.ask("POST", f"/snapshots/{kept['id']}/prove/")
     done = driven.ended(answer["operation"])
     assert (done["state"], done["code"]) == ("failed", "snapshot_differs"), done
@@ -111,7 +109,7 @@ def test_an_altered_value_is_found_though_the_checksum_is_right(met, line, host,
     )
 
 
-def alter(file, old, new):
+def tamper_with(file, old, new):
     """Nobody who has the file alone could tell."""
     data = file.read_bytes()[:-32].replace(old, new)
     data += hashlib.sha256(data).digest()

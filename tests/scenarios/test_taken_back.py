@@ -3,19 +3,19 @@
 import pytest
 
 from tests import parts
-from tests.scenarios.changing import ask, endpoints
-from tests.scenarios.meeting import MOST_MEMORY
+from tests.scenarios.changing import endpoints, submit_and_wait
+from tests.scenarios.meeting import MAX_MEMORY
 from tests.scenarios.panels import (
     engine_client,
     remove_containers,
     unique,
 )
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 OLD, NEW = (parts.etcd_dir(line).name for line in ("3.6", "3.7"))
 # etcd reserves as much memory as its quota at its start.
-WRONG_QUOTA = 2 * MOST_MEMORY
+WRONG_QUOTA = 2 * MAX_MEMORY
 pytestmark = pytest.mark.siblings
 
 
@@ -34,7 +34,7 @@ def begin(driven):
         return name
 
     yield create
-    ask(driven, "DELETE", f"/clusters/{name}/?confirm={name}")
+    submit_and_wait(driven, "DELETE", f"/clusters/{name}/?confirm={name}")
     remove_containers(name)
 
 
@@ -49,9 +49,9 @@ def no_etcd():
     client.close()
 
 
-def is_taken_back(driven, name, path, body):
+def assert_rolled_back(driven, name, path, body):
     before = driven.get(f"/clusters/{name}/")
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         status, answer = driven.ask("POST", f"/clusters/{name}/{path}/", body)
         assert status == 202, answer
         done = driven.ended(answer["operation"])
@@ -65,23 +65,21 @@ def is_taken_back(driven, name, path, body):
     return done
 
 
-def test_an_option_with_which_etcd_does_not_start(driven, begin):
+def test_option_that_prevents_the_start_is_rolled_back(driven, begin):
     name = begin("local")
     body = {"options": {"quota_backend_bytes": WRONG_QUOTA}}
-    is_taken_back(driven, name, "options", body)
+    assert_rolled_back(driven, name, "options", body)
 
 
-def test_an_image_that_has_no_etcd(driven, begin, no_etcd):
+def test_upgrade_to_an_image_without_etcd_is_rolled_back(driven, begin, no_etcd):
     name = begin("docker")
-    is_taken_back(driven, name, "upgrade", {"version": NEW, "image": no_etcd})
+    assert_rolled_back(driven, name, "upgrade", {"version": NEW, "image": no_etcd})
 
 
-def test_one_that_does_not_start_is_taken_back_alone_while_somebody_thinks(
-    driven, begin
-):
+def test_failed_member_is_rolled_back_alone_while_paused(driven, begin):
     name = begin("local")
     body = {"options": {"quota_backend_bytes": WRONG_QUOTA}, "pause_on_failure": True}
-    with Writes(endpoints(driven, name)).going_on() as writes:
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         status, answer = driven.ask("POST", f"/clusters/{name}/options/", body)
         assert status == 202, answer
         path = f"/operations/{answer['operation']}/"

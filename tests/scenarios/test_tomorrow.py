@@ -9,21 +9,21 @@ from tests.drivers.docker_world import REPOSITORY
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
 from tests.scenarios.panels import (
-    Driven,
+    PanelClient,
     engine_client,
     home_of,
     remove_containers,
     remove_members,
     unique,
 )
-from tests.tomorrow import LINE, etcd_of_tomorrow
+from tests.tomorrow import LINE, make_future_etcd
 from tests.up.panels import Panel
 
 
 @pytest.fixture(scope="module")
 def program(tmp_path_factory):
     folder = tmp_path_factory.mktemp("tomorrow")
-    return folder / "etcd", str(etcd_of_tomorrow(folder))
+    return folder / "etcd", str(make_future_etcd(folder))
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +64,7 @@ def driven(program, repository, tmp_path_factory):
     }
     panel = Panel(home_of(tmp_path_factory.mktemp("panel")), free_port(), **wanted)
     try:
-        yield Driven(panel.start())
+        yield PanelClient(panel.start())
     finally:
         panel.end()
         remove_members(panel)
@@ -80,7 +80,7 @@ def name():
 @pytest.mark.sampled
 @pytest.mark.parametrize("host", ["docker", "local"])
 @pytest.mark.parametrize("is_asked", [True, False], ids=["asked", "newest"])
-def test_members_of_it_serve(driven, program, name, host, is_asked):
+def test_members_of_a_future_patch_release_serve(driven, program, name, host, is_asked):
     version = program[1]
     (seen,) = [h for h in driven.get("/hosts/")["results"] if h["name"] == host]
     assert seen["versions"][0] == seen["default_version"] == version

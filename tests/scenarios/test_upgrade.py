@@ -2,35 +2,43 @@
 
 import pytest
 
-from tests.faults.outside.asking import becomes
-from tests.sampling import is_whole
-from tests.scenarios.browser import logged_in, opened
-from tests.scenarios.changing import ask, endpoints
+from tests.faults.outside.asking import await_state
+from tests.sampling import is_full_run
+from tests.scenarios.browser import logged_in, open_page
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.meeting import KINDS, version
 from tests.scenarios.panels import etcdctl
 from tests.up.panels import until
-from tests.writes import Writes
+from tests.writes import ContinuousWriter
 
 pytestmark = pytest.mark.siblings(one_in=2)
 
-WHOLE = ("3.4", "3.5", "3.6", "3.7", "3.6", "3.5")
-PARTS = (("3.4", "3.5", "3.6", "3.5"), ("3.6", "3.7", "3.6"))
+FULL_PATH = ("3.4", "3.5", "3.6", "3.7", "3.6", "3.5")
+PARTIAL_PATHS = (("3.4", "3.5", "3.6", "3.5"), ("3.6", "3.7", "3.6"))
 
 
 @pytest.mark.sampled(rows=())
-@pytest.mark.parametrize("way", [WHOLE] if is_whole() else PARTS, ids="-".join)
+@pytest.mark.parametrize(
+    "way", [FULL_PATH] if is_full_run() else PARTIAL_PATHS, ids="-".join
+)
 @pytest.mark.parametrize("host", KINDS)
-def test_up_from_line_to_line_and_down_again(met, host, way, name, record_property):
+def test_upgrade_and_downgrade_through_all_minor_versions(
+    met, host, way, name, record_property
+):
     driven, now = met.driven, version(way[0])
-    ask(driven, "POST", "/clusters/", met.body("static", host, name, version=now))
+    submit_and_wait(
+        driven, "POST", "/clusters/", met.body("static", host, name, version=now)
+    )
     with (
-        Writes(endpoints(driven, name)).going_on() as writes,
+        ContinuousWriter(endpoints(driven, name)).going_on() as writes,
         logged_in(driven) as browser,
     ):
         for line in way[1:]:
             then = version(line)
-            click(browser, driven, name, "downgrade" if then < now else "upgrade", then)
-            becomes(driven, name, "healthy")
+            change_version_in_browser(
+                browser, driven, name, "downgrade" if then < now else "upgrade", then
+            )
+            await_state(driven, name, "healthy")
             rows, now = driven.started(name), then
             assert {row["version"] for row in rows} == {then}
             listed = etcdctl(line, rows[0]["endpoint"])
@@ -42,21 +50,23 @@ def test_up_from_line_to_line_and_down_again(met, host, way, name, record_proper
     assert not writes.missing(endpoints(driven, name)[0])
 
 
-def click(browser, driven, name, act, then):
+def change_version_in_browser(browser, driven, name, act, then):
     """Name a release, look at the plan, and let the members have it."""
-    opened(browser, driven, f"/clusters/{name}/{act}/")
+    open_page(browser, driven, f"/clusters/{name}/{act}/")
     browser.fill("#id_version", then)
     browser.click(f"text={act.title()} to {then}")
     browser.wait_for_url("**/operations/*/")
     driven.succeeded(browser.url.split("/")[-2])
 
 
-def test_somebody_looks_at_the_first_member_before_the_others_follow(met, name):
+def test_upgrade_can_be_paused_after_the_first_member(met, name):
     """It stands still with members of two releases, also while the panel restarts."""
     driven, old, new = met.driven, version("3.6"), version("3.7")
-    ask(driven, "POST", "/clusters/", met.body("static", "local", name, version=old))
-    with Writes(endpoints(driven, name)).going_on() as writes:
-        becomes(driven, name, "healthy")
+    submit_and_wait(
+        driven, "POST", "/clusters/", met.body("static", "local", name, version=old)
+    )
+    with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
+        await_state(driven, name, "healthy")
         body = {"version": new}
         _, answer = driven.ask("POST", f"/clusters/{name}/upgrade/", body)
         path = f"/operations/{answer['operation']}/"

@@ -10,7 +10,7 @@ import pytest
 from tests import parts
 from tests.ports import free_ports
 from tests.samples import KEYS, LINES, sample
-from tests.scenarios.changing import ask
+from tests.scenarios.changing import submit_and_wait
 from tests.scenarios.meeting import KINDS
 from tests.scenarios.test_restoring import keys
 from tests.up.panels import until
@@ -30,19 +30,17 @@ def upload(driven, content, query=""):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_a_snapshot_from_elsewhere_is_tested_and_becomes_a_cluster(
-    met, line, host, name
-):
+def test_uploaded_snapshot_is_verified_and_restored(met, line, host, name):
     driven = met.driven
     row = upload(driven, sample(line))
     assert (row["keys"], row["agreement"]) == (KEYS, "uploaded")
 
-    ask(driven, "POST", f"/snapshots/{row['id']}/prove/")
+    submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/prove/")
     proof = driven.get(f"/snapshots/{row['id']}/")["manifest"]["proof"]
     assert proof["sound"], proof
 
     body = {"name": name, "hosts": [host]}
-    ask(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
+    submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
     assert keys(driven, name) == {b"key-0", b"key-3", b"key-4", b"key-5"}
     cluster = driven.get(f"/clusters/{name}/")
     assert cluster["version"].startswith(f"{line}."), cluster["version"]
@@ -79,16 +77,16 @@ def archived_data_directory(line, folder):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_a_data_directory_is_tested_and_becomes_a_cluster(
+def test_uploaded_data_directory_is_verified_and_restored(
     met, line, host, name, tmp_path
 ):
     driven = met.driven
     archive = archived_data_directory(line, tmp_path)
     row = upload(driven, archive, "?accept=member_database")
 
-    ask(driven, "POST", f"/snapshots/{row['id']}/prove/")
+    submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/prove/")
     assert driven.get(f"/snapshots/{row['id']}/")["manifest"]["proof"]["sound"]
 
     body = {"name": name, "hosts": [host], "size": 1}
-    ask(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
+    submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
     assert keys(driven, name) == {b"key-1", b"key-2"}

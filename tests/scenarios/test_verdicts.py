@@ -20,7 +20,7 @@ from tests.freezing import freeze
 from tests.ports import free_port
 from tests.scenarios.panels import (
     PASSWORD,
-    etcds_of,
+    find_member_processes,
     ports,
     unique,
 )
@@ -30,7 +30,7 @@ LINES = ("3.4", "3.5", "3.6", "3.7")
 MIB = 1024**2
 QUOTA = 16 * MIB
 # A look comes every 5 s.
-TOLD_SECONDS = 10.0
+REPORT_SECONDS = 10.0
 pytestmark = [pytest.mark.sampled(rows=()), pytest.mark.siblings]
 
 
@@ -79,7 +79,7 @@ def page(driven, name):
     return driven.get(f"/clusters/{name}/")
 
 
-def told(driven, name, holds, seconds=TOLD_SECONDS):
+def wait_for_health(driven, name, holds, seconds=REPORT_SECONDS):
     """The page of a cluster as soon as its verdict holds."""
 
     def look():
@@ -109,10 +109,10 @@ def fill(endpoint):
     host, _, port = endpoint.rpartition(":")
     request = etcdrpc.PutRequest(key=b"k", value=b"x" * MIB)
     with open_client(host, int(port), 60) as client:
-        assert "database space exceeded" in refusal_of(client.kvstub.Put, request)
+        assert "database space exceeded" in put_until_error(client.kvstub.Put, request)
 
 
-def refusal_of(put, request):
+def put_until_error(put, request):
     try:
         for _ in range(64):
             put(request)
@@ -122,13 +122,13 @@ def refusal_of(put, request):
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_full_database_is_told_everywhere_with_the_lines_that_mend_it(
-    watched, made, browser, line
-):
+def test_full_database_is_reported_with_working_commands(watched, made, browser, line):
     name = made(line, options={"quota_backend_bytes": QUOTA})
     endpoint = page(watched, name)["endpoints"][0]
     fill(endpoint)
-    verdict = told(watched, name, lambda v: v["code"] == "no_space")["verdict"]
+    verdict = wait_for_health(watched, name, lambda v: v["code"] == "no_space")[
+        "verdict"
+    ]
     assert verdict["state"] == "degraded"
     # What was on its way when the quota was reached is still written.
     full = r"No writes: the database is full \([\d.]+ of 16 MB\)\."
@@ -140,15 +140,15 @@ def test_a_full_database_is_told_everywhere_with_the_lines_that_mend_it(
     for command in verdict["commands"]:
         assert command in whole
         run(line, command)
-    told(watched, name, lambda v: v["state"] == "healthy")
+    wait_for_health(watched, name, lambda v: v["state"] == "healthy")
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_full_database_takes_writes_again_by_one_button(watched, made, browser, line):
+def test_free_space_makes_a_full_database_writable(watched, made, browser, line):
     name = made(line, 3, options={"quota_backend_bytes": QUOTA})
     endpoint = page(watched, name)["endpoints"][0]
     fill(endpoint)
-    told(watched, name, lambda v: v["code"] == "no_space")
+    wait_for_health(watched, name, lambda v: v["code"] == "no_space")
     button = f'href="/clusters/{name}/free-space/">Compact and defragment the database'
     assert button in browser(f"/clusters/{name}/")
     status, answer = watched.ask("POST", f"/clusters/{name}/free-space/", {})
@@ -156,13 +156,13 @@ def test_a_full_database_takes_writes_again_by_one_button(watched, made, browser
     watched.succeeded(answer["operation"])
     etcdctl(line, endpoint, "put", "k", "room")
     assert etcdctl(line, endpoint, "alarm", "list") == ""
-    told(watched, name, lambda v: v["state"] == "healthy")
+    wait_for_health(watched, name, lambda v: v["state"] == "healthy")
     sizes = [member["db_size"] for member in page(watched, name)["members"]]
     assert max(sizes) < QUOTA / 2
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_login_is_no_lost_quorum(watched, made, line):
+def test_authentication_is_not_reported_as_quorum_loss(watched, made, line):
     name = made(line)
     endpoint = page(watched, name)["endpoints"][0]
     for words in ("user add root:pass", "role add root", "user grant-role root root"):
@@ -177,7 +177,7 @@ def test_a_login_is_no_lost_quorum(watched, made, line):
         )
         assert with_role.returncode == 0 or b"already exists" in with_role.stderr
     etcdctl(line, endpoint, "auth", "enable")
-    found = told(watched, name, lambda v: v["code"] == "auth_on")
+    found = wait_for_health(watched, name, lambda v: v["code"] == "auth_on")
     assert (found["verdict"]["state"], found["serving"]) == ("healthy", 1)
     assert found["drift"] == []
     (member,) = found["members"]
@@ -188,29 +188,27 @@ def test_a_login_is_no_lost_quorum(watched, made, line):
     until(lambda: page(watched, name)["operations"][0]["kind"] == "repair")
     repair = page(watched, name)["operations"][0]
     watched.succeeded(repair["id"])
-    told(watched, name, lambda v: v["state"] == "healthy")
+    wait_for_health(watched, name, lambda v: v["state"] == "healthy")
 
 
 def process_of(driven, name, member):
     (found,) = (
         process
-        for process in etcds_of(driven.panel, name)
+        for process in find_member_processes(driven.panel, name)
         if f"--name={member}" in process.cmdline()
     )
     return found
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_strangers_etcd_at_a_dead_members_port_is_never_healthy(
-    watched, made, line, tmp_path
-):
+def test_foreign_etcd_at_a_member_port_is_never_healthy(watched, made, line, tmp_path):
     name = made(line, 3)
     watched.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
     first = page(watched, name)["members"][0]
     process_of(watched, name, "etcd1").kill()
-    with stranger(line, first["endpoint"], tmp_path):
+    with run_foreign_etcd(line, first["endpoint"], tmp_path):
         # The others may have to elect a leader first.
-        found = told(watched, name, is_degraded_by("stranger"), 30.0)
+        found = wait_for_health(watched, name, is_degraded_by("stranger"), 30.0)
         port = first["endpoint"].rpartition(":")[2]
         verdict = found["verdict"]
         assert verdict["what"] == f"Another etcd answers on port {port}."
@@ -225,7 +223,7 @@ def is_degraded_by(code):
     return lambda verdict: (verdict["state"], verdict["code"]) == ("degraded", code)
 
 
-def stranger(line, endpoint, folder):
+def run_foreign_etcd(line, endpoint, folder):
     """An etcd that has nothing to do with the panel, once it serves there."""
     peer = f"http://127.0.0.1:{free_port()}"
     command = [
@@ -238,12 +236,12 @@ def stranger(line, endpoint, folder):
         f"--initial-advertise-peer-urls={peer}",
         f"--initial-cluster=other={peer}",
     ]
-    return Ended(
+    return KillOnExit(
         subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     )
 
 
-class Ended:
+class KillOnExit:
     """A process that ends with its block."""
 
     def __init__(self, process):
@@ -258,36 +256,34 @@ class Ended:
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_frozen_member_is_the_one_that_does_not_answer(watched, made, line):
+def test_frozen_member_is_reported_as_unresponsive(watched, made, line):
     name = made(line, 3)
     follower = next(m for m in page(watched, name)["members"] if not m["is_leader"])
     process = process_of(watched, name, follower["name"])
     freeze(process.pid)
     try:
-        found = told(watched, name, lambda v: v["state"] == "degraded")
+        found = wait_for_health(watched, name, lambda v: v["state"] == "degraded")
         assert f"{follower['name']} (does not answer)" in found["verdict"]["why"]
         (silent,) = (m for m in found["members"] if m["status"] == "unreachable")
         assert (silent["name"], silent["cause"]) == (follower["name"], "frozen")
         assert "does not answer on any of its ports" in silent["why"]
     finally:
         process.resume()
-    told(watched, name, lambda v: v["state"] == "healthy")
+    wait_for_health(watched, name, lambda v: v["state"] == "healthy")
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_cluster_restored_by_hand_waits_until_its_new_id_is_accepted(
-    watched, made, line
-):
+def test_manually_restored_cluster_is_degraded_until_accepted(watched, made, line):
     name = made(line)
     before = page(watched, name)
-    hands_off(watched, name, on=True)
+    set_repair_paused(watched, name, on=True)
     process = process_of(watched, name, "etcd1")
     command = process.cmdline()
     process.kill()
     process.wait(60)
     restore(command)
-    hands_off(watched, name, on=False)
-    found = told(watched, name, lambda v: v["code"] == "other_id", 90.0)
+    set_repair_paused(watched, name, on=False)
+    found = wait_for_health(watched, name, lambda v: v["code"] == "other_id", 90.0)
     assert found["verdict"]["state"] == "degraded"
     assert found["found_id"] not in {"", before["cluster_id"]}
     assert found["found_id"] in found["drift"][0]
@@ -296,11 +292,11 @@ def test_a_cluster_restored_by_hand_waits_until_its_new_id_is_accepted(
     accepted = {"cluster_id": found["found_id"]}
     status, _ = watched.ask("POST", f"/clusters/{name}/accept-id/", accepted)
     assert status == 200
-    now = told(watched, name, lambda v: v["state"] == "healthy")
+    now = wait_for_health(watched, name, lambda v: v["state"] == "healthy")
     assert (now["cluster_id"], now["drift"]) == (found["found_id"], [])
 
 
-def hands_off(driven, name, *, on):
+def set_repair_paused(driven, name, *, on):
     status, answer = driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": on})
     assert status == 200, answer
 
@@ -317,5 +313,5 @@ def restore(command):
         for word in command
     ]
     quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-    with Ended(subprocess.Popen(token, **quiet)):
+    with KillOnExit(subprocess.Popen(token, **quiet)):
         until(lambda: probe(endpoint, 1).serves)

@@ -4,9 +4,9 @@ import pytest
 
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from tests.etcd.test_write_check import activate
-from tests.scenarios.changing import ask, endpoints
+from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.meeting import version
-from tests.scenarios.panels import etcds_of
+from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 
 pytestmark = pytest.mark.guarantee
@@ -20,7 +20,7 @@ def create(met, name, host="local", line="3.6", size=3):
     body = met.body(
         "static", host, name, size=size, version=version(line), options=options
     )
-    ask(met.driven, "POST", "/clusters/", body)
+    submit_and_wait(met.driven, "POST", "/clusters/", body)
     return endpoints(met.driven, name)[0]
 
 
@@ -62,7 +62,7 @@ def test_free_space_shrinks_every_member(met, name):
         "free-space" in blocked(met.driven, f"/clusters/{name}/clear-alarms/")["advice"]
     )
 
-    ask(met.driven, "POST", f"/clusters/{name}/free-space/", {})
+    submit_and_wait(met.driven, "POST", f"/clusters/{name}/free-space/", {})
     assert all(member["db_size"] < 4 * MIB for member in met.driven.started(name))
     assert accepts(endpoint)
 
@@ -82,7 +82,7 @@ def test_a_database_full_of_current_keys_needs_a_larger_quota(met, name):
     assert ended["code"] == "writes_blocked", ended
     assert "Nothing to reclaim" in ended["explanation"]
     quota = next_step(driven, name, "raise_quota")["quota"]
-    ask(driven, "PATCH", path, {"options": {"quota_backend_bytes": quota}})
+    submit_and_wait(driven, "PATCH", path, {"options": {"quota_backend_bytes": quota}})
     assert accepts(endpoint)
 
 
@@ -96,7 +96,7 @@ def test_a_corrupt_alarm_stays_until_its_member_is_replaced(met, name):
         in blocked(driven, f"{path}/clear-alarms/")["advice"]
     )
     assert next_step(driven, name, "replace")["member"] == "etcd2"
-    ask(
+    submit_and_wait(
         driven,
         "POST",
         f"{path}/members/etcd2/replace/",
@@ -110,11 +110,11 @@ def test_a_new_cluster_drops_the_alarms_of_its_snapshot(met, name):
     endpoint = create(met, name, size=1)
     for kind in ("NOSPACE", "CORRUPT"):
         activate(endpoint, kind, int(driven.members(name)[0]["id"], 16))
-    ask(driven, "POST", f"/clusters/{name}/snapshots/", {})
+    submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/", {})
     snapshot = driven.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
     driven.succeeded(driven.delete(name))
 
-    ask(
+    submit_and_wait(
         driven,
         "POST",
         f"/snapshots/{snapshot}/restore/",
@@ -130,7 +130,9 @@ def test_a_stop_right_after_a_failure_is_refused(met, name):
     members = driven.members(name)
     frozen, other = (m["name"] for m in members if not m["is_leader"])
     (process,) = [
-        p for p in etcds_of(driven.panel, name) if f"--name={frozen}" in p.cmdline()
+        p
+        for p in find_member_processes(driven.panel, name)
+        if f"--name={frozen}" in p.cmdline()
     ]
     process.suspend()
     try:

@@ -1,7 +1,7 @@
 """What must hold after every step."""
 
 from tests.sequences.etcd import WRITES, Connection, call
-from tests.sequences.failures import GuaranteeError, SequenceError, some
+from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
 from tests.sequences.world import World
 from tests.up.panels import until
 
@@ -56,7 +56,7 @@ def _check_watch(world: World) -> None:
 
     def describe() -> str:
         what = f"a watch at revision {watcher.revision} missed events without an error"
-        return str(GuaranteeError(2, f"{what}: {some(differing())}"))
+        return str(GuaranteeError(2, f"{what}: {summarize_keys(differing())}"))
 
     until(lambda: not differing(), tell=describe)
 

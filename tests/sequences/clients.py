@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from clusters.etcd.compat import etcdrpc, grpc
-from tests.sequences.etcd import WRITES, Connection, span
-from tests.sequences.ledger import Keys, Ledger, Write
+from tests.sequences.etcd import WRITES, Connection, prefix_range
+from tests.sequences.ledger import KeyModel, Keys, Write
 
 PAUSE = 0.1
 # After this long without an answer, a client goes on to the next member.
@@ -58,7 +58,7 @@ class Client:
 class Writer(Client):
     """Puts new keys, one at a time, and records each acknowledgement."""
 
-    def __init__(self, endpoints: Callable[[], list[str]], ledger: Ledger) -> None:
+    def __init__(self, endpoints: Callable[[], list[str]], ledger: KeyModel) -> None:
         super().__init__(endpoints)
         self.paused = threading.RLock()
         self._ledger = ledger
@@ -127,7 +127,9 @@ class Watcher(Client):
 
     def _watch(self, connection: Connection) -> None:
         start = self.revision + 1
-        create = etcdrpc.WatchCreateRequest(**span(WRITES), start_revision=start)
+        create = etcdrpc.WatchCreateRequest(
+            **prefix_range(WRITES), start_revision=start
+        )
         requests = iter([etcdrpc.WatchRequest(create_request=create)])
         stub = etcdrpc.WatchStub(connection.channel)
         for answer in stub.Watch(requests, **connection.options):

@@ -30,7 +30,7 @@ class Contents:
     has_authentication: bool
 
 
-def span(prefix: str) -> dict[str, bytes]:
+def prefix_range(prefix: str) -> dict[str, bytes]:
     """The range of a prefix that ends with a slash."""
     return {"key": prefix.encode(), "range_end": f"{prefix[:-1]}0".encode()}
 
@@ -62,7 +62,7 @@ class Connection:
         return self.kv.Put(request, **self.options).header
 
     def read(self, prefix: str = ALL) -> Contents:
-        request = etcdrpc.RangeRequest(**span(prefix), keys_only=True)
+        request = etcdrpc.RangeRequest(**prefix_range(prefix), keys_only=True)
         answer = self.kv.Range(request, **self.options)
         return Contents(
             {pair.key.decode(): pair.mod_revision for pair in answer.kvs},

@@ -14,6 +14,6 @@ class GuaranteeError(SequenceError):
         super().__init__(f"guarantee {guarantee}: {what}")
 
 
-def some(keys: Collection[str]) -> str:
+def summarize_keys(keys: Collection[str]) -> str:
     """The number of keys and their range, for a message."""
     return f"{len(keys)} ({min(keys)} to {max(keys)})"

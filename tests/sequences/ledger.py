@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from tests.sequences.failures import GuaranteeError, some
+from tests.sequences.failures import GuaranteeError, summarize_keys
 
 # The revision at which each key was written. No key is written twice.
 Keys = dict[str, int]
@@ -21,7 +21,7 @@ def missing(wanted: Keys, found: Keys) -> list[str]:
     return [key for key, revision in wanted.items() if found.get(key) != revision]
 
 
-class Ledger:
+class KeyModel:
     """The model of one cluster's keys. The writer's lock protects it."""
 
     def __init__(self) -> None:
@@ -57,9 +57,13 @@ class Ledger:
         """Compare a linearizable read with the model."""
         expected = self.expected()
         if lost := missing(expected, found):
-            raise GuaranteeError(1, f"{member} lacks acknowledged writes: {some(lost)}")
+            raise GuaranteeError(
+                1, f"{member} lacks acknowledged writes: {summarize_keys(lost)}"
+            )
         if extra := found.keys() - expected.keys() - self.unanswered:
-            raise GuaranteeError(1, f"{member} has keys that were gone: {some(extra)}")
+            raise GuaranteeError(
+                1, f"{member} has keys that were gone: {summarize_keys(extra)}"
+            )
         self._check_revisions(self.writes)
         self._advance(revision, at_least=self.highest)
         self.verified, self.writes = dict(found), []

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.scenarios.panels import Driven
+from tests.scenarios.panels import PanelClient
 from tests.sequences.failures import SequenceError
 from tests.up.panels import until
 
@@ -48,7 +48,7 @@ class Outcome:
         return f"{self.state} ({self.code}): {self.text}"
 
 
-class Rest(Driven):
+class Rest(PanelClient):
     """Sends requests and follows their operations to the end."""
 
     def manage(self, *arguments: str) -> str:

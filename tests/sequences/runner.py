@@ -44,7 +44,7 @@ def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
             check(world)
             for step in _steps(run, world):
                 done.append(step)
-                say(_take(world, step))
+                say(_run_step(world, step))
             check_at_end(world)
         except Exception as error:
             where = f"step {world.number} ({world.step})"
@@ -60,7 +60,7 @@ def _steps(run: Run, world: World) -> Iterator[Step]:
         yield choose(world, dice)
 
 
-def _take(world: World, step: Step) -> str:
+def _run_step(world: World, step: Step) -> str:
     """Run and check one step; returns its line of the log."""
     row, started = TABLE[step.name], time.monotonic()
     world.number, world.step = world.number + 1, step

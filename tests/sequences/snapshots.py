@@ -9,12 +9,12 @@ from typing import Any
 
 from tests.ports import free_ports
 from tests.sequences.etcd import Connection, Contents, call
-from tests.sequences.failures import GuaranteeError, some
+from tests.sequences.failures import GuaranteeError, summarize_keys
 from tests.sequences.ledger import Keys, missing
 from tests.sequences.rest import Rest
 
-KEPT = timedelta(days=7)
-CHECKED = KEPT - timedelta(hours=12)  # the run itself takes time
+RETENTION = timedelta(days=7)
+CHECKED_RETENTION = RETENTION - timedelta(hours=12)  # the run itself takes time
 
 
 @dataclass
@@ -34,15 +34,15 @@ class Snapshot:
 
     @property
     def is_protected(self) -> bool:
-        return self.is_manual or self.is_pinned or self.age < CHECKED
+        return self.is_manual or self.is_pinned or self.age < CHECKED_RETENTION
 
     def require(self, keys: Keys, guarantee: int) -> None:
         if lost := missing(keys, self.contents.keys):
-            what = f"the snapshot lacks acknowledged writes: {some(lost)}"
+            what = f"the snapshot lacks acknowledged writes: {summarize_keys(lost)}"
             raise GuaranteeError(guarantee, what)
 
 
-def line(version: str) -> tuple[int, ...]:
+def minor_version(version: str) -> tuple[int, ...]:
     return tuple(int(number) for number in version.split(".")[:2])
 
 
@@ -52,7 +52,9 @@ class Snapshots:
     def __init__(self, rest: Rest, folder: Path, releases: dict[str, Path]) -> None:
         self.by_step: dict[int, Snapshot] = {}
         self._rest, self._folder = rest, folder
-        self._tools = {line(version): path for version, path in releases.items()}
+        self._tools = {
+            minor_version(version): path for version, path in releases.items()
+        }
         self._seen: set[str] = set()
         self._newest: dict[str, Any] = {}  # by cluster
         self._before_drop: dict[str, timedelta] = {}  # the age of the drop, by ID
@@ -61,7 +63,9 @@ class Snapshots:
         for snapshot in self.by_step.values():
             snapshot.age += by
         ages = {pk: age + by for pk, age in self._before_drop.items()}
-        self._before_drop = {pk: age for pk, age in ages.items() if age < CHECKED}
+        self._before_drop = {
+            pk: age for pk, age in ages.items() if age < CHECKED_RETENTION
+        }
 
     def new_rows(self) -> list[Any]:
         """Those listed since the last check, except scheduled ones; newest first."""
@@ -71,7 +75,7 @@ class Snapshots:
 
     def read(self, row: Any) -> Contents:
         """Download one, restore it with etcdutl and read it: without the panel."""
-        tools = self._tools[line(row["etcd_version"])]
+        tools = self._tools[minor_version(row["etcd_version"])]
         client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
         with tempfile.TemporaryDirectory(dir=self._folder) as scratch:
             file = Path(scratch, "snapshot.db")
@@ -133,5 +137,5 @@ def retention_problem(snapshot: Snapshot, row: Any) -> str:
     if not (expires := row.get("expires_at")):
         return ""
     kept = datetime.fromisoformat(expires) - datetime.fromisoformat(row["taken_at"])
-    is_early = snapshot.is_manual or snapshot.is_pinned or kept < KEPT
+    is_early = snapshot.is_manual or snapshot.is_pinned or kept < RETENTION
     return f"expires after {kept}" if is_early else ""

@@ -20,14 +20,14 @@ from tests.sequences.world import World
 Condition = Callable[[World], object]
 Arguments = Callable[[World], Sequence[object]]
 
-INTERRUPTED = 0.2  # the share of the steps that can be
+INTERRUPT_RATE = 0.2  # the share of the steps that can be
 WORKER = ("kill-worker",)
 ROLLING = (*WORKER, "cancel", "pause")
 RESTORING = (*WORKER, "cancel", "reboot")
 
 
 @dataclass(frozen=True)
-class Row:
+class StepDefinition:
     """One kind of step. Whenever its `needs` are met, the panel must carry it out."""
 
     run: Callable[[World, str], None]
@@ -68,7 +68,7 @@ def snapshots(wanted: Callable[[World, Snapshot], bool]) -> Arguments:
 def changes_with_snapshot(world: World) -> list[str]:
     possible = {
         "delete": True,
-        "upgrade": members.release(world, +1),
+        "upgrade": members.adjacent_release(world, +1),
         "resize": redundant(world),
     }
     return [change for change in possible if possible[change]]
@@ -79,8 +79,8 @@ OWN = snapshots(lambda w, one: one.row["cluster"] == w.name)
 DELETABLE = snapshots(lambda w, one: not one.is_pinned and one is not w.undo)
 CLONEABLE = snapshots(lambda w, one: not one.was_full and not one.row["uploaded"])
 
-ROWS = (
-    Row(
+STEP_DEFINITIONS = (
+    StepDefinition(
         members.resize,
         "resize",
         HEALTHY,
@@ -88,74 +88,92 @@ ROWS = (
         4,
         ROLLING,
     ),
-    Row(members.add, "add", (*HEALTHY, lambda w: len(w.members) < 5), weight=1),
-    Row(members.remove, "remove", (*HEALTHY, lambda w: len(w.members) > 3), positions),
-    Row(members.replace, "replace", (*HEALTHY, redundant), positions, 2, WORKER),
-    Row(members.align, "align", (*HEALTHY, redundant), weight=1),
-    Row(members.lead, "lead", (all_up, redundant), positions),
-    Row(members.stop, "stop", (*HEALTHY, redundant), positions),
-    Row(members.restart, "restart", (all_up,), weight=1, interruptions=ROLLING),
-    Row(members.options, "configure", HEALTHY, lambda w: [100, 5000], 1, ROLLING),
-    Row(
+    StepDefinition(
+        members.add, "add", (*HEALTHY, lambda w: len(w.members) < 5), weight=1
+    ),
+    StepDefinition(
+        members.remove, "remove", (*HEALTHY, lambda w: len(w.members) > 3), positions
+    ),
+    StepDefinition(
+        members.replace, "replace", (*HEALTHY, redundant), positions, 2, WORKER
+    ),
+    StepDefinition(members.align, "align", (*HEALTHY, redundant), weight=1),
+    StepDefinition(members.lead, "lead", (all_up, redundant), positions),
+    StepDefinition(members.stop, "stop", (*HEALTHY, redundant), positions),
+    StepDefinition(
+        members.restart, "restart", (all_up,), weight=1, interruptions=ROLLING
+    ),
+    StepDefinition(
+        members.options, "configure", HEALTHY, lambda w: [100, 5000], 1, ROLLING
+    ),
+    StepDefinition(
         members.upgrade,
         "upgrade",
-        (*HEALTHY, lambda w: members.release(w, +1)),
+        (*HEALTHY, lambda w: members.adjacent_release(w, +1)),
         interruptions=ROLLING,
     ),
-    Row(
+    StepDefinition(
         members.downgrade,
         "downgrade",
-        (*HEALTHY, lambda w: members.release(w, -1)),
+        (*HEALTHY, lambda w: members.adjacent_release(w, -1)),
         interruptions=WORKER,
     ),
-    Row(faults.kill, "repair", (all_up,), positions),
-    Row(faults.reboot, "repair", (all_up,), weight=1),
-    Row(faults.freeze, "", (*HEALTHY, redundant), positions),
-    Row(faults.lose, "", (*HEALTHY, redundant), positions),
-    Row(faults.heal, "start replace", (lambda w: w.down,), weight=12),
-    Row(space.fill, "", HEALTHY, weight=3),
-    Row(space.delete_keys, "", (has_space,)),
-    Row(space.compact, "compact", (all_up,)),
-    Row(space.defragment, "defragment", (all_up,)),
-    Row(space.free_space, "free_space", (all_up,), weight=4, promises_writes=True),
-    Row(space.clear_alarms, "clear_alarms", (all_up,), promises_writes=True),
-    Row(
+    StepDefinition(faults.kill, "repair", (all_up,), positions),
+    StepDefinition(faults.reboot, "repair", (all_up,), weight=1),
+    StepDefinition(faults.freeze, "", (*HEALTHY, redundant), positions),
+    StepDefinition(faults.lose, "", (*HEALTHY, redundant), positions),
+    StepDefinition(faults.heal, "start replace", (lambda w: w.down,), weight=12),
+    StepDefinition(space.fill, "", HEALTHY, weight=3),
+    StepDefinition(space.delete_keys, "", (has_space,)),
+    StepDefinition(space.compact, "compact", (all_up,)),
+    StepDefinition(space.defragment, "defragment", (all_up,)),
+    StepDefinition(
+        space.free_space, "free_space", (all_up,), weight=4, promises_writes=True
+    ),
+    StepDefinition(space.clear_alarms, "clear_alarms", (all_up,), promises_writes=True),
+    StepDefinition(
         space.quota,
         "configure",
         (all_up,),
         lambda w: ["raise" if w.quota == w.first_quota else "reset"],
         promises_writes=True,
     ),
-    Row(
+    StepDefinition(
         authentication.auth,
         "",
         HEALTHY,
         lambda w: ["off" if w.has_authentication else "on"],
         3,
     ),
-    Row(
+    StepDefinition(
         authentication.failing_snapshot,
         "delete upgrade resize",
         (*HEALTHY, lambda w: w.has_authentication),
         changes_with_snapshot,
         3,
     ),
-    Row(backups.snapshot, "snapshot", weight=7, interruptions=(*WORKER, "cancel")),
-    Row(backups.prove, "prove", arguments=OWN),
-    Row(backups.pin, arguments=DELETABLE, weight=1),
-    Row(backups.delete_snapshot, arguments=DELETABLE),
-    Row(backups.upload, arguments=OWN, weight=1),
-    Row(backups.add_destination, needs=(lambda w: not w.has_destination,), weight=1),
-    Row(backups.age, "snapshot prove", arguments=lambda w: [2, 24, 144]),
-    Row(restores.restore, "restore", (), OWN, 7, RESTORING, promises_writes=True),
-    Row(
+    StepDefinition(
+        backups.snapshot, "snapshot", weight=7, interruptions=(*WORKER, "cancel")
+    ),
+    StepDefinition(backups.prove, "prove", arguments=OWN),
+    StepDefinition(backups.pin, arguments=DELETABLE, weight=1),
+    StepDefinition(backups.delete_snapshot, arguments=DELETABLE),
+    StepDefinition(backups.upload, arguments=OWN, weight=1),
+    StepDefinition(
+        backups.add_destination, needs=(lambda w: not w.has_destination,), weight=1
+    ),
+    StepDefinition(backups.age, "snapshot prove", arguments=lambda w: [2, 24, 144]),
+    StepDefinition(
+        restores.restore, "restore", (), OWN, 7, RESTORING, promises_writes=True
+    ),
+    StepDefinition(
         restores.restore_keeping_revision,
         "restore",
         arguments=OWN,
         weight=1,
         promises_writes=True,
     ),
-    Row(
+    StepDefinition(
         restores.undo,
         "restore",
         (lambda w: w.undo and w.undo.is_protected,),
@@ -163,9 +181,11 @@ ROWS = (
         interruptions=RESTORING,
         promises_writes=True,
     ),
-    Row(restores.clone, "create delete", arguments=CLONEABLE, weight=1),
-    Row(restores.delete, "delete create", (has_space,), interruptions=WORKER),
-    Row(
+    StepDefinition(restores.clone, "create delete", arguments=CLONEABLE, weight=1),
+    StepDefinition(
+        restores.delete, "delete create", (has_space,), interruptions=WORKER
+    ),
+    StepDefinition(
         recoveries.recover,
         "recover",
         (all_up, redundant),
@@ -173,15 +193,17 @@ ROWS = (
         interruptions=WORKER,
         promises_writes=True,
     ),
-    Row(recoveries.recover_lagging, "recover", (*HEALTHY, redundant), weight=1),
-    Row(
+    StepDefinition(
+        recoveries.recover_lagging, "recover", (*HEALTHY, redundant), weight=1
+    ),
+    StepDefinition(
         recoveries.recover_returning,
         "recover",
         (*HEALTHY, redundant),
         lambda w: ["early", "late"],
         weight=1,
     ),
-    Row(
+    StepDefinition(
         recoveries.recover_from_snapshot,
         "recover",
         (all_up, recoveries.newest_snapshot),
@@ -189,7 +211,7 @@ ROWS = (
         promises_writes=True,
     ),
 )
-TABLE = {row.run.__name__.replace("_", "-"): row for row in ROWS}
+TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}
 
 
 def choose(world: World, dice: random.Random) -> Step:
@@ -198,7 +220,7 @@ def choose(world: World, dice: random.Random) -> Step:
     names = [name for name in choices if choices[name]]
     (name,) = dice.choices(names, [TABLE[name].weight for name in names])
     argument, interruptions = dice.choice(choices[name]), TABLE[name].interruptions
-    if interruptions and all_up(world) and dice.random() < INTERRUPTED:
+    if interruptions and all_up(world) and dice.random() < INTERRUPT_RATE:
         return Step(name, argument, dice.choice(interruptions), dice.randrange(90))
     return Step(name, argument)
 

@@ -7,7 +7,7 @@ import pytest
 from clusters.models.operation import OperationKind
 from etcdpanel.home import ROOT
 from tests.sequences.failures import GuaranteeError
-from tests.sequences.ledger import Ledger, Write
+from tests.sequences.ledger import KeyModel, Write
 from tests.sequences.runner import Run
 from tests.sequences.snapshots import Snapshot, retention_problem
 from tests.sequences.table import TABLE, parse
@@ -18,7 +18,7 @@ ROW = {"is_here": True, "sha256": "a", "taken_at": "2026-01-01T00:00:00Z"}
 
 @pytest.fixture
 def ledger():
-    made = Ledger()
+    made = KeyModel()
     made.acknowledge(Write("a", 2, OLD))
     made.acknowledge(Write("b", 3, OLD))
     return made
@@ -65,7 +65,7 @@ def test_the_revision_goes_down_only_on_request(ledger):
         (False, ROW | {"expires_at": "2026-01-07T23:00:00Z"}, False),
     ],
 )
-def test_a_snapshot_that_goes_too_early_is_reported(is_manual, row, is_kept):
+def test_snapshot_expiring_too_early_is_reported(is_manual, row, is_kept):
     snapshot = Snapshot(ROW, None, is_manual, was_full=False)
     assert (retention_problem(snapshot, row) == "") == is_kept
 
@@ -77,7 +77,7 @@ def test_the_replay_line_carries_the_sequence():
 
 
 @pytest.mark.parametrize("word", ["nothing", "fill+cancel@5", "undo+cancel", "undo:"])
-def test_a_malformed_step_is_refused(word):
+def test_malformed_step_is_rejected(word):
     with pytest.raises(ValueError, match=r"unknown step|no interruption|is not NAME"):
         parse(word)
 

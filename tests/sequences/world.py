@@ -13,7 +13,7 @@ from tests.sequences.etcd import BULK, WRITES, Connection, Contents, call
 from tests.sequences.failures import GuaranteeError
 from tests.sequences.hosts import Processes
 from tests.sequences.interruptions import Interrupter
-from tests.sequences.ledger import Keys, Ledger
+from tests.sequences.ledger import KeyModel, Keys
 from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
 from tests.sequences.snapshots import Snapshot, Snapshots
@@ -43,7 +43,7 @@ class World:
         self.source = ""  # the ID of the snapshot that was last restored
         self.undo: Snapshot | None = None
         self.deferred: list[GuaranteeError] = []  # reported when the sequence ends
-        self.ledger = Ledger()
+        self.ledger = KeyModel()
         self.writer = Writer(self.endpoints, self.ledger)
         self.watcher = Watcher(self.endpoints)
         self.snapshots = Snapshots(rest, folder, host.releases)

@@ -17,36 +17,36 @@ from tests.manifests import manifest
 from tests.samples import LINES, database, sample
 
 MIB = 1024**2
-ROOM = 64 * MIB
+CAPACITY = 64 * MIB
 
 
-def send(root, pieces, room=ROOM):
+def send(root, pieces, room=CAPACITY):
     with UploadStaging(root).receive(room) as arrival:
         for piece in pieces:
             arrival.write(piece)
         arrival.finish()
 
 
-def refusal(root, *pieces, room=ROOM):
+def upload_error(root, *pieces, room=CAPACITY):
     """The code and the sentence; and nothing stays behind."""
     with pytest.raises(SpecError) as refused:
         send(root, pieces, room)
-    assert left(root) == set()
+    assert leftover_files(root) == set()
     (problem,) = refused.value.problems
     assert problem.field == "file"
     return problem.code, str(problem.text)
 
 
-def left(root):
+def leftover_files(root):
     return {path.name for path in root.rglob("*") if path.is_file()} - {"alone"}
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_snapshot_of_each_line_is_taken_in(tmp_path, line):
+def test_snapshot_of_each_version_is_accepted(tmp_path, line):
     whole = sample(line)
     folder = SnapshotFolder(tmp_path)
     taken = manifest(cluster_uuid="new", size=len(whole))
-    with folder.uploads.receive(ROOM) as arrival:
+    with folder.uploads.receive(CAPACITY) as arrival:
         for at in range(0, len(whole), 1000):
             arrival.write(whole[at : at + 1000])
         arrival.finish()
@@ -67,46 +67,46 @@ def test_a_snapshot_of_each_line_is_taken_in(tmp_path, line):
         ("no_snapshot", bytes(4096)),
     ],
 )
-def test_what_is_none_is_called_by_its_name(tmp_path, code, content):
-    assert refusal(tmp_path, content)[0] == code
+def test_wrong_file_types_are_identified(tmp_path, code, content):
+    assert upload_error(tmp_path, content)[0] == code
 
 
-def test_no_more_than_the_first_piece_of_zeros_is_taken(tmp_path):
+def test_invalid_upload_is_rejected_at_the_first_chunk(tmp_path):
     pieces = iter([bytes(MIB)] * 10_000)
-    assert refusal(tmp_path, *[next(pieces)])[0] == "no_snapshot"
+    assert upload_error(tmp_path, *[next(pieces)])[0] == "no_snapshot"
     with pytest.raises(SpecError):
         send(tmp_path, pieces)
     assert sum(1 for _ in pieces) == 9_998
 
 
-def test_a_file_that_is_cut_short_says_how_much_is_missing(tmp_path):
-    code, text = refusal(tmp_path, sample()[:-1000])
+def test_truncated_file_reports_its_size(tmp_path):
+    code, text = upload_error(tmp_path, sample()[:-1000])
     assert code == "snapshot_cut"
     assert "19,512 of 20,512 bytes" in text
-    assert refusal(tmp_path, sample()[:-1])[0] == "snapshot_cut"
+    assert upload_error(tmp_path, sample()[:-1])[0] == "snapshot_cut"
 
 
 def test_an_altered_file_is_refused(tmp_path):
     content = bytearray(sample())
     content[-1000] ^= 1
-    assert refusal(tmp_path, bytes(content))[0] == "snapshot_altered"
+    assert upload_error(tmp_path, bytes(content))[0] == "snapshot_altered"
 
 
-def test_the_database_of_a_member_is_told_from_a_snapshot(tmp_path):
-    code, text = refusal(tmp_path, database())
+def test_member_database_is_distinguished_from_a_snapshot(tmp_path):
+    code, text = upload_error(tmp_path, database())
     assert code == "member_database"
     assert "etcdctl snapshot save" in text
 
 
-def test_a_file_without_room_is_refused(tmp_path, monkeypatch):
+def test_upload_over_the_size_cap_is_rejected(tmp_path, monkeypatch):
     monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
     pieces = [sample(), *[bytes(MIB)] * 8]
-    code, text = refusal(tmp_path, *pieces, room=4 * MIB)
+    code, text = upload_error(tmp_path, *pieces, room=4 * MIB)
     assert code == "snapshots_full"
     assert "leave 4 MB" in text
 
 
-def test_two_at_a_time_share_the_room(tmp_path, monkeypatch):
+def test_concurrent_uploads_share_the_size_cap(tmp_path, monkeypatch):
     monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
     with UploadStaging(tmp_path).receive(4 * MIB) as other:
         other.write(sample() + bytes(3 * MIB))
@@ -115,9 +115,7 @@ def test_two_at_a_time_share_the_room(tmp_path, monkeypatch):
         assert refused.value.code == "snapshots_full"
 
 
-def test_what_the_disk_has_no_room_for_is_refused_before_it_comes(
-    tmp_path, monkeypatch
-):
+def test_upload_too_large_for_the_disk_is_rejected_up_front(tmp_path, monkeypatch):
     free = os.statvfs(tmp_path)
     there = free.f_bavail * free.f_frsize
     with (
@@ -140,13 +138,13 @@ with UploadStaging(Path(sys.argv[1])).receive(1 << 30) as arrival:
 """
 
 
-def test_what_a_killed_process_has_left_goes_and_what_one_writes_stays(tmp_path):
+def test_cleanup_removes_abandoned_uploads_but_not_active_ones(tmp_path):
     asked = [sys.executable, "-c", KILLED, str(tmp_path)]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
     with subprocess.Popen(asked, **pipes) as process:
         assert process.stdout.readline() == b"writes\n"
         SnapshotFolder(tmp_path).uploads.clean_up()
-        assert "data" in left(tmp_path)
+        assert "data" in leftover_files(tmp_path)
         process.send_signal(signal.SIGKILL)
     SnapshotFolder(tmp_path).uploads.clean_up()
-    assert left(tmp_path) == set()
+    assert leftover_files(tmp_path) == set()

@@ -16,7 +16,7 @@ ERROR = b"<?xml version='1.0'?><Error><Code>%s</Code><Message>x</Message></Error
 
 
 @contextmanager
-def speaking(answer):
+def fake_s3(answer):
     """`answer` gets the method and the path, and gives a status and a body."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -59,9 +59,9 @@ def speaking(answer):
         (500, b"<html>proxy</html>", "place_failed", "500"),
     ],
 )
-def test_an_error_is_told_in_a_sentence(status, body, code, words):
+def test_s3_errors_get_a_code_and_message(status, body, code, words):
     with (
-        speaking(lambda *_: (status, body)) as url,
+        fake_s3(lambda *_: (status, body)) as url,
         pytest.raises(BackendError, match=words) as refused,
     ):
         places.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
@@ -70,7 +70,7 @@ def test_an_error_is_told_in_a_sentence(status, body, code, words):
     assert refused.value.code == code
 
 
-def test_an_upload_that_ends_in_an_error_with_status_200_is_none(monkeypatch):
+def test_upload_fails_on_an_error_with_status_200(monkeypatch):
     """As S3 does it when the last step fails after it began to answer."""
     monkeypatch.setattr(place_stores, "UPLOAD_RETRIES", 0)
 
@@ -82,13 +82,13 @@ def test_an_upload_that_ends_in_an_error_with_status_200_is_none(monkeypatch):
             )
         return 200, ERROR % b"InternalError" if method == "POST" else b""
 
-    with speaking(answer) as url:
+    with fake_s3(answer) as url:
         place = places.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(BackendError):
             place.save(manifest(), [b"x" * (17 << 20)])
 
 
-def test_a_server_that_falls_silent_is_given_up(monkeypatch):
+def test_unresponsive_server_times_out(monkeypatch):
     monkeypatch.setattr(place_stores, "READ_TIMEOUT", timedelta(seconds=0.2))
     over = threading.Event()
 
@@ -96,7 +96,7 @@ def test_a_server_that_falls_silent_is_given_up(monkeypatch):
         over.wait(30)
         return 200, b""
 
-    with speaking(answer) as url:
+    with fake_s3(answer) as url:
         place = places.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(Unavailable):
             place.initialize("", is_known=False)
@@ -110,7 +110,7 @@ def test_nothing_is_written_to_a_server_that_cannot_list():
         methods.add(method)
         return (200 if "list-type" in path else 404), b""
 
-    with speaking(answer) as url, pytest.raises(BackendError) as refused:
+    with fake_s3(answer) as url, pytest.raises(BackendError) as refused:
         places.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
             "", is_known=False
         )

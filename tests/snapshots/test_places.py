@@ -44,24 +44,26 @@ def where(request, tmp_path):
     return bucket_at(url, tmp_path.name), KEY
 
 
-def opened(where, passphrase="", *, is_known=False):
+def open_destination(where, passphrase="", *, is_known=False):
     place = SnapshotDestination(*where)
     place.initialize(passphrase, is_known=is_known)
     return place
 
 
-def refusal(where, passphrase="", **how):
+def open_error_code(where, passphrase="", **how):
     with pytest.raises(BackendError) as refused:
-        opened(where, passphrase, **how)
+        open_destination(where, passphrase, **how)
     return refused.value.code
 
 
 @pytest.mark.sampled
 @pytest.mark.parametrize("passphrase", ["", PASSPHRASE])
-def test_what_was_copied_comes_back_on_another_panel(where, passphrase):
-    opened(where, passphrase).save(TAKEN, PIECES)
+def test_copy_can_be_read_by_another_panel(where, passphrase):
+    open_destination(where, passphrase).save(TAKEN, PIECES)
 
-    place = opened(where, passphrase)  # with nothing but address, key and passphrase
+    place = open_destination(
+        where, passphrase
+    )  # with nothing but address, key and passphrase
     assert place.keys() == {TAKEN.key}
     assert place.manifest(TAKEN.key) == TAKEN
     assert b"".join(place.read_chunks(TAKEN.key)) == b"".join(PIECES)
@@ -71,19 +73,19 @@ def test_what_was_copied_comes_back_on_another_panel(where, passphrase):
     assert place.keys() == frozenset()
 
 
-def test_only_the_passphrase_opens_them(where):
-    opened(where, PASSPHRASE).save(TAKEN, PIECES)
-    assert refusal(where) == "passphrase_missing"
-    assert refusal(where, "wrong horse") == "passphrase_wrong"
+def test_encrypted_destination_requires_the_passphrase(where):
+    open_destination(where, PASSPHRASE).save(TAKEN, PIECES)
+    assert open_error_code(where) == "passphrase_missing"
+    assert open_error_code(where, "wrong horse") == "passphrase_wrong"
 
 
-def test_open_copies_are_not_taken_for_encrypted_ones(where):
-    opened(where)
-    assert refusal(where, PASSPHRASE) == "place_open"
+def test_passphrase_for_an_unencrypted_destination_is_rejected(where):
+    open_destination(where)
+    assert open_error_code(where, PASSPHRASE) == "place_open"
 
 
 def test_a_copy_that_fails_leaves_nothing(where):
-    place = opened(where)
+    place = open_destination(where)
 
     def pieces():
         yield b"x" * (17 << 20)  # more than one part of an upload
@@ -94,8 +96,10 @@ def test_a_copy_that_fails_leaves_nothing(where):
     assert place.keys() == frozenset()
 
 
-def test_what_a_killed_panel_has_left_goes_after_a_day(tmp_path):
-    place = opened((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
+def test_abandoned_partial_file_is_removed_after_a_day(tmp_path):
+    place = open_destination(
+        (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
+    )
     place.save(TAKEN, PIECES)
     kept, left = tmp_path / f"{TAKEN.key}.db", tmp_path / f"{TAKEN.key}9.db"
     for age, are_there in ((0, True), (2 * 86400, False)):
@@ -106,8 +110,8 @@ def test_what_a_killed_panel_has_left_goes_after_a_day(tmp_path):
         assert (kept.exists(), left.exists()) == (True, are_there)
 
 
-def test_a_folder_whose_disk_is_not_mounted_is_not_begun_anew(tmp_path):
-    assert refusal(
+def test_unmounted_folder_is_not_reinitialized(tmp_path):
+    assert open_error_code(
         (DestinationAddress(address=str(tmp_path)), DestinationSecrets()), is_known=True
     ) == ("place_empty")
     assert list(tmp_path.iterdir()) == []
@@ -115,57 +119,59 @@ def test_a_folder_whose_disk_is_not_mounted_is_not_begun_anew(tmp_path):
 
 def test_a_folder_that_is_not_there(tmp_path):
     gone = DestinationAddress(address=str(tmp_path / "gone"))
-    assert refusal((gone, DestinationSecrets())) == "folder_missing"
+    assert open_error_code((gone, DestinationSecrets())) == "folder_missing"
 
 
-def test_files_are_opened_without_the_panel(tmp_path):
+def test_files_can_be_decrypted_without_the_panel(tmp_path):
     """By the two commands that the documentation names, where `age` is installed."""
     age = shutil.which("age")
     where = (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
-    opened(where, PASSPHRASE).save(TAKEN, PIECES)
+    open_destination(where, PASSPHRASE).save(TAKEN, PIECES)
     sealed = (tmp_path / f"{TAKEN.key}.db.age").read_bytes()
     assert sealed.startswith(b"age-encryption.org/v1\n")
     locked = (tmp_path / "etcdpanel-key.age").read_bytes()
     assert locked.startswith(b"age-encryption.org/v1\n-> scrypt ")
     if age:  # the passphrase is asked on a terminal: the key stands for it
         key = tmp_path / "key.txt"
-        key.write_text(opened(where, PASSPHRASE)._identity)
+        key.write_text(open_destination(where, PASSPHRASE)._identity)
         command = [age, "-d", "-i", str(key), str(tmp_path / f"{TAKEN.key}.db.age")]
         assert subprocess.check_output(command) == b"".join(PIECES)
 
 
-def test_what_the_panel_did_not_write_is_left_alone(tmp_path):
+def test_unknown_destination_format_is_rejected(tmp_path):
     (tmp_path / "etcdpanel.json").write_text(json.dumps({"format": 2}))
     assert (
-        refusal((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
+        open_error_code(
+            (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
+        )
         == "place_unknown"
     )
 
 
 @pytest.mark.parametrize("wrong", ["access_key", "secret_key"])
-def test_a_key_that_ended_is_told(server, wrong):
+def test_revoked_key_is_reported(server, wrong):
     where = bucket_at(server, "any"), replace(KEY, **{wrong: "ended"})
-    assert refusal(where) == "place_refused"
+    assert open_error_code(where) == "place_refused"
 
 
-def test_variables_of_the_environment_do_not_count(server, monkeypatch):
+def test_aws_environment_variables_are_ignored(server, monkeypatch):
     """They belong to other programs, and would send copies elsewhere."""
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
     monkeypatch.setenv("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:1")
     monkeypatch.setenv("AWS_SESSION_TOKEN", "another")
     monkeypatch.setenv("AWS_SKIP_SIGNATURE", "true")
-    opened((bucket_at(server, "environment"), KEY)).save(TAKEN, PIECES)
+    open_destination((bucket_at(server, "environment"), KEY)).save(TAKEN, PIECES)
 
 
 def test_a_server_that_is_not_there():
     where = bucket_at("http://127.0.0.1:1", "any"), KEY
     with pytest.raises(Unavailable, match="Connection refused"):
-        opened(where)
+        open_destination(where)
 
 
-def test_a_server_with_a_certificate_of_somebody_else(server):
+def test_tls_failure_is_reported(server):
     where = bucket_at(server.replace("http:", "https:"), "any"), KEY
-    assert refusal(where) == "place_silent"
+    assert open_error_code(where) == "place_silent"
 
 
 def test_parts_are_small_and_may_take_longer_than_a_read(server, monkeypatch):
@@ -178,7 +184,7 @@ def test_parts_are_small_and_may_take_longer_than_a_read(server, monkeypatch):
             threading.Event().wait(3.5)
 
     with s3_proxy(server, slow_line) as url:
-        place = opened((bucket_at(url, "slow"), KEY))
+        place = open_destination((bucket_at(url, "slow"), KEY))
         place.save(TAKEN, [b"x" * (1 << 20)] * 6)
         assert place.keys() == {TAKEN.key}
     assert sorted(sizes) == [1 << 20, 5 << 20]
@@ -191,8 +197,8 @@ def test_a_server_without_conditional_writes(server, status):
 
     with s3_proxy(server, refuse) as url:
         where = bucket_at(url, f"unconditional-{status}"), KEY
-        opened(where).save(TAKEN, PIECES)
-        assert opened(where, is_known=True).keys() == {TAKEN.key}
+        open_destination(where).save(TAKEN, PIECES)
+        assert open_destination(where, is_known=True).keys() == {TAKEN.key}
 
 
 def test_a_disk_without_hard_links_keeps_its_key(tmp_path, monkeypatch):
@@ -205,9 +211,9 @@ def test_a_disk_without_hard_links_keeps_its_key(tmp_path, monkeypatch):
 
     monkeypatch.setattr(obstore, "put", without_links)
     where = DestinationAddress(address=str(tmp_path)), DestinationSecrets()
-    opened(where, PASSPHRASE).save(TAKEN, PIECES)
+    open_destination(where, PASSPHRASE).save(TAKEN, PIECES)
     (tmp_path / "etcdpanel.json").unlink()
-    assert opened(where, PASSPHRASE).manifest(TAKEN.key) == TAKEN
+    assert open_destination(where, PASSPHRASE).manifest(TAKEN.key) == TAKEN
 
 
 def test_only_a_clusters_folder_must_be_readable(tmp_path, monkeypatch):
@@ -221,7 +227,9 @@ def test_only_a_clusters_folder_must_be_readable(tmp_path, monkeypatch):
     (tmp_path / "lost+found").mkdir()
     monkeypatch.setattr(Path, "iterdir", as_a_user)
     taken = replace(TAKEN, cluster_uuid="5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
-    place = opened((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
+    place = open_destination(
+        (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
+    )
     place.save(taken, PIECES)
     assert place.keys() == {taken.key}
     closed.add(tmp_path / taken.cluster_uuid)
@@ -230,7 +238,9 @@ def test_only_a_clusters_folder_must_be_readable(tmp_path, monkeypatch):
 
 
 def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
-    place = opened((DestinationAddress(address=str(tmp_path)), DestinationSecrets()))
+    place = open_destination(
+        (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
+    )
     files = [tmp_path / f"{TAKEN.key}.db#1", tmp_path / "photos/library.db"]
     for file in files:
         file.parent.mkdir()
@@ -240,17 +250,17 @@ def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
     assert [file.exists() for file in files] == [False, True]
 
 
-def test_an_encrypted_place_that_was_emptied_does_not_go_on_unencrypted(tmp_path):
+def test_emptied_encrypted_destination_never_becomes_plain(tmp_path):
     address = DestinationAddress(address=str(tmp_path))
     known = address, DestinationSecrets(identity=new_identity())
-    assert refusal(known) == "place_empty"
-    opened((address, DestinationSecrets()))
-    assert refusal(known) == "place_open"
+    assert open_error_code(known) == "place_empty"
+    open_destination((address, DestinationSecrets()))
+    assert open_error_code(known) == "place_open"
 
 
 def test_a_key_from_a_much_faster_machine_is_not_called_a_wrong_passphrase(tmp_path):
     where = DestinationAddress(address=str(tmp_path)), DestinationSecrets()
-    opened(where, PASSPHRASE)
+    open_destination(where, PASSPHRASE)
     key = tmp_path / "etcdpanel-key.age"
     key.write_bytes(re.sub(rb"(scrypt \S+) \d+", rb"\1 40", key.read_bytes()))
-    assert refusal(where, PASSPHRASE) == "key_too_costly"
+    assert open_error_code(where, PASSPHRASE) == "key_too_costly"

@@ -29,19 +29,19 @@ def read(file, content):
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_a_snapshot_of_each_line_is_read(line, file):
+def test_snapshot_of_each_version_is_read(line, file):
     found = read(file, sample(line))
     assert (found.keys, found.revision) == (KEYS, REVISION)
     assert (found.compact_revision, found.version) == (COMPACTED, f"{line}.0")
     assert (found.members, found.authentication) == (("etcd1",), False)
 
 
-def test_a_login_that_is_on_is_seen(file):
+def test_enabled_authentication_is_detected(file):
     assert read(file, sample("3.6-login")).authentication
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_etcds_own_tool_says_the_same(line, file):
+def test_keys_and_revision_match_etcdutl(line, file):
     found = read(file, sample(line))
     tool = parts.etcd_dir("3.7") / "etcdutl"
     asked = [tool, "snapshot", "status", file, "-w", "json"]
@@ -49,7 +49,7 @@ def test_etcds_own_tool_says_the_same(line, file):
     assert (told["totalKey"], told["revision"]) == (found.keys, found.revision)
 
 
-def test_keys_that_need_more_than_one_reading_are_all_counted(file, monkeypatch):
+def test_keys_are_counted_across_several_passes(file, monkeypatch):
     monkeypatch.setattr(live_keys, "MAX_SLOTS", 4)
     assert read(file, sample()).keys == KEYS
 
@@ -70,7 +70,7 @@ entries = some.tuples(
     ),
     some.integers(1, len(database())),
 )
-def test_whatever_is_damaged_is_refused_or_read(file, heads, entries, bytes_, size):
+def test_corrupt_file_is_rejected_or_read(file, heads, entries, bytes_, size):
     """In no case does it go round in circles, or ask for memory without end."""
     content = bytearray(database())
     for page, kind, count, more in heads:

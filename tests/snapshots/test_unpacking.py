@@ -16,7 +16,7 @@ from clusters.core.errors import SpecError
 from clusters.snapshots import arriving, unpacking
 from clusters.snapshots.arriving import UploadStaging
 from tests.samples import database, sample, tar_of, zip_of
-from tests.snapshots.test_arriving import MIB, ROOM, refusal
+from tests.snapshots.test_arriving import CAPACITY, MIB, upload_error
 
 FORMATS = {
     "gzip": gzip.compress,
@@ -31,7 +31,7 @@ NOT_DEFLATE = zip_of({"a": sample()}, zipfile.ZIP_LZMA)
 
 
 def stored(root, content, accept=()):
-    with UploadStaging(root).receive(ROOM) as arrival:
+    with UploadStaging(root).receive(CAPACITY) as arrival:
         arrival.write(content)
         arrival.finish(accept)
         assert list(arrival.path.parent.iterdir()) == [arrival.path]
@@ -52,7 +52,7 @@ def test_each_format_is_unpacked_alone_and_inside_each_other(tmp_path, inner):
 @pytest.mark.parametrize("name", FORMATS)
 def test_a_truncated_archive_is_refused(tmp_path, name):
     packed = FORMATS[name](sample())
-    assert refusal(tmp_path, packed[: len(packed) // 2])[0] == "archive_damaged"
+    assert upload_error(tmp_path, packed[: len(packed) // 2])[0] == "archive_damaged"
 
 
 @given(
@@ -75,14 +75,14 @@ def test_a_data_directory_becomes_a_snapshot_once_accepted(tmp_path):
         "etcd/member/wal/0.wal": bytes(2 * MIB),
     }
     packed = gzip.compress(tar_of(files))
-    assert refusal(tmp_path, packed)[0] == "member_database"
+    assert upload_error(tmp_path, packed)[0] == "member_database"
     assert stored(tmp_path, packed, ACCEPT) == sample()
     with pytest.raises(SpecError, match="CRC"):
         stored(tmp_path, packed[:-8] + bytes(8), ACCEPT)
 
 
 def test_the_warning_can_be_accepted_without_a_second_upload(tmp_path):
-    with UploadStaging(tmp_path).receive(ROOM) as arrival:
+    with UploadStaging(tmp_path).receive(CAPACITY) as arrival:
         arrival.write(gzip.compress(database()))
         with pytest.raises(SpecError) as warned:
             arrival.finish()
@@ -97,10 +97,12 @@ def test_accepting_does_not_let_a_broken_snapshot_in(tmp_path):
 
 
 def test_an_archive_needs_exactly_one_readable_database(tmp_path):
-    code, text = refusal(tmp_path, tar_of({"mon.db": sample(), "tue.db": sample()}))
+    code, text = upload_error(
+        tmp_path, tar_of({"mon.db": sample(), "tue.db": sample()})
+    )
     assert (code, "mon.db and tue.db" in text) == ("archive_ambiguous", True)
-    assert refusal(tmp_path, zip_of({"notes": b"text"}))[0] == "no_snapshot"
-    assert refusal(tmp_path, NOT_DEFLATE)[0] == "file_packed"
+    assert upload_error(tmp_path, zip_of({"notes": b"text"}))[0] == "no_snapshot"
+    assert upload_error(tmp_path, NOT_DEFLATE)[0] == "file_packed"
 
 
 @pytest.mark.parametrize(
@@ -110,17 +112,17 @@ def test_an_archive_needs_exactly_one_readable_database(tmp_path):
 def test_limits_cover_skipped_entries_too(tmp_path, monkeypatch, limit, value):
     monkeypatch.setattr(unpacking, limit, value)
     packed = gzip.compress(tar_of({"a": sample(), "log": bytes(2 * MIB)}))
-    assert refusal(tmp_path, packed)[0] == "archive_too_large"
+    assert upload_error(tmp_path, packed)[0] == "archive_too_large"
 
 
 def test_an_oversized_tar_header_is_refused(tmp_path):
-    assert refusal(tmp_path, tar_of({"a" * 2 * MIB: b""}))[0] == "archive_damaged"
+    assert upload_error(tmp_path, tar_of({"a" * 2 * MIB: b""}))[0] == "archive_damaged"
 
 
 def test_the_unpacked_size_counts_towards_the_disk_cap(tmp_path, monkeypatch):
     monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
     packed = gzip.compress(sample() + bytes(8 * MIB))
-    assert refusal(tmp_path, packed, room=2 * MIB)[0] == "snapshots_full"
+    assert upload_error(tmp_path, packed, room=2 * MIB)[0] == "snapshots_full"
 
 
 def test_xz_streams_may_be_concatenated_and_padded(tmp_path):
@@ -142,11 +144,11 @@ def test_the_memory_of_decoders_is_limited(tmp_path):
     xz = xz_with_dictionary(28)
     zstd_header = b"\x28\xb5\x2f\xfd\0" + bytes([(28 - 10) << 3])
     for packed in (xz, lzma.compress(b"") + xz, zstd_header + bytes(8)):
-        code, text = refusal(tmp_path, packed)
+        code, text = upload_error(tmp_path, packed)
         assert (code, "128 MB" in text) == ("file_packed", True)
 
 
 def test_an_oversized_zip_directory_is_refused(tmp_path, monkeypatch):
     monkeypatch.setattr(unpacking, "_MAX_ZIP_READ_BYTES", MIB)
     packed = zip_of({f"{n:060000}": b"" for n in range(20)})
-    assert refusal(tmp_path, packed)[0] == "archive_too_large"
+    assert upload_error(tmp_path, packed)[0] == "archive_too_large"

@@ -6,7 +6,7 @@ import sys
 import time
 
 from etcdpanel.up.console import say
-from tests.soak.soak import soak
+from tests.soak.soak import run_soak
 
 DATABASES = ("sqlite", "postgres")
 
@@ -14,7 +14,7 @@ DATABASES = ("sqlite", "postgres")
 def main() -> int:
     asked = _arguments()
     say(f"ETCDPANEL_SEED={asked.seed} repeats the same choices")
-    outcome = soak(asked.minutes, asked.seed, asked.database, say)
+    outcome = run_soak(asked.minutes, asked.seed, asked.database, say)
     say("\n" + "\n".join(outcome.lines))
     return 1 if outcome.faults else 0
 

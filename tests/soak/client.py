@@ -11,10 +11,10 @@ from tests.soak.records import ACCEPTED, NO_ANSWER, Record, Submission
 from tests.up.panels import NEVER
 
 # A web process that was killed often in a minute is started again after ten seconds.
-PATIENCE = 120.0
-AGAIN = (NO_ANSWER, 429, 503)
-REFUSALS = (404, 409)
-LONGEST_WAIT = 180.0
+RETRY_SECONDS = 120.0
+RETRY_STATUSES = (NO_ANSWER, 429, 503)
+REJECTION_STATUSES = (404, 409)
+MAX_WAIT_SECONDS = 180.0
 
 
 class Client:
@@ -39,18 +39,18 @@ class Client:
     def send(self, submission: Submission, path: str, body: Any = None) -> str | None:
         """The same request with the same key until the panel says something."""
         method = "DELETE" if submission.kind == "delete" else "POST"
-        end = time.monotonic() + PATIENCE
+        end = time.monotonic() + RETRY_SECONDS
         while True:
             status, told = self.ask(method, path, body, submission.key)
             operation = told.get("operation", "") if status == ACCEPTED else ""
             submission.answers.append((status, operation or told.get("code", "")))
-            if status not in AGAIN:
+            if status not in RETRY_STATUSES:
                 break
             if time.monotonic() > end:
-                self.wrong(f"{method} {path} was not answered in {PATIENCE:.0f} s")
+                self.wrong(f"{method} {path} was not answered in {RETRY_SECONDS:.0f} s")
                 break
             NEVER.wait(0.1 if status == NO_ANSWER else 1.0)
-        if status not in (ACCEPTED, *REFUSALS, *AGAIN):
+        if status not in (ACCEPTED, *REJECTION_STATUSES, *RETRY_STATUSES):
             self.wrong(f"{method} {path} was answered {status}: {told}")
         return operation or None
 
@@ -77,7 +77,7 @@ class Client:
 
     def state(self, operation: str | None) -> str:
         """How an operation ended; empty when the soak was over first."""
-        end = time.monotonic() + LONGEST_WAIT
+        end = time.monotonic() + MAX_WAIT_SECONDS
         while operation and time.monotonic() < end:
             status, told = self.ask("GET", f"/operations/{operation}/")
             if status == 404:

@@ -26,19 +26,19 @@ from etcdpanel.home import ROOT
 from etcdpanel.up import broker
 from tests import parts
 from tests.ports import free_port
-from tests.scenarios.panels import PASSWORD, Driven, home_of, remove_members
+from tests.scenarios.panels import PASSWORD, PanelClient, home_of, remove_members
 from tests.up.panels import NEVER, Panel, alive, is_monitor, until
 
 # Short, so that a frozen worker is overtaken in seconds; heartbeats come four times
 # in it, which a machine that is four times too busy still manages.
-LEASE = 4
+LEASE_SECONDS = 4
 NEWEST = "3.7"
 # An operation mostly waits, for its etcd or for a core, so that the number of processes
 # in all pools sets how many there are in a minute.
 PROCESSES = 4
 
 
-class Inside:
+class DatabaseInspector:
     """Asks tests/soak/inside.py; one question at a time, from any thread."""
 
     def __init__(self, environment: dict[str, str]) -> None:
@@ -66,7 +66,7 @@ class Inside:
         self._process.stdout.close()
 
 
-class Kept:
+class RestartedProcess:
     """A process beside the panel that is started again whenever it ends."""
 
     def __init__(self, command: list[str], environment: dict[str, str], log: Path):
@@ -105,18 +105,20 @@ class Kept:
         self.process.wait()
 
 
-class Ground:
+class SoakEnvironment:
     """One panel that runs, what looks into it, and the processes that are its."""
 
-    def __init__(self, panel: Panel, beside: dict[str, Kept], address: str) -> None:
+    def __init__(
+        self, panel: Panel, beside: dict[str, RestartedProcess], address: str
+    ) -> None:
         self.panel = panel
         self.beside = beside
         self.size = int(panel.environment["ETCDPANEL_WORKER_PROCESSES"])
         # Members listen where no other panel of this machine does, so that the ports
         # that this panel chooses are free unless somebody here takes them.
         self.address = address
-        Driven(panel)  # comes back when the panel has seen its hosts
-        self.inside = Inside(panel.environment)
+        PanelClient(panel)  # comes back when the panel has seen its hosts
+        self.inside = DatabaseInspector(panel.environment)
 
     @property
     def host(self) -> Path:
@@ -193,7 +195,7 @@ def kill_group(pid: int) -> None:
 
 
 @contextlib.contextmanager
-def ground(database: str, dice: random.Random) -> Iterator[Ground]:
+def soak_environment(database: str, dice: random.Random) -> Iterator[SoakEnvironment]:
     with contextlib.ExitStack() as stack:
         folder = Path(
             stack.enter_context(
@@ -202,10 +204,10 @@ def ground(database: str, dice: random.Random) -> Iterator[Ground]:
                 )
             )
         )
-        beside: dict[str, Kept] = {}
+        beside: dict[str, RestartedProcess] = {}
         outside: dict[str, str] = {}
         if database == "postgres":
-            outside = stack.enter_context(_outside(folder, beside))
+            outside = stack.enter_context(_external_services(folder, beside))
         workers = 2 if outside else 1
         outside["ETCDPANEL_WORKER_PROCESSES"] = str(PROCESSES // workers)
         panel = Panel(home_of(folder), free_port(), **_environment(), **outside)
@@ -216,7 +218,7 @@ def ground(database: str, dice: random.Random) -> Iterator[Ground]:
             stack.callback(second.end)
             beside["worker by hand"] = second
         address = f"127.{dice.randrange(1, 255)}.{os.getpid() % 250}.1"
-        made = Ground(panel, beside, address)
+        made = SoakEnvironment(panel, beside, address)
         stack.callback(made.inside.end)
         until(made.whole)
         yield made
@@ -226,13 +228,15 @@ def _environment() -> dict[str, str]:
     return {
         "ETCDPANEL_ETCD_DIRS": str(parts.etcd_dir(NEWEST)),
         "ETCDPANEL_ADMIN_PASSWORD": PASSWORD,
-        "ETCDPANEL_LEASE_SECONDS": str(LEASE),
+        "ETCDPANEL_LEASE_SECONDS": str(LEASE_SECONDS),
         "DOCKER_HOST": "unix:///var/run/no-engine-in-a-soak.sock",
     }
 
 
 @contextlib.contextmanager
-def _outside(folder: Path, beside: dict[str, Kept]) -> Iterator[dict[str, str]]:
+def _external_services(
+    folder: Path, beside: dict[str, RestartedProcess]
+) -> Iterator[dict[str, str]]:
     """A database on the PostgreSQL of the test bed, and a Redis of the soak's own."""
     server = parts.postgres_url()
     name = f"soak_{os.getpid()}"
@@ -246,7 +250,7 @@ def _outside(folder: Path, beside: dict[str, Kept]) -> Iterator[dict[str, str]]:
     ]
     with psycopg.connect(server, autocommit=True) as wire:
         wire.execute(f"CREATE DATABASE {name}")
-    beside["broker"] = Kept(command, dict(os.environ), folder / "redis.log")
+    beside["broker"] = RestartedProcess(command, dict(os.environ), folder / "redis.log")
     try:
         yield {
             "ETCDPANEL_DATABASE_URL": f"{server.rpartition('/')[0]}/{name}",
@@ -258,10 +262,10 @@ def _outside(folder: Path, beside: dict[str, Kept]) -> Iterator[dict[str, str]]:
             wire.execute(f"DROP DATABASE {name} WITH (FORCE)")
 
 
-def _second_worker(panel: Panel) -> Kept:
+def _second_worker(panel: Panel) -> RestartedProcess:
     command = [sys.executable, "-m", "etcdpanel.worker"]
     log = panel.home.logs / "worker-by-hand.log"
-    return Kept(command, panel.environment, log)
+    return RestartedProcess(command, panel.environment, log)
 
 
 def _end(panel: Panel) -> None:

@@ -23,15 +23,15 @@ from clusters.models.operation import ACTIVE_STATES  # noqa: E402
 from tests.engine import invariants  # noqa: E402
 
 # Of those in tests/engine/invariants.py, what needs no pretended world.
-HOLD = (
-    invariants.ports_are_lent_once,
-    invariants.logs_have_no_gaps,
-    invariants.the_panel_made_no_mistake,
-    invariants.everything_has_ended_in_time,
+INVARIANTS = (
+    invariants.assert_ports_allocated_once,
+    invariants.assert_logs_complete,
+    invariants.assert_no_internal_errors,
+    invariants.assert_operations_ended_in_time,
 )
-GOOD = ("succeeded", "cancelled")
+CLEAN_END_STATES = ("succeeded", "cancelled")
 # What is gone with its cluster. Checks and tokens are not made in a soak.
-GONE = (
+CLUSTER_MODELS = (
     models.Cluster,
     models.Member,
     models.PortLease,
@@ -63,7 +63,7 @@ def operations() -> list[dict[str, Any]]:
             "cluster": row.cluster_name,
             "state": row.state,
             "code": row.code,
-            "why": str(row.explanation) if row.state not in GOOD else "",
+            "why": str(row.explanation) if row.state not in CLEAN_END_STATES else "",
             "key": row.idempotency_key,
             "via": row.via,
             "last_event": row.last_event,
@@ -88,7 +88,7 @@ def events() -> dict[str, list[tuple[int, str]]]:
 
 def broken() -> list[str]:
     said = []
-    for holds in HOLD:
+    for holds in INVARIANTS:
         try:
             holds()
         except AssertionError as error:
@@ -98,7 +98,9 @@ def broken() -> list[str]:
 
 def left_over() -> list[str]:
     """Rows that should be gone once every cluster is."""
-    kept = [f"{row!r} ({model.__name__})" for model in GONE for row in _all(model)]
+    kept = [
+        f"{row!r} ({model.__name__})" for model in CLUSTER_MODELS for row in _all(model)
+    ]
     seen = models.Observation.objects.filter(host=None)
     return kept + [f"observation {pk}" for pk in seen.values_list("pk", flat=True)]
 
@@ -136,7 +138,7 @@ def user(name: str) -> str:
     return actions.create_token(name, "soak", days=1)
 
 
-QUESTIONS = {
+QUERIES = {
     each.__name__: each
     for each in (active, operations, events, broken, left_over, size, user)
 }
@@ -145,7 +147,7 @@ QUESTIONS = {
 def main() -> None:
     for line in sys.stdin:
         question, *arguments = json.loads(line)
-        answer = QUESTIONS[question](*arguments)
+        answer = QUERIES[question](*arguments)
         sys.stdout.write(json.dumps(answer) + "\n")
         sys.stdout.flush()
 

@@ -6,23 +6,23 @@
 from collections import Counter
 from collections.abc import Iterator
 
-from tests.soak.neighbours import NAMES
+from tests.soak.neighbours import CONFLICTING_NAMES
 from tests.soak.records import (
-    Fault,
     Findings,
-    OperationSeen,
+    Injection,
+    ObservedOperation,
     Record,
-    Strike,
+    Violation,
 )
 
 ACTIVE = {"queued", "running"}
-OVER = "operation_"
-REST_WITHIN = 60.0
+END_EVENT_PREFIX = "operation_"
+MAX_SETTLE_SECONDS = 60.0
 # Floors, for two cores on which another lane of tests runs as well.
-OPERATIONS_A_MINUTE = 100 / 3
-KILLS_A_MINUTE = 10
+MIN_OPERATIONS_PER_MINUTE = 100 / 3
+MIN_KILLS_PER_MINUTE = 10
 # Two looks of the panel at its clusters, or one that a frozen worker kept back.
-STALE = 15.0
+STALE_SECONDS = 15.0
 # What was used once stays: caches of libraries, and what allocators keep back. That was
 # 8 to 15 % more after three minutes; a leak grows with the minutes.
 MEMORY_FACTOR, MEMORY_SLACK = 1.25, 24 * 2**20
@@ -34,53 +34,67 @@ BYTES_PER_OPERATION = 40_000
 WAL_BYTES = 32 * 2**20
 
 
-def judge(record: Record, found: Findings) -> list[Fault]:
+def find_violations(record: Record, found: Findings) -> list[Violation]:
     rules = (
-        *(promises_kept, asked_once, ended, ends_as_asked, logs, deletes_done),
-        *(recoveries, lives_went_on, healthy_is_true, things, bounds, rates),
+        *(
+            check_none_lost,
+            check_no_duplicates,
+            check_all_ended,
+            check_outcomes,
+            check_logs,
+            check_deletes,
+        ),
+        *(
+            check_recoveries,
+            check_no_restarts,
+            check_health_reports,
+            check_resources,
+            check_growth,
+            check_rates,
+        ),
     )
-    faults = [Fault(kind, what) for kind, what in record.live_violations]
+    faults = [Violation(kind, what) for kind, what in record.live_violations]
     for rule in rules:
         faults.extend(rule(record, found))
     return faults
 
 
-def promises_kept(record: Record, found: Findings) -> Iterator[Fault]:
+def check_none_lost(record: Record, found: Findings) -> Iterator[Violation]:
     """Each operation that was promised by a 202 is there."""
     there = {operation.id for operation in found.operations}
     for wish in record.submissions:
         for operation in {*wish.operations} - there:
-            yield Fault("lost", f"{wish.kind} of {wish.cluster}: {operation}")
+            yield Violation("lost", f"{wish.kind} of {wish.cluster}: {operation}")
 
 
-def asked_once(record: Record, found: Findings) -> Iterator[Fault]:
+def check_no_duplicates(record: Record, found: Findings) -> Iterator[Violation]:
     """One key is one operation, and nobody's operation was written by the panel."""
     for wish in record.submissions:
         if len({*wish.operations}) > 1:
-            yield Fault("duplicated", f"{wish.cluster}: {wish.operations}")
+            yield Violation("duplicated", f"{wish.cluster}: {wish.operations}")
     keys = Counter(o.key for o in found.operations if o.key)
     for key, count in keys.items():
         if count > 1:
-            yield Fault("duplicated", f"{count} operations of the key {key}")
+            yield Violation("duplicated", f"{count} operations of the key {key}")
     known = {wish.key for wish in record.submissions}
     promised = {pk for wish in record.submissions for pk in wish.operations}
     for operation in found.operations:
         asked = operation.key in known or operation.id in promised
         if operation.via != "panel" and not asked:
-            yield Fault("duplicated", f"nobody asked for {operation}")
+            yield Violation("duplicated", f"nobody asked for {operation}")
 
 
-def ended(record: Record, found: Findings) -> Iterator[Fault]:
+def check_all_ended(record: Record, found: Findings) -> Iterator[Violation]:
     for operation in found.operations:
         if operation.state in ACTIVE:
-            yield Fault("stuck", f"{operation}")
+            yield Violation("stuck", f"{operation}")
         if operation.state in ("errored", "needs_operator"):
-            yield Fault(operation.state, f"{operation}")
-    if found.seconds_to_rest > REST_WITHIN:
-        yield Fault("stuck", f"not at rest after {found.seconds_to_rest:.0f} s")
+            yield Violation(operation.state, f"{operation}")
+    if found.seconds_to_rest > MAX_SETTLE_SECONDS:
+        yield Violation("stuck", f"not at rest after {found.seconds_to_rest:.0f} s")
 
 
-def ends_as_asked(record: Record, found: Findings) -> Iterator[Fault]:
+def check_outcomes(record: Record, found: Findings) -> Iterator[Violation]:
     """Kills fail nothing: only who was asked to stops, or meets a taken name."""
     unwanted = {
         wish.cluster
@@ -88,7 +102,7 @@ def ends_as_asked(record: Record, found: Findings) -> Iterator[Fault]:
         if wish.kind in ("delete", "cancel") and wish.answers
     }
     for operation in found.operations:
-        if operation.cluster in NAMES:
+        if operation.cluster in CONFLICTING_NAMES:
             refused = operation.code == "name_conflict"
             fine = operation.kind == "create" and refused
         elif operation.state == "cancelled":
@@ -97,49 +111,49 @@ def ends_as_asked(record: Record, found: Findings) -> Iterator[Fault]:
             fine = operation.state in {"succeeded", *ACTIVE}
         fine = fine or operation.state in ("errored", "needs_operator")
         if not fine:
-            yield Fault("failed", f"{operation}")
+            yield Violation("failed", f"{operation}")
 
 
-def deletes_done(record: Record, found: Findings) -> Iterator[Fault]:
+def check_deletes(record: Record, found: Findings) -> Iterator[Violation]:
     """What a delete was promised for ends without the cluster, not with it."""
     states = {operation.id: operation for operation in found.operations}
     for wish in record.submissions:
         for pk in {*wish.operations} if wish.kind == "delete" else ():
             done = states.get(pk)
             if done and done.kind == "create" and done.state == "succeeded":
-                yield Fault("lost", f"the delete of {wish.cluster} ended as {done}")
+                yield Violation("lost", f"the delete of {wish.cluster} ended as {done}")
 
 
-def logs(record: Record, found: Findings) -> Iterator[Fault]:
+def check_logs(record: Record, found: Findings) -> Iterator[Violation]:
     """Numbers count up from one; the end is said once, last, and as it was."""
     for operation in found.operations:
         told = found.events.get(operation.id, [])
-        if wrong := wrong_log(operation, told):
-            yield Fault("events", f"{operation.id} ({operation.kind}): {wrong}")
+        if wrong := log_problem(operation, told):
+            yield Violation("events", f"{operation.id} ({operation.kind}): {wrong}")
     for said in found.broken_invariants:
-        yield Fault("invariant", said)
+        yield Violation("invariant", said)
 
 
-def wrong_log(operation: OperationSeen, told: list[tuple[int, str]]) -> str:
+def log_problem(operation: ObservedOperation, told: list[tuple[int, str]]) -> str:
     numbers = [number for number, _ in told]
     if numbers != list(range(1, operation.last_event + 1)):
         return f"numbers {numbers}, the last is {operation.last_event}"
-    ends = [code for _, code in told if code.startswith(OVER)]
+    ends = [code for _, code in told if code.startswith(END_EVENT_PREFIX)]
     is_over = operation.state not in ACTIVE
-    if ends != ([f"{OVER}{operation.state}"] if is_over else []):
+    if ends != ([f"{END_EVENT_PREFIX}{operation.state}"] if is_over else []):
         return f"it ended as {ends}, its state is {operation.state}"
     if ends and told[-1][1] != ends[0]:
         return f"{told[-1][1]} came after its end"
     return ""
 
 
-def recoveries(record: Record, found: Findings) -> Iterator[Fault]:
+def check_recoveries(record: Record, found: Findings) -> Iterator[Violation]:
     for strike in record.injections:
         if strike.recovered_after is None and not strike.excused:
-            yield Fault("not recovered", f"{strike}")
+            yield Violation("not recovered", f"{strike}")
 
 
-def lives_went_on(record: Record, found: Findings) -> Iterator[Fault]:
+def check_no_restarts(record: Record, found: Findings) -> Iterator[Violation]:
     """A member's process ends when it was killed, or when its cluster was to go."""
     killed = {pid for strike in record.injections for pid in strike.pids}
     unwanted = {
@@ -152,11 +166,11 @@ def lives_went_on(record: Record, found: Findings) -> Iterator[Fault]:
         if (life.pid, life.started) in running or life.pid in killed:
             continue
         # It may have ended at any moment until it was next looked for.
-        if unwanted.get(life.cluster, float("inf")) > life.last + STALE:
-            yield Fault("restarted", f"{life} ended though nobody asked for it")
+        if unwanted.get(life.cluster, float("inf")) > life.last + STALE_SECONDS:
+            yield Violation("restarted", f"{life} ended though nobody asked for it")
 
 
-def healthy_is_true(record: Record, found: Findings) -> Iterator[Fault]:
+def check_health_reports(record: Record, found: Findings) -> Iterator[Violation]:
     """While a member is known to be dead, the panel does not say that all serve."""
     for strike in record.injections:
         lies = [
@@ -164,13 +178,17 @@ def healthy_is_true(record: Record, found: Findings) -> Iterator[Fault]:
             for glance in record.health_reports
             if glance.cluster == strike.cluster
             and glance.state == "healthy"
-            and strike.at + STALE < glance.seen_at < back_at(record, strike)
+            and strike.at + STALE_SECONDS
+            < glance.seen_at
+            < restarted_at(record, strike)
         ]
         if lies:
-            yield Fault("not healthy", f"{len(lies)} times, {lies[0]}, after {strike}")
+            yield Violation(
+                "not healthy", f"{len(lies)} times, {lies[0]}, after {strike}"
+            )
 
 
-def back_at(record: Record, strike: Strike) -> float:
+def restarted_at(record: Record, strike: Injection) -> float:
     """When the member that was killed was started again, as far as anybody saw it."""
     starts = [
         life.started
@@ -180,24 +198,24 @@ def back_at(record: Record, strike: Strike) -> float:
     return min(starts, default=strike.at)
 
 
-def things(record: Record, found: Findings) -> Iterator[Fault]:
+def check_resources(record: Record, found: Findings) -> Iterator[Violation]:
     for what in found.unhealthy:
-        yield Fault("unhealthy", what)
+        yield Violation("unhealthy", what)
     for what in found.left_over:
-        yield Fault("orphan", what)
+        yield Violation("orphan", what)
     for what in found.foreign_touched:
-        yield Fault("foreign touched", what)
+        yield Violation("foreign touched", what)
 
 
-def bounds(record: Record, found: Findings) -> Iterator[Fault]:
+def check_growth(record: Record, found: Findings) -> Iterator[Violation]:
     before, now = found.memory
     if now.total > before.total * MEMORY_FACTOR + MEMORY_SLACK:
-        yield Fault("memory", f"{before.total} bytes before, {now.total} after")
+        yield Violation("memory", f"{before.total} bytes before, {now.total} after")
     grown = growth(found)
     if grown > BYTES_PER_OPERATION:
-        yield Fault("growth", f"{grown:.0f} bytes for each operation")
+        yield Violation("growth", f"{grown:.0f} bytes for each operation")
     if found.size[1].waiting > WAL_BYTES:
-        yield Fault("growth", f"{found.size[1].waiting} bytes of WAL")
+        yield Violation("growth", f"{found.size[1].waiting} bytes of WAL")
 
 
 def growth(found: Findings) -> float:
@@ -207,19 +225,19 @@ def growth(found: Findings) -> float:
     return (now.stored - before.stored) / count
 
 
-def rates(record: Record, found: Findings) -> Iterator[Fault]:
+def check_rates(record: Record, found: Findings) -> Iterator[Violation]:
     """Too little happened for anything to be shown."""
     minutes = record.seconds / 60
-    asked, killed = len(submitted(record)), kills(record)
-    if asked < OPERATIONS_A_MINUTE * minutes:
-        yield Fault("rate", f"{asked} operations in {minutes:.1f} minutes")
-    if killed < KILLS_A_MINUTE * minutes:
-        yield Fault("rate", f"{killed} kills in {minutes:.1f} minutes")
+    asked, killed = len(submitted_operations(record)), count_kills(record)
+    if asked < MIN_OPERATIONS_PER_MINUTE * minutes:
+        yield Violation("rate", f"{asked} operations in {minutes:.1f} minutes")
+    if killed < MIN_KILLS_PER_MINUTE * minutes:
+        yield Violation("rate", f"{killed} kills in {minutes:.1f} minutes")
 
 
-def submitted(record: Record) -> set[str]:
+def submitted_operations(record: Record) -> set[str]:
     return {pk for wish in record.submissions for pk in wish.operations}
 
 
-def kills(record: Record) -> int:
+def count_kills(record: Record) -> int:
     return sum(strike.target != "frozen child" for strike in record.injections)

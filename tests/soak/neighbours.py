@@ -11,30 +11,30 @@ import psutil
 
 from clusters.core.topology import FIRST_CLIENT_PORT, PEER_OFFSET
 from tests import parts
-from tests.soak.ground import NEWEST, Ground
+from tests.soak.ground import NEWEST, SoakEnvironment
 from tests.soak.keys import get, put
-from tests.up.panels import NEVER, PATIENCE, until
+from tests.up.panels import NEVER, TIMEOUT_SECONDS, until
 
 # People ask for clusters of these names, whose things would have the folders' names.
-IN_VOLUMES = "their-data"
-IN_INSTANCES = "their-member"
-NAMES = (IN_VOLUMES, IN_INSTANCES)
-KEPT = "somebody's only copy"
+VOLUME_CONFLICT_NAME = "their-data"
+INSTANCE_CONFLICT_NAME = "their-member"
+CONFLICTING_NAMES = (VOLUME_CONFLICT_NAME, INSTANCE_CONFLICT_NAME)
+FOREIGN_CONTENT = "somebody's only copy"
 
 
-class Neighbours:
+class ForeignResources:
     """Two folders among the panel's, and an etcd on the ports it would choose first."""
 
-    def __init__(self, ground: Ground, home: Path) -> None:
-        volume = ground.host / "volumes" / f"{IN_VOLUMES}-etcd1-data"
-        instance = ground.host / "instances" / f"{IN_INSTANCES}-etcd1"
+    def __init__(self, ground: SoakEnvironment, home: Path) -> None:
+        volume = ground.host / "volumes" / f"{VOLUME_CONFLICT_NAME}-etcd1-data"
+        instance = ground.host / "instances" / f"{INSTANCE_CONFLICT_NAME}-etcd1"
         self.folders = [volume, instance]
         for folder in self.folders:
             (folder / "data").mkdir(parents=True)
-            (folder / "data/member").write_text(KEPT)
+            (folder / "data/member").write_text(FOREIGN_CONTENT)
         self.client = f"{ground.address}:{FIRST_CLIENT_PORT}"
         self.process = self._start(home, ground.address)
-        until(lambda: put(self.client, "theirs", KEPT))
+        until(lambda: put(self.client, "theirs", FOREIGN_CONTENT))
         self.before = self.observe()
 
     def _start(self, home: Path, address: str) -> subprocess.Popen[bytes]:
@@ -65,7 +65,7 @@ class Neighbours:
 
     def _key(self) -> str:
         """A busy machine may keep the answer back for a while."""
-        end = time.monotonic() + PATIENCE
+        end = time.monotonic() + TIMEOUT_SECONDS
         while (found := get(self.client, "theirs")) is None:
             if time.monotonic() > end:
                 return "does not answer"
@@ -86,9 +86,9 @@ class Neighbours:
 
 
 @contextlib.contextmanager
-def neighbours(ground: Ground) -> Iterator[Neighbours]:
+def foreign_resources(ground: SoakEnvironment) -> Iterator[ForeignResources]:
     with tempfile.TemporaryDirectory(prefix="etcdpanel-soak-stranger-") as home:
-        made = Neighbours(ground, Path(home))
+        made = ForeignResources(ground, Path(home))
         try:
             yield made
         finally:

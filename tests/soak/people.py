@@ -7,19 +7,19 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from tests.soak.client import PATIENCE, Client
+from tests.soak.client import RETRY_SECONDS, Client
 from tests.soak.keys import put
-from tests.soak.neighbours import NAMES
+from tests.soak.neighbours import CONFLICTING_NAMES
 from tests.soak.records import Record, Submission
 from tests.up.panels import NEVER
 
 # A cluster stands that long before who made it deletes it: some survive several kills.
-STANDS = (15.0, 60.0)
+LIFETIME_SECONDS = (15.0, 60.0)
 BATCH = 3
 
 
 @dataclass
-class Standing:
+class LiveCluster:
     """A cluster that has formed, holds a key, and nobody asked to delete yet."""
 
     name: str
@@ -30,13 +30,13 @@ class Standing:
 
 
 @dataclass
-class Town:
+class LiveClusters:
     """The clusters that stand, for the vandal and for the last look."""
 
     lock: threading.Lock = field(default_factory=threading.Lock)
-    standing: dict[str, Standing] = field(default_factory=dict)
+    standing: dict[str, LiveCluster] = field(default_factory=dict)
 
-    def add(self, cluster: Standing) -> None:
+    def add(self, cluster: LiveCluster) -> None:
         with self.lock:
             self.standing[cluster.name] = cluster
 
@@ -44,17 +44,17 @@ class Town:
         with self.lock:
             self.standing.pop(name, None)
 
-    def victims(self, most_kills: int) -> list[Standing]:
+    def victims(self, most_kills: int) -> list[LiveCluster]:
         with self.lock:
             found = list(self.standing.values())
         return [each for each in found if each.whole and each.kills < most_kills]
 
 
-class Person(threading.Thread):
+class SimulatedUser(threading.Thread):
     """Lives stories until the soak is over; a story that began is not cut off."""
 
     def __init__(
-        self, client: Client, town: Town, dice: random.Random, address: str
+        self, client: Client, town: LiveClusters, dice: random.Random, address: str
     ) -> None:
         super().__init__(daemon=True)
         self.client = client
@@ -170,10 +170,10 @@ class Person(threading.Thread):
 
     def create_with_taken_name(self) -> None:
         """Where a stranger's folder lies: refused, and the folder stays."""
-        self.client.state(self.create(self.rng.choice(NAMES)))
+        self.client.state(self.create(self.rng.choice(CONFLICTING_NAMES)))
 
 
-class Keeper(Person):
+class LongLivedClusterUser(SimulatedUser):
     """Makes clusters that stand for a while, with a key in them."""
 
     def scenarios(self) -> dict[Callable[[], object], int]:
@@ -187,12 +187,12 @@ class Keeper(Person):
         endpoints = self.client.ask("GET", f"/clusters/{name}/")[1].get("endpoints")
         if not endpoints or not self.written(endpoints[0], name):
             return
-        self.live_clusters.add(Standing(name, size, endpoints))
-        if not self.stop.wait(self.rng.uniform(*STANDS)):
+        self.live_clusters.add(LiveCluster(name, size, endpoints))
+        if not self.stop.wait(self.rng.uniform(*LIFETIME_SECONDS)):
             self.gone(name)
 
     def written(self, endpoint: str, name: str) -> bool:
-        end = time.monotonic() + PATIENCE
+        end = time.monotonic() + RETRY_SECONDS
         while not put(endpoint, "soak", name):
             if time.monotonic() > end:
                 self.client.wrong(f"{name} took no key though its create succeeded")

@@ -31,7 +31,7 @@ class Submission:
 
 
 @dataclass
-class Strike:
+class Injection:
     """One thing that was killed or frozen, and when all was whole again."""
 
     target: str
@@ -46,7 +46,7 @@ class Strike:
 
 
 @dataclass
-class Life:
+class MemberProcess:
     """One etcd process of a member, from when it was first seen to when it was last."""
 
     pid: int
@@ -58,7 +58,7 @@ class Life:
 
 
 @dataclass(frozen=True)
-class Glance:
+class HealthReport:
     """What the panel said of a cluster, and when it had looked."""
 
     cluster: str
@@ -71,9 +71,9 @@ class Record:
     """All of one soak."""
 
     submissions: list[Submission] = field(default_factory=list)
-    injections: list[Strike] = field(default_factory=list)
-    lives: list[Life] = field(default_factory=list)
-    health_reports: list[Glance] = field(default_factory=list)
+    injections: list[Injection] = field(default_factory=list)
+    lives: list[MemberProcess] = field(default_factory=list)
+    health_reports: list[HealthReport] = field(default_factory=list)
     # What was wrong at once, in words: two processes of one member, a wrong answer.
     live_violations: list[tuple[str, str]] = field(default_factory=list)
     began: float = field(default_factory=time.time)
@@ -86,7 +86,7 @@ class Record:
 
 
 @dataclass(frozen=True)
-class OperationSeen:
+class ObservedOperation:
     """One operation as the database has it."""
 
     id: str
@@ -126,13 +126,13 @@ class Size:
 class Findings:
     """What was there when all was quiet, and when all had been deleted."""
 
-    operations: list[OperationSeen] = field(default_factory=list)
+    operations: list[ObservedOperation] = field(default_factory=list)
     # By operation: the number and the code of each line of its log, in order.
     events: dict[str, list[tuple[int, str]]] = field(default_factory=dict)
     # What tests/engine/invariants.py has to say.
     broken_invariants: list[str] = field(default_factory=list)
     # Data folders of members that ran when all was quiet, and of those that should.
-    running: list[Life] = field(default_factory=list)
+    running: list[MemberProcess] = field(default_factory=list)
     unhealthy: list[str] = field(default_factory=list)
     left_over: list[str] = field(default_factory=list)
     foreign_touched: list[str] = field(default_factory=list)
@@ -142,7 +142,7 @@ class Findings:
 
 
 @dataclass(frozen=True)
-class Fault:
+class Violation:
     """One thing that must not be: its kind, and which."""
 
     kind: str

@@ -8,52 +8,67 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from tests.scenarios.panels import etcds_of
+from tests.scenarios.panels import find_member_processes
 from tests.soak.client import Client
-from tests.soak.ground import Ground, ground
-from tests.soak.judge import judge, kills, submitted
+from tests.soak.ground import SoakEnvironment, soak_environment
+from tests.soak.judge import count_kills, find_violations, submitted_operations
 from tests.soak.keys import get
-from tests.soak.neighbours import Neighbours, neighbours
-from tests.soak.people import Keeper, Person, Standing, Town
-from tests.soak.records import Fault, Findings, Memory, OperationSeen, Record, Size
-from tests.soak.table import figures, table
-from tests.soak.vandal import Vandal
-from tests.soak.watcher import Watcher, memory
+from tests.soak.neighbours import ForeignResources, foreign_resources
+from tests.soak.people import (
+    LiveCluster,
+    LiveClusters,
+    LongLivedClusterUser,
+    SimulatedUser,
+)
+from tests.soak.records import (
+    Findings,
+    Memory,
+    ObservedOperation,
+    Record,
+    Size,
+    Violation,
+)
+from tests.soak.table import figures, report_lines
+from tests.soak.vandal import FaultInjector
+from tests.soak.watcher import Monitor, measure_memory
 from tests.up.panels import NEVER, until
 
-PEOPLE = ("ana", "ben", "cem", "dana")
-KEEPERS = ("eva", "finn", "gus")
+USERS = ("ana", "ben", "cem", "dana")
+LONG_LIVED_USERS = ("eva", "finn", "gus")
 WARM_UP = 4
-TELL_EVERY = 10.0
-REST_PATIENCE = 150.0
+PROGRESS_SECONDS = 10.0
+SETTLE_TIMEOUT = 150.0
 # Of a maker that was killed: without data, and dropped by a later one after an hour.
-DRAFT = ".new-"
+DRAFT_PREFIX = ".new-"
 # After everything else, so that garbage is collected and idle children have let go.
-SETTLES = 3.0
+MEMORY_DELAY_SECONDS = 3.0
 
-Tell = Callable[[str], None]
+Reporter = Callable[[str], None]
 
 
 @dataclass
 class Outcome:
     """What was found wrong, the table, and what is worth keeping of it."""
 
-    faults: list[Fault]
+    faults: list[Violation]
     lines: list[str]
     figures: dict[str, float]
 
 
-def soak(minutes: float, seed: int, database: str, tell: Tell) -> Outcome:
+def run_soak(minutes: float, seed: int, database: str, tell: Reporter) -> Outcome:
     dice = random.Random(seed)
-    with ground(database, dice) as place, neighbours(place) as strangers:
+    with (
+        soak_environment(database, dice) as place,
+        foreign_resources(place) as strangers,
+    ):
         one = Soak(place, strangers, dice, tell)
         one.warm_up()
         one.run_load(minutes * 60)
         one.wait_until_settled()
         one.take_down()
-        faults = judge(one.record, one.found)
+        faults = find_violations(one.record, one.found)
         title = f"soak of {minutes:g} minutes on {database}, ETCDPANEL_SEED={seed}"
-        lines = list(table(one.record, one.found, faults, title))
+        lines = list(report_lines(one.record, one.found, faults, title))
         return Outcome(faults, lines, figures(one.record, one.found))
 
 
@@ -61,20 +76,30 @@ class Soak:
     """The parts of a soak, and what each leaves for the next."""
 
     def __init__(
-        self, place: Ground, strangers: Neighbours, dice: random.Random, tell: Tell
+        self,
+        place: SoakEnvironment,
+        strangers: ForeignResources,
+        dice: random.Random,
+        tell: Reporter,
     ) -> None:
         self.place, self.strangers = place, strangers
         self.rng, self.tell = dice, tell
-        self.record, self.found, self.live_clusters = Record(), Findings(), Town()
+        self.record, self.found, self.live_clusters = (
+            Record(),
+            Findings(),
+            LiveClusters(),
+        )
         self.over = threading.Event()
-        self.watcher = Watcher(place, self.record, self.client("watcher"))
-        self.fault_injector = Vandal(
+        self.watcher = Monitor(place, self.record, self.client("watcher"))
+        self.fault_injector = FaultInjector(
             place, self.record, self.live_clusters, self.new_rng()
         )
-        self.people = [self.person(Person, name) for name in PEOPLE]
-        self.people += [self.person(Keeper, name) for name in KEEPERS]
+        self.people = [self.person(SimulatedUser, name) for name in USERS]
+        self.people += [
+            self.person(LongLivedClusterUser, name) for name in LONG_LIVED_USERS
+        ]
         # Who makes order afterwards is not stopped by the end of the storm.
-        self.last = self.person(Person, "zoe", threading.Event())
+        self.last = self.person(SimulatedUser, "zoe", threading.Event())
 
     def new_rng(self) -> random.Random:
         """Each thread has its own: their order would decide otherwise."""
@@ -85,8 +110,8 @@ class Soak:
         return Client(self.place.panel.port, token, self.record, stop or self.over)
 
     def person(
-        self, kind: type[Person], name: str, stop: threading.Event | None = None
-    ) -> Person:
+        self, kind: type[SimulatedUser], name: str, stop: threading.Event | None = None
+    ) -> SimulatedUser:
         client = self.client(name, stop)
         return kind(client, self.live_clusters, self.new_rng(), self.place.address)
 
@@ -101,9 +126,9 @@ class Soak:
 
     def memory(self) -> Memory:
         """At rest: also who stood in for a broker has gone, a minute later."""
-        until(self.place.alone, REST_PATIENCE)
-        NEVER.wait(SETTLES)
-        return memory(self.place)
+        until(self.place.alone, SETTLE_TIMEOUT)
+        NEVER.wait(MEMORY_DELAY_SECONDS)
+        return measure_memory(self.place)
 
     def size(self) -> Size:
         return Size(**self.place.inside.ask("size"))
@@ -115,7 +140,7 @@ class Soak:
         for thread in (self.watcher, self.fault_injector, *self.people):
             thread.start()
         while (left := began + seconds - time.monotonic()) > 0:
-            NEVER.wait(min(left, TELL_EVERY))
+            NEVER.wait(min(left, PROGRESS_SECONDS))
             self.tell(self.progress(time.monotonic() - began))
         self.record.seconds = time.monotonic() - began
         self.fault_injector.stop.set()
@@ -125,8 +150,8 @@ class Soak:
 
     def progress(self, seconds: float) -> str:
         return (
-            f"{seconds:4.0f} s  {len(submitted(self.record))} operations,"
-            f" {kills(self.record)} kills, {len(self.live_clusters.standing)} clusters stand,"
+            f"{seconds:4.0f} s  {len(submitted_operations(self.record))} operations,"
+            f" {count_kills(self.record)} kills, {len(self.live_clusters.standing)} clusters stand,"
             f" {len(self.record.live_violations)} faults seen"
         )
 
@@ -135,7 +160,7 @@ class Soak:
     def wait_until_settled(self) -> None:
         """No more faults: everything ends, and what stands is healthy."""
         began = time.monotonic()
-        wrong = settled(self.unsettled_problems)
+        wrong = wait_for_no_problems(self.unsettled_problems)
         self.found.seconds_to_rest = time.monotonic() - began
         self.found.unhealthy = wrong
         self.watcher.stop.set()
@@ -163,7 +188,7 @@ class Soak:
             status, answer = self.last.client.ask("GET", path)
             return answer if status == 200 else None
 
-        return until(answered, REST_PATIENCE)["results"]
+        return until(answered, SETTLE_TIMEOUT)["results"]
 
     def missing_keys(self) -> list[str]:
         """Clusters that do not serve, or lost what was written, by their own word."""
@@ -188,7 +213,7 @@ class Soak:
             path.name
             for kind in ("volumes", "instances")
             for path in (self.place.host / kind).iterdir()
-            if not path.name.startswith(DRAFT)
+            if not path.name.startswith(DRAFT_PREFIX)
         }
         homes = {life.cluster for life in self.watcher.poll()}
         ghosts = homes - {row["name"] for row in rows}
@@ -207,13 +232,13 @@ class Soak:
         self.delete([row["name"] for row in self.clusters()])
         inside = self.place.inside
         self.found.left_over += self.strays() + inside.ask("left_over")
-        left = etcds_of(self.place.panel)
+        left = find_member_processes(self.place.panel)
         self.found.left_over += [f"the process {p.pid}" for p in left]
         self.found.foreign_touched = self.strangers.touched()
         self.found.memory = (self.found.memory[0], self.memory())
         self.found.size = (self.found.size[0], self.size())
         rows = inside.ask("operations")
-        self.found.operations = [OperationSeen(**row) for row in rows]
+        self.found.operations = [ObservedOperation(**row) for row in rows]
         events = inside.ask("events").items()
         self.found.events = {pk: [tuple(e) for e in told] for pk, told in events}
         self.found.broken_invariants += inside.ask("broken")
@@ -223,7 +248,7 @@ class Soak:
             with contextlib.suppress(AssertionError):
                 self.last.client.state(operation)
 
-    def others_untouched(self, others: list[Standing]) -> None:
+    def others_untouched(self, others: list[LiveCluster]) -> None:
         lives = {life.pid for life in self.watcher.poll()}
         mine = {cluster.name for cluster in others}
         gone = [
@@ -231,12 +256,12 @@ class Soak:
             for life in self.found.running
             if life.cluster in mine and life.pid not in lives
         ]
-        self.found.unhealthy += gone + settled(self.missing_keys)
+        self.found.unhealthy += gone + wait_for_no_problems(self.missing_keys)
 
 
-def settled(asks: Callable[[], list[str]]) -> list[str]:
+def wait_for_no_problems(asks: Callable[[], list[str]]) -> list[str]:
     """What is still wrong when all has had its time."""
-    end = time.monotonic() + REST_PATIENCE
+    end = time.monotonic() + SETTLE_TIMEOUT
     while (wrong := asks()) and time.monotonic() < end:
         NEVER.wait(0.5)
     return wrong

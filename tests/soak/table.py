@@ -4,8 +4,8 @@ import statistics
 from collections import Counter
 from collections.abc import Iterator
 
-from tests.soak.judge import growth, kills, submitted
-from tests.soak.records import NO_ANSWER, Fault, Findings, Record
+from tests.soak.judge import count_kills, growth, submitted_operations
+from tests.soak.records import NO_ANSWER, Findings, Record, Violation
 
 MIB = 2**20
 COUNTED = {
@@ -19,12 +19,12 @@ COUNTED = {
 }
 
 
-def table(
-    record: Record, found: Findings, faults: list[Fault], title: str
+def report_lines(
+    record: Record, found: Findings, faults: list[Violation], title: str
 ) -> Iterator[str]:
     yield title
     yield from _operations(record, found)
-    yield from _strikes(record)
+    yield from _injections(record)
     yield from _resources(found)
     kinds = Counter(fault.kind for fault in faults)
     counts = {n: sum(kinds[kind] for kind in each) for n, each in COUNTED.items()}
@@ -37,8 +37,8 @@ def figures(record: Record, found: Findings) -> dict[str, float]:
     """In numbers, for whoever compares runs."""
     after = [s.recovered_after for s in record.injections if s.recovered_after]
     return {
-        "operations": len(submitted(record)),
-        "kills": kills(record),
+        "operations": len(submitted_operations(record)),
+        "kills": count_kills(record),
         "median_recovery": round(statistics.median(after), 1) if after else 0.0,
         "seconds_to_rest": round(found.seconds_to_rest, 1),
         "bytes_per_operation": round(growth(found)),
@@ -49,7 +49,7 @@ def figures(record: Record, found: Findings) -> dict[str, float]:
 
 def _operations(record: Record, found: Findings) -> Iterator[str]:
     minutes = record.seconds / 60 or 1
-    count = len(submitted(record))
+    count = len(submitted_operations(record))
     broken = sum(
         status == NO_ANSWER for wish in record.submissions for status, _ in wish.answers
     )
@@ -72,9 +72,9 @@ def _operations(record: Record, found: Findings) -> Iterator[str]:
         yield f"  {kind:8} {len(mine):5}  {spread(seconds)}  {_counts(states)}"
 
 
-def _strikes(record: Record) -> Iterator[str]:
+def _injections(record: Record) -> Iterator[str]:
     minutes = record.seconds / 60 or 1
-    count = kills(record)
+    count = count_kills(record)
     yield f"{count} kills ({count / minutes:.0f} a minute), whole again after"
     for target in sorted({strike.target for strike in record.injections}):
         yield _row(record, target)

@@ -8,7 +8,7 @@ from clusters.drivers.process import ProcessDriver
 from clusters.engine import watch
 from clusters.models import Cluster
 from tests.engine.conftest import create, delete, finish, host, one_world, world
-from tests.engine.invariants import check_quiet
+from tests.engine.invariants import check_idle_invariants
 
 __all__ = ["create", "delete", "finish", "host", "one_world", "world"]
 
@@ -24,7 +24,7 @@ ProcessDriver(Path(sys.argv[1])).remove_volume("c1-etcd1-data")
 """
 
 
-def test_data_whose_remover_was_killed_goes_at_the_next_look(tmp_path):
+def test_half_removed_volume_is_deleted_by_the_next_lookup(tmp_path):
     """The step that is done again saw nothing there, and left 64 MB behind."""
     driver = ProcessDriver(tmp_path)
     driver.create_volume("c1-etcd1-data", LABELS)
@@ -53,4 +53,4 @@ def test_a_delete_at_the_last_moment_of_a_create_is_not_lost(
     assert finish(operation).state == "cancelled"
     assert not Cluster.objects.exists()
     assert not world.things()["volumes"]
-    check_quiet(world)
+    check_idle_invariants(world)

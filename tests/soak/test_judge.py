@@ -4,29 +4,29 @@ import dataclasses
 
 import pytest
 
-from tests.soak.judge import judge
-from tests.soak.neighbours import IN_VOLUMES
+from tests.soak.judge import find_violations
+from tests.soak.neighbours import VOLUME_CONFLICT_NAME
 from tests.soak.records import (
     Findings,
-    Glance,
-    Life,
+    HealthReport,
+    Injection,
+    MemberProcess,
     Memory,
-    OperationSeen,
+    ObservedOperation,
     Record,
     Size,
-    Strike,
     Submission,
 )
-from tests.soak.table import table
+from tests.soak.table import report_lines
 
 MIB = 2**20
 
 
-def done(pk, kind="create", cluster="a", state="succeeded", **more):
-    return OperationSeen(pk, kind, cluster, state, last_event=2, **more)
+def make_operation(pk, kind="create", cluster="a", state="succeeded", **more):
+    return ObservedOperation(pk, kind, cluster, state, last_event=2, **more)
 
 
-def asked(kind, cluster, *operations, key="", at=100.0):
+def make_submission(kind, cluster, *operations, key="", at=100.0):
     answers = [(202, pk) for pk in operations]
     return Submission(kind, cluster, key or f"{kind}-{cluster}", at, answers)
 
@@ -36,19 +36,21 @@ def record():
     """One cluster lived and went, another one lost a member and stands."""
     record = Record()
     record.submissions = [
-        asked("create", "a", "1"),
-        asked("delete", "a", "2", at=200.0),
-        asked("create", "b", "3"),
+        make_submission("create", "a", "1"),
+        make_submission("delete", "a", "2", at=200.0),
+        make_submission("create", "b", "3"),
     ]
-    record.injections = [Strike("member", 150.0, (12,), "b", "/b", recovered_after=5.0)]
+    record.injections = [
+        Injection("member", 150.0, (12,), "b", "/b", recovered_after=5.0)
+    ]
     record.lives = [
-        Life(11, 110.0, "/a", "a", 110.0, 201.0),
-        Life(12, 110.0, "/b", "b", 110.0, 150.0),
-        Life(13, 154.0, "/b", "b", 154.0, 300.0),
+        MemberProcess(11, 110.0, "/a", "a", 110.0, 201.0),
+        MemberProcess(12, 110.0, "/b", "b", 110.0, 150.0),
+        MemberProcess(13, 154.0, "/b", "b", 154.0, 300.0),
     ]
     record.health_reports = [
-        Glance("b", "healthy", 140.0),
-        Glance("b", "no_quorum", 152.0),
+        HealthReport("b", "healthy", 140.0),
+        HealthReport("b", "no_quorum", 152.0),
     ]
     record.seconds = 1.0
     return record
@@ -57,10 +59,10 @@ def record():
 @pytest.fixture
 def found(record):
     operations = [
-        done("1", key="create-a"),
-        done("2", kind="delete", key="delete-a"),
-        done("3", cluster="b", key="create-b"),
-        done("4", kind="repair", cluster="b", via="panel"),
+        make_operation("1", key="create-a"),
+        make_operation("2", kind="delete", key="delete-a"),
+        make_operation("3", cluster="b", key="create-b"),
+        make_operation("4", kind="repair", cluster="b", via="panel"),
     ]
     return Findings(
         operations=operations,
@@ -76,7 +78,7 @@ def log(*codes):
 
 
 def kinds(record, found):
-    return [fault.kind for fault in judge(record, found)]
+    return [fault.kind for fault in find_violations(record, found)]
 
 
 def change(found, pk, **fields):
@@ -89,16 +91,16 @@ def change(found, pk, **fields):
     found.events[pk] = log(*(ends or ("begun",)))
 
 
-def test_a_good_record_has_no_fault(record, found):
-    assert judge(record, found) == []
+def test_good_record_has_no_violation(record, found):
+    assert find_violations(record, found) == []
 
 
-def test_an_operation_that_was_promised_and_is_not_there_is_lost(record, found):
+def test_accepted_but_missing_operation_is_lost(record, found):
     found.operations = found.operations[1:]
     assert kinds(record, found) == ["lost"]
 
 
-def test_a_key_that_was_promised_two_operations_is_a_duplicate(record, found):
+def test_two_operation_ids_for_one_submission_are_a_duplicate(record, found):
     record.submissions[0].answers.append((202, "3"))
     assert kinds(record, found) == ["duplicated"]
 
@@ -108,18 +110,18 @@ def test_two_operations_of_one_key_are_a_duplicate(record, found):
     assert kinds(record, found) == ["duplicated"]
 
 
-def test_an_operation_that_nobody_asked_for_is_a_duplicate(record, found):
-    found.operations.append(done("5", key="unknown"))
+def test_unrequested_operation_is_a_duplicate(record, found):
+    found.operations.append(make_operation("5", key="unknown"))
     found.events["5"] = log("operation_succeeded")
     assert kinds(record, found) == ["duplicated"]
 
 
-def test_an_answer_that_never_came_is_no_duplicate(record, found):
+def test_lost_response_is_not_a_duplicate(record, found):
     """The request was taken, its answer was lost, and the person went away."""
     record.submissions.append(Submission("create", "c", "unheard", 1.0, [(0, "")]))
-    found.operations.append(done("5", cluster="c", key="unheard"))
+    found.operations.append(make_operation("5", cluster="c", key="unheard"))
     found.events["5"] = log("operation_succeeded")
-    assert judge(record, found) == []
+    assert find_violations(record, found) == []
 
 
 @pytest.mark.parametrize("state", ["queued", "running"])
@@ -128,29 +130,29 @@ def test_an_operation_that_does_not_end_is_stuck(record, found, state):
     assert kinds(record, found) == ["stuck"]
 
 
-def test_a_panel_that_does_not_come_to_rest_is_stuck(record, found):
+def test_panel_that_does_not_settle_is_stuck(record, found):
     found.seconds_to_rest = 61.0
     assert kinds(record, found) == ["stuck"]
 
 
 @pytest.mark.parametrize("state", ["errored", "needs_operator"])
-def test_an_end_that_no_kill_may_cause_is_a_fault(record, found, state):
+def test_errored_or_needs_operator_is_a_violation(record, found, state):
     change(found, "3", state=state)
     assert kinds(record, found) == [state]
 
 
 @pytest.mark.parametrize("state", ["failed", "rejected", "cancelled"])
-def test_an_operation_that_nobody_stopped_succeeds(record, found, state):
+def test_unrequested_failure_or_cancel_is_a_violation(record, found, state):
     change(found, "3", state=state)
     assert kinds(record, found) == ["failed"]
 
 
-def test_whoever_was_asked_to_stop_may_be_cancelled(record, found):
+def test_requested_cancel_is_allowed(record, found):
     change(found, "1", state="cancelled")
-    assert judge(record, found) == []
+    assert find_violations(record, found) == []
 
 
-def test_a_delete_that_ends_as_a_create_that_succeeded_is_lost(record, found):
+def test_delete_that_ends_as_a_successful_create_is_lost(record, found):
     record.submissions[1].answers = [(202, "1")]
     assert "lost" in kinds(record, found)
 
@@ -158,19 +160,19 @@ def test_a_delete_that_ends_as_a_create_that_succeeded_is_lost(record, found):
 @pytest.mark.parametrize(
     ("code", "faults"), [("name_conflict", []), ("port_in_use", ["failed"])]
 )
-def test_a_create_on_a_strangers_folder_is_refused_for_that(
+def test_create_on_a_foreign_folder_must_fail_as_a_name_conflict(
     record, found, code, faults
 ):
-    record.submissions.append(asked("create", IN_VOLUMES, "5"))
-    row = done("5", cluster=IN_VOLUMES, state="failed", code=code)
+    record.submissions.append(make_submission("create", VOLUME_CONFLICT_NAME, "5"))
+    row = make_operation("5", cluster=VOLUME_CONFLICT_NAME, state="failed", code=code)
     found.operations.append(row)
     found.events["5"] = log("operation_failed")
     assert kinds(record, found) == faults
 
 
-def test_a_create_on_a_strangers_folder_does_not_succeed(record, found):
-    record.submissions.append(asked("create", IN_VOLUMES, "5"))
-    found.operations.append(done("5", cluster=IN_VOLUMES))
+def test_create_on_a_foreign_folder_must_not_succeed(record, found):
+    record.submissions.append(make_submission("create", VOLUME_CONFLICT_NAME, "5"))
+    found.operations.append(make_operation("5", cluster=VOLUME_CONFLICT_NAME))
     found.events["5"] = log("operation_succeeded")
     assert kinds(record, found) == ["failed"]
 
@@ -191,34 +193,34 @@ def test_a_gap_or_a_wrong_end_in_a_log_is_found(record, found, told):
     assert kinds(record, found) == ["events"]
 
 
-def test_a_broken_invariant_of_the_database_is_told(record, found):
+def test_broken_database_invariant_is_reported(record, found):
     found.broken_invariants = ["ports_are_lent_once: [(1, 23791, 7)]"]
     assert kinds(record, found) == ["invariant"]
 
 
-def test_what_a_kill_broke_must_be_whole_again(record, found):
-    record.injections.append(Strike("web", 100.0, (9,)))
+def test_unrecovered_kill_is_reported(record, found):
+    record.injections.append(Injection("web", 100.0, (9,)))
     assert kinds(record, found) == ["not recovered"]
 
 
 def test_a_member_whose_cluster_is_deleted_need_not_come_back(record, found):
-    record.injections.append(Strike("member", 190.0, (11,), "a", "/a", excused=True))
-    assert judge(record, found) == []
+    record.injections.append(Injection("member", 190.0, (11,), "a", "/a", excused=True))
+    assert find_violations(record, found) == []
 
 
-def test_a_member_that_nobody_killed_keeps_its_process(record, found):
+def test_member_restart_without_a_kill_is_reported(record, found):
     record.injections[0].pids = (99,)
     assert kinds(record, found) == ["restarted"]
 
 
-def test_a_member_that_ends_long_before_its_cluster_is_deleted_is_found(record, found):
+def test_member_exit_long_before_the_delete_is_reported(record, found):
     record.lives[0].last = 140.0
     assert kinds(record, found) == ["restarted"]
 
 
-def test_a_dead_member_is_not_called_healthy(record, found):
+def test_healthy_report_with_a_dead_member_is_a_violation(record, found):
     record.lives[2].started = 205.0
-    record.health_reports.append(Glance("b", "healthy", 190.0))
+    record.health_reports.append(HealthReport("b", "healthy", 190.0))
     assert kinds(record, found) == ["not healthy"]
 
 
@@ -230,17 +232,17 @@ def test_a_dead_member_is_not_called_healthy(record, found):
         ("foreign_touched", "foreign touched"),
     ],
 )
-def test_what_is_there_and_should_not_be_is_told(record, found, where, kind):
+def test_final_state_problems_are_reported(record, found, where, kind):
     getattr(found, where).append("the folder c-etcd1-data")
     assert kinds(record, found) == [kind]
 
 
-def test_what_was_wrong_at_once_is_told_in_the_end(record, found):
+def test_violations_during_the_run_are_reported(record, found):
     record.live_violations.append(("twins", "two processes of /a"))
     assert kinds(record, found) == ["twins"]
 
 
-def test_memory_that_was_not_given_back_is_found(record, found):
+def test_memory_growth_is_reported(record, found):
     found.memory = (Memory({"web": 90 * MIB}), Memory({"web": 300 * MIB}))
     assert kinds(record, found) == ["memory"]
 
@@ -251,14 +253,14 @@ def test_a_database_that_grows_too_much_is_found(record, found, size):
     assert kinds(record, found) == ["growth"]
 
 
-def test_a_soak_in_which_little_happened_shows_nothing(record, found):
+def test_low_activity_is_a_violation(record, found):
     record.seconds = 60.0
     assert kinds(record, found) == ["rate", "rate"]
 
 
-def test_the_table_tells_each_fault_and_what_was_counted(record, found):
+def test_report_lists_violations_and_counts(record, found):
     found.left_over.append("the folder c-etcd1-data")
-    lines = list(table(record, found, judge(record, found), "title"))
+    lines = list(report_lines(record, found, find_violations(record, found), "title"))
     assert lines[0] == "title"
     assert "FAULT orphan: the folder c-etcd1-data" in lines
     assert any("0 lost, 0 duplicated" in line and "1 orphans" in line for line in lines)

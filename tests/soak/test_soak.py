@@ -9,10 +9,10 @@ import time
 
 import pytest
 
-from tests.sampling import is_whole
-from tests.soak.soak import soak
+from tests.sampling import is_full_run
+from tests.soak.soak import run_soak
 
-MINUTES = float(os.environ.get("MINUTES") or (3 if is_whole() else 0.5))
+MINUTES = float(os.environ.get("MINUTES") or (3 if is_full_run() else 0.5))
 DATABASE = os.environ.get("DATABASE") or "sqlite"
 
 
@@ -31,9 +31,9 @@ def tell(request):
     return write
 
 
-def test_minutes_of_work_and_of_kills_lose_nothing(tell, record_property):
+def test_work_with_random_kills_loses_nothing(tell, record_property):
     seed = int(os.environ.get("ETCDPANEL_SEED") or time.time())
-    outcome = soak(MINUTES, seed, DATABASE, print)
+    outcome = run_soak(MINUTES, seed, DATABASE, print)
     tell(outcome.lines)
     for name, figure in outcome.figures.items():
         record_property(name, figure)

@@ -17,12 +17,12 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
-from tests.scenarios.panels import etcds_of
-from tests.soak.ground import LEASE, Ground, children, kill_group
+from tests.scenarios.panels import find_member_processes
+from tests.soak.ground import LEASE_SECONDS, SoakEnvironment, children, kill_group
 from tests.soak.keys import get
-from tests.soak.people import Standing, Town
-from tests.soak.records import Record, Strike
-from tests.soak.watcher import seen
+from tests.soak.people import LiveCluster, LiveClusters
+from tests.soak.records import Injection, Record
+from tests.soak.watcher import member_process
 from tests.up.panels import NEVER
 
 WEIGHTS = {
@@ -37,17 +37,21 @@ WEIGHTS = {
 WORKERS = ("pool child", "worker group", "frozen child")
 PAUSE = (0.2, 3.0)
 # Who dies again within a minute is started later and later, up to ten seconds.
-APART = 65.0
-MOST_CRASHES = 2
-MOST_KILLS_OF_A_CLUSTER = 2
-RECOVERS_WITHIN = 90.0
+MIN_KILL_INTERVAL = 65.0
+MAX_CRASHES = 2
+MAX_KILLS_PER_CLUSTER = 2
+RECOVERY_TIMEOUT = 90.0
 
 
-class Vandal(threading.Thread):
+class FaultInjector(threading.Thread):
     """Strikes until told to stop; then ends what it began: it thaws the frozen."""
 
     def __init__(
-        self, ground: Ground, record: Record, town: Town, dice: random.Random
+        self,
+        ground: SoakEnvironment,
+        record: Record,
+        town: LiveClusters,
+        dice: random.Random,
     ) -> None:
         super().__init__(daemon=True)
         self.environment, self.record, self.live_clusters, self.rng = (
@@ -88,7 +92,7 @@ class Vandal(threading.Thread):
     def may(self, target: str, held: list[Any]) -> bool:
         if target in WORKERS:
             hurt = any(self.is_pending(worker) for worker in WORKERS)
-            tired = any(row["crashes"] >= MOST_CRASHES for row in held)
+            tired = any(row["crashes"] >= MAX_CRASHES for row in held)
             if hurt or tired:
                 return False
         if target == "frozen child":
@@ -98,12 +102,12 @@ class Vandal(threading.Thread):
         if target == "pool child":
             return bool(self.environment.pool())
         since = time.monotonic() - self.last.get(target, float("-inf"))
-        return since > APART and not self.is_pending(target)
+        return since > MIN_KILL_INTERVAL and not self.is_pending(target)
 
-    def victims(self, held: list[Any]) -> list[Standing]:
+    def victims(self, held: list[Any]) -> list[LiveCluster]:
         """A member that ends while its repair waits for it fails that repair."""
         busy = {row["cluster_name"] for row in held}
-        found = self.live_clusters.victims(MOST_KILLS_OF_A_CLUSTER)
+        found = self.live_clusters.victims(MAX_KILLS_PER_CLUSTER)
         return [cluster for cluster in found if cluster.name not in busy]
 
     def is_pending(self, target: str) -> bool:
@@ -119,7 +123,7 @@ class Vandal(threading.Thread):
         if not pool:
             return
         child = self.rng.choice(busy or pool)
-        strike = self.note(Strike(target, time.time(), (child,)))
+        strike = self.note(Injection(target, time.time(), (child,)))
         kill(child)
         self.watch(
             strike, lambda: self.replaced({child}) and self.resumed(held, {child})
@@ -128,18 +132,18 @@ class Vandal(threading.Thread):
     def freeze_child(self, target: str, held: list[Any]) -> None:
         """For longer than its lease: another goes on, and it finds its fence gone."""
         child = self.rng.choice([row["pid"] for row in held if row["pid"]])
-        strike = self.note(Strike(target, time.time(), (child,)))
+        strike = self.note(Injection(target, time.time(), (child,)))
         with contextlib.suppress(ProcessLookupError):
             os.kill(child, signal.SIGSTOP)
         self.pending[target] = self.watchers.submit(self.thaw, strike, child, held)
 
-    def thaw(self, strike: Strike, child: int, held: list[Any]) -> None:
+    def thaw(self, strike: Injection, child: int, held: list[Any]) -> None:
         """Another goes on at once, unless the frozen one keeps all from writing:
         with SQLite it may have stopped in the middle of a transaction."""
-        pause = Strike(strike.target, strike.at)
+        pause = Injection(strike.target, strike.at)
         try:
-            self.wait_for(pause, lambda: self.resumed(held, {child}), LEASE + 3)
-            NEVER.wait(max(strike.at + LEASE + 1 - time.time(), 0))
+            self.wait_for(pause, lambda: self.resumed(held, {child}), LEASE_SECONDS + 3)
+            NEVER.wait(max(strike.at + LEASE_SECONDS + 1 - time.time(), 0))
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(child, signal.SIGCONT)
@@ -149,13 +153,13 @@ class Vandal(threading.Thread):
     def kill_group(self, target: str, held: list[Any]) -> None:
         leader = self.rng.choice(list(self.environment.workers().values()))
         pids = {leader, *children(leader)}
-        strike = self.note(Strike(target, time.time(), tuple(sorted(pids))))
+        strike = self.note(Injection(target, time.time(), tuple(sorted(pids))))
         kill_group(leader)
         self.watch(strike, lambda: self.replaced(pids) and self.resumed(held, pids))
 
     def kill_service(self, target: str, held: list[Any]) -> None:
         pid = self.environment.leaders()[target]
-        strike = self.note(Strike(target, time.time(), (pid,)))
+        strike = self.note(Injection(target, time.time(), (pid,)))
         kill(pid)
         serves: dict[str, Callable[[], bool]] = {
             "web": self.environment.web_answers,
@@ -169,18 +173,21 @@ class Vandal(threading.Thread):
         if not victims:  # people deleted them meanwhile
             return
         cluster = self.rng.choice(victims)
-        lives = [seen(process) for process in etcds_of(self.environment.panel)]
+        lives = [
+            member_process(process)
+            for process in find_member_processes(self.environment.panel)
+        ]
         mine = [life for life in lives if life and life.cluster == cluster.name]
         if not mine:
             return
         victim = self.rng.choice(mine)
         cluster.kills, cluster.whole = cluster.kills + 1, False
-        strike = Strike(target, time.time(), (victim.pid,))
+        strike = Injection(target, time.time(), (victim.pid,))
         strike.cluster, strike.folder = cluster.name, victim.folder
         kill(self.note(strike).pids[0])
         self.watchers.submit(self.until_it_serves, strike, cluster)
 
-    def until_it_serves(self, strike: Strike, cluster: Standing) -> None:
+    def until_it_serves(self, strike: Injection, cluster: LiveCluster) -> None:
         def serves() -> bool:
             strike.excused = cluster.name not in self.live_clusters.standing
             return strike.excused or all(
@@ -192,18 +199,18 @@ class Vandal(threading.Thread):
 
     # Until all is whole again
 
-    def note(self, strike: Strike) -> Strike:
+    def note(self, strike: Injection) -> Injection:
         self.record.injections.append(strike)
         return strike
 
-    def watch(self, strike: Strike, whole: Callable[[], bool]) -> None:
+    def watch(self, strike: Injection, whole: Callable[[], bool]) -> None:
         self.pending[strike.target] = self.watchers.submit(self.wait_for, strike, whole)
 
     def wait_for(
         self,
-        strike: Strike,
+        strike: Injection,
         whole: Callable[[], bool],
-        patience: float = RECOVERS_WITHIN,
+        patience: float = RECOVERY_TIMEOUT,
     ) -> None:
         while time.time() < strike.at + patience:
             if whole():

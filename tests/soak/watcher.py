@@ -7,41 +7,43 @@ from datetime import datetime
 
 import psutil
 
-from tests.scenarios.panels import etcds_of
+from tests.scenarios.panels import find_member_processes
 from tests.soak.client import Client
-from tests.soak.ground import Ground, children
-from tests.soak.records import Glance, Life, Memory, Record
+from tests.soak.ground import SoakEnvironment, children
+from tests.soak.records import HealthReport, MemberProcess, Memory, Record
 
-EVERY = 1.0
+POLL_SECONDS = 1.0
 DATA_DIR = "--data-dir="
 
 
-class Watcher(threading.Thread):
+class Monitor(threading.Thread):
     """Notes each member's process from its first to its last moment."""
 
-    def __init__(self, ground: Ground, record: Record, client: Client) -> None:
+    def __init__(self, ground: SoakEnvironment, record: Record, client: Client) -> None:
         super().__init__(daemon=True)
         self.environment, self.record, self.client = ground, record, client
         self.stop = threading.Event()
-        self.known: dict[tuple[int, float], Life] = {}
+        self.known: dict[tuple[int, float], MemberProcess] = {}
 
     def run(self) -> None:
         glancing = threading.Thread(target=self.poll_health, daemon=True)
         glancing.start()
-        while not self.stop.wait(EVERY):
+        while not self.stop.wait(POLL_SECONDS):
             self.poll()
         glancing.join()
 
     def poll_health(self) -> None:
         """Beside: a panel that does not answer holds up no look."""
-        while not self.stop.wait(EVERY):
+        while not self.stop.wait(POLL_SECONDS):
             self.record_health()
 
-    def poll(self) -> list[Life]:
+    def poll(self) -> list[MemberProcess]:
         """The members' processes now."""
         now = time.time()
         lives = [
-            life for each in etcds_of(self.environment.panel) if (life := seen(each))
+            life
+            for each in find_member_processes(self.environment.panel)
+            if (life := member_process(each))
         ]
         for life in lives:
             key = (life.pid, life.started)
@@ -60,10 +62,10 @@ class Watcher(threading.Thread):
             if row["seen_at"]:
                 at = datetime.fromisoformat(row["seen_at"]).timestamp()
                 state = row["verdict"]["state"]
-                self.record.health_reports.append(Glance(row["name"], state, at))
+                self.record.health_reports.append(HealthReport(row["name"], state, at))
 
 
-def seen(process: psutil.Process) -> Life | None:
+def member_process(process: psutil.Process) -> MemberProcess | None:
     with contextlib.suppress(psutil.NoSuchProcess):
         argv = process.cmdline()
         named = [word for word in argv if word.startswith(DATA_DIR)]
@@ -71,7 +73,9 @@ def seen(process: psutil.Process) -> Life | None:
             folder = named[0].removeprefix(DATA_DIR)
             now = time.time()
             started = process.create_time()
-            return Life(process.pid, started, folder, cluster_of(folder), now, now)
+            return MemberProcess(
+                process.pid, started, folder, cluster_of(folder), now, now
+            )
     return None
 
 
@@ -80,7 +84,7 @@ def cluster_of(folder: str) -> str:
     return folder.split("/volumes/")[1].split("/", maxsplit=1)[0].rsplit("-", 2)[0]
 
 
-def memory(ground: Ground) -> Memory:
+def measure_memory(ground: SoakEnvironment) -> Memory:
     """Pages that processes share are counted once: a share of them for each."""
     found = {"launcher": pss([ground.panel.process.pid])}
     for name, pid in ground.leaders().items():

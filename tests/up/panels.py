@@ -18,12 +18,16 @@ from etcdpanel.monitor import PROCESS_NAME
 from tests.offline import OFFLINE
 from tests.ports import free_port
 
-PATIENCE = 120.0
+TIMEOUT_SECONDS = 120.0
 NEVER = threading.Event()
 
 
 def until(
-    asks, seconds=PATIENCE, tell=lambda: "it did not happen in time", *, rarest=0.4
+    asks,
+    seconds=TIMEOUT_SECONDS,
+    tell=lambda: "it did not happen in time",
+    *,
+    rarest=0.4,
 ):
     """The first true answer; fails when there is none in time, and tells how it is.
 
@@ -108,7 +112,7 @@ class Panel:
 
     def ask(self, path: str):
         """Status, content and headers."""
-        wire = HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE)
+        wire = HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_SECONDS)
         try:
             wire.request("GET", path)
             answer = wire.getresponse()

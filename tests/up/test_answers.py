@@ -11,7 +11,7 @@ from etcdpanel.home import ROOT
 from tests.offline import OFFLINE
 from tests.up.test_settings import PRODUCTION
 
-ASK = """
+REQUEST_SCRIPT = """
 import json, django
 django.setup()
 from django.test import Client
@@ -43,7 +43,7 @@ def behind_tls(tmp_path_factory):
         "ETCDPANEL_HOME": str(home),
         "DJANGO_SETTINGS_MODULE": "etcdpanel.settings",
     }
-    for command in (["-m", "etcdpanel.up.prepare", "static"], ["-c", ASK]):
+    for command in (["-m", "etcdpanel.up.prepare", "static"], ["-c", REQUEST_SCRIPT]):
         done = subprocess.run(
             [sys.executable, *command],
             env=environment,
@@ -56,7 +56,7 @@ def behind_tls(tmp_path_factory):
     return json.loads(done.stdout)
 
 
-def test_behind_tls_cookies_belong_to_this_host_alone(behind_tls):
+def test_behind_tls_cookies_are_secure_and_host_only(behind_tls):
     cookie = behind_tls["cookies"]["__Host-csrftoken"]
 
     assert cookie["secure"]
@@ -66,7 +66,7 @@ def test_behind_tls_cookies_belong_to_this_host_alone(behind_tls):
     assert not cookie["domain"]
 
 
-def test_behind_tls_browsers_are_told_to_come_back_by_tls(behind_tls):
+def test_behind_tls_hsts_is_set_and_http_redirects(behind_tls):
     promise = behind_tls["login"]["Strict-Transport-Security"]
 
     assert promise == "max-age=31536000"
@@ -78,13 +78,13 @@ def test_a_health_check_needs_no_tls(behind_tls):
     assert behind_tls["health"]["status"] in {200, 503}
 
 
-def test_a_name_that_is_not_the_panels_is_refused(behind_tls):
+def test_disallowed_host_is_rejected(behind_tls):
     assert behind_tls["stranger"]["status"] == 400
 
 
 @pytest.mark.django_db
 @pytest.mark.parametrize("path", ["/accounts/login/", "/", "/nothing-here", "/admin/"])
-def test_every_answer_carries_the_same_protection(client, path):
+def test_every_response_has_the_security_headers(client, path):
     answer = client.get(path)
 
     policy = answer.headers["Content-Security-Policy"]
@@ -115,7 +115,7 @@ def test_on_plain_http_cookies_still_work(client):
 
 @pytest.mark.django_db
 @pytest.mark.parametrize("path", ["/", "/i18n/setlang/", "/accounts/password/"])
-def test_nothing_but_health_language_and_login_is_open(client, path):
+def test_only_health_language_and_login_are_public(client, path):
     answer = client.get(path)
 
     assert answer.status_code in {302, 405}
@@ -124,5 +124,5 @@ def test_nothing_but_health_language_and_login_is_open(client, path):
 
 
 @pytest.mark.django_db
-def test_health_is_told_to_anybody(client):
+def test_health_endpoint_needs_no_login(client):
     assert client.get("/healthz").json() == {"status": "ok"}

@@ -16,7 +16,7 @@ from etcdpanel.up.child import (
 from tests.up.panels import alive, until
 
 
-def part(tmp_path, code):
+def make_spec(tmp_path, code):
     return ProcessSpec(
         "web", python_command("-c", code), tmp_path / "web.log", stop_seconds=5
     )
@@ -31,8 +31,8 @@ def still(monkeypatch):
     return now
 
 
-def test_the_first_restart_is_immediate_and_the_next_ones_wait_longer(tmp_path, still):
-    child = ChildProcess(part(tmp_path, "raise SystemExit(7)"))
+def test_first_restart_is_immediate_and_later_ones_back_off(tmp_path, still):
+    child = ChildProcess(make_spec(tmp_path, "raise SystemExit(7)"))
     waits = []
 
     for _ in range(4):
@@ -47,9 +47,9 @@ def test_no_wait_is_longer_than_ten_seconds():
     assert max(children.RESTART_DELAYS) == children.RESTART_DELAYS[-1] == 10
 
 
-def test_who_lived_long_enough_is_started_again_at_once(tmp_path, monkeypatch):
+def test_stable_child_is_restarted_immediately(tmp_path, monkeypatch):
     monkeypatch.setattr(children, "STABLE_SECONDS", 0.0)
-    child = ChildProcess(part(tmp_path, "pass"))
+    child = ChildProcess(make_spec(tmp_path, "pass"))
     child.crash_count = 5
 
     child.start()
@@ -59,20 +59,20 @@ def test_who_lived_long_enough_is_started_again_at_once(tmp_path, monkeypatch):
 
 
 @pytest.mark.usefixtures("still")
-def test_an_end_is_told_in_words(tmp_path):
-    child = ChildProcess(part(tmp_path, "import os; os.kill(os.getpid(), 9)"))
+def test_exit_is_described_with_signal_and_uptime(tmp_path):
+    child = ChildProcess(make_spec(tmp_path, "import os; os.kill(os.getpid(), 9)"))
     child.start()
 
     assert until(child.poll_exit).startswith("was killed by SIGKILL after 0 s")
 
 
-def test_what_a_dead_child_left_in_its_group_ends_with_it(tmp_path):
+def test_process_group_of_a_dead_child_is_killed(tmp_path):
     code = (
         "import subprocess, sys;"
         "p = subprocess.Popen([sys.executable, '-c', 'import time; time.sleep(600)']);"
         "print(p.pid, flush=True); raise SystemExit(1)"
     )
-    child = ChildProcess(part(tmp_path, code))
+    child = ChildProcess(make_spec(tmp_path, code))
     child.start()
     until(lambda: child.process.poll() is not None)
     grandchild = int(child.spec.log.read_text().split()[0])
@@ -89,7 +89,7 @@ def test_members_in_a_session_of_their_own_outlive_the_worker(tmp_path):
         " start_new_session=True);"
         "print(p.pid, flush=True); import signal; signal.pause()"
     )
-    child = ChildProcess(part(tmp_path, code))
+    child = ChildProcess(make_spec(tmp_path, code))
     child.start()
     member = psutil.Process(
         int(until(lambda: child.spec.log.exists() and child.spec.log.read_text()))
@@ -102,7 +102,7 @@ def test_members_in_a_session_of_their_own_outlive_the_worker(tmp_path):
     assert survived
 
 
-def test_a_log_keeps_one_older_piece(tmp_path, monkeypatch):
+def test_log_rotation_keeps_one_old_file(tmp_path, monkeypatch):
     monkeypatch.setattr(children, "MAX_LOG_BYTES", 10)
     log = tmp_path / "web.log"
     log.write_text("0123456789")
@@ -113,7 +113,7 @@ def test_a_log_keeps_one_older_piece(tmp_path, monkeypatch):
     assert (tmp_path / "web.log.1").read_text() == "0123456789"
 
 
-def test_the_last_lines_of_a_log_leave_out_the_empty_ones(tmp_path):
+def test_last_lines_skips_empty_lines(tmp_path):
     log = tmp_path / "web.log"
     log.write_text("one\ntwo\n\nthree\n\n")
 
@@ -122,7 +122,7 @@ def test_the_last_lines_of_a_log_leave_out_the_empty_ones(tmp_path):
 
 
 def test_a_child_is_in_a_session_of_its_own(tmp_path):
-    child = ChildProcess(part(tmp_path, "import signal; signal.pause()"))
+    child = ChildProcess(make_spec(tmp_path, "import signal; signal.pause()"))
     child.start()
     session = os.getsid(child.pid)
     pid = child.pid

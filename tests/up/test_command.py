@@ -15,8 +15,8 @@ from etcdpanel.home import ROOT
 from etcdpanel.utility import suggest_commands
 from tests.offline import OFFLINE
 
-OWN = {name for name, app in get_commands().items() if app == "clusters"}
-OWN -= OLD_COMMANDS.keys()  # help lists only current names
+PANEL_COMMANDS = {name for name, app in get_commands().items() if app == "clusters"}
+PANEL_COMMANDS -= OLD_COMMANDS.keys()  # help lists only current names
 
 
 @pytest.fixture
@@ -40,11 +40,11 @@ def etcdpanel(tmp_path):
 
 
 @pytest.mark.parametrize("words", [[], ["help"], ["--help"], ["-h"]])
-def test_help_names_each_command_of_the_panel_with_a_line(etcdpanel, tmp_path, words):
+def test_help_lists_every_panel_command_with_a_summary(etcdpanel, tmp_path, words):
     done = etcdpanel(*words, ETCDPANEL_PORT="wrong")
 
     assert done.returncode == 0
-    for name in ("run", "demo", "stop", "demo-clean", *OWN):
+    for name in ("run", "demo", "stop", "demo-clean", *PANEL_COMMANDS):
         row = re.search(
             rf"^  {name.replace('_', '-')} +(.+)$", done.stdout, re.MULTILINE
         )
@@ -54,18 +54,18 @@ def test_help_names_each_command_of_the_panel_with_a_line(etcdpanel, tmp_path, w
     assert not (tmp_path / "home").exists()
 
 
-def test_each_command_has_its_place_and_its_summary():
+def test_every_command_has_a_group_and_a_summary():
     grouped = overview.group_by_subject()
 
     assert "Other commands" not in grouped
     assert all(all(commands.values()) for commands in grouped.values())
 
 
-def test_help_speaks_the_language_of_the_shell(etcdpanel):
+def test_help_follows_the_shell_locale(etcdpanel):
     assert "集群" in etcdpanel("help", LANG="zh_CN.UTF-8").stdout
 
 
-def test_help_of_all_has_djangos_commands_too(etcdpanel):
+def test_help_all_includes_django_commands(etcdpanel):
     told = etcdpanel("help", "--all").stdout
 
     assert "createsuperuser" in told
@@ -82,39 +82,39 @@ def test_a_command_has_two_spellings_and_help(etcdpanel, name, ask):
 
 
 @pytest.mark.parametrize("words", [("run", "--help"), ("help", "run")])
-def test_what_starts_the_panel_says_how(etcdpanel, words):
+def test_run_help_documents_the_port(etcdpanel, words):
     told = etcdpanel(*words).stdout
 
     assert "--port" in told
     assert "ETCDPANEL_PORT" in told
 
 
-def test_an_unknown_command_is_answered_with_the_nearest(etcdpanel):
+def test_unknown_command_suggests_the_closest(etcdpanel):
     done = etcdpanel("crate-cluster")
 
     assert done.returncode == 1
     assert "Unknown command: crate-cluster\nDid you mean create-cluster?" in done.stderr
 
 
-def test_a_part_of_a_name_finds_those_that_have_it():
+def test_partial_name_suggests_matching_commands():
     names = ["create-store", "delete-store", "migrate"]
 
     assert suggest_commands("store", names) == ["create-store", "delete-store"]
     assert suggest_commands("xyz", names) == []
 
 
-def test_a_wrong_setting_is_one_sentence(etcdpanel):
+def test_invalid_setting_prints_one_line(etcdpanel):
     done = etcdpanel("list-stores", ETCDPANEL_HTTPS="yes")
 
     assert done.returncode == 1
     assert done.stderr == "ETCDPANEL_HTTPS must be True or False, not 'yes'\n"
 
 
-def test_its_version_is_that_of_the_package(etcdpanel):
+def test_version_is_the_package_version(etcdpanel):
     assert etcdpanel("--version").stdout.startswith(f"etcdpanel {__version__} (Django ")
 
 
-def test_manage_py_tells_the_version_of_django_as_ever(etcdpanel):
+def test_manage_py_prints_the_django_version(etcdpanel):
     told = etcdpanel("--version", program=["manage.py"]).stdout
     assert told.strip() == django.get_version()
 
@@ -125,7 +125,7 @@ def test_manage_py_is_the_same_command(etcdpanel):
     assert told.startswith("usage: manage.py create_cluster ")
 
 
-def test_no_version_but_the_changelogs_next_one_is_built():
+def test_version_matches_the_changelog_or_is_dev():
     """While there are unreleased changes, a build is a development version."""
     released = re.findall(
         r"^## \[?(\d[\w.]*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE

@@ -3,13 +3,13 @@ import io
 from etcdpanel.up.console import ProgressBar, format_table
 
 
-class Terminal(io.StringIO):
+class FakeTerminal(io.StringIO):
     def isatty(self):
         return True
 
 
-def test_on_a_terminal_one_line_is_drawn_again_and_again():
-    terminal = Terminal()
+def test_terminal_progress_redraws_one_line():
+    terminal = FakeTerminal()
     progress = ProgressBar(terminal)
 
     progress.show(0, 2, "create network")
@@ -21,7 +21,7 @@ def test_on_a_terminal_one_line_is_drawn_again_and_again():
     assert "1/2  start demo-1" in terminal.getvalue()
 
 
-def test_elsewhere_each_change_is_a_line_and_no_change_is_none():
+def test_piped_progress_prints_one_line_per_change():
     pipe = io.StringIO()
     progress = ProgressBar(pipe)
 

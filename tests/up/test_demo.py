@@ -26,7 +26,7 @@ LOCAL = {
 FETCHING = {**LOCAL, "pullable": ["3.7.4", "3.6.17"]}
 
 
-class Door:
+class FakeApi:
     """The panel's REST, as far as a demo uses it; `fails` names places."""
 
     def __init__(self, *hosts, fails=()):
@@ -57,7 +57,7 @@ class Door:
 
 
 def test_docker_comes_first(capsys):
-    door = Door(LOCAL, DOCKER)
+    door = FakeApi(LOCAL, DOCKER)
 
     demo.create(door)
 
@@ -65,9 +65,9 @@ def test_docker_comes_first(capsys):
     assert "3 members of etcd 3.7.4 as containers" in capsys.readouterr().out
 
 
-def test_without_docker_it_says_why_and_takes_processes(capsys):
+def test_without_docker_it_reports_why_and_uses_processes(capsys):
     absent = {**DOCKER, "usable": False, "reason": "No socket.", "cure": "Start it."}
-    door = Door(LOCAL, absent)
+    door = FakeApi(LOCAL, absent)
 
     demo.create(door)
 
@@ -75,8 +75,8 @@ def test_without_docker_it_says_why_and_takes_processes(capsys):
     assert "Not on docker: No socket. Start it." in capsys.readouterr().out
 
 
-def test_a_corrupting_release_is_accepted_aloud(capsys):
-    door = Door(LOCAL)
+def test_corrupting_release_is_accepted_with_a_warning(capsys):
+    door = FakeApi(LOCAL)
 
     demo.create(door)
 
@@ -85,7 +85,7 @@ def test_a_corrupting_release_is_accepted_aloud(capsys):
 
 
 def test_a_good_release_needs_no_accepting(capsys):
-    door = Door({**LOCAL, "default_version": "3.6.17"})
+    door = FakeApi({**LOCAL, "default_version": "3.6.17"})
 
     demo.create(door)
 
@@ -93,7 +93,7 @@ def test_a_good_release_needs_no_accepting(capsys):
     assert "corrupt" not in capsys.readouterr().out
 
 
-class Line(Door):
+class FakeDownloadApi(FakeApi):
     """Over which a release comes (`succeeded`), comes slowly (`running`), or does not
     (`failed`)."""
 
@@ -134,11 +134,11 @@ class Line(Door):
         ("running", ["3.7.4", "3.5.1"], "Not with etcd 3.7.4: it did not arrive"),
     ],
 )
-def test_processes_get_the_newest_release_if_it_soon_comes(
+def test_processes_get_the_newest_release_if_it_downloads_quickly(
     monkeypatch, capsys, pull, versions, why
 ):
     monkeypatch.setattr(demo, "FETCH_SECONDS", 0.1)
-    door = Line(pull)
+    door = FakeDownloadApi(pull)
 
     demo.create(door)
 
@@ -146,14 +146,14 @@ def test_processes_get_the_newest_release_if_it_soon_comes(
     assert why in capsys.readouterr().out
 
 
-def test_where_there_is_no_etcd_at_all_the_release_may_take_its_time():
+def test_download_is_not_optional_when_no_etcd_is_installed():
     bare = {**FETCHING, "versions": [], "default_version": "3.7.4"}
     assert demo.version_to_download(FETCHING) == "3.7.4"
     assert demo.version_to_download(bare) == ""
 
 
-def test_what_fails_on_docker_is_tried_as_processes(capsys):
-    door = Door(LOCAL, DOCKER, fails=("docker",))
+def test_docker_failure_falls_back_to_processes(capsys):
+    door = FakeApi(LOCAL, DOCKER, fails=("docker",))
 
     demo.create(door)
 
@@ -162,8 +162,8 @@ def test_what_fails_on_docker_is_tried_as_processes(capsys):
     assert "It failed on docker: Operation failed: No such image." in told
 
 
-def test_what_fails_on_the_last_place_is_told_with_its_log():
-    door = Door(LOCAL, fails=("local",))
+def test_failure_on_the_last_host_includes_its_log():
+    door = FakeApi(LOCAL, fails=("local",))
 
     with pytest.raises(LaunchError, match=r"No such image\. Name another\.") as caught:
         demo.create(door)
@@ -171,15 +171,15 @@ def test_what_fails_on_the_last_place_is_told_with_its_log():
     assert caught.value.evidence == ("create member etcd1", "it was refused")
 
 
-def test_with_no_place_at_all_there_is_no_demo():
-    door = Door({**LOCAL, "usable": False, "reason": "No etcd.", "cure": "Get one."})
+def test_no_usable_host_is_an_error():
+    door = FakeApi({**LOCAL, "usable": False, "reason": "No etcd.", "cure": "Get one."})
 
     with pytest.raises(LaunchError, match="No host can run etcd"):
         demo.create(door)
 
 
-def test_it_waits_until_every_place_was_looked_at():
-    door = Door()
+def test_demo_waits_until_every_host_is_checked():
+    door = FakeApi()
     door.answers = [[{**DOCKER, "usable": None}, LOCAL], [DOCKER, LOCAL]]
 
     assert demo.wait_for_hosts(door) == [DOCKER, LOCAL]

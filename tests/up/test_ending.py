@@ -7,13 +7,13 @@ import pytest
 
 from etcdpanel import ending
 
-NOBODY = bytes(4)
-LONGEST = 0.5
+ALL_IDLE = bytes(4)
+SHUTDOWN_TIMEOUT = 0.5
 
 
 @pytest.fixture(autouse=True)
 def page(monkeypatch):
-    page = bytearray(NOBODY)
+    page = bytearray(ALL_IDLE)
     monkeypatch.setattr(ending, "_shared_state", page)
     return page
 
@@ -30,13 +30,13 @@ def be_child(monkeypatch, index):
     monkeypatch.setattr(ending, "current_process", lambda: child)
 
 
-def test_with_nobody_at_work_it_does_not_wait(monkeypatch, worker, page):
+def test_idle_worker_does_not_wait(monkeypatch, worker, page):
     monkeypatch.setattr(ending._NEVER, "wait", lambda _: pytest.fail("it waits"))
     worker.wait_for_soft_shutdown()
     assert page[0], "children are told"
 
 
-def test_it_waits_until_the_last_child_is_done(monkeypatch, worker, page):
+def test_worker_waits_until_the_last_child_is_done(monkeypatch, worker, page):
     be_child(monkeypatch, 1)
     ending._begin_task()
     assert bytes(page) == bytes([0, 0, 1, 0])
@@ -48,21 +48,21 @@ def test_it_waits_until_the_last_child_is_done(monkeypatch, worker, page):
     assert bytes(page) == bytes([1, 0, 0, 0])
 
 
-def test_who_does_not_end_is_waited_for_no_longer_than_that(monkeypatch, worker):
+def test_wait_for_a_stuck_child_ends_at_the_timeout(monkeypatch, worker):
     be_child(monkeypatch, 0)
     ending._begin_task()
-    ending.app.conf.worker_soft_shutdown_timeout = LONGEST
+    ending.app.conf.worker_soft_shutdown_timeout = SHUTDOWN_TIMEOUT
     began = time.monotonic()
     worker.wait_for_soft_shutdown()
-    assert time.monotonic() - began >= LONGEST
+    assert time.monotonic() - began >= SHUTDOWN_TIMEOUT
 
 
-def test_who_took_a_killed_childs_place_is_not_at_work(monkeypatch, page):
+def test_replacement_of_a_killed_child_starts_idle(monkeypatch, page):
     monkeypatch.setattr(ending.shutdown, "_stop_checks", [])
     be_child(monkeypatch, 2)
     ending._begin_task()
     ending._init_child()
-    assert bytes(page) == NOBODY
+    assert bytes(page) == ALL_IDLE
     assert not ending.shutdown.is_stop_requested()
     page[0] = True
     assert ending.shutdown.is_stop_requested()
@@ -71,4 +71,4 @@ def test_who_took_a_killed_childs_place_is_not_at_work(monkeypatch, page):
 def test_a_task_outside_of_a_pool_marks_nothing(monkeypatch, page):
     monkeypatch.setattr(ending, "current_process", SimpleNamespace)
     ending._begin_task()
-    assert bytes(page) == NOBODY
+    assert bytes(page) == ALL_IDLE

@@ -19,7 +19,7 @@ def arrive(gate, monkeypatch):
     wait_for_gate()
 
 
-def test_who_comes_early_waits_until_it_opens(gate, monkeypatch):
+def test_early_child_waits_until_the_gate_opens(gate, monkeypatch):
     child = os.fork()
     if child == 0:
         os.close(gate.writable)
@@ -33,14 +33,14 @@ def test_who_comes_early_waits_until_it_opens(gate, monkeypatch):
     assert os.waitpid(child, 0) == (child, 0)
 
 
-def test_who_is_started_again_later_goes_through_at_once(gate, monkeypatch):
+def test_restarted_child_passes_immediately(gate, monkeypatch):
     gate.open()
 
     for _ in range(2):
         arrive(gate, monkeypatch)
 
 
-def test_without_a_launcher_there_is_none(monkeypatch):
+def test_no_gate_without_a_launcher(monkeypatch):
     monkeypatch.delenv(GATE_VARIABLE, raising=False)
 
     wait_for_gate()

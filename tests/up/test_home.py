@@ -24,7 +24,7 @@ def test_processes_that_start_at_the_same_moment_share_one_secret(tmp_path):
     assert [p.name for p in tmp_path.iterdir()] == ["secret_key"]
 
 
-def test_a_home_that_others_could_read_is_closed(tmp_path):
+def test_readable_home_is_made_private(tmp_path):
     tmp_path.chmod(0o755)
 
     Home(tmp_path).create()
@@ -32,7 +32,7 @@ def test_a_home_that_others_could_read_is_closed(tmp_path):
     assert stat.S_IMODE(tmp_path.stat().st_mode) == 0o700
 
 
-def test_a_private_file_is_replaced_whole(tmp_path):
+def test_private_file_is_replaced_completely(tmp_path):
     path = tmp_path / "broker_url"
     write_private(path, "long old content")
 

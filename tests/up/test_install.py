@@ -52,7 +52,7 @@ def wheel(tmp_path_factory):
     return next(folder.glob("*.whl"))
 
 
-def test_a_package_brings_all_that_pages_need_and_nothing_else(wheel):
+def test_wheel_contains_all_assets_and_nothing_else(wheel):
     names = set(zipfile.ZipFile(wheel).namelist())
 
     version = wheel.name.split("-")[1]
@@ -95,7 +95,7 @@ def installed(request, wheel, tmp_path):
 
 
 @pytest.mark.sampled(one_of=["installed"])
-def test_one_command_makes_a_cluster_and_finds_it_again(installed, tmp_path):
+def test_installed_demo_creates_a_cluster_and_finds_it_again(installed, tmp_path):
     told = installed("demo")
 
     home = Home(tmp_path / "data/etcdpanel")

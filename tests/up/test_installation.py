@@ -34,7 +34,7 @@ def test_a_checkout_keeps_its_data_beside_the_code(monkeypatch):
         ("darwin", "", "/home/ann/Library/Application Support/etcdpanel"),
     ],
 )
-def test_a_package_keeps_them_with_the_users_data(monkeypatch, platform, data, folder):
+def test_package_uses_the_user_data_directory(monkeypatch, platform, data, folder):
     monkeypatch.setattr(installation.sys, "platform", platform)
     monkeypatch.setenv("XDG_DATA_HOME", data)
 
@@ -43,7 +43,7 @@ def test_a_package_keeps_them_with_the_users_data(monkeypatch, platform, data, f
 
 
 @pytest.mark.usefixtures("package")
-def test_a_home_that_was_named_wins(monkeypatch):
+def test_explicit_home_takes_precedence(monkeypatch):
     monkeypatch.setenv("ETCDPANEL_HOME", "/srv/panel")
 
     assert home.from_environment().path == Path("/srv/panel")

@@ -19,19 +19,21 @@ def left():
     process.wait()
 
 
-def test_a_process_is_known_by_its_id_and_its_start(left):
+def test_process_is_identified_by_pid_and_start_time(left):
     found = list(leftovers.find_process_group(left.pid, time.time()))
 
     assert [process.pid for process in found] == [left.pid]
 
 
-def test_who_got_the_id_of_another_later_is_left_alone(left):
+def test_reused_pid_is_left_alone(left):
     an_hour_ago = time.time() - 3600
 
     assert list(leftovers.find_process_group(left.pid, an_hour_ago)) == []
 
 
-def test_what_is_recorded_is_ended_and_the_record_removed(left, tmp_path, monkeypatch):
+def test_recorded_processes_are_stopped_and_the_record_removed(
+    left, tmp_path, monkeypatch
+):
     monkeypatch.setenv("ETCDPANEL_HOME", str(tmp_path))
     home = Home(tmp_path)
     records.write(home, {"web": left.pid})
@@ -42,7 +44,7 @@ def test_what_is_recorded_is_ended_and_the_record_removed(left, tmp_path, monkey
     assert not records.exist(home)
 
 
-def test_a_record_that_was_cut_off_is_no_record(tmp_path):
+def test_truncated_record_is_ignored(tmp_path):
     home = Home(tmp_path)
     home.create()
     records.records_file(home).write_text('[{"name": "we')

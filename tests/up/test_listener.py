@@ -16,17 +16,17 @@ from etcdpanel.up.console import LaunchError
         ("10.1.2.3", "http://10.1.2.3:8000"),
     ],
 )
-def test_the_address_is_one_that_a_browser_here_can_open(bind, address):
+def test_url_can_be_opened_by_a_local_browser(bind, address):
     assert listener.local_url(bind, 8000) == address
 
 
-def test_who_sits_at_the_machine_needs_no_tunnel(monkeypatch):
+def test_local_user_needs_no_tunnel(monkeypatch):
     monkeypatch.delenv("SSH_CONNECTION", raising=False)
 
     assert listener.ssh_tunnel_command("127.0.0.1", 8000) == ""
 
 
-def test_who_came_by_ssh_gets_the_line_that_brings_the_panel_to_them(monkeypatch):
+def test_ssh_user_gets_a_tunnel_command(monkeypatch):
     monkeypatch.setenv("SSH_CONNECTION", "192.0.2.9 50000 192.0.2.1 22")
     monkeypatch.setenv("USER", "ana")
 
@@ -35,11 +35,11 @@ def test_who_came_by_ssh_gets_the_line_that_brings_the_panel_to_them(monkeypatch
     assert line == "ssh -L 8000:127.0.0.1:8000 ana@192.0.2.1"
 
 
-def test_an_address_that_this_machine_does_not_have_is_named():
+def test_unavailable_bind_address_is_named():
     with pytest.raises(LaunchError, match=r"ETCDPANEL_BIND=192\.0\.2\.1"):
         listener.listen("192.0.2.1", 20999)
 
 
-def test_the_port_is_held_while_nobody_answers_on_it():
+def test_socket_accepts_connections_before_a_server_runs():
     with listener.listen("127.0.0.1", 0) as held:
         socket.create_connection(held.getsockname(), timeout=60).close()

@@ -9,8 +9,8 @@ import pytest
 
 from tests.ports import free_port
 from tests.scenarios.demo_places import Processes
-from tests.scenarios.panels import PASSWORD, Driven, home_of
-from tests.up.panels import PATIENCE, Panel
+from tests.scenarios.panels import PASSWORD, PanelClient, home_of
+from tests.up.panels import TIMEOUT_SECONDS, Panel
 
 PROXY = "127.0.0.1"
 CSRF = "a" * 32
@@ -26,7 +26,7 @@ def driven(tmp_path_factory):
         ETCDPANEL_TRUSTED_PROXIES=PROXY,
     )
     try:
-        yield Driven(panel.start())
+        yield PanelClient(panel.start())
     finally:
         panel.end()
 
@@ -38,7 +38,7 @@ def log_in(driven, password, forwarded_for, source=PROXY):
         "Cookie": f"csrftoken={CSRF}",
         "X-Forwarded-For": forwarded_for,
     }
-    wire = HTTPConnection("127.0.0.1", driven.panel.port, PATIENCE, (source, 0))
+    wire = HTTPConnection("127.0.0.1", driven.panel.port, TIMEOUT_SECONDS, (source, 0))
     with closing(wire):
         wire.request("POST", "/accounts/login/", urlencode(fields), headers)
         return wire.getresponse().status

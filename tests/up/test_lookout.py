@@ -44,13 +44,13 @@ def no_broker():
     raise lookout.OperationalError("nobody is there")
 
 
-def test_a_broker_that_nobody_runs_does_not_answer(monkeypatch):
+def test_dead_broker_is_detected(monkeypatch):
     monkeypatch.setattr(lookout.app.conf, "broker_url", DEAD)
     monkeypatch.setattr(lookout.app.conf, "broker_write_url", DEAD)
     assert not lookout.is_broker_reachable()
 
 
-def test_there_is_one_substitute_and_it_goes_when_it_is_told(substitute):
+def test_fallback_starts_once_and_stops_on_request(substitute):
     substitute.start()
     first = substitute._process
     substitute.start()
@@ -60,7 +60,7 @@ def test_there_is_one_substitute_and_it_goes_when_it_is_told(substitute):
     assert first.returncode is not None
 
 
-def test_without_a_broker_a_substitute_works_and_the_worker_counts_as_alive(
+def test_without_a_broker_the_fallback_runs_and_the_pulse_continues(
     silent, substitute, monkeypatch, tmp_path
 ):
     monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", no_broker)
@@ -73,7 +73,7 @@ def test_without_a_broker_a_substitute_works_and_the_worker_counts_as_alive(
     assert not substitute.is_running
 
 
-def test_the_substitute_goes_when_the_broker_is_back(silent, substitute, monkeypatch):
+def test_fallback_stops_when_the_broker_returns(silent, substitute, monkeypatch):
     rung = []
     monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", no_broker)
     monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: rung.append(1))
@@ -99,21 +99,25 @@ def overdue(silent, monkeypatch):
     return rung
 
 
-def test_a_look_that_is_overdue_is_rung_for_once(silent, overdue, substitute):
+def test_overdue_health_check_is_enqueued_once(silent, overdue, substitute):
     for _ in range(3):
         silent._poll()
     assert len(overdue) == 1
     assert not substitute.is_running
 
 
-def test_what_nobody_takes_a_substitute_does(silent, overdue, substitute, monkeypatch):
+def test_unclaimed_health_check_starts_the_fallback(
+    silent, overdue, substitute, monkeypatch
+):
     monkeypatch.setattr(lookout, "PICKUP_TIMEOUT_SECONDS", 0.0)
     silent._poll()
     silent._poll()
     assert substitute.is_running
 
 
-def test_a_look_that_came_is_not_in_vain(silent, overdue, substitute, monkeypatch):
+def test_completed_health_check_resets_the_timeout(
+    silent, overdue, substitute, monkeypatch
+):
     monkeypatch.setattr(lookout, "PICKUP_TIMEOUT_SECONDS", 0.0)
     for late in (True, False, True):
         monkeypatch.setattr(lookout.tasks, "is_overdue", lambda late=late: late)
@@ -122,7 +126,7 @@ def test_a_look_that_came_is_not_in_vain(silent, overdue, substitute, monkeypatc
     assert not substitute.is_running
 
 
-def test_a_pool_that_is_all_at_work_is_busy(monkeypatch):
+def test_fully_occupied_pool_is_busy(monkeypatch):
     requests = [object(), object()]
     monkeypatch.setattr(lookout.state, "active_requests", requests[:1])
     assert not lookout.is_busy(2)
@@ -130,7 +134,7 @@ def test_a_pool_that_is_all_at_work_is_busy(monkeypatch):
     assert lookout.is_busy(2)
 
 
-def test_a_child_is_forked_between_two_looks_with_no_database_open(monkeypatch):
+def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
     """With one open, SQLite's locks and files of a look would seem to be its own."""
     happened = []
     database = SimpleNamespace(close=lambda: happened.append("database closed"))
@@ -160,7 +164,7 @@ def test_a_child_is_forked_between_two_looks_with_no_database_open(monkeypatch):
     assert happened == ["database closed", "forked"]
 
 
-def test_a_child_that_was_forked_may_look_itself():
+def test_forked_child_can_take_the_poll_lock():
     if not (child := os.fork()):
         os._exit(0 if lookout._fork_lock.acquire(timeout=10) else 1)
     assert os.waitpid(child, 0)[1] == 0

@@ -36,14 +36,14 @@ def program(bare, name, script):
     (bare / "bin" / name).chmod(0o755)
 
 
-def test_make_alone_prints_what_there_is(bare):
+def test_make_without_a_target_lists_the_targets(bare):
     done = make(bare)
 
     for target in ("run", "demo", "stop", "demo-clean", "test", "check", "bench"):
         assert f"  make {target} " in done.stdout
 
 
-def test_without_python_it_prints_the_command_that_installs_one(bare):
+def test_missing_python_prints_the_install_command(bare):
     program(bare, "apt-get", "exit 0")
 
     done = make(bare, "run")
@@ -53,7 +53,7 @@ def test_without_python_it_prints_the_command_that_installs_one(bare):
     assert "sudo apt-get install python3 python3-venv" in done.stdout
 
 
-def test_a_python_that_cannot_make_an_environment_is_told_apart(bare):
+def test_python_without_venv_gets_its_own_message(bare):
     program(bare, "dnf", "exit 0")
     program(bare, "python3", 'case "$2" in *ensurepip*) exit 1;; *) exit 0;; esac')
 
@@ -63,7 +63,7 @@ def test_a_python_that_cannot_make_an_environment_is_told_apart(bare):
     assert "sudo dnf install python3" in done.stdout
 
 
-def test_an_older_python_is_passed_over(bare):
+def test_older_python_is_skipped(bare):
     program(bare, "python3.13", "exit 1")
     program(bare, "python3", '[ "$1" = -m ] && echo "python3 $*"; exit 0')
 
@@ -72,7 +72,7 @@ def test_an_older_python_is_passed_over(bare):
     assert "python3 -m venv --clear .venv" in done.stdout
 
 
-def test_uv_is_used_when_it_is_there(bare):
+def test_uv_is_used_if_installed(bare):
     program(bare, "uv", 'echo "uv $1 $2"; [ "$1" = pip ] && exit 9; exit 0')
 
     done = make(bare, "run")

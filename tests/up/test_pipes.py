@@ -32,7 +32,7 @@ def unread(tmp_path):
 
 
 @pytest.mark.parametrize("unbuffered", ["", "1"])
-def test_a_command_does_its_work_and_ends_quietly(unread, unbuffered):
+def test_command_succeeds_quietly_with_a_closed_pipe(unread, unbuffered):
     how = {"PYTHONUNBUFFERED": unbuffered}
     assert unread("manage.py", "migrate", **how) == (0, "")
     assert unread("manage.py", "list_stores", **how) == (0, "")

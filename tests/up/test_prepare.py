@@ -34,7 +34,7 @@ def run(*command):
     )
 
 
-def test_after_a_return_to_an_older_release_the_tables_are_migrated_again(home):
+def test_database_is_migrated_again_after_a_downgrade(home):
     assert database_is_ready(home)
 
     run("manage.py", "migrate", "clusters", "0017")
@@ -48,7 +48,7 @@ def test_after_a_return_to_an_older_release_the_tables_are_migrated_again(home):
     "change",
     ["PRAGMA user_version = 1", "DELETE FROM auth_user", "DROP TABLE auth_user"],
 )
-def test_other_packages_or_no_users_are_something_to_prepare(home, change):
+def test_changed_packages_or_missing_users_require_preparation(home, change):
     with closing(sqlite3.connect(home.database)) as wire, wire:
         wire.execute("PRAGMA foreign_keys = OFF")
         wire.execute(change)
@@ -56,7 +56,7 @@ def test_other_packages_or_no_users_are_something_to_prepare(home, change):
     assert not database_is_ready(home)
 
 
-def test_what_is_no_database_is_not_ready(home):
+def test_invalid_database_file_is_not_ready(home):
     home.database.write_bytes(b"no database")
     assert not database_is_ready(home)
 

@@ -25,7 +25,7 @@ def test_the_first_start_prints_an_address_and_a_password(panel):
     assert panel.ask("/healthz")[0] == 200
 
 
-def test_static_files_are_named_by_their_content_and_kept_for_ever(panel):
+def test_static_files_are_hashed_and_cached_forever(panel):
     _, page, _ = panel.ask("/accounts/login/")
 
     style = re.search(r"/static/[\w./-]+\.[0-9a-f]{12}\.css", page)[0]
@@ -37,7 +37,7 @@ def test_static_files_are_named_by_their_content_and_kept_for_ever(panel):
     assert "StreamingHttpResponse" not in (panel.home.logs / "web.log").read_text()
 
 
-def test_nobody_else_may_read_its_home(panel):
+def test_home_is_private(panel):
     home = panel.home
     private = (home.secret_key, home.broker_url, home.broker / "valkey.conf")
 
@@ -45,7 +45,7 @@ def test_nobody_else_may_read_its_home(panel):
     assert {stat.S_IMODE(path.stat().st_mode) for path in private} == {0o600}
 
 
-def test_the_password_of_the_broker_is_not_among_its_arguments(panel):
+def test_broker_password_is_not_in_process_arguments(panel):
     password = (panel.home.broker / "password").read_text()
 
     commands = [psutil.Process(pid).cmdline() for pid in panel.pids().values()]
@@ -53,13 +53,13 @@ def test_the_password_of_the_broker_is_not_among_its_arguments(panel):
     assert password not in str(commands)
 
 
-def test_its_parent_has_not_loaded_django(panel):
+def test_supervisor_stays_too_small_to_have_loaded_django(panel):
     parent = psutil.Process(panel.process.pid)
 
     assert parent.memory_info().rss < 35 * 1024 * 1024
 
 
-def test_a_second_panel_on_its_home_is_refused_with_pid_and_address(panel):
+def test_second_panel_on_the_same_home_reports_pid_and_address(panel):
     second = panel.command("run")
 
     assert second.returncode == EXIT_ALREADY_RUNNING
@@ -67,7 +67,7 @@ def test_a_second_panel_on_its_home_is_refused_with_pid_and_address(panel):
     assert panel.ask("/healthz")[0] == 200
 
 
-def test_a_panel_of_another_home_is_told_who_has_the_port(panel, stranger):
+def test_port_conflict_names_the_owning_process(panel, stranger):
     stranger.environment["ETCDPANEL_PORT"] = str(panel.port)
 
     refused = stranger.command("run")
@@ -77,7 +77,7 @@ def test_a_panel_of_another_home_is_told_who_has_the_port(panel, stranger):
     assert f"ETCDPANEL_PORT={panel.port + 1}" in refused.stderr
 
 
-def test_while_web_is_started_again_a_browser_waits_and_is_not_refused(panel):
+def test_request_waits_while_web_restarts(panel):
     killed = panel.pids()["web"]
     answers = []
 
@@ -112,7 +112,7 @@ def test_a_killed_broker_comes_back_at_the_same_address(panel):
     assert panel.home.broker_url.read_text() == address
 
 
-def test_the_next_panel_ends_what_a_killed_parent_left(panel):
+def test_next_start_stops_the_children_of_a_killed_supervisor(panel):
     left = panel.pids()
     panel.process.kill()
     panel.process.wait()
@@ -130,7 +130,7 @@ def test_the_password_is_printed_once(panel):
     assert "shown only now" not in panel.output
 
 
-def test_ctrl_c_stops_web_then_beat_then_the_worker_and_last_the_broker(panel):
+def test_ctrl_c_stops_web_beat_worker_and_broker_in_order(panel):
     pids = [panel.pids()[name] for name in ("broker", "worker", "beat", "web")]
 
     panel.process.send_signal(signal.SIGINT)

@@ -39,7 +39,7 @@ def manage(tmp_path, *arguments, **environment):
     )
 
 
-def test_the_shipped_production_settings_pass_the_deployment_check(tmp_path):
+def test_production_settings_pass_the_deploy_check(tmp_path):
     check = ("check", "--deploy", "--fail-level", "WARNING")
 
     done = manage(tmp_path, *check, **PRODUCTION)
@@ -67,25 +67,25 @@ print(answer.headers.get("Strict-Transport-Security", "none"))
         ("off", "none"),
     ],
 )
-def test_browsers_are_promised_what_was_asked(tmp_path, promise, header):
+def test_hsts_header_follows_the_setting(tmp_path, promise, header):
     wanted = {**PRODUCTION, "ETCDPANEL_DATABASE_URL": "", "ETCDPANEL_HSTS": promise}
     done = manage(tmp_path, "shell", "--no-imports", "-c", HEADER, **wanted)
     assert done.stdout.strip() == header, done.stderr
 
 
-def test_an_unknown_promise_is_refused(tmp_path):
+def test_unknown_hsts_value_is_rejected(tmp_path):
     done = manage(tmp_path, "check", ETCDPANEL_HSTS="True")
     assert done.returncode != 0
     assert "ETCDPANEL_HSTS must be one of off, host, subdomains" in done.stderr
 
 
-def test_celery_knows_every_setting_that_is_made_for_it():
+def test_celery_recognizes_every_celery_setting():
     ours = {name for name in vars(settings) if name.startswith("CELERY_")}
     known = {f"CELERY_{name.upper()}" for name, _ in flatten(NAMESPACES)}
     assert ours - known == set()
 
 
-def test_the_name_server_of_the_panel_is_the_one_that_is_tested(tmp_path):
+def test_default_dns_image_is_the_tested_one(tmp_path):
     defaults = manage(tmp_path, "diffsettings", **dict.fromkeys(SIMULATED, "")).stdout
     for name, value in SIMULATED.items():
         assert f"{name.removeprefix('ETCD')} = {value!r}" in defaults
@@ -93,13 +93,13 @@ def test_the_name_server_of_the_panel_is_the_one_that_is_tested(tmp_path):
     assert OFFLINE["ETCDPANEL_DNS_IMAGE"].endswith(f"/{parts.COREDNS}")
 
 
-def test_the_guide_to_production_names_the_variables_that_were_checked():
+def test_install_guide_names_the_production_variables():
     guide = (ROOT / "docs/install.md").read_text()
 
     assert {name for name in PRODUCTION if name not in guide} == set()
 
 
-def test_behind_tls_it_does_not_start_without_a_key_of_its_own(tmp_path):
+def test_https_requires_an_explicit_secret_key(tmp_path):
     incomplete = {**PRODUCTION, "ETCDPANEL_SECRET_KEY": ""}
 
     done = manage(tmp_path, "check", **incomplete)
@@ -108,7 +108,7 @@ def test_behind_tls_it_does_not_start_without_a_key_of_its_own(tmp_path):
     assert "ETCDPANEL_SECRET_KEY" in done.stderr.splitlines()[-1]
 
 
-def test_every_variable_that_is_read_is_explained_and_every_explained_one_is_read():
+def test_documented_variables_match_those_that_are_read():
     code = [*ROOT.glob("etcdpanel/**/*.py"), *ROOT.glob("clusters/**/*.py")]
     read = set()
     for path in code:
@@ -120,7 +120,7 @@ def test_every_variable_that_is_read_is_explained_and_every_explained_one_is_rea
 
 
 @pytest.mark.parametrize("value", ["yes", "true", "1", "on"])
-def test_a_switch_is_true_or_false_and_nothing_else(monkeypatch, value):
+def test_boolean_must_be_true_or_false(monkeypatch, value):
     monkeypatch.setenv("ETCDPANEL_HTTPS", value)
 
     with pytest.raises(ImproperlyConfigured, match="ETCDPANEL_HTTPS must be True or"):
@@ -128,7 +128,7 @@ def test_a_switch_is_true_or_false_and_nothing_else(monkeypatch, value):
 
 
 @pytest.mark.parametrize("value", ["http", "-1", "70000", "8000.5", "٨"])
-def test_a_number_is_one_and_in_its_range(monkeypatch, value):
+def test_integer_must_be_in_range(monkeypatch, value):
     monkeypatch.setenv("ETCDPANEL_PORT", value)
 
     with pytest.raises(ImproperlyConfigured, match="from 1 to 65535"):
@@ -141,14 +141,14 @@ def test_an_empty_variable_counts_as_unset(monkeypatch):
     assert env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535) == 8000
 
 
-def test_a_word_is_one_of_those_offered(monkeypatch):
+def test_choice_must_be_an_allowed_value(monkeypatch):
     monkeypatch.setenv("ETCDPANEL_LOG_LEVEL", "LOUD")
 
     with pytest.raises(ImproperlyConfigured, match="one of INFO, ERROR, not 'LOUD'"):
         env.choice("ETCDPANEL_LOG_LEVEL", default="INFO", choices=("INFO", "ERROR"))
 
 
-def test_an_address_may_be_none_and_is_else_one_of_the_web(monkeypatch):
+def test_url_setting_is_empty_or_http(monkeypatch):
     def read():
         return env.address("ETCDPANEL_ETCD_RELEASES", default="https://example.org/")
 
@@ -163,7 +163,7 @@ def test_an_address_may_be_none_and_is_else_one_of_the_web(monkeypatch):
         read()
 
 
-def test_a_folder_that_is_not_there_is_named(monkeypatch, tmp_path):
+def test_missing_folder_is_named(monkeypatch, tmp_path):
     missing = tmp_path / "etcd-3.7"
     monkeypatch.setenv("ETCDPANEL_ETCD_DIRS", f"{tmp_path}{os.pathsep}{missing}")
 
@@ -187,7 +187,7 @@ def test_a_secret_may_come_from_a_file(monkeypatch, tmp_path):
         (None, "", "cannot be read"),
     ],
 )
-def test_a_secret_that_is_missing_or_told_twice_stops_the_start(
+def test_empty_unreadable_or_duplicate_secret_is_rejected(
     monkeypatch, tmp_path, content, variable, complaint
 ):
     path = tmp_path / "key"
@@ -205,7 +205,7 @@ def test_other_databases_are_refused():
         database.from_url("mysql://db/panel")
 
 
-def test_a_file_database_waits_for_its_writer_instead_of_failing():
+def test_sqlite_waits_for_the_write_lock():
     options = database.from_url("sqlite:////srv/panel.sqlite3")["OPTIONS"]
 
     assert options["transaction_mode"] == "IMMEDIATE"
@@ -213,14 +213,14 @@ def test_a_file_database_waits_for_its_writer_instead_of_failing():
     assert "journal_mode=WAL" in options["init_command"]
 
 
-def test_a_session_that_is_frozen_in_a_write_is_ended_by_its_server():
+def test_postgres_has_an_idle_transaction_timeout():
     server = parts.postgres_url()
     with psycopg.connect(server, **database.from_url(server)["OPTIONS"]) as wire:
         (limit,) = wire.execute("SHOW idle_in_transaction_session_timeout").fetchone()
     assert limit == "30s"
 
 
-def test_what_an_address_asks_of_its_session_wins():
+def test_url_options_override_the_default_session_options():
     asked = "postgres://u:p@db/panel?options=-c%20work_mem%3D8MB"
     assert database.from_url(asked)["OPTIONS"]["options"] == "-c work_mem=8MB"
 
@@ -232,9 +232,7 @@ def test_what_an_address_asks_of_its_session_wins():
         ("ETCDPANEL_LEASE_SECONDS", "1", "ETCDPANEL_LEASE_SECONDS must be a number"),
     ],
 )
-def test_a_wrong_setting_stops_the_start_with_one_sentence(
-    stranger, name, value, sentence
-):
+def test_invalid_setting_stops_the_start_with_one_line(stranger, name, value, sentence):
     stranger.environment[name] = value
 
     done = stranger.command("run")

@@ -60,21 +60,21 @@ def first_fails(monkeypatch):
 
 
 @pytest.mark.usefixtures("first_fails")
-def test_a_second_one_that_answers_is_enough(launch, capsys):
+def test_second_attempt_can_succeed(launch, capsys):
     launch.start_broker()
     assert broker.is_ready(launch.home)
     assert "it was moved" not in capsys.readouterr().err
 
 
 @pytest.mark.usefixtures("first_fails")
-def test_a_file_that_was_moved_for_it_is_told_of(launch, capsys):
+def test_moved_data_folder_is_reported(launch, capsys):
     (launch.home.broker / "appendonlydir").mkdir()
     launch.start_broker()
     assert broker.is_ready(launch.home)
     assert "it was moved to" in capsys.readouterr().err
 
 
-def test_a_second_one_that_does_not_answer_either_is_an_error(launch, monkeypatch):
+def test_second_failure_is_an_error(launch, monkeypatch):
     def broker_part(home):
         return ProcessSpec("broker", ("false",), home.logs / "broker.log", 5)
 

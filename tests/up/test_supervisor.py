@@ -15,7 +15,7 @@ from etcdpanel.up.wake import STOP_SIGNALS, WakeupPipe
 from tests.up.panels import alive, until
 
 SLEEPS = "import time; time.sleep(600)"
-STUBBORN = (
+IGNORES_SIGTERM = (
     "import signal, time;"
     "signal.signal(signal.SIGTERM, lambda *_: print('asked', flush=True));"
     "print('ready', flush=True); time.sleep(600)"
@@ -62,15 +62,15 @@ def clock(monkeypatch):
     return clock
 
 
-def part(home, name, code=SLEEPS, stop_seconds=30.0):
+def make_spec(home, name, code=SLEEPS, stop_seconds=30.0):
     return ProcessSpec(
         name, python_command("-c", code), home.logs / f"{name}.log", stop_seconds
     )
 
 
-def test_a_worker_that_takes_no_message_is_replaced(clock, parent, home):
-    parent.start(part(home, "worker"))
-    parent.start(part(home, "beat"))
+def test_worker_that_takes_no_messages_is_replaced(clock, parent, home):
+    parent.start(make_spec(home, "worker"))
+    parent.start(make_spec(home, "beat"))
     silent = parent.children["worker"].pid
 
     clock.now += HEARTBEAT_TIMEOUT + 1
@@ -81,8 +81,8 @@ def test_a_worker_that_takes_no_message_is_replaced(clock, parent, home):
 
 
 def test_a_worker_that_takes_messages_is_left_alone(clock, parent, home):
-    parent.start(part(home, "worker"))
-    parent.start(part(home, "beat"))
+    parent.start(make_spec(home, "worker"))
+    parent.start(make_spec(home, "beat"))
     busy = parent.children["worker"].pid
 
     for _ in range(4):
@@ -94,8 +94,8 @@ def test_a_worker_that_takes_messages_is_left_alone(clock, parent, home):
     assert parent.children["worker"].pid == busy
 
 
-def test_a_worker_is_not_blamed_while_nobody_sends_anything(clock, parent, home):
-    parent.start(part(home, "worker"))
+def test_idle_worker_is_kept_while_beat_is_not_running(clock, parent, home):
+    parent.start(make_spec(home, "worker"))
     idle = parent.children["worker"].pid
 
     clock.now += HEARTBEAT_TIMEOUT + 1
@@ -104,7 +104,7 @@ def test_a_worker_is_not_blamed_while_nobody_sends_anything(clock, parent, home)
     assert parent.children["worker"].pid == idle
 
 
-def test_a_clock_that_jumps_makes_no_worker_silent(tmp_path):
+def test_clock_jump_does_not_mark_a_worker_unresponsive(tmp_path):
     pulse = HeartbeatMonitor(tmp_path / "worker_pulse")
     pulse.path.touch()
     os.utime(pulse.path, (0, 0))
@@ -112,16 +112,16 @@ def test_a_clock_that_jumps_makes_no_worker_silent(tmp_path):
     assert pulse.seconds_idle(since=time.monotonic()) < 1
 
 
-def test_what_runs_is_noted_for_the_next_start(parent, home):
-    parent.start(part(home, "web"))
+def test_running_children_are_recorded_for_the_next_start(parent, home):
+    parent.start(make_spec(home, "web"))
 
     noted = {record.name: record.pid for record in records.read(home)}
 
     assert noted == {"web": parent.children["web"].pid}
 
 
-def test_who_ignores_the_request_to_stop_is_ended_after_its_time(parent, home):
-    parent.start(part(home, "web", STUBBORN, stop_seconds=0.2))
+def test_child_ignoring_sigterm_is_killed_after_its_timeout(parent, home):
+    parent.start(make_spec(home, "web", IGNORES_SIGTERM, stop_seconds=0.2))
     until(lambda: "ready" in (home.logs / "web.log").read_text())
     pid = parent.children["web"].pid
 
@@ -131,8 +131,8 @@ def test_who_ignores_the_request_to_stop_is_ended_after_its_time(parent, home):
     assert not records.exist(home)
 
 
-def test_asking_a_second_time_ends_the_waiting(parent, home, wake):
-    parent.start(part(home, "web", STUBBORN, stop_seconds=300.0))
+def test_second_stop_request_skips_the_wait(parent, home, wake):
+    parent.start(make_spec(home, "web", IGNORES_SIGTERM, stop_seconds=300.0))
     log = home.logs / "web.log"
     until(lambda: "ready" in log.read_text())
     os.kill(os.getpid(), signal.SIGINT)

@@ -15,7 +15,7 @@ def managed(name="etcd-discovery", protocol="v2", *, usable=True, port=23_790):
         name, host=host, members=1, first_port=port, version=version, serves=protocol
     )
     store = Store.objects.create(name=name, protocol=protocol, cluster=cluster)
-    return seen(store, usable=usable)
+    return record_health(store, usable=usable)
 
 
 def external(name="prod", protocol="v3", *, usable=True, **columns):
@@ -24,10 +24,10 @@ def external(name="prod", protocol="v3", *, usable=True, **columns):
     store = Store.objects.create(
         name=name, protocol=protocol, member_url=url, **columns
     )
-    return seen(store, usable=usable)
+    return record_health(store, usable=usable)
 
 
-def seen(store, *, usable):
+def record_health(store, *, usable):
     if usable is None:
         return store
     facts = {"version": "3.5.36"}

@@ -5,11 +5,11 @@ from html.parser import HTMLParser
 
 VOID = {"area", "br", "col", "hr", "img", "input", "link", "meta", "wbr"}
 # SVG's own void-like elements close themselves in the source.
-CLOSES_ITSELF = {"path", "circle", "rect"}
+SELF_CLOSING = {"path", "circle", "rect"}
 
 
 # A test asks the same page several times, and changes nothing of it.
-cache_of_few = lru_cache(maxsize=8)
+small_cache = lru_cache(maxsize=8)
 
 
 class Element:
@@ -65,7 +65,7 @@ class Element:
         return self.one(id=name)
 
 
-class Reader(HTMLParser):
+class TreeBuilder(HTMLParser):
     """Builds the tree and refuses what is not closed in its place."""
 
     def __init__(self):
@@ -98,9 +98,9 @@ class Reader(HTMLParser):
         before.append(data)
 
 
-@cache_of_few
+@small_cache
 def parse(html):
-    reader = Reader()
+    reader = TreeBuilder()
     reader.feed(html)
     reader.close()
     assert reader.here is reader.root, f"<{reader.here.tag}> is never closed"

@@ -16,15 +16,15 @@ from tests.web.conftest import Visitor
 LIST = "/api/v1/clusters/"
 
 
-def program(token):
+def api_client(token):
     return Client(headers={"Authorization": f"Bearer {token}"})
 
 
-def made(page):
+def extract_token(page):
     return page.root.id("fresh-token").text
 
 
-def test_it_leads_to_all_that_one_can_set(visitor):
+def test_account_page_links_to_all_settings(visitor):
     page = visitor.get("/account/")
     assert "ann" in page.text
     assert "Operator" in page.text
@@ -36,16 +36,16 @@ def test_it_leads_to_all_that_one_can_set(visitor):
     ]
 
 
-def test_the_role_is_told(visitor, ann):
+def test_role_is_shown(visitor, ann):
     set_viewer(ann, viewer=True)
     assert "Viewer" in visitor.get("/account/").text
 
 
-def test_a_token_is_shown_once_and_opens_the_door(visitor):
+def test_token_is_shown_once_and_authenticates(visitor):
     page = visitor.post("/account/tokens/new/", name="ci", days=30)
-    plain = made(page)
+    plain = extract_token(page)
     assert plain.startswith("pnl_")
-    assert program(plain).get(LIST).status_code == 200
+    assert api_client(plain).get(LIST).status_code == 200
     token = ApiToken.objects.get()
     assert (token.name, token.user) == ("ci", visitor.user)
     assert round((token.expiry - token.created).total_seconds() / 86400) == 30
@@ -58,31 +58,31 @@ def test_a_token_is_shown_once_and_opens_the_door(visitor):
     "wrong",
     [{"name": ""}, {"name": "x" * 61}, {"days": "366"}, {"days": "0"}, {"days": "x"}],
 )
-def test_bad_input_is_told_at_its_field_and_makes_no_token(visitor, wrong):
+def test_invalid_input_is_a_field_error_and_creates_no_token(visitor, wrong):
     page = visitor.post("/account/tokens/new/", {"name": "ci", "days": "30", **wrong})
     assert page.status == 422
     assert page.notes(next(iter(wrong)))
     assert not ApiToken.objects.exists()
 
 
-def test_a_name_stays_text(visitor):
+def test_token_name_is_escaped(visitor):
     page = visitor.post("/account/tokens/new/", name="<b>x</b>", days=30)
     assert "<b>x</b>" not in page.html
     assert "<b>x</b>" in page.text
 
 
-def test_a_token_is_revoked_after_a_question(visitor):
+def test_token_is_revoked_after_confirmation(visitor):
     plain = actions.create_token("ann", "ci")
     (link,) = visitor.get("/account/").root.all("a", cls="danger")
     asked = visitor.get(link["href"])
     assert "Revoke ci?" in asked.text
-    assert program(plain).get(LIST).status_code == 200
+    assert api_client(plain).get(LIST).status_code == 200
     assert visitor.post(link["href"]).redirect_url == "/account/"
-    assert program(plain).get(LIST).status_code == 401
+    assert api_client(plain).get(LIST).status_code == 401
     assert "Revoked the token ci." in visitor.get("/account/").text
 
 
-def test_a_token_of_somebody_else_is_not_there(visitor, bob):
+def test_token_of_another_user_is_not_found(visitor, bob):
     actions.create_token("bob", "theirs")
     path = f"/account/tokens/{ApiToken.objects.get().token_key}/revoke/"
     assert "theirs" not in visitor.get("/account/").text
@@ -90,10 +90,8 @@ def test_a_token_of_somebody_else_is_not_there(visitor, bob):
     assert ApiToken.objects.exists()
 
 
-def test_the_last_use_is_stored_and_at_most_once_a_minute(
-    visitor, django_assert_num_queries
-):
-    client = program(actions.create_token("ann", "ci"))
+def test_last_use_is_stored_at_most_once_a_minute(visitor, django_assert_num_queries):
+    client = api_client(actions.create_token("ann", "ci"))
     assert "never" in visitor.get("/account/").text
     client.get(LIST)
     first = ApiToken.objects.get().last_used
@@ -105,15 +103,15 @@ def test_the_last_use_is_stored_and_at_most_once_a_minute(
     assert ApiToken.objects.get().last_used >= first
 
 
-def test_who_is_disabled_is_out_at_once_with_session_and_token(ann):
-    visitor, client = Visitor(ann), program(actions.create_token("ann", "ci"))
+def test_disabled_user_loses_session_and_token_access(ann):
+    visitor, client = Visitor(ann), api_client(actions.create_token("ann", "ci"))
     assert (visitor.get("/").status, client.get(LIST).status_code) == (200, 200)
     User.objects.update(is_active=False)
     assert (visitor.get("/").status, client.get(LIST).status_code) == (302, 401)
 
 
-def test_a_token_may_do_what_its_user_may(ann):
-    client = program(actions.create_token("ann", "ci"))
+def test_token_has_the_permissions_of_its_user(ann):
+    client = api_client(actions.create_token("ann", "ci"))
     ask = {"path": "/api/v1/clusters/a/", "data": {"hands_off": True}}
     assert client.patch(**ask, content_type="application/json").status_code == 404
     set_viewer(ann, viewer=True)
@@ -121,7 +119,7 @@ def test_a_token_may_do_what_its_user_may(ann):
     assert client.get(LIST).status_code == 200
 
 
-def test_the_menu_offers_what_its_user_may(visitor, ann):
+def test_menu_depends_on_the_role(visitor, ann):
     everyones = ["/account/#api-tokens", "/stores/"]
     menu = visitor.get("/").root.id("settings-menu")
     assert [a["href"] for a in menu.all("a")] == everyones

@@ -10,10 +10,10 @@ MEMBER = "/clusters/demo/members/etcd2/"
 
 @pytest.fixture
 def demo(docker):
-    return builders.observed(builders.cluster_row("demo", version="3.6.17"))
+    return builders.record_observations(builders.cluster_row("demo", version="3.6.17"))
 
 
-def sent(page):
+def hidden_fields(page):
     """What the form of a page sends by itself."""
     form = page.root
     return {
@@ -31,12 +31,12 @@ def sent(page):
         ("free-space", "free_space"),
     ],
 )
-def test_what_is_done_to_all_members_is_a_button(visitor, demo, path, kind):
+def test_cluster_wide_action_starts_with_one_button(visitor, demo, path, kind):
     members = visitor.get("/clusters/demo/members/").root
     assert members.all("a", href=f"/clusters/demo/{path}/")
     page = visitor.get(f"/clusters/demo/{path}/")
     assert "demo?" in page.root.one("h1").text
-    assert visitor.post(f"/clusters/demo/{path}/", sent(page)).status == 302
+    assert visitor.post(f"/clusters/demo/{path}/", hidden_fields(page)).status == 302
     operation = Operation.objects.get()
     assert (operation.kind, operation.via) == (kind, "form")
 
@@ -44,7 +44,9 @@ def test_what_is_done_to_all_members_is_a_button(visitor, demo, path, kind):
 @pytest.mark.parametrize(
     ("kind", "release"), [("upgrade", "3.7.4"), ("downgrade", "3.5.36")]
 )
-def test_another_release_comes_with_the_way_there(visitor, demo, kind, release):
+def test_upgrade_and_downgrade_propose_the_adjacent_release(
+    visitor, demo, kind, release
+):
     path = f"/clusters/demo/{kind}/"
     assert visitor.get("/clusters/demo/").root.all("a", href=path)
     page = visitor.get(path)
@@ -53,37 +55,41 @@ def test_another_release_comes_with_the_way_there(visitor, demo, kind, release):
     assert page.root.one("button", cls="primary").text == f"{kind.title()} to {release}"
     wrong = visitor.get(f"{path}?version=3.4.45")
     assert not wrong.root.all("button", cls="primary")
-    assert visitor.post(path, sent(page) | {"version": release}).status == 302
+    assert visitor.post(path, hidden_fields(page) | {"version": release}).status == 302
     assert Operation.objects.get().request["version_then"] == release
 
 
-def test_who_asks_for_too_much_is_led_to_the_first_release_on_the_way(visitor, docker):
-    builders.observed(builders.cluster_row("demo", version="3.6.5"))
+def test_skipping_releases_links_to_the_first_intermediate_one(visitor, docker):
+    builders.record_observations(builders.cluster_row("demo", version="3.6.5"))
     page = visitor.get("/clusters/demo/upgrade/?version=3.7.4")
     first = page.root.one("a", cls="primary", href="?version=3.6.17")
     assert first.text == "Show the plan for 3.6.17"
 
 
 @pytest.mark.parametrize("act", ["restart", "stop", "lead"])
-def test_a_button_is_enough(visitor, demo, act):
+def test_member_action_starts_once_with_one_button(visitor, demo, act):
     page = visitor.get(f"{MEMBER}{act}/")
     assert "Needed for quorum 2 2 2" in page.text
-    first, again = (visitor.post(f"{MEMBER}{act}/", sent(page)) for _ in range(2))
+    first, again = (
+        visitor.post(f"{MEMBER}{act}/", hidden_fields(page)) for _ in range(2)
+    )
     operation = Operation.objects.get()
     assert (operation.kind, operation.via) == (act, "form")
     assert first.redirect_url == again.redirect_url == f"/operations/{operation.pk}/"
 
 
-def test_a_removal_says_what_is_left_and_wants_a_yes_to_an_even_size(visitor, demo):
+def test_removal_shows_fault_tolerance_and_warns_of_even_size(visitor, demo):
     page = visitor.get(f"{MEMBER}remove/")
     assert "More failures survived 1 0 0" in page.text
-    assert visitor.post(f"{MEMBER}remove/", sent(page)).status == 422
-    done = visitor.post(f"{MEMBER}remove/", sent(page) | {"accept": "size_even"})
+    assert visitor.post(f"{MEMBER}remove/", hidden_fields(page)).status == 422
+    done = visitor.post(
+        f"{MEMBER}remove/", hidden_fields(page) | {"accept": "size_even"}
+    )
     assert done.redirect_url.startswith("/operations/")
 
 
-def test_without_a_quorum_the_name_of_the_cluster_is_typed(visitor, docker):
-    builders.observed(builders.cluster_row("demo", members=1))
+def test_breaking_quorum_requires_the_cluster_name(visitor, docker):
+    builders.record_observations(builders.cluster_row("demo", members=1))
     path = "/clusters/demo/members/etcd1/restart/"
     accepted = {"accept": "breaks_quorum"}
     page = visitor.get(path)
@@ -94,12 +100,12 @@ def test_without_a_quorum_the_name_of_the_cluster_is_typed(visitor, docker):
     assert visitor.post(path, accepted | {"confirm": "demo"}).status == 302
 
 
-def test_a_size_is_chosen_and_its_plan_shown(visitor, demo):
+def test_resize_shows_the_plan_for_the_chosen_size(visitor, demo):
     page = visitor.get("/clusters/demo/resize/?size=7")
     assert "Voters 3 6 7" in page.text or "Voters 3 4 7" in page.text
     assert page.root.one("input", name="size", value="7").has("checked")
     assert visitor.post(
-        "/clusters/demo/resize/", sent(page) | {"size": "7"}
+        "/clusters/demo/resize/", hidden_fields(page) | {"size": "7"}
     ).redirect_url
     assert Cluster.objects.get().members.count() == 7
 
@@ -120,7 +126,7 @@ def test_each_member_has_a_menu(visitor, demo):
     assert links == [f"{MEMBER}{act}/" for act in acts]
 
 
-def test_options_are_first_as_they_are_then_the_plan_is_shown(visitor, demo):
+def test_options_form_shows_current_values_then_the_plan(visitor, demo):
     path = "/clusters/demo/options/"
     page = visitor.get(path)
     assert not page.root.all("button", cls="primary")
@@ -129,14 +135,14 @@ def test_options_are_first_as_they_are_then_the_plan_is_shown(visitor, demo):
     page = visitor.get(path, **asked)
     assert page.root.one("button", cls="primary").text == "Change the options"
     assert page.root.one("input", name="options.max_wals")["value"] == "3"
-    assert visitor.post(path, sent(page) | asked).redirect_url
+    assert visitor.post(path, hidden_fields(page) | asked).redirect_url
     assert Operation.objects.get().request["options"] == {
         "log_level": "warn",
         "max_wals": 3,
     }
 
 
-def test_containers_are_first_as_they_are_and_only_what_differs_changes(visitor, demo):
+def test_container_form_submits_only_changed_settings(visitor, demo):
     type(demo).objects.update(memory="2g", labels={"team": "payments", "old": "yes"})
     path = "/clusters/demo/options/"
     page = visitor.get(path)
@@ -151,14 +157,14 @@ def test_containers_are_first_as_they_are_and_only_what_differs_changes(visitor,
     }
     page = visitor.get(path, **asked)
     assert page.root.one("button", cls="primary").text == "Change the options"
-    assert visitor.post(path, sent(page) | asked).redirect_url
+    assert visitor.post(path, hidden_fields(page) | asked).redirect_url
     assert Operation.objects.get().request["container"] == {
         "image": "mirror.test/etcd:v3.6.17",
         "labels": {"team": "billing", "old": None, "new": "a=b, c"},
     }
 
 
-def test_a_limit_that_is_too_small_is_told_beside_its_field(visitor, demo):
+def test_invalid_container_settings_are_field_errors(visitor, demo):
     asked = {"options.log_level": "", "memory": "10m", "labels": "com.docker.x=y"}
     page = visitor.get("/clusters/demo/options/", **asked)
     assert "at least 64 MB" in page.notes("memory")
@@ -171,19 +177,19 @@ def test_a_warning_about_an_image_can_be_accepted(visitor, demo):
     asked = {"options.log_level": "", "image": "mirror.test/etcd:stable"}
     page = visitor.get(path, **asked)
     assert page.root.one("input", name="accept")["value"] == "image_release_untold"
-    assert not visitor.post(path, sent(page) | asked).redirect_url
+    assert not visitor.post(path, hidden_fields(page) | asked).redirect_url
     accepted = {"accept": "image_release_untold"}
-    assert visitor.post(path, sent(page) | asked | accepted).redirect_url
+    assert visitor.post(path, hidden_fields(page) | asked | accepted).redirect_url
 
 
-def test_processes_are_asked_nothing_of_containers(visitor, docker):
+def test_process_cluster_has_no_container_fields(visitor, docker):
     host = builders.host_row("local", kind="process")
-    builders.observed(builders.cluster_row("plain", host=host))
+    builders.record_observations(builders.cluster_row("plain", host=host))
     page = visitor.get("/clusters/plain/options/")
     assert not page.root.all("input", name="memory")
 
 
-def test_a_wrong_option_is_told_beside_its_field(visitor, demo):
+def test_invalid_option_is_a_field_error(visitor, demo):
     asked = {"options.snapshot_count": "1", "options.max_wals": "many"}
     page = visitor.get("/clusters/demo/options/", **asked)
     assert "Use a whole number from 100" in page.notes("options.snapshot_count")

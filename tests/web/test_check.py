@@ -11,13 +11,13 @@ from clusters.models import Check, Cluster
 pytestmark = pytest.mark.usefixtures("docker")
 
 
-def found(level, text, advice=""):
+def finding_json(level, text, advice=""):
     return Finding(
         code="c", level=level, text=say(text), advice=say(advice), host="docker"
     ).as_json()
 
 
-def test_it_begins_with_the_plan_that_is_shown(visitor):
+def test_check_uses_the_displayed_plan(visitor):
     page = visitor.post("/clusters/new/check/", visitor.answers(name="demo"))
     check = Check.objects.get()
     assert check.spec["name"] == "demo"
@@ -25,16 +25,18 @@ def test_it_begins_with_the_plan_that_is_shown(visitor):
     assert page.root.id("check")["data-poll"] == f"/clusters/new/check/{check.pk}/"
 
 
-def test_lines_arrive_until_it_is_done(visitor):
+def test_results_are_polled_until_the_check_is_done(visitor):
     visitor.post("/clusters/new/check/", visitor.answers())
     check = Check.objects.get()
-    check.lines = [found(FindingLevel.PASS, "All ports are free.")]
+    check.lines = [finding_json(FindingLevel.PASS, "All ports are free.")]
     check.state = "running"
     check.save()
     page = visitor.get(f"/clusters/new/check/{check.pk}/")
     assert "All ports are free." in page.text
     assert page.root.id("check").has("data-poll")
-    check.lines.append(found(FindingLevel.BLOCK, "The disk is full.", "Free some."))
+    check.lines.append(
+        finding_json(FindingLevel.BLOCK, "The disk is full.", "Free some.")
+    )
     check.state = "done"
     check.save()
     page = visitor.get(f"/clusters/new/check/{check.pk}/")
@@ -45,25 +47,29 @@ def test_lines_arrive_until_it_is_done(visitor):
 
 def test_hosts_without_the_image_are_not_called_ready(visitor):
     visitor.post("/clusters/new/check/", visitor.answers())
-    absent = found(FindingLevel.NOTE, "It will be pulled.") | {"code": "image_absent"}
+    absent = finding_json(FindingLevel.NOTE, "It will be pulled.") | {
+        "code": "image_absent"
+    }
     Check.objects.update(state="done", lines=[absent])
     page = visitor.get(f"/clusters/new/check/{Check.objects.get().pk}/")
     assert "A download is required" in page.text
     assert "The hosts are ready" not in page.text
 
 
-def test_nothing_is_looked_at_for_a_form_that_is_wrong(visitor):
+def test_invalid_form_starts_no_check(visitor):
     page = visitor.post("/clusters/new/check/", visitor.answers(name="Bad"))
     assert not Check.objects.exists()
     assert not page.text
 
 
-def test_without_a_script_the_same_check_is_shown_again(visitor):
+def test_without_javascript_a_pending_check_is_reused(visitor):
     answers = visitor.answers(name="demo", intent="plan")
     answers = visitor.post("/clusters/new/", answers).answers
     first = visitor.post("/clusters/new/", answers, intent="check")
     assert "Checking the hosts" in first.text
-    Check.objects.update(state="done", lines=[found(FindingLevel.PASS, "All free.")])
+    Check.objects.update(
+        state="done", lines=[finding_json(FindingLevel.PASS, "All free.")]
+    )
     second = visitor.post("/clusters/new/", first.answers, intent="check")
     assert "All free." in second.text
     assert Check.objects.count() == 1
@@ -75,11 +81,13 @@ def test_a_check_that_expired_is_a_404(visitor):
     assert visitor.get(f"/clusters/new/check/{uuid.uuid4()}/").status == 404
 
 
-def test_a_warning_of_the_look_is_accepted_by_a_box(visitor):
+def test_check_warning_is_accepted_with_a_checkbox(visitor):
     answers = visitor.answers(name="demo", intent="plan")
     answers = visitor.post("/clusters/new/", answers).answers
     first = visitor.post("/clusters/new/", answers, intent="check")
-    warned = found(FindingLevel.WARN, "The volume of an earlier cluster is there.")
+    warned = finding_json(
+        FindingLevel.WARN, "The volume of an earlier cluster is there."
+    )
     Check.objects.update(state="done", lines=[warned])
     second = visitor.post("/clusters/new/", first.answers, intent="check")
     line = second.root.id("check")
@@ -95,10 +103,10 @@ def test_a_warning_of_the_look_is_accepted_by_a_box(visitor):
     assert Cluster.objects.get().accepted == ["c"]
 
 
-def test_what_the_check_found_keeps_the_button_from_creating(visitor):
+def test_blocking_result_blocks_the_create_button(visitor):
     visitor.post("/clusters/new/check/", visitor.answers(name="demo"))
     check = Check.objects.get()
-    full = found(FindingLevel.BLOCK, "The disk is full.")
+    full = finding_json(FindingLevel.BLOCK, "The disk is full.")
     Check.objects.update(state="done", lines=[full])
     page = visitor.preview(name="demo", check=str(check.pk))
     assert "Fix 1 problem to create" in page.root.id("create").text
@@ -108,7 +116,7 @@ def test_what_the_check_found_keeps_the_button_from_creating(visitor):
         assert "Fix" not in page.root.id("create").text
 
 
-def test_without_a_script_a_finished_check_is_made_again(visitor):
+def test_without_javascript_a_finished_check_is_rerun(visitor):
     answers = visitor.answers(name="demo", intent="check")
     first = visitor.post("/clusters/new/", answers)
     Check.objects.update(state="done")

@@ -10,10 +10,10 @@ from clusters.core.text import say
 from clusters.core.verdict import summarize_health
 from clusters.models import Observation
 from tests import builders
-from tests.web.test_clusters import watched
+from tests.web.test_clusters import record_summary
 
 
-def seen(cluster):
+def record_degraded(cluster):
     """Members as the worker writes them: etcd2 leads, etcd3 went away."""
     definition = cluster.to_spec()
     for member in cluster.members.all():
@@ -25,7 +25,7 @@ def seen(cluster):
             status = MemberStatus.UNREACHABLE
             facts["why"] = say("connection refused").as_json()
         Observation.keep(status, facts, member=member)
-    watched(cluster, [MemberStatus.STARTED] * 2 + [MemberStatus.UNREACHABLE], 2)
+    record_summary(cluster, [MemberStatus.STARTED] * 2 + [MemberStatus.UNREACHABLE], 2)
 
 
 def member(page, name):
@@ -33,9 +33,9 @@ def member(page, name):
     return next(row for row in rows if row.get("data-key") == name)
 
 
-def test_the_verdict_says_what_why_and_what_to_do(visitor, docker):
+def test_health_summary_shows_state_cause_and_advice(visitor, docker):
     cluster = builders.cluster_row("demo")
-    seen(cluster)
+    record_degraded(cluster)
     text = visitor.get("/clusters/demo/").root.id("cluster").text
     assert "degraded" in text
     assert "2 of 3 members healthy; survives 0 more" in text
@@ -46,7 +46,7 @@ def test_the_verdict_says_what_why_and_what_to_do(visitor, docker):
 
 def test_the_membership_table_shows_what_etcdctl_would(visitor, docker):
     cluster = builders.cluster_row("demo")
-    seen(cluster)
+    record_degraded(cluster)
     definition = cluster.to_spec()
     page = visitor.get("/clusters/demo/members/")
     for planned in definition.members:
@@ -62,7 +62,7 @@ def test_the_membership_table_shows_what_etcdctl_would(visitor, docker):
     assert "connection refused" in member(page, "etcd3-why").text
 
 
-def test_a_dead_member_weighs_more_than_a_living_one(visitor, docker):
+def test_failed_member_badge_stands_out_from_healthy_ones(visitor, docker):
     cluster = builders.cluster_row("demo")
     ran = {"started_at": "2026-01-01T00:00:00Z", "serves": False}
     for name, status, facts in (
@@ -80,7 +80,7 @@ def test_a_dead_member_weighs_more_than_a_living_one(visitor, docker):
     assert "unstarted" not in page.text
 
 
-def test_no_column_says_the_same_as_another(visitor, docker):
+def test_redundant_client_url_column_is_hidden(visitor, docker):
     builders.cluster_row("inside")
     host = builders.host_row("local", "process")
     builders.cluster_row("outside", host=host, first_port=21_000)
@@ -98,14 +98,14 @@ def test_no_column_says_the_same_as_another(visitor, docker):
     assert "Endpoint" in heads[1]
 
 
-def test_the_next_act_is_a_button_beside_the_verdict(visitor, docker):
+def test_next_step_is_a_button_beside_the_summary(visitor, docker):
     cluster = builders.cluster_row("demo", hands_off=True)
     builders.end(builders.operation_row("demo"))
     statuses = [MemberStatus.STARTED] * 2 + [MemberStatus.UNSTARTED]
     for row, status in zip(cluster.members.all(), statuses, strict=True):
         facts = {"serves": status == MemberStatus.STARTED}
         Observation.keep(status.value, facts, member=row)
-    watched(cluster, statuses, 2)
+    record_summary(cluster, statuses, 2)
     act = visitor.get("/clusters/demo/").root.id("next")
     assert act.text.startswith("Next step Resume automatic repair")
     form = act.one("form", action="/clusters/demo/automatic-repair/")
@@ -118,11 +118,11 @@ def test_the_next_act_is_a_button_beside_the_verdict(visitor, docker):
 
 
 def test_a_healthy_cluster_has_no_next_step(visitor, docker):
-    watched(builders.cluster_row("demo"), [MemberStatus.STARTED] * 3, 3)
+    record_summary(builders.cluster_row("demo"), [MemberStatus.STARTED] * 3, 3)
     assert not visitor.get("/clusters/demo/").root.all("div", id="next")
 
 
-def test_the_last_lines_of_a_member_are_read_and_kept_raw(visitor, docker):
+def test_member_log_lines_are_formatted_and_available_raw(visitor, docker):
     cluster = builders.cluster_row("demo")
     raw = (
         '{"level":"fatal","ts":"2026-12-18T05:30:00.123456Z","caller":"etcdmain/etcd.go"'
@@ -141,7 +141,7 @@ def test_the_last_lines_of_a_member_are_read_and_kept_raw(visitor, docker):
     assert root.one("button", **{"data-copy": "raw-etcd3"})
 
 
-def test_an_id_that_nobody_confirmed_yet_is_called_predicted(visitor, docker):
+def test_unconfirmed_id_is_marked_as_predicted(visitor, docker):
     builders.cluster_row("demo")
     assert "predicted" in member(visitor.get("/clusters/demo/members/"), "etcd1").text
 
@@ -174,7 +174,7 @@ def test_the_card_says_how_a_container_reaches_the_cluster(visitor, docker):
     assert all(root.id(name) for name in copied)
 
 
-def test_of_processes_the_card_says_what_127_0_0_1_is_in_a_container(visitor):
+def test_process_cluster_explains_loopback_in_containers(visitor):
     host = builders.host_row("local", "process")
     builders.cluster_row("demo", host=host)
     root = visitor.get("/clusters/demo/").root
@@ -182,7 +182,7 @@ def test_of_processes_the_card_says_what_127_0_0_1_is_in_a_container(visitor):
     assert "In a container 127.0.0.1 is the container itself" in root.text
 
 
-def test_marks_stand_on_the_page_with_their_source(visitor, docker):
+def test_advisories_are_shown_with_their_source(visitor, docker):
     builders.cluster_row("demo", version="3.5.1", accepted=["release_corrupting"])
     page = visitor.get("/clusters/demo/")
     assert "can corrupt data if a member is killed under load" in page.text
@@ -202,7 +202,7 @@ def test_the_definition_shows_options_as_flags(visitor, docker):
     assert "generation 1" in text
 
 
-def test_ports_beyond_this_machine_are_pointed_out(visitor, docker):
+def test_non_loopback_bind_address_shows_a_warning(visitor, docker):
     builders.cluster_row("demo", bind_address="10.0.0.5")
     text = visitor.get("/clusters/demo/").text
     assert "Published on 10.0.0.5: anyone who can reach it can read and write" in text
@@ -233,7 +233,7 @@ def test_automatic_repair_is_paused_and_resumed(visitor, docker):
     assert (cluster.hands_off, cluster.generation) == (False, 3)
 
 
-def test_a_stale_page_switches_nothing(visitor, docker):
+def test_stale_page_cannot_pause_repair(visitor, docker):
     cluster = builders.cluster_row("demo", generation=4)
     page = visitor.post(
         "/clusters/demo/automatic-repair/", hands_off="on", generation="3"
@@ -244,14 +244,14 @@ def test_a_stale_page_switches_nothing(visitor, docker):
     assert not cluster.hands_off
 
 
-def test_a_cluster_that_is_not_there_is_a_404_that_says_so(visitor):
+def test_unknown_cluster_is_a_404_with_a_message(visitor):
     page = visitor.get("/clusters/nope/")
     assert page.status == 404
     assert "There is no cluster named nope." in page.text
     assert page.root.all("a", href="/operations/")
 
 
-def test_another_id_is_accepted_on_the_page_that_shows_it(visitor, docker):
+def test_changed_cluster_id_can_be_accepted(visitor, docker):
     cluster = builders.cluster_row("demo", etcd_id="123")
     line = say("accept_id abc: all members answer with this ID.").as_json()
     Observation.keep("degraded", {"found_id": "abc", "drift": [line]}, cluster=cluster)
@@ -270,11 +270,11 @@ def test_another_id_is_accepted_on_the_page_that_shows_it(visitor, docker):
 
 
 @pytest.mark.parametrize("serving", [3, 1])
-def test_older_data_are_accepted_where_the_page_tells_of_them(visitor, docker, serving):
+def test_rolled_back_data_can_be_accepted(visitor, docker, serving):
     cluster = builders.cluster_row("demo", etcd_id="123")
     fell = RevisionWatermark(revision=4711, fell_to=12)
     anew = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
-    judged = summarize_health(builders.members_now(["started"] * 3, serving), (anew,))
+    judged = summarize_health(builders.member_states(["started"] * 3, serving), (anew,))
     facts = judged.as_json() | fell.as_facts()
     Observation.keep(judged.state, facts, cluster=cluster)
     shown = visitor.get("/clusters/demo/")
@@ -288,9 +288,7 @@ def test_older_data_are_accepted_where_the_page_tells_of_them(visitor, docker, s
     assert not shown.root.all("form", action="/clusters/demo/accept-id/")
 
 
-def test_what_threatens_a_cluster_stands_on_its_page_with_what_mends_it(
-    visitor, docker
-):
+def test_health_issues_are_shown_with_their_remedies(visitor, docker):
     cluster = builders.cluster_row("demo")
     full = HealthIssue(
         code=IssueCode.NO_SPACE,
@@ -301,7 +299,7 @@ def test_what_threatens_a_cluster_stands_on_its_page_with_what_mends_it(
     login = HealthIssue(
         code=IssueCode.AUTH_ON, what=say("There is a login."), is_threat=False
     )
-    judged = summarize_health(builders.members_now(["started"] * 3, 3), (full, login))
+    judged = summarize_health(builders.member_states(["started"] * 3, 3), (full, login))
     Observation.keep(judged.state, judged.as_json() | {"serving": 3}, cluster=cluster)
     page = visitor.get("/clusters/demo/")
     root = page.root
@@ -315,7 +313,7 @@ def test_what_threatens_a_cluster_stands_on_its_page_with_what_mends_it(
     assert "Clients must authenticate" in page.text
 
 
-def test_ports_that_others_have_are_not_offered_to_programs(visitor, docker):
+def test_ports_held_by_foreign_processes_are_not_offered(visitor, docker):
     cluster = builders.cluster_row("demo", members=1, size=1)
     Observation.keep("unreachable", {"cause": "stranger"}, member=cluster.members.get())
     root = visitor.get("/clusters/demo/").root

@@ -10,7 +10,7 @@ from clusters.core.verdict import summarize_health
 from clusters.models import Cluster, LoginTrial, Observation, Restriction
 from clusters.models.cluster_login import encrypt_login
 from tests import builders
-from tests.core.test_concerns import each
+from tests.core.test_concerns import uniform_reports
 from tests.web.conftest import Visitor
 
 PATH = "/clusters/a/credentials/"
@@ -38,7 +38,7 @@ def worker(monkeypatch):
     return ends
 
 
-def refused(code, text, *, is_away=False):
+def rejection(code, text, *, is_away=False):
     words = quote(text).as_json()
     return {"code": code, "text": words, "advice": None, "is_away": is_away}
 
@@ -46,14 +46,16 @@ def refused(code, text, *, is_away=False):
 def observe(cluster, **said):
     has_login = "is_authenticated" in said
     notes = tuple(
-        find_auth_issues(each(**said), has_login=has_login, is_undecryptable=False)
+        find_auth_issues(
+            uniform_reports(**said), has_login=has_login, is_undecryptable=False
+        )
     )
-    judged = summarize_health(builders.members_now(["started"] * 3, 3), notes)
+    judged = summarize_health(builders.member_states(["started"] * 3, 3), notes)
     assert judged.state == ClusterState.HEALTHY
     Observation.keep(judged.state, judged.as_json(), cluster=cluster)
 
 
-def test_it_is_offered_where_the_page_says_that_one_is_wanted(visitor, cluster, ann):
+def test_authentication_notice_links_to_the_form(visitor, cluster, ann):
     observe(cluster, wants_login=True)
     note = visitor.get("/clusters/a/").root.one("div", **{"data-key": "auth_on"})
     assert note.one("a")["href"] == PATH
@@ -67,7 +69,7 @@ def test_it_is_offered_where_the_page_says_that_one_is_wanted(visitor, cluster, 
         assert PATH not in visitor.get(tab).html
 
 
-def test_a_login_that_etcd_takes_is_kept(visitor, worker):
+def test_valid_credentials_are_stored(visitor, worker):
     worker("kept")
     page = visitor.get(PATH)
     assert page.root.id("id_user").get("value") == "root"
@@ -79,21 +81,21 @@ def test_a_login_that_etcd_takes_is_kept(visitor, worker):
     assert Cluster.objects.get().login == EtcdLogin(user="root", password="hunter2")
 
 
-def test_what_is_wrong_stands_beside_its_field(visitor, worker):
-    worker("refused", **refused("login_refused", "It refuses what was kept."))
+def test_invalid_credentials_are_field_errors(visitor, worker):
+    worker("refused", **rejection("login_refused", "It refuses what was kept."))
     page = visitor.post(PATH, user="<b>root", password="hunter2")
     assert page.status == 422
     assert page.notes("password") == "etcd rejected this user name or password."
     assert "hunter2" not in page.html
     assert "<b>" not in page.html
-    worker("refused", **refused("login_too_weak", "It lacks the role."))
+    worker("refused", **rejection("login_too_weak", "It lacks the role."))
     assert visitor.post(PATH, user="a", password="b").notes("user")
     assert visitor.post(PATH, user="a").notes("password") == "This field is required."
     assert not Cluster.objects.get().sealed_login
 
 
-def test_one_that_nobody_can_try_has_to_be_accepted(visitor, worker):
-    worker("refused", **refused("no_member", "Nobody answers.", is_away=True))
+def test_unverifiable_credentials_must_be_accepted(visitor, worker):
+    worker("refused", **rejection("no_member", "Nobody answers.", is_away=True))
     page = visitor.post(PATH, user="root", password="b")
     assert "Nobody answers." in page.text
     accepted = page.root.one("input", name="accept")["value"]
@@ -102,7 +104,7 @@ def test_one_that_nobody_can_try_has_to_be_accepted(visitor, worker):
     assert Cluster.objects.get().login
 
 
-def test_one_whose_key_is_lost_is_told_and_forgotten(ann, cluster, settings):
+def test_undecryptable_credentials_are_reported_and_removable(ann, cluster, settings):
     Cluster.objects.update(
         sealed_login=encrypt_login(EtcdLogin(user="root", password="b"))
     )

@@ -10,9 +10,9 @@ from clusters.core.health import MemberStatus
 from clusters.models import Cluster, Observation, Restriction
 from clusters.queries.client_commands import client_commands
 from tests import builders
-from tests.web.test_cluster import seen
+from tests.web.test_cluster import record_degraded
 from tests.web.test_cluster_login import observe
-from tests.web.test_clusters import watched
+from tests.web.test_clusters import record_summary
 from tests.web.test_operation import step
 
 TABS = {
@@ -27,9 +27,9 @@ TABS = {
 
 @pytest.fixture
 def cluster(docker):
-    row = builders.observed(builders.cluster_row("demo", version="3.6.17"))
+    row = builders.record_observations(builders.cluster_row("demo", version="3.6.17"))
     builders.end(builders.operation_row("demo"))
-    watched(row, [MemberStatus.STARTED] * 3, 3)
+    record_summary(row, [MemberStatus.STARTED] * 3, 3)
     return row
 
 
@@ -125,7 +125,7 @@ def test_the_banner_shows_the_most_urgent_thing_on_every_tab(visitor, cluster):
     for banner in banners(visitor):
         assert links(banner) == ["/clusters/demo/undo-restore/"]
 
-    seen(cluster)
+    record_degraded(cluster)
     down = cluster.members.get(name="etcd3")
     Observation.keep("unreachable", {"serves": False}, member=down)
     for banner in banners(visitor):

@@ -15,7 +15,7 @@ from tests import builders
 
 @pytest.fixture
 def cluster(docker):
-    row = builders.observed(builders.cluster_row("a"))
+    row = builders.record_observations(builders.cluster_row("a"))
     Observation.keep("healthy", {"serving": 3}, cluster=row)
     Cluster.objects.update(created_at=timezone.now() - timedelta(days=2))
     return row

@@ -15,8 +15,8 @@ from tests.web.conftest import Page, Visitor
 STARTED = MemberStatus.STARTED
 
 
-def watched(cluster, statuses, serving):
-    members = builders.members_now(statuses, serving)
+def record_summary(cluster, statuses, serving):
+    members = builders.member_states(statuses, serving)
     judged = summarize_health(members)
     short = build_health_brief(judged, members, (), restarts=False)
     facts = judged.as_json() | {"serving": serving, "brief": short.as_json()}
@@ -34,9 +34,9 @@ def test_the_empty_list_explains_and_offers_the_first_cluster(visitor):
     assert link.text == "Create your first cluster"
 
 
-def test_a_row_says_the_state_its_cause_and_what_to_do(visitor, docker, at_the_look):
+def test_row_shows_state_cause_and_next_step(visitor, docker, at_the_look):
     cluster = builders.cluster_row("demo")
-    watched(cluster, [STARTED, STARTED, MemberStatus.UNSTARTED], 2)
+    record_summary(cluster, [STARTED, STARTED, MemberStatus.UNSTARTED], 2)
     for member in cluster.members.all():
         serves = member.name != "etcd3"
         status = STARTED if serves else MemberStatus.UNSTARTED
@@ -62,7 +62,7 @@ def test_a_row_says_the_state_its_cause_and_what_to_do(visitor, docker, at_the_l
     assert len(full) == 2
 
 
-def test_a_row_shows_the_marks_of_its_release(visitor, docker):
+def test_row_shows_the_release_advisories(visitor, docker):
     builders.cluster_row("old", version="3.5.1")
     builders.cluster_row("new", version="3.7.4", first_port=21_000)
     page = visitor.get("/")
@@ -70,7 +70,7 @@ def test_a_row_shows_the_marks_of_its_release(visitor, docker):
     assert not row(page, "new").all("span", cls="mark")
 
 
-def test_a_row_says_how_old_its_newest_tested_backup_is(visitor, docker):
+def test_row_shows_the_age_of_the_newest_verified_backup(visitor, docker):
     for number, name in enumerate(("kept", "late", "none")):
         builders.cluster_row(name, first_port=20_000 + 100 * number)
     builders.snapshot_row("kept", hours=3)
@@ -82,7 +82,7 @@ def test_a_row_says_how_old_its_newest_tested_backup_is(visitor, docker):
     assert "–" in row(page, "none").text
 
 
-def test_a_row_leads_to_what_is_running(visitor, docker):
+def test_row_links_to_the_running_operation(visitor, docker):
     builders.cluster_row("demo")
     operation = builders.operation_row("demo")
     line = row(visitor.get("/"), "demo")
@@ -90,7 +90,7 @@ def test_a_row_leads_to_what_is_running(visitor, docker):
     assert line.one("a", href=f"/operations/{operation.pk}/")
 
 
-def test_what_was_never_looked_at_says_so(visitor, docker):
+def test_unchecked_cluster_is_labeled(visitor, docker):
     builders.cluster_row("demo")
     line = row(visitor.get("/"), "demo")
     assert "unknown" in line.text
@@ -100,7 +100,7 @@ def test_what_was_never_looked_at_says_so(visitor, docker):
 def test_without_a_worker_the_list_says_so_once(visitor, docker):
     for number, name in enumerate(("red", "blue", "green")):
         cluster = builders.cluster_row(name, first_port=20_000 + 20 * number)
-        watched(cluster, [STARTED] * 3, 3)
+        record_summary(cluster, [STARTED] * 3, 3)
     assert "worker" not in visitor.get("/").text
     Observation.objects.update(seen_at=timezone.now() - 2 * STALE_AFTER)
     page = visitor.get("/")
@@ -135,7 +135,7 @@ def mixed(docker):
     for number, (name, serving) in enumerate(ill.items()):
         cluster = builders.cluster_row(name, first_port=20_000 + 20 * number)
         down = [MemberStatus.UNSTARTED] * (3 - serving)
-        watched(cluster, [*[STARTED] * serving, *down], serving)
+        record_summary(cluster, [*[STARTED] * serving, *down], serving)
 
 
 def listed(page):
@@ -150,7 +150,7 @@ def follow(visitor, link):
     return visitor.get(f"/{link['href']}")
 
 
-def test_the_worst_comes_first_and_the_tab_counts_the_ill(visitor, mixed):
+def test_worst_is_first_and_the_title_counts_the_unhealthy(visitor, mixed):
     page = visitor.get("/")
     assert listed(page) == ["red-1", "red-2", "blue"]
     assert page.root.one("title").text == "(2) Clusters · etcdpanel"
@@ -176,12 +176,12 @@ def test_an_empty_result_offers_to_drop_either_filter(visitor, mixed):
     assert listed(follow(visitor, links["Show all clusters"]))[2:] == ["blue"]
 
 
-def test_nonsense_in_the_address_is_as_good_as_nothing(visitor, mixed):
+def test_invalid_query_parameters_are_ignored(visitor, mixed):
     page = visitor.get("/", state="sad", sort="; drop", page="-1", after="b")
     assert listed(page) == ["red-1", "red-2", "blue"]
 
 
-def test_a_column_sorts_and_turns_round(visitor, mixed):
+def test_column_header_toggles_the_sort_order(visitor, mixed):
     def heads(page):
         return {th.text: th for th in page.root.all("th", scope="col")}
 
@@ -195,7 +195,7 @@ def test_a_column_sorts_and_turns_round(visitor, mixed):
     assert kept["value"] == "-name"
 
 
-def test_a_long_list_has_pages_that_keep_everything_else(visitor, docker):
+def test_pagination_keeps_the_search_and_sort(visitor, docker):
     for number in range(52):
         builders.cluster_row(
             f"c{number:02}", first_port=2000 + 30 * number, members=1, size=1
@@ -212,14 +212,14 @@ def test_a_long_list_has_pages_that_keep_everything_else(visitor, docker):
 # What failed
 
 
-def failed(name="lost"):
+def failed_operation(name="lost"):
     gone = builders.operation_row(name)
     why = say("etcd2 exited.").as_json()
     return builders.end(gone, "failed", explanation=why, code="member_exited")
 
 
 def test_a_create_that_failed_stays_visible_though_its_cluster_is_gone(visitor):
-    gone = failed()
+    gone = failed_operation()
     line = visitor.get("/").root.id("failures")
     assert "1 operation failed" in line.text
     assert "Create lost" in line.text
@@ -227,14 +227,14 @@ def test_a_create_that_failed_stays_visible_though_its_cluster_is_gone(visitor):
     assert line.one("a", href=f"/operations/{gone.pk}/")
 
 
-def test_failures_are_out_of_the_way_during_a_search(visitor):
-    failed()
+def test_failures_are_hidden_during_a_search(visitor):
+    failed_operation()
     assert not visitor.get("/", q="x").root.id("failures").text
 
 
-def test_one_failure_is_dismissed_and_the_list_stays_as_it_was(visitor, mixed):
-    first = failed("lost")
-    failed("late")
+def test_dismissing_one_failure_keeps_the_list_settings(visitor, mixed):
+    first = failed_operation("lost")
+    failed_operation("late")
     page = visitor.get("/", sort="-name")
     form = page.root.one("form", action=f"/operations/{first.pk}/dismiss/")
     (where,) = form.all("input", name="next")
@@ -244,11 +244,11 @@ def test_one_failure_is_dismissed_and_the_list_stays_as_it_was(visitor, mixed):
 
 
 def test_all_failures_are_dismissed_for_everybody(visitor, bob):
-    failed("lost")
-    failed("late")
+    failed_operation("lost")
+    failed_operation("late")
     form = visitor.get("/").root.one("form", action="/operations/dismiss/")
     answers = {field["name"]: field["value"] for field in form.all("input")}
-    failed("new")
+    failed_operation("new")
     assert visitor.post(form["action"], answers).redirect_url == "/"
     line = Visitor(bob).get("/").root.id("failures")
     assert "1 operation failed" in line.text
@@ -256,18 +256,18 @@ def test_all_failures_are_dismissed_for_everybody(visitor, bob):
 
 
 @pytest.mark.parametrize("newest", ["", "x", "00000000-0000-0000-0000-000000000000"])
-def test_dismissing_nothing_is_not_found(visitor, newest):
+def test_dismissing_an_unknown_failure_is_not_found(visitor, newest):
     assert visitor.post("/operations/dismiss/", newest=newest).status == 404
 
 
-def test_a_form_never_leads_elsewhere(visitor):
-    gone = failed()
+def test_dismiss_never_redirects_to_another_site(visitor):
+    gone = failed_operation()
     path = f"/operations/{gone.pk}/dismiss/"
     assert visitor.post(path, next="https://elsewhere.test/").redirect_url == "/"
 
 
 @pytest.mark.parametrize("path", ["/", "/operations/", "/hosts/", "/clusters/demo/"])
-def test_a_live_part_holds_nothing_but_what_the_page_has_too(visitor, docker, path):
+def test_live_fragment_contains_only_elements_of_the_page(visitor, docker, path):
     builders.cluster_row("demo")
     builders.operation_row("demo")
     whole = visitor.get(path)
@@ -279,9 +279,7 @@ def test_a_live_part_holds_nothing_but_what_the_page_has_too(visitor, docker, pa
         assert whole.root.id(top["id"]).tag == top.tag
 
 
-def test_a_long_list_asks_the_database_no_more_often_than_a_short_one(
-    visitor, docker, django_assert_max_num_queries
-):
+def test_list_query_count_is_constant(visitor, docker, django_assert_max_num_queries):
     for number in range(20):
         builders.cluster_row(f"c{number}", first_port=2000 + 30 * number)
     with django_assert_max_num_queries(9):

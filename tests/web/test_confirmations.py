@@ -14,7 +14,7 @@ QUOTA = "options.quota_backend_bytes"
 
 @pytest.fixture
 def demo(docker):
-    return builders.observed(builders.cluster_row("demo", version="3.6.17"))
+    return builders.record_observations(builders.cluster_row("demo", version="3.6.17"))
 
 
 def fields(page, action):
@@ -106,7 +106,7 @@ def test_an_unreadable_size_is_not_replaced_by_a_default(visitor, demo, size):
 
 
 def test_a_resize_removes_only_the_members_that_were_shown(visitor, docker):
-    builders.observed(builders.cluster_row("demo", members=5))
+    builders.record_observations(builders.cluster_row("demo", members=5))
     path = f"{DEMO}resize/"
     page = visitor.get(path, size=3)
     assert "etcd2" not in page.root.id("setting-changes").text
@@ -129,7 +129,7 @@ def test_an_election_does_not_invalidate_a_rolling_restart(visitor, demo):
 def test_a_new_cluster_of_the_same_name_is_not_changed(visitor, demo, page_name):
     page = visitor.get(path := f"{DEMO}{page_name}/")
     demo.delete()
-    builders.observed(builders.cluster_row("demo", version="3.6.17"))
+    builders.record_observations(builders.cluster_row("demo", version="3.6.17"))
     page = submit(visitor, page, path, {"accept": "member_not_lost", "confirm": "demo"})
     assert (page.status, Operation.objects.count()) == (409, 0)
 

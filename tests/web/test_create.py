@@ -9,7 +9,7 @@ from tests import builders
 pytestmark = pytest.mark.usefixtures("docker")
 
 
-def test_a_filled_in_form_becomes_an_operation(visitor):
+def test_submitted_form_starts_an_operation(visitor):
     page = visitor.create(name="demo")
     operation = Operation.objects.get()
     assert (page.status, page.redirect_url) == (302, f"/operations/{operation.pk}/")
@@ -18,7 +18,7 @@ def test_a_filled_in_form_becomes_an_operation(visitor):
     assert operation.cluster.to_spec().members[0].client_port == FIRST_CLIENT_PORT
 
 
-def test_names_that_an_attempt_had_are_there_when_it_is_changed(visitor):
+def test_aliases_are_prefilled_from_an_earlier_attempt(visitor):
     names = "etcd1=store, etcd1=kv, etcd2=store"
     visitor.create(name="demo", member_aliases=names)
     page = visitor.get(f"/clusters/new/?from={Operation.objects.get().pk}")
@@ -26,7 +26,7 @@ def test_names_that_an_attempt_had_are_there_when_it_is_changed(visitor):
 
 
 @pytest.mark.parametrize("names", ["store", "etcd9=store", "etcd1=etcd2", "etcd1="])
-def test_names_that_lead_nowhere_are_refused_at_their_field(visitor, names):
+def test_invalid_aliases_are_a_field_error(visitor, names):
     page = visitor.create(name="demo", member_aliases=names)
     assert page.status == 422
     assert page.notes("member_aliases")
@@ -102,7 +102,7 @@ def test_every_advanced_field_reaches_the_definition(visitor):
         ("options.auto_compaction_retention", "soon", "Use a duration such as 1h"),
     ],
 )
-def test_what_is_wrong_stands_beside_its_field(visitor, field, value, words):
+def test_invalid_value_is_a_field_error(visitor, field, value, words):
     page = visitor.create(**{field: value})
     assert page.status == 422
     assert words in page.notes(field)
@@ -111,7 +111,7 @@ def test_what_is_wrong_stands_beside_its_field(visitor, field, value, words):
     assert not Cluster.objects.exists()
 
 
-def test_what_was_typed_stays(visitor):
+def test_input_is_kept_after_an_error(visitor):
     page = visitor.create(name="Bad", cluster_token="t-9", size="5")
     assert page.root.id("id_name")["value"] == "Bad"
     assert page.root.id("id_name")["aria-invalid"] == "true"
@@ -119,20 +119,20 @@ def test_what_was_typed_stays(visitor):
     assert page.answers["size"] == ["5"]
 
 
-def test_all_that_is_wrong_is_told_at_once(visitor):
+def test_all_errors_are_reported_together(visitor):
     page = visitor.create(name="Bad", client_ports="one", size="4")
     assert page.notes("name")
     assert page.notes("client_ports")
     assert "I accept" in page.notes("size")
 
 
-def test_a_taken_name_is_told_while_typing(visitor):
+def test_taken_name_is_reported_while_typing(visitor):
     builders.cluster_row("demo")
     page = visitor.preview(name="demo")
     assert "A cluster named demo already exists" in page.notes("name")
 
 
-def test_a_warning_is_a_box_and_nothing_is_made_without_it(visitor):
+def test_warning_must_be_accepted_with_a_checkbox(visitor):
     page = visitor.create(size="4")
     assert page.status == 422
     box = page.root.one("input", name="accept", value="size_even")
@@ -145,7 +145,7 @@ def test_a_warning_is_a_box_and_nothing_is_made_without_it(visitor):
     assert not Cluster.objects.exists()
 
 
-def test_an_accepted_warning_stays_ticked_and_becomes_a_mark(visitor):
+def test_accepted_warning_stays_checked_and_is_stored(visitor):
     shown = visitor.preview(size="4", accept="size_even")
     assert shown.root.one("input", name="accept").has("checked")
     page = visitor.create(name="demo", size="4", accept="size_even")
@@ -153,7 +153,7 @@ def test_an_accepted_warning_stays_ticked_and_becomes_a_mark(visitor):
     assert Cluster.objects.get().accepted == ["size_even"]
 
 
-def test_a_corrupting_release_waits_for_its_box_too(visitor):
+def test_corrupting_release_must_be_accepted(visitor):
     builders.host_row("local", "process", versions=("3.5.1",))
     page = visitor.create(hosts="local")
     assert "can corrupt data if a member is killed" in page.notes("version")
@@ -161,7 +161,7 @@ def test_a_corrupting_release_waits_for_its_box_too(visitor):
     assert page.status == 302
 
 
-def test_sent_twice_it_is_one_operation(visitor):
+def test_double_submit_creates_one_operation(visitor):
     answers = visitor.answers(name="demo")
     first = visitor.post("/clusters/new/", answers)
     second = visitor.post("/clusters/new/", answers)
@@ -169,7 +169,7 @@ def test_sent_twice_it_is_one_operation(visitor):
     assert Operation.objects.count() == 1
 
 
-def test_sent_twice_with_named_ports_it_is_one_operation(visitor):
+def test_double_submit_with_explicit_ports_creates_one_operation(visitor):
     ports = {"client_ports": "21001-21003", "peer_ports": "22001-22003"}
     answers = visitor.answers(name="demo", **ports)
     first = visitor.post("/clusters/new/", answers)
@@ -202,14 +202,14 @@ def test_a_plan_that_changed_meanwhile_is_shown_with_the_difference(visitor):
     assert visitor.post("/clusters/new/", page.answers).status == 302
 
 
-def test_answers_changed_after_the_plan_was_shown_are_no_stale_plan(visitor):
+def test_edit_after_the_preview_is_not_a_stale_plan(visitor):
     answers = visitor.answers()
     page = visitor.post("/clusters/new/", answers, name="demo", size="5")
     assert page.status == 302
     assert Cluster.objects.get().size == 5
 
 
-def test_nonsense_in_the_hidden_fields_harms_nobody(visitor):
+def test_invalid_hidden_fields_cause_no_server_error(visitor):
     answers = visitor.answers(name="demo")
     visitor.create(name="neighbour")
     for seen in ("{", "[1, {}]", '{"a": 1}', "", "[" * 5000):
@@ -221,7 +221,7 @@ def test_nonsense_in_the_hidden_fields_harms_nobody(visitor):
     assert page.status == 422
 
 
-def test_a_name_that_is_being_built_leads_to_its_operation(visitor):
+def test_name_being_created_links_to_its_operation(visitor):
     builders.cluster_row("demo")
     running = builders.operation_row("demo")
     page = visitor.create(name="demo")

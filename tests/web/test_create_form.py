@@ -10,7 +10,7 @@ from tests import builders
 from tests.web import discovering
 
 
-def test_it_comes_filled_in_with_its_plan(visitor, docker):
+def test_form_is_prefilled_and_shows_its_plan(visitor, docker):
     page = visitor.get("/clusters/new/")
     assert page.status == 200
     assert page.root.id("id_name")["value"] == "cluster-1"
@@ -23,7 +23,7 @@ def test_it_comes_filled_in_with_its_plan(visitor, docker):
     assert "quay.io/coreos/etcd:v3.7.4" in plan
 
 
-def test_the_plan_predicts_the_tutorials_identities(visitor, docker):
+def test_plan_predicts_the_member_ids_of_the_tutorials(visitor, docker):
     page = visitor.preview(name="demo", cluster_token="etcd-cluster")
     plan = page.root.id("plan").text
     for name, identity in (
@@ -66,13 +66,13 @@ def test_nothing_is_written_before_create_is_pressed(visitor, docker):
         (7, "survives 3 failures"),
     ],
 )
-def test_each_size_says_what_it_survives(visitor, docker, size, survives):
+def test_each_size_shows_its_fault_tolerance(visitor, docker, size, survives):
     root = visitor.get("/clusters/new/").root
     card = root.one("input", type="radio", value=str(size)).parent
     assert survives in card.text
 
 
-def test_even_sizes_are_apart_and_say_why(visitor, docker):
+def test_even_sizes_are_collapsed_with_an_explanation(visitor, docker):
     root = visitor.get("/clusters/new/").root
     apart = root.one("input", type="radio", value="4").parent.parent.parent
     assert apart.tag == "details"
@@ -80,7 +80,7 @@ def test_even_sizes_are_apart_and_say_why(visitor, docker):
     assert "survives no more failures than the next smaller odd size" in apart.text
 
 
-def test_an_engine_is_chosen_before_processes(visitor, docker, local):
+def test_docker_host_is_preferred_over_processes(visitor, docker, local):
     assert visitor.get("/clusters/new/").answers["hosts"] == ["docker"]
 
 
@@ -101,14 +101,14 @@ def test_processes_are_chosen_when_no_engine_can_be_used(visitor, local):
     assert "cannot be used" in card.parent.text
 
 
-def test_without_any_host_the_form_says_what_it_waits_for(visitor):
+def test_form_without_hosts_shows_a_notice_and_polls(visitor):
     page = visitor.get("/clusters/new/")
     assert "No hosts yet" in page.text
     assert "There are no hosts yet." in page.notes("hosts")
     assert page.root.id("plan")["data-again"] == "3"
 
 
-def test_while_a_host_was_not_looked_at_the_form_asks_again(visitor, local):
+def test_form_polls_while_a_host_is_unchecked(visitor, local):
     assert not visitor.get("/clusters/new/").root.id("plan").has("data-again")
     builders.host_row("docker", looked_at=False)
     page = visitor.get("/clusters/new/")
@@ -133,7 +133,7 @@ def test_versions_are_those_of_the_chosen_hosts(visitor):
     assert options[1].startswith("3.5.1 · installed · can corrupt data")
 
 
-def test_processes_take_what_is_installed_before_what_can_be_fetched(visitor):
+def test_process_host_prefers_installed_versions(visitor):
     pullable = ("3.7.4", "3.6.17")
     builders.host_row("local", "process", versions=("3.5.36",), pullable=pullable)
     page = visitor.preview(hosts="local")
@@ -149,13 +149,13 @@ def test_processes_take_what_is_installed_before_what_can_be_fetched(visitor):
     assert "Fetch etcd 3.7.4 – not installed on local" in page.root.id("plan").text
 
 
-def test_an_image_that_is_not_there_is_pulled_says_the_plan(visitor):
+def test_plan_pulls_a_missing_image(visitor):
     builders.host_row("docker", versions=(), pullable=("3.7.4",))
     plan = visitor.get("/clusters/new/").root.id("plan").text
     assert "Fetch etcd 3.7.4" in plan
 
 
-def test_every_option_that_may_be_set_has_a_field_with_help_and_bounds(visitor, docker):
+def test_every_option_has_a_field_with_help_and_bounds(visitor, docker):
     root = visitor.get("/clusters/new/").root
     for name, option in OPTIONS.items():
         field = root.one(name=f"options.{name}")
@@ -192,7 +192,7 @@ def test_settings_are_closed_until_one_is_filled_in_or_wrong(visitor, docker, gi
     assert settings_open(visitor.post("/clusters/new/", answers, **given))
 
 
-def test_one_line_says_what_is_closed(visitor, docker):
+def test_summary_line_describes_the_collapsed_settings(visitor, docker):
     def line(**changes):
         root = visitor.preview(**changes).root
         return [part.text for part in root.id("settings-line").all("span")]
@@ -213,7 +213,7 @@ def test_one_line_says_what_is_closed(visitor, docker):
     assert line(bootstrap="discovery_v3")[1] == "v3 discovery store"
 
 
-def test_settings_are_open_when_a_create_that_had_some_is_changed(visitor, docker):
+def test_settings_are_open_when_prefilled_with_custom_values(visitor, docker):
     plain, own = (
         visitor.create(name=n, **c)
         for n, c in (("plain", {}), ("own", {"network": "shared"}))
@@ -232,7 +232,7 @@ def test_the_button_names_what_it_creates(visitor, docker):
     assert "Create shop" in button(visitor.preview(name="shop")).text
 
 
-def test_the_button_says_what_blocks_and_where(visitor, docker):
+def test_button_counts_and_links_the_blocking_problems(visitor, docker):
     page = visitor.preview(name="Bad")
     assert "Fix 1 problem to create" in button(page).text
     assert button(page)["data-fix"] == "notes-name"

@@ -14,7 +14,7 @@ def test_the_page_lists_everything_that_will_be_removed(visitor, docker):
     assert "Container" in text
 
 
-def test_a_network_that_was_there_before_is_said_to_stay(visitor, docker):
+def test_page_says_that_an_existing_network_is_kept(visitor, docker):
     builders.cluster_row("demo", network="shared")
     text = visitor.get("/clusters/demo/delete/").text
     assert "Existing network, not removed: shared" in text
@@ -36,7 +36,7 @@ def test_without_the_name_nothing_is_deleted(visitor, docker):
     assert not Operation.objects.exists()
 
 
-def test_with_the_name_an_operation_begins(visitor, docker):
+def test_confirmed_delete_starts_an_operation(visitor, docker):
     builders.cluster_row("demo")
     page = visitor.post(
         "/clusters/demo/delete/", confirm="demo", generation="1", key="k"
@@ -47,7 +47,7 @@ def test_with_the_name_an_operation_begins(visitor, docker):
     assert page.redirect_url == f"/operations/{operation.pk}/"
 
 
-def test_pressed_twice_it_is_one_operation(visitor, docker):
+def test_double_submit_creates_one_operation(visitor, docker):
     builders.cluster_row("demo")
     form = visitor.get("/clusters/demo/delete/").root
     sent = {
@@ -59,7 +59,7 @@ def test_pressed_twice_it_is_one_operation(visitor, docker):
     assert Operation.objects.count() == 1
 
 
-def test_a_page_of_an_older_generation_is_refused_with_a_new_page(visitor, docker):
+def test_stale_generation_is_rejected_with_a_fresh_form(visitor, docker):
     builders.cluster_row("demo", generation=5)
     page = visitor.post("/clusters/demo/delete/", confirm="demo", generation="4")
     assert page.status == 409
@@ -68,9 +68,7 @@ def test_a_page_of_an_older_generation_is_refused_with_a_new_page(visitor, docke
     assert not Operation.objects.exists()
 
 
-def test_while_it_is_created_the_create_is_cancelled_and_the_page_says_so(
-    visitor, docker
-):
+def test_delete_during_create_cancels_the_create(visitor, docker):
     builders.cluster_row("demo")
     create = builders.operation_row("demo", "create")
     assert (
@@ -83,7 +81,7 @@ def test_while_it_is_created_the_create_is_cancelled_and_the_page_says_so(
     assert page.redirect_url == f"/operations/{create.pk}/"
 
 
-def test_while_it_is_repaired_the_page_tells_who_does_what(visitor, docker):
+def test_delete_during_a_repair_names_the_operation(visitor, docker):
     builders.cluster_row("demo")
     repair = builders.operation_row("demo", "repair")
     page = visitor.post("/clusters/demo/delete/", confirm="demo", generation="1")

@@ -22,7 +22,7 @@ def suspicious(request):
     raise SuspiciousOperation
 
 
-class Doors:
+class FailingUrlConf:
     """The panel's addresses with some that always go wrong."""
 
     urlpatterns = (
@@ -42,10 +42,10 @@ class Doors:
         ("/nothing/here/", 404, "Page not found"),
     ],
 )
-def test_an_error_page_says_what_and_what_to_do(
+def test_error_page_has_a_message_and_a_link_home(
     visitor, settings, address, status, words
 ):
-    settings.ROOT_URLCONF = Doors
+    settings.ROOT_URLCONF = FailingUrlConf
     visitor.client.raise_request_exception = False
     page = visitor.get(address)
     assert page.status == status
@@ -54,7 +54,7 @@ def test_an_error_page_says_what_and_what_to_do(
     assert "Traceback" not in page.text
 
 
-def test_a_form_without_its_proof_is_refused_in_words(ann):
+def test_missing_csrf_token_gives_a_readable_error(ann):
     client = Client(enforce_csrf_checks=True)
     client.force_login(ann)
     page = Page(client.post("/clusters/new/", {"name": "demo"}))
@@ -62,13 +62,13 @@ def test_a_form_without_its_proof_is_refused_in_words(ann):
     assert "The form has expired" in page.text
 
 
-def test_every_form_carries_its_proof(visitor, docker):
+def test_every_form_has_a_csrf_token(visitor, docker):
     for address in ("/", "/clusters/new/", "/hosts/"):
         for form in visitor.get(address).root.all("form", method="post"):
             assert form.all("input", name="csrfmiddlewaretoken"), form["action"]
 
 
-POSTED = {
+POST_ONLY_VIEWS = {
     "hands_off",
     "accept_id",
     "adopt_members",
@@ -77,9 +77,9 @@ POSTED = {
 }
 
 
-def test_pages_that_change_something_refuse_to_be_just_opened(visitor):
+def test_post_only_views_reject_get(visitor):
     for pattern in pages.urlpatterns:
-        if pattern.name in POSTED:
+        if pattern.name in POST_ONLY_VIEWS:
             address = f"/{pattern.pattern}".replace("<slug:name>", "a").replace(
                 "<uuid:operation_id>", "0" * 8 + "-0000" * 3 + "-" + "0" * 12
             )

@@ -15,14 +15,14 @@ def demo(docker):
     return builders.cluster_row("demo")
 
 
-def test_the_page_of_a_cluster_leads_to_every_form(visitor):
+def test_cluster_page_links_to_every_format(visitor):
     menu = visitor.get("/clusters/demo/settings/").root.id("export")
     links = [a["href"] for a in menu.all("a")]
     assert links == [f"/clusters/demo/export/{form}/" for form in FORMATS]
 
 
 @pytest.mark.parametrize("form", FORMATS)
-def test_every_form_is_shown_copied_and_downloaded(visitor, form):
+def test_every_format_can_be_viewed_copied_and_downloaded(visitor, form):
     page = visitor.get(f"/clusters/demo/export/{form}/")
     assert page.status == 200
     nav = page.root.one("nav", cls="tabs")
@@ -38,7 +38,7 @@ def test_every_form_is_shown_copied_and_downloaded(visitor, form):
     assert " ".join(answer.content.decode().split()) == shown
 
 
-def test_the_page_and_the_file_agree_on_what_becomes_of_the_data(visitor):
+def test_export_says_whether_the_data_is_kept(visitor):
     builders.cluster_row(
         "local", host=builders.host_row("local", "process"), first_port=22_000
     )
@@ -50,21 +50,21 @@ def test_the_page_and_the_file_agree_on_what_becomes_of_the_data(visitor):
         assert "starts empty" in left.lower()
 
 
-def test_a_file_that_is_none_of_them_is_not_found(visitor):
+def test_unknown_file_is_not_found(visitor):
     assert visitor.get("/clusters/demo/export/compose/passwd").status == 404
 
 
-def test_a_form_that_is_none_is_refused(visitor):
+def test_unknown_format_is_rejected(visitor):
     page = visitor.get("/clusters/demo/export/tarball/")
     assert page.status == 422
     assert "Choose one of: compose" in page.text
 
 
-def test_a_cluster_that_is_not_there_has_no_export(visitor):
+def test_unknown_cluster_is_not_found(visitor):
     assert visitor.get("/clusters/none/export/compose/").status == 404
 
 
-def test_a_cluster_that_met_by_a_store_shows_its_ticket(visitor):
+def test_store_bootstrapped_cluster_shows_its_discovery_url(visitor):
     discovering.managed()
     url = "http://etcd-discovery:2379/v2/keys/discovery/6c007a14875d53d9bf0ef5a6fc0257"
     ticket = DiscoveryConfig(store="etcd-discovery", url=url, is_own=True)
@@ -82,7 +82,7 @@ def test_a_cluster_that_met_by_a_store_shows_its_ticket(visitor):
     assert "Own discovery store, v2" in page.text
 
 
-def test_a_cluster_that_met_by_a_zone_shows_its_lines(visitor):
+def test_dns_bootstrapped_cluster_shows_its_records(visitor):
     ticket = DiscoveryConfig(
         domain="etcd.example.com", dns="external", subnet="10.9.8.0/24"
     )
@@ -98,11 +98,11 @@ def test_a_cluster_that_met_by_a_zone_shows_its_lines(visitor):
     assert page.root.one("button", **{"data-copy": "zone-lines"})
 
 
-def test_a_static_cluster_has_nothing_to_say_of_a_ticket(visitor):
+def test_static_cluster_has_no_discovery_section(visitor):
     assert not visitor.get("/clusters/demo/").root.all(id="met")
 
 
-def test_proxies_stand_apart_from_the_members_that_vote(visitor, demo):
+def test_proxies_are_listed_separately_from_voters(visitor, demo):
     from clusters.models import Cluster, Observation
 
     Cluster.objects.filter(pk=demo.pk).update(size=2)
@@ -117,7 +117,7 @@ def test_proxies_stand_apart_from_the_members_that_vote(visitor, demo):
     assert "proxy" in line.text
 
 
-def test_a_member_that_is_down_says_its_last_words(visitor, demo):
+def test_failed_member_shows_its_last_log_lines(visitor, demo):
     from clusters.core.text import say
     from clusters.models import Observation
 

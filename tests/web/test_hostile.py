@@ -97,7 +97,7 @@ def addresses(payload, db):
     ]
 
 
-def is_inert(page):
+def assert_inert(page):
     for element in page.root.walk():
         assert element.tag != "script" or element["src"].startswith("/static/")
         assert element.tag != "img"
@@ -114,36 +114,36 @@ def test_payloads_are_inert_on_every_page(addresses, payload):
     for address in addresses:
         page = visitor.get(address)
         assert page.status == 200, address
-        is_inert(page)
+        assert_inert(page)
         if "<" in payload:
             assert payload not in page.html
 
 
 @pytest.mark.sampled(one_of=["payload"])
-def test_payloads_in_a_form_come_back_as_text(visitor, docker, payload):
+def test_payloads_in_forms_are_escaped(visitor, docker, payload):
     for field in ("name", "cluster_token", "member_names", "client_ports", "version"):
-        is_inert(visitor.create(**{field: payload}))
-        is_inert(visitor.preview(**{field: payload}))
+        assert_inert(visitor.create(**{field: payload}))
+        assert_inert(visitor.preview(**{field: payload}))
     for field in ("name", "member_url", "ca", "host", "version"):
         asked = {"kind": "external", "protocol": "v3", field: payload}
-        is_inert(visitor.post("/stores/new/", asked))
-        is_inert(visitor.post("/stores/new/preview/", {**asked, "kind": "managed"}))
-        is_inert(
+        assert_inert(visitor.post("/stores/new/", asked))
+        assert_inert(visitor.post("/stores/new/preview/", {**asked, "kind": "managed"}))
+        assert_inert(
             visitor.post("/clusters/import/", {"compose": payload, field: payload})
         )
     for field in ("store", "url", "token", "service", "domain", "dns", "addresses"):
         for mode in ("discovery_v2", "discovery_public", "dns_srv"):
             asked = {"bootstrap": mode, f"discovery.{field}": payload}
-            is_inert(visitor.preview(**asked))
+            assert_inert(visitor.preview(**asked))
 
 
 @pytest.mark.sampled(one_of=["payload"], least=2)
-def test_payloads_in_an_address_come_back_as_text(visitor, docker, payload):
-    is_inert(visitor.get("/", q=payload, after=payload))
-    is_inert(visitor.get("/operations/", state=payload, before=payload))
-    is_inert(visitor.get(f"/clusters/{payload}/"))
+def test_payloads_in_urls_are_escaped(visitor, docker, payload):
+    assert_inert(visitor.get("/", q=payload, after=payload))
+    assert_inert(visitor.get("/operations/", state=payload, before=payload))
+    assert_inert(visitor.get(f"/clusters/{payload}/"))
 
 
-def test_nobody_is_sent_elsewhere_by_a_switch(visitor):
+def test_theme_switch_is_not_an_open_redirect(visitor):
     for target in ("https://evil.example/", "//evil.example/", "javascript:alert(1)"):
         assert visitor.post("/theme/", theme="dark", next=target).redirect_url == "/"

@@ -11,7 +11,7 @@ def card(visitor, name):
     return next(s for s in sections if s.get("data-key") == name)
 
 
-def test_a_usable_host_shows_what_it_has(visitor, at_the_look):
+def test_usable_host_shows_its_details(visitor, at_the_look):
     docker = builders.host_row(
         engine="Docker Engine 20.10.24",
         versions=("3.7.4",),
@@ -42,7 +42,7 @@ def test_only_engines_get_etcd_from_an_image_repository(visitor, docker):
     assert f"{there} from quay.io/coreos/etcd" in card(visitor, "rack").text
 
 
-def test_a_disk_that_is_nearly_full_is_a_warning_with_room_for_so_many(visitor):
+def test_low_disk_shows_a_warning_and_the_remaining_capacity(visitor):
     gib = 1024**3
     builders.host_row("full", disk_free=4 * gib, disk_size=120 * gib)
     builders.host_row("small", disk_free=gib)
@@ -55,7 +55,7 @@ def test_a_disk_that_is_nearly_full_is_a_warning_with_room_for_so_many(visitor):
     assert not wide.all("span", cls="low")
 
 
-def test_a_host_that_can_not_be_used_says_why_and_the_cure(visitor):
+def test_unusable_host_shows_reason_and_remedy(visitor):
     builders.host_row(
         usable=False,
         versions=(),
@@ -70,18 +70,18 @@ def test_a_host_that_can_not_be_used_says_why_and_the_cure(visitor):
     assert "Installed etcd versions none" in text
 
 
-def test_a_host_that_was_not_looked_at_is_neither(visitor):
+def test_unchecked_host_is_labeled(visitor):
     builders.host_row(looked_at=False)
     text = card(visitor, "docker").text
     assert "not checked yet" in text
     assert "Last checked never" in text
 
 
-def test_no_hosts_at_all_says_who_would_find_them(visitor):
+def test_empty_host_list_shows_a_notice(visitor):
     assert "No hosts yet" in visitor.get("/hosts/").text
 
 
-def test_another_engine_is_accepted_by_a_button(visitor):
+def test_changed_engine_is_accepted_with_a_button(visitor):
     host = builders.host_row(usable=False, code="engine_changed", reason=say("Other."))
     Host.objects.update(engine_id="one")
     (form,) = card(visitor, "docker").all("form")
@@ -92,12 +92,12 @@ def test_another_engine_is_accepted_by_a_button(visitor):
     assert host.engine_id == ""
 
 
-def test_an_engine_that_is_only_silent_can_not_be_accepted(visitor):
+def test_unresponsive_engine_has_no_accept_button(visitor):
     builders.host_row(usable=False, code="docker_not_answering", reason=say("Silent."))
     assert not card(visitor, "docker").all("form")
 
 
-def test_what_is_left_over_is_told_with_its_kind(visitor):
+def test_orphans_are_listed_with_their_kind(visitor):
     rows = [
         Orphan(name="gone-etcd1", cluster="gone", state="exited", since="", id="1"),
         Orphan(name="gone-data", cluster="gone", kind="volume", since="", id="2"),

@@ -54,13 +54,13 @@ def preview(visitor, asked):
     return read
 
 
-def test_it_comes_with_a_free_name_and_waits_for_a_file(visitor):
+def test_form_suggests_a_free_name_and_waits_for_a_file(visitor):
     page = visitor.get("/clusters/import/")
     assert page.root.id("id_name")["value"] == "imported-1"
     assert "Add a Compose file to see the plan." in page.root.id("plan").text
 
 
-def test_what_is_understood_is_said_by_service_and_key(preview):
+def test_parsed_settings_are_listed_by_service_and_key(preview):
     page = preview()
     understood = page.root.id("reading-understood").parent.parent.text
     assert "etcd1 It becomes the member etcd1." in understood
@@ -72,7 +72,7 @@ def test_what_is_understood_is_said_by_service_and_key(preview):
     assert "orders-etcd1-data" in page.text
 
 
-def test_programs_beside_etcd_get_the_lines_that_they_need(preview, asked):
+def test_other_services_get_connection_instructions(preview, asked):
     app = """
   app:
     image: example/app
@@ -85,14 +85,14 @@ def test_programs_beside_etcd_get_the_lines_that_they_need(preview, asked):
     assert page.root.one("button", **{"data-copy": "joining"})
 
 
-def test_what_is_not_understood_is_said_and_left_out(preview, asked):
+def test_unsupported_keys_are_reported_and_ignored(preview, asked):
     text = asked["compose"].replace("    restart: always", "    cpu_shares: 7")
     page = preview(compose=text)
     left_out = page.root.id("reading-not-understood").parent.parent.text
     assert "cpu_shares" in left_out
 
 
-def test_a_file_becomes_an_operation(visitor, asked):
+def test_import_starts_an_operation(visitor, asked):
     page = visitor.post("/clusters/import/", asked)
     operation = Operation.objects.get()
     assert (page.status, page.redirect_url) == (302, f"/operations/{operation.pk}/")
@@ -101,7 +101,7 @@ def test_a_file_becomes_an_operation(visitor, asked):
     assert [member.client_port for member in spec.members] == [21001, 21002, 21003]
 
 
-def test_a_file_of_this_computer_takes_the_place_of_the_text(visitor, asked):
+def test_uploaded_file_overrides_the_pasted_text(visitor, asked):
     text = compose(names=("only",)).encode()
     sent = SimpleUploadedFile("compose.yml", text, content_type="text/yaml")
     page = visitor.post("/clusters/import/", asked, compose="x", file=sent)
@@ -110,19 +110,19 @@ def test_a_file_of_this_computer_takes_the_place_of_the_text(visitor, asked):
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-8-sig"])
-def test_a_file_may_be_saved_as_windows_does(visitor, asked, encoding):
+def test_windows_encodings_are_accepted(visitor, asked, encoding):
     text = compose(names=("only",)).replace("\n", "\r\n").encode(encoding)
     sent = SimpleUploadedFile("compose.yml", text)
     page = visitor.post("/clusters/import/", asked, compose="", file=sent)
     assert page.status == 302
 
 
-def test_a_file_that_is_too_large_is_told_once(preview):
+def test_oversized_file_is_reported_once(preview):
     page = preview(compose=compose() + "#" * 300_000)
     assert page.notes("compose") == "The file is larger than 256 KiB."
 
 
-def test_letters_of_a_code_page_are_refused_with_their_line(visitor, asked):
+def test_invalid_utf8_is_rejected_with_its_line(visitor, asked):
     text = compose().replace("ETCD_NAME=etcd1", "ETCD_NAME=größe")
     text = text.replace("services:", "services: # für alle", 1)
     sent = SimpleUploadedFile("compose.yml", text.encode("cp1252"))
@@ -131,7 +131,7 @@ def test_letters_of_a_code_page_are_refused_with_their_line(visitor, asked):
     assert "Line 9: Not valid UTF-8." in page.notes("compose")
 
 
-def test_a_env_file_gives_what_etcd_asks_for_and_the_rest_is_forgotten(
+def test_env_file_supplies_variables_and_unused_ones_are_dropped(
     visitor, asked, caplog
 ):
     caplog.set_level("DEBUG")
@@ -150,13 +150,13 @@ def test_a_env_file_gives_what_etcd_asks_for_and_the_rest_is_forgotten(
     assert secrets.PASSWORD not in shown + secrets.everything_stored() + caplog.text
 
 
-def test_a_env_file_may_be_one_of_this_computer(visitor, asked):
+def test_env_file_can_be_uploaded(visitor, asked):
     sent = SimpleUploadedFile(".env", secrets.ENV_FILE.encode("utf-16"))
     page = visitor.post("/clusters/import/", asked, compose=secrets.SERVICES, env=sent)
     assert page.status == 302
 
 
-def test_a_token_is_asked_about_when_there_is_one(visitor, preview):
+def test_token_choice_appears_only_for_discovery_files(visitor, preview):
     page = visitor.get("/clusters/import/")
     assert "Discovery token" not in page.text
     assert "Discovery token" not in preview().text
@@ -164,7 +164,7 @@ def test_a_token_is_asked_about_when_there_is_one(visitor, preview):
     assert "Discovery token" in preview(compose=compose(f'"ETCD_DISCOVERY={url}"')).text
 
 
-def test_without_a_script_the_file_is_read_by_a_button(visitor, asked):
+def test_without_javascript_a_button_previews_the_file(visitor, asked):
     page = visitor.post("/clusters/import/", asked, intent="plan")
     assert page.status == 200
     assert "3 members of etcd 3.6.17" in page.root.id("plan").text
@@ -184,7 +184,7 @@ def test_without_a_script_the_file_is_read_by_a_button(visitor, asked):
         ({"discovery": "maybe"}, "discovery", "Choose one of: keep, renew."),
     ],
 )
-def test_what_is_wrong_stands_beside_its_field(visitor, asked, changes, field, words):
+def test_invalid_value_is_a_field_error(visitor, asked, changes, field, words):
     page = visitor.post("/clusters/import/", asked, **changes)
     assert page.status == 422
     assert page.notes(field)
@@ -192,33 +192,33 @@ def test_what_is_wrong_stands_beside_its_field(visitor, asked, changes, field, w
     assert not Cluster.objects.exists()
 
 
-def test_a_host_that_is_left_out_is_chosen(visitor, asked):
+def test_omitted_host_is_chosen_automatically(visitor, asked):
     page = visitor.post("/clusters/import/", asked, host="")
     assert page.status == 302
     hosts = Cluster.objects.get().members.values_list("host__name", flat=True)
     assert set(hosts) == {"docker"}
 
 
-def test_a_port_in_the_file_that_is_taken_is_told_beside_the_file(visitor, asked):
+def test_taken_port_is_an_error_on_the_compose_field(visitor, asked):
     builders.cluster_row("neighbour", first_port=21001)
     page = visitor.post("/clusters/import/", asked)
     assert page.status == 422
     assert "21001" in page.notes("compose")
 
 
-def test_nothing_at_all_is_no_file(visitor, asked):
+def test_empty_file_is_rejected(visitor, asked):
     page = visitor.post("/clusters/import/", asked, compose=" ")
     assert page.status == 422
     assert "Paste a Compose file" in page.notes("compose")
     assert "Nothing was created." in page.root.id("refused").text
 
 
-def test_a_taken_name_is_told_while_typing(preview):
+def test_taken_name_is_reported_while_typing(preview):
     builders.cluster_row("orders")
     assert "A cluster named orders already exists" in preview().notes("name")
 
 
-def test_a_dangerous_release_waits_for_its_box(visitor, asked):
+def test_corrupting_release_must_be_accepted(visitor, asked):
     old = compose(image="quay.io/coreos/etcd:v3.5.1")
     page = visitor.post("/clusters/import/", asked, compose=old)
     assert page.status == 422
@@ -231,7 +231,7 @@ def test_a_dangerous_release_waits_for_its_box(visitor, asked):
     assert Cluster.objects.get().accepted == ["release_corrupting"]
 
 
-def test_a_used_up_token_is_said_to_need_a_fresh_one(preview):
+def test_placeholder_token_needs_renewal(preview):
     discovering.managed()
     url = "http://etcd-discovery:2379/v2/keys/discovery/{uuid}"
     text = compose(f'"ETCD_DISCOVERY={url}"')
@@ -243,7 +243,7 @@ def test_a_used_up_token_is_said_to_need_a_fresh_one(preview):
     assert "Get a token from etcd-discovery" in page.root.id("plan").text
 
 
-def test_a_fresh_looking_url_is_kept_byte_for_byte(visitor, asked):
+def test_unused_discovery_url_is_kept_unchanged(visitor, asked):
     discovering.managed()
     url = (
         "http://etcd-discovery:2379/v2/keys/discovery/6c007a14875d53d9bf0ef5a6fc0257c8"
@@ -254,7 +254,7 @@ def test_a_fresh_looking_url_is_kept_byte_for_byte(visitor, asked):
     assert Cluster.objects.get(name="orders").ticket["url"] == url
 
 
-def test_sent_twice_it_is_one_operation(visitor, asked):
+def test_double_submit_creates_one_operation(visitor, asked):
     key = visitor.get("/clusters/import/").root.one("input", name="key")["value"]
     first = visitor.post("/clusters/import/", asked, key=key)
     second = visitor.post("/clusters/import/", asked, key=key)
@@ -280,7 +280,7 @@ def test_a_plan_that_changed_meanwhile_is_shown_with_the_difference(visitor, ask
     assert "elsewhere" in told
 
 
-def test_what_a_file_says_is_text_wherever_it_stands(preview):
+def test_file_content_is_escaped(preview):
     evil = "<script>window.__xss=1</script>"
     text = compose().replace("    restart: always", f'    labels: ["{evil}"]')
     html = preview(compose=text + f"\n# {evil}").html
@@ -295,7 +295,7 @@ def test_the_button_waits_for_a_file_and_then_names_the_cluster(visitor, preview
     assert "Fix 1 problem" in preview(name="Bad").root.id("create").text
 
 
-def test_variables_without_a_value_open_the_place_for_them(visitor, asked):
+def test_missing_variables_expand_the_settings(visitor, asked):
     def is_open(page):
         return page.root.id("settings").has("open")
 
@@ -307,7 +307,7 @@ def test_variables_without_a_value_open_the_place_for_them(visitor, asked):
     assert page.root.id("settings-line").has("data-needed")
 
 
-def test_an_import_to_processes_speaks_of_no_container(preview, local):
+def test_process_import_does_not_mention_containers(preview, local):
     shown = preview(host="local")
     words = shown.root.id("reading").text + shown.root.id("plan").text
     assert "It listens on port 21001." in words
@@ -315,7 +315,7 @@ def test_an_import_to_processes_speaks_of_no_container(preview, local):
         assert strange not in words.lower(), strange
 
 
-def test_one_of_several_clusters_is_chosen_by_a_service(visitor, docker):
+def test_service_selects_one_of_several_clusters(visitor, docker):
     one = "{image: 'quay.io/coreos/etcd:v3.6.17'}"
     compose = f"services: {{a: {one}, b: {one}}}"
     page = visitor.post("/clusters/import/", compose=compose, name="x")

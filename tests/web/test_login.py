@@ -8,7 +8,7 @@ from clusters.web.urls import urlpatterns
 from tests import builders
 from tests.web.conftest import Visitor
 
-OPEN = {"theme"}
+PUBLIC_VIEWS = {"theme"}
 
 
 def addresses():
@@ -25,7 +25,7 @@ def addresses():
         "<int:user_id>": "1",
     }
     for pattern in urlpatterns:
-        if pattern.name in OPEN:
+        if pattern.name in PUBLIC_VIEWS:
             continue
         route = str(pattern.pattern)
         for placeholder, value in samples.items():
@@ -36,12 +36,12 @@ def addresses():
 
 @pytest.mark.parametrize("path", list(addresses()))
 @pytest.mark.parametrize("method", ["get", "post"])
-def test_a_stranger_is_sent_to_the_login(stranger, path, method):
+def test_anonymous_user_is_redirected_to_login(stranger, path, method):
     page = getattr(stranger, method)(path)
     assert (page.status, page.redirect_url.split("?")[0]) == (302, "/accounts/login/")
 
 
-def test_a_stranger_changes_nothing(stranger, docker):
+def test_anonymous_user_changes_nothing(stranger, docker):
     cluster = builders.cluster_row()
     stranger.post("/clusters/a/delete/", confirm="a")
     stranger.post("/clusters/a/automatic-repair/", hands_off="on")
@@ -50,13 +50,13 @@ def test_a_stranger_changes_nothing(stranger, docker):
     assert not cluster.operations.exists()
 
 
-def test_a_wrong_password_is_told_beside_the_form(stranger):
+def test_wrong_password_shows_a_form_error(stranger):
     page = stranger.post("/accounts/login/", username="ann", password="wrong")
     assert "Please enter a correct username and password" in page.text
     assert page.root.id("id_username")["value"] == "ann"
 
 
-def test_login_leads_to_the_page_that_was_asked_for(stranger, ann):
+def test_login_redirects_to_the_requested_page(stranger, ann):
     ann.set_password("a long enough one")
     ann.save()
     shown = stranger.get("/accounts/login/", next="/hosts/")
@@ -70,14 +70,14 @@ def test_login_leads_to_the_page_that_was_asked_for(stranger, ann):
     assert page.redirect_url == "/hosts/"
 
 
-def test_logging_out_is_one_press(visitor):
+def test_logout_is_a_single_post(visitor):
     form = visitor.get("/").root.one("form", action="/accounts/logout/")
     assert form["method"] == "post"
     assert visitor.post("/accounts/logout/").status == 302
     assert visitor.get("/").status == 302
 
 
-def test_who_was_disabled_is_a_stranger(ann):
+def test_disabled_user_is_logged_out(ann):
     visitor = Visitor(ann)
     ann.is_active = False
     ann.save()

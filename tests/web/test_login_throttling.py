@@ -118,5 +118,5 @@ def test_scripts_still_authenticate_without_a_request(owner):
         ("", "::"),
     ],
 )
-def test_the_address_that_is_counted(rf, remote, counted):
+def test_client_address_is_normalized_for_counting(rf, remote, counted):
     assert client_address(rf.get("/", REMOTE_ADDR=remote)) == counted

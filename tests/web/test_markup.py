@@ -15,7 +15,7 @@ from tests.web.test_operation import log, step
 ROOT = Path(__file__).parents[2]
 TEMPLATES = ROOT / "templates"
 STATIC = ROOT / "clusters/static/clusters"
-OURS = [
+PANEL_TEMPLATES = [
     path
     for path in TEMPLATES.rglob("*.html")
     if path.relative_to(TEMPLATES).parts[0] not in {"admin", "api"}
@@ -67,7 +67,7 @@ def addresses(docker):
     ]
 
 
-def test_nothing_is_inline(visitor, addresses):
+def test_no_inline_scripts_or_styles(visitor, addresses):
     for address in addresses:
         for element in visitor.get(address).root.walk():
             assert element.tag != "style", address
@@ -80,7 +80,7 @@ def test_nothing_is_inline(visitor, addresses):
                 assert not element.get(name).startswith(("javascript:", "data:", "//"))
 
 
-def test_nothing_is_loaded_from_elsewhere(visitor, addresses):
+def test_no_external_resources(visitor, addresses):
     for address in addresses:
         for element in visitor.get(address).root.walk():
             if element.tag in {"script", "link", "img", "use"}:
@@ -89,7 +89,7 @@ def test_nothing_is_loaded_from_elsewhere(visitor, addresses):
                 )
 
 
-def test_an_id_is_given_once(visitor, addresses):
+def test_ids_are_unique(visitor, addresses):
     for address in addresses:
         ids = [e["id"] for e in visitor.get(address).root.walk() if e.has("id")]
         assert len(ids) == len(set(ids)), address
@@ -113,9 +113,7 @@ def test_every_field_has_a_label_and_every_description_exists(visitor, addresses
             assert set(described) <= ids, (address, described)
 
 
-def test_every_page_has_one_heading_one_main_and_a_way_past_the_header(
-    visitor, addresses
-):
+def test_every_page_has_one_heading_one_main_and_a_skip_link(visitor, addresses):
     for address in addresses:
         root = visitor.get(address).root
         assert len(root.all("h1")) == 1, address
@@ -125,14 +123,14 @@ def test_every_page_has_one_heading_one_main_and_a_way_past_the_header(
         assert root.one("title").text.endswith("· etcdpanel")
 
 
-def test_every_button_has_words(visitor, addresses):
+def test_every_button_has_text(visitor, addresses):
     for address in addresses:
         for button in visitor.get(address).root.all("button"):
             assert button.text, (address, button.attributes)
             assert button.get("type") in {"submit", "button"}
 
 
-def test_where_one_is_is_marked_in_the_header(visitor, addresses):
+def test_current_section_is_marked_in_the_header(visitor, addresses):
     for address, section in (
         ("/", "Clusters"),
         ("/clusters/demo/", "Clusters"),
@@ -153,40 +151,40 @@ def test_where_one_is_is_marked_in_the_header(visitor, addresses):
         assert current.text == "Settings"
 
 
-def test_the_policy_of_the_headers_allows_no_inline_code(visitor):
+def test_content_security_policy_forbids_inline_code(visitor):
     policy = visitor.get("/").headers["Content-Security-Policy"]
     assert "script-src 'self'" in policy
     assert "unsafe" not in policy
 
 
 def test_every_fragment_is_used():
-    sources = {path: path.read_text() for path in OURS}
+    sources = {path: path.read_text() for path in PANEL_TEMPLATES}
     python = "".join(p.read_text() for p in (ROOT / "clusters/web").glob("*.py"))
     used = python + "".join(sources.values())
-    for path in OURS:
+    for path in PANEL_TEMPLATES:
         if path.name.startswith("_"):
             assert f'"{path.relative_to(TEMPLATES)}"' in used, path
 
 
 def test_every_static_file_that_is_named_exists():
-    sources = "".join(path.read_text() for path in OURS)
+    sources = "".join(path.read_text() for path in PANEL_TEMPLATES)
     named = set(re.findall(r'{% static "([^"]+)"', sources))
     assert named
     for name in named:
         assert finders.find(name), name
 
 
-def test_every_sign_is_in_the_sprite():
+def test_every_icon_is_in_the_sprite():
     sprite = (STATIC / "icons.svg").read_text()
     known = set(re.findall(r'symbol id="(\w+)"', sprite))
-    sources = "".join(path.read_text() for path in OURS)
+    sources = "".join(path.read_text() for path in PANEL_TEMPLATES)
     sources += (ROOT / "clusters/web/words.py").read_text()
     named = set(re.findall(r'{% icon "(\w+)"', sources))
     named |= set(re.findall(r'"(?:good|warn|bad|busy|idle)", "(\w+)"', sources))
     assert named <= known
 
 
-def test_the_style_stays_small_and_refers_to_nothing_outside():
+def test_css_stays_small_and_static_files_are_self_contained():
     sheets = [path.read_text() for path in (STATIC / "css").glob("*.css")]
     assert sum(map(len, sheets)) < 60_000
     for path in STATIC.rglob("*"):

@@ -22,7 +22,7 @@ def plan(page):
 
 
 @pytest.mark.parametrize("mode", list(BootstrapMode))
-def test_every_mode_is_a_card_with_a_sentence_and_a_picture(visitor, mode):
+def test_every_mode_has_a_card_with_text_and_a_diagram(visitor, mode):
     shown = card(visitor.get("/clusters/new/"), mode)
     assert str(words.MODE_TITLES[mode]) in shown.text
     assert str(words.MODE_SENTENCES[mode]) in shown.text
@@ -31,7 +31,7 @@ def test_every_mode_is_a_card_with_a_sentence_and_a_picture(visitor, mode):
     assert picture.all("circle")
 
 
-def test_members_are_told_in_advance_unless_it_is_said_otherwise(visitor):
+def test_default_mode_is_static(visitor):
     page = visitor.get("/clusters/new/")
     assert page.answers["bootstrap"] == ["static"]
 
@@ -43,7 +43,7 @@ def test_a_form_that_names_no_mode_means_static(visitor):
     assert Cluster.objects.get().bootstrap == "static"
 
 
-def test_a_mode_that_does_not_exist_is_told_beside_the_cards(visitor):
+def test_unknown_mode_is_a_field_error(visitor):
     page = visitor.create(bootstrap="gossip")
     assert page.status == 422
     assert "Choose one of: static" in page.notes("bootstrap")
@@ -59,9 +59,7 @@ def test_a_mode_that_does_not_exist_is_told_beside_the_cards(visitor):
         ("3.4.45", "dns_srv", "only with TLS"),
     ],
 )
-def test_a_mode_that_the_version_can_not_do_stays_and_says_why(
-    visitor, version, mode, reason
-):
+def test_unsupported_mode_stays_visible_with_the_reason(visitor, version, mode, reason):
     page = visitor.preview(version=version)
     assert page.root.id(f"mode-{mode}").has("disabled")
     assert reason in card(page, mode).text
@@ -79,7 +77,7 @@ def test_a_mode_that_the_version_can_not_do_stays_and_says_why(
         ("dns_srv", ["3.7.4", "3.6.17", "3.5.36"]),
     ],
 )
-def test_the_versions_are_those_that_can_do_the_mode(visitor, mode, offered):
+def test_versions_are_filtered_by_mode(visitor, mode, offered):
     page = visitor.preview(bootstrap=mode)
     options = [o["value"] for o in page.root.id("id_version").all("option")]
     assert options == ["", *offered]
@@ -92,7 +90,7 @@ def test_a_version_that_no_longer_fits_stays_chosen_and_is_marked(visitor):
     assert "not available for these hosts and this mode" in chosen[0].text
 
 
-def test_without_a_store_one_click_is_offered(visitor):
+def test_one_click_store_is_offered_if_none_exists(visitor):
     page = visitor.preview(bootstrap="discovery_v2")
     assert "There is no discovery store for v2 yet." in page.notes("discovery.store")
     choice = page.root.id("store-choice")
@@ -100,7 +98,7 @@ def test_without_a_store_one_click_is_offered(visitor):
     assert "docker" in choice.text
 
 
-def test_one_click_makes_a_store_and_the_answers_come_back(visitor):
+def test_one_click_creates_a_store_and_keeps_the_input(visitor):
     answers = visitor.answers(
         name="orders",
         size="5",
@@ -132,7 +130,7 @@ def test_one_click_makes_a_store_and_the_answers_come_back(visitor):
     assert not Cluster.objects.filter(name="orders").exists()
 
 
-def test_the_form_goes_on_when_the_store_is_ready(visitor):
+def test_form_continues_when_the_store_is_ready(visitor):
     answers = visitor.answers(name="orders", bootstrap="discovery_v2")
     page = visitor.post("/clusters/new/", answers, intent="make_store")
     builders.end(Operation.objects.get())
@@ -144,7 +142,7 @@ def test_the_form_goes_on_when_the_store_is_ready(visitor):
     assert Cluster.objects.get(name="orders").ticket["store"] == "etcd-discovery"
 
 
-def test_a_store_that_was_not_made_says_why_and_can_be_made_again(visitor):
+def test_failed_store_shows_the_reason_and_can_be_retried(visitor):
     answers = visitor.answers(name="orders", bootstrap="discovery_v2")
     page = visitor.post("/clusters/new/", answers, intent="make_store")
     why = builders.say("Port 23790 is in use.").as_json()
@@ -156,7 +154,7 @@ def test_a_store_that_was_not_made_says_why_and_can_be_made_again(visitor):
     assert back.one("button", value="make_store")
 
 
-def test_pressed_twice_it_is_one_store(visitor):
+def test_double_submit_creates_one_store(visitor):
     answers = visitor.answers(name="orders", bootstrap="discovery_v3")
     first = visitor.post("/clusters/new/", answers, intent="make_store")
     second = visitor.post("/clusters/new/", answers, intent="make_store")
@@ -164,14 +162,14 @@ def test_pressed_twice_it_is_one_store(visitor):
     assert Store.objects.count() == 1
 
 
-def test_a_store_that_can_not_be_made_is_told_beside_the_choice(visitor):
+def test_invalid_store_request_is_a_field_error(visitor):
     answers = visitor.answers(bootstrap="discovery_v2", hosts="moon")
     page = visitor.post("/clusters/new/", answers, intent="make_store")
     assert page.status == 422
     assert "There is no host named moon." in page.notes("discovery.store")
 
 
-def test_the_stores_are_those_of_the_modes_protocol_with_their_state(visitor):
+def test_stores_are_filtered_by_protocol_and_show_their_state(visitor):
     discovering.managed()
     discovering.external(usable=False)
     page = visitor.preview(bootstrap="discovery_v2")
@@ -185,7 +183,7 @@ def test_the_stores_are_those_of_the_modes_protocol_with_their_state(visitor):
     assert options[1] == "prod · 10.1.2.3:2379 does not answer."
 
 
-def test_a_store_of_another_protocol_stays_chosen_and_is_told(visitor):
+def test_store_of_another_protocol_stays_selected_with_an_error(visitor):
     discovering.managed()
     discovering.external()
     page = visitor.preview(
@@ -198,7 +196,7 @@ def test_a_store_of_another_protocol_stays_chosen_and_is_told(visitor):
     )
 
 
-def test_ids_that_hang_on_a_token_are_said_to_be_known_later(visitor):
+def test_token_dependent_ids_are_marked_as_not_known_yet(visitor):
     discovering.managed()
     page = visitor.preview(bootstrap="discovery_v2")
     assert "once the token exists" in plan(page)
@@ -206,7 +204,7 @@ def test_ids_that_hang_on_a_token_are_said_to_be_known_later(visitor):
     assert "Wait until all members have registered in etcd-discovery" in plan(page)
 
 
-def test_with_a_token_of_ones_own_the_ids_are_predicted(visitor):
+def test_user_supplied_token_predicts_the_ids(visitor):
     discovering.managed()
     page = visitor.preview(**{"bootstrap": "discovery_v2", "discovery.url": URL})
     assert URL in plan(page)
@@ -237,7 +235,7 @@ def test_with_a_token_of_ones_own_the_ids_are_predicted(visitor):
         ("dns_srv", "subnet", "10.0.0.0/33", ""),
     ],
 )
-def test_what_is_wrong_stands_beside_its_field(visitor, mode, field, value, said):
+def test_invalid_discovery_setting_is_a_field_error(visitor, mode, field, value, said):
     discovering.managed()
     discovering.external()
     answers = {"bootstrap": mode, "discovery.domain": "etcd.example.com"}
@@ -250,7 +248,7 @@ def test_what_is_wrong_stands_beside_its_field(visitor, mode, field, value, said
     assert not Cluster.objects.filter(serves="").exists()
 
 
-def test_addresses_must_be_one_a_member_and_in_their_subnet(visitor):
+def test_addresses_need_a_subnet_and_one_per_member(visitor):
     asked = {"bootstrap": "dns_srv", "discovery.domain": "etcd.example.com"}
     asked["discovery.addresses"] = "10.1.1.11"
     page = visitor.preview(**asked)
@@ -259,7 +257,7 @@ def test_addresses_must_be_one_a_member_and_in_their_subnet(visitor):
     assert page.notes("discovery.addresses")
 
 
-def test_what_was_typed_for_another_mode_does_not_count(visitor):
+def test_input_for_other_modes_is_ignored(visitor):
     page = visitor.create(
         **{
             "name": "demo",
@@ -280,7 +278,7 @@ def test_the_public_service_is_shown_with_its_state(visitor):
     assert "discovery.etcd.io" in plan(page)
 
 
-def test_the_lines_of_a_zone_can_be_copied_before_anything_is_made(visitor):
+def test_zone_records_can_be_copied_before_creating(visitor):
     page = visitor.preview(
         **{
             "bootstrap": "dns_srv",
@@ -297,7 +295,7 @@ def test_the_lines_of_a_zone_can_be_copied_before_anything_is_made(visitor):
     assert zone.one("button")["data-copy"] == "zone-lines"
 
 
-def test_a_zone_of_the_panels_own_is_chosen_where_it_can_be(visitor):
+def test_managed_dns_is_the_default_on_docker(visitor):
     page = visitor.preview(
         **{"bootstrap": "dns_srv", "discovery.domain": "etcd.example.com"}
     )
@@ -307,7 +305,7 @@ def test_a_zone_of_the_panels_own_is_chosen_where_it_can_be(visitor):
     assert "Pull the image of the name server" in plan(page)
 
 
-def test_processes_need_a_zone_of_ones_own(visitor, local):
+def test_process_hosts_default_to_external_dns(visitor, local):
     page = visitor.preview(
         **{
             "bootstrap": "dns_srv",
@@ -334,7 +332,7 @@ def test_proxies_reach_the_definition(visitor):
     assert (spec.size, [m.name for m in spec.proxies]) == (3, ["etcd4"])
 
 
-def test_return_in_a_field_makes_no_store(visitor):
+def test_enter_key_creates_no_store(visitor):
     """The first button of a form is what a browser presses on Return."""
     page = visitor.post(
         "/clusters/new/", visitor.answers(bootstrap="discovery_v2"), intent="plan"
@@ -344,7 +342,7 @@ def test_return_in_a_field_makes_no_store(visitor):
     assert first["value"] == "create"
 
 
-def test_the_fields_of_a_mode_come_without_a_script(visitor):
+def test_mode_fields_work_without_javascript(visitor):
     """They are all on the page; the style shows those of the mode that is chosen."""
     root = visitor.get("/clusters/new/").root
     for name in ("store", "token", "url", "service", "domain", "dns", "subnet"):

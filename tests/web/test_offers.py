@@ -8,7 +8,7 @@ from tests.web.conftest import Visitor
 from tests.web.test_markup import addresses  # noqa: F401 (a fixture)
 
 # One's own settings and ways to see more; each is in the role matrix with `LOOK`.
-MAY_SEND = ("/i18n/", "/theme/", "/accounts/", "/account/")
+VIEWER_POST_PREFIXES = ("/i18n/", "/theme/", "/accounts/", "/account/")
 
 
 @pytest.fixture
@@ -17,18 +17,18 @@ def looker(ann):
     return Visitor(ann)
 
 
-def offered(page, address=""):
+def change_requests_on(page, address=""):
     """Where buttons and links lead that ask for a change."""
     for form in page.root.all("form", method="post"):
-        yield from _sent(form)
+        yield from _form_requests(form)
     for link in page.root.all("a"):
         if link.get("href").endswith("/delete/") and link["href"] != address:
             yield "get", link["href"], {}
 
 
-def _sent(form):
+def _form_requests(form):
     action = form.get("action")
-    if action.startswith(MAY_SEND):
+    if action.startswith(VIEWER_POST_PREFIXES):
         return
     for button in form.all("button") + form.all("input", type="submit"):
         sent = {field["name"]: field.get("value") for field in form.all("input")}
@@ -37,17 +37,21 @@ def _sent(form):
             yield "post", action, {name: sent[name] for name in sent if name}
 
 
-def test_nothing_is_offered_that_is_refused(looker, addresses):  # noqa: F811
+def test_viewer_sees_no_forbidden_controls(looker, addresses):  # noqa: F811
     refused = []
     for address in addresses:
-        for method, path, sent in offered(looker.get(address), address):
+        for method, path, sent in change_requests_on(looker.get(address), address):
             answer = getattr(looker.client, method)(path or address, sent)
             if answer.status_code == 403:
                 refused.append((address, path, sent.get("intent", "")))
     assert not sorted(refused), "\n".join(map(str, refused))
 
 
-def test_the_same_pages_do_offer_it_to_who_may_change(visitor, addresses):  # noqa: F811
+def test_operator_sees_the_change_controls(visitor, addresses):  # noqa: F811
     assert not Restriction.objects.exists()
-    ways = {way[1] for address in addresses for way in offered(visitor.get(address))}
+    ways = {
+        way[1]
+        for address in addresses
+        for way in change_requests_on(visitor.get(address))
+    }
     assert {"/clusters/demo/delete/", "/stores/etcd-discovery/token/"} <= ways

@@ -98,7 +98,7 @@ def test_a_pull_shows_bytes_and_layers(visitor, docker):
         ({"current": 2048, "total": 4096, "unit": "bytes"}, "2.0 KB of 4.0 KB"),
     ],
 )
-def test_whatever_a_step_counts_is_shown(visitor, docker, progress, words):
+def test_step_progress_is_shown_in_its_unit(visitor, docker, progress, words):
     operation = builders.operation_row("demo")
     step(operation, "await_health", "demo", "running", progress=progress)
     bar = show(visitor, operation).root.one("div", cls="step-gauge")
@@ -115,7 +115,7 @@ def test_a_step_that_counts_nothing_has_no_bar(visitor, docker, progress):
     assert not show(visitor, operation).root.all("div", cls="step-gauge")
 
 
-def test_a_failure_says_what_why_what_to_do_and_shows_its_evidence(visitor, docker):
+def test_failure_shows_reason_advice_and_evidence(visitor, docker):
     operation = builders.operation_row("demo")
     step(operation, "start_member", "etcd2", "failed", message=say("exit 1").as_json())
     step(operation, "remove_member", "etcd2", "succeeded", rollback=True)
@@ -136,9 +136,7 @@ def test_a_failure_says_what_why_what_to_do_and_shows_its_evidence(visitor, dock
     assert "Try again" in page.text
 
 
-def test_a_step_that_failed_without_a_reason_shows_not_why_it_was_planned(
-    visitor, docker
-):
+def test_step_failed_without_a_message_hides_its_planning_cause(visitor, docker):
     operation = builders.operation_row("demo")
     step(operation, "create_member", "etcd1", "failed")
     steps = show(visitor, operation).root.id("steps").text
@@ -146,7 +144,7 @@ def test_a_step_that_failed_without_a_reason_shows_not_why_it_was_planned(
     assert "because" not in steps
 
 
-def test_what_was_not_reached_is_not_listed_as_done(visitor, docker):
+def test_unreached_steps_are_not_listed_as_done(visitor, docker):
     operation = builders.operation_row("demo")
     step(operation, "create_network", "demo-net", "succeeded")
     step(operation, "create_member", "etcd1", "failed")
@@ -168,7 +166,7 @@ def test_what_was_not_reached_is_not_listed_as_done(visitor, docker):
     ]
 
 
-def test_what_is_still_to_come_stands_in_its_place(visitor, docker):
+def test_pending_steps_are_listed_in_order(visitor, docker):
     operation = builders.operation_row("demo")
     step(operation, "create_network", "demo-net", "running")
     step(operation, "start_member", "etcd1")
@@ -177,7 +175,7 @@ def test_what_is_still_to_come_stands_in_its_place(visitor, docker):
     assert len(steps.all("li", cls="step")) == 2
 
 
-def test_the_log_is_whole_in_the_first_answer(visitor, docker):
+def test_first_response_contains_the_whole_log(visitor, docker):
     operation = builders.operation_row("demo")
     log(operation, *[f"line number {n}" for n in range(1, 1203)])
     log(operation, "bad news", level="error")
@@ -200,7 +198,7 @@ def test_the_page_stays_when_the_cluster_is_gone(visitor, docker):
     assert page.root.id("operation").has("data-over")
 
 
-def test_a_part_brings_only_lines_that_are_new(visitor, docker):
+def test_live_fragment_contains_only_new_lines(visitor, docker):
     operation = builders.operation_row("demo")
     log(operation, "one", "two", "three")
     path = f"/operations/{operation.pk}/"
@@ -210,7 +208,7 @@ def test_a_part_brings_only_lines_that_are_new(visitor, docker):
     assert len(nonsense.root.id("new-lines").all("li")) == 3
 
 
-def test_cancelling_wants_a_second_press_and_says_what_it_does(visitor, docker):
+def test_cancel_needs_confirmation_and_explains_the_effect(visitor, docker):
     operation = builders.operation_row("demo")
     page = show(visitor, operation)
     form = page.root.one("form", action=f"/operations/{operation.pk}/cancel/")
@@ -223,7 +221,7 @@ def test_cancelling_wants_a_second_press_and_says_what_it_does(visitor, docker):
     assert "ann requested to cancel" in again.text
 
 
-def test_what_has_ended_can_not_be_cancelled(visitor, docker):
+def test_finished_operation_cannot_be_cancelled(visitor, docker):
     operation = builders.end(builders.operation_row("demo"))
     page = visitor.post(f"/operations/{operation.pk}/cancel/")
     assert page.status == 409
@@ -239,7 +237,7 @@ def test_retrying_is_a_new_operation(visitor, docker):
     assert new.via == "form"
 
 
-def test_what_succeeded_can_not_be_retried(visitor, docker):
+def test_succeeded_operation_cannot_be_retried(visitor, docker):
     operation = builders.end(builders.operation_row("demo"))
     assert "Try again" not in show(visitor, operation).text
     assert visitor.post(f"/operations/{operation.pk}/retry/").status == 409
@@ -253,13 +251,13 @@ def test_steps_name_their_host_only_when_there_are_several(visitor, docker):
     assert "east" in show(visitor, operation).text
 
 
-def test_an_operation_that_is_not_there_is_a_404(visitor):
+def test_unknown_operation_is_a_404(visitor):
     page = visitor.get(f"/operations/{uuid.uuid4()}/")
     assert page.status == 404
     assert "There is no such operation." in page.text
 
 
-def test_the_list_shows_who_asked_through_which_door(visitor, docker):
+def test_list_shows_the_actor_and_interface(visitor, docker):
     operation = builders.operation_row("demo", via="rest", actor_name="bob")
     page = visitor.get("/operations/")
     assert "Create demo" in page.text
@@ -267,7 +265,7 @@ def test_the_list_shows_who_asked_through_which_door(visitor, docker):
     assert page.root.all("a", href=f"/operations/{operation.pk}/")
 
 
-def test_the_list_goes_on_where_the_page_ended(visitor, docker):
+def test_list_is_paginated(visitor, docker):
     rows = [builders.end(builders.operation_row(f"c{n}")) for n in range(51)]
     first = visitor.get("/operations/")
     link = next(a for a in first.root.all("a") if a.text == "Older")
@@ -277,7 +275,7 @@ def test_the_list_goes_on_where_the_page_ended(visitor, docker):
 
 
 @pytest.mark.parametrize("before", ["nonsense", str(uuid.UUID(int=7))])
-def test_a_page_of_the_list_that_never_was_is_the_first(visitor, docker, before):
+def test_invalid_cursor_shows_the_first_page(visitor, docker, before):
     builders.operation_row("demo")
     assert "Create demo" in visitor.get("/operations/", before=before).text
 
@@ -286,7 +284,7 @@ def test_an_empty_list_explains_what_an_operation_is(visitor):
     assert "No operations yet" in visitor.get("/operations/").text
 
 
-def test_registrations_are_a_gauge_with_the_names(visitor, docker):
+def test_registration_step_shows_progress_and_names(visitor, docker):
     operation = builders.operation_row("demo")
     said = say("2 of 3 registered: etcd1, etcd3; waiting for etcd2").as_json()
     progress = {"current": 2, "total": 3}
@@ -306,7 +304,7 @@ def test_registrations_are_a_gauge_with_the_names(visitor, docker):
     assert (gauge["value"], gauge["max"]) == ("2", "3")
 
 
-def asked(**changes):
+def failed_create(**changes):
     """A create as it was asked for, and as it ended."""
     wanted = builders.request(
         "orders",
@@ -322,8 +320,8 @@ def asked(**changes):
     return builders.end(operation, "failed", **changes)
 
 
-def test_a_failed_create_leads_back_to_the_form_with_its_answers(visitor, docker):
-    page = show(visitor, asked())
+def test_failed_create_links_to_the_prefilled_form(visitor, docker):
+    page = show(visitor, failed_create())
     link = next(a for a in page.root.all("a") if a.text == "Edit and try again")
     answers = visitor.get(link["href"]).answers
     assert answers["name"] == ["orders"]
@@ -337,20 +335,20 @@ def test_a_failed_create_leads_back_to_the_form_with_its_answers(visitor, docker
     assert answers["options.heartbeat_interval"] == ["200"]
 
 
-def test_a_create_that_failed_for_its_store_leads_to_the_store(visitor, docker):
+def test_store_failure_links_to_the_store(visitor, docker):
     store = discovering.managed()
-    operation = asked(code="store_unreachable")
+    operation = failed_create(code="store_unreachable")
     step(operation, "check_discovery", store.name, "failed")
     page = show(visitor, operation)
     assert page.root.all("a", href="/stores/etcd-discovery/")
 
 
-def test_a_public_service_that_is_down_leads_to_a_store_of_ones_own(visitor, docker):
-    page = show(visitor, asked(code="service_unavailable"))
+def test_public_service_failure_links_to_a_new_store(visitor, docker):
+    page = show(visitor, failed_create(code="service_unavailable"))
     assert page.root.all("a", href="/stores/new/")
 
 
-def test_a_store_that_was_not_made_leads_back_to_its_own_form(visitor, docker):
+def test_failed_store_create_links_to_the_prefilled_store_form(visitor, docker):
     wanted = builders.request("meet", size=1, serves="v2", network="etcd-net")
     operation = builders.operation_row("meet", request=wanted.as_json())
     builders.end(operation, "failed")
@@ -361,7 +359,7 @@ def test_a_store_that_was_not_made_leads_back_to_its_own_form(visitor, docker):
     assert form.id("id_network")["value"] == "etcd-net"
 
 
-def test_what_succeeded_has_no_way_out(visitor, docker):
+def test_succeeded_operation_has_no_edit_link(visitor, docker):
     operation = builders.operation_row("demo", request=builders.request().as_json())
     page = show(visitor, builders.end(operation))
     assert "Change it" not in page.text
@@ -370,12 +368,12 @@ def test_what_succeeded_has_no_way_out(visitor, docker):
 @pytest.mark.parametrize(
     "given", ["nonsense", "", "00000000-0000-0000-0000-000000000001"]
 )
-def test_a_form_that_is_to_be_filled_from_nothing_is_as_ever(visitor, docker, given):
+def test_invalid_prefill_source_gives_the_default_form(visitor, docker, given):
     page = visitor.get("/clusters/new/", **{"from": given})
     assert page.answers["name"] == ["cluster-1"]
 
 
-def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
+def test_paused_operation_shows_actor_time_and_next_actions(visitor, docker):
     operation = builders.operation_row(
         "demo", "upgrade", touched=True, plan={"spec": {"members": [{"name": "etcd1"}]}}
     )
@@ -405,7 +403,7 @@ def test_a_pause_says_who_since_when_and_what_can_follow(visitor, docker):
     assert offered() == ["cancel"]
 
 
-def test_where_members_change_in_turn_each_has_its_own_steps(visitor, docker):
+def test_rolling_operation_groups_steps_by_member(visitor, docker):
     members = [{"name": "etcd1"}, {"name": "etcd2"}]
     plan = {"spec": {"members": members}}
     operation = builders.operation_row("demo", "restart", plan=plan)

@@ -8,18 +8,18 @@ from django.core.management import call_command
 from clusters.core.text import say
 from clusters.models import Place, PlaceCopy
 from tests import builders
-from tests.kept import keep
+from tests.kept import store_snapshot
 
 FOLDER = {"kind": "folder", "name": "nas", "address": "/mnt/nas"}
 BUCKET = {"kind": "bucket", "name": "offsite", "address": "s3://backups"}
 KEY = {"access_key": "id", "secret_key": "canary-7c1e"}
 
 
-def test_without_one_the_page_says_what_that_means(visitor, db):
+def test_empty_list_warns_that_snapshots_are_only_local(visitor, db):
     assert "only on the panel's disk" in visitor.get("/destinations/").text
 
 
-def test_a_folder_needs_no_more_than_its_path(visitor, db):
+def test_folder_needs_only_a_path(visitor, db):
     # What was typed before the choice changed does not count.
     page = visitor.post("/destinations/new/", **FOLDER, region="x", **KEY)
     assert page.redirect_url == "/destinations/"
@@ -28,7 +28,7 @@ def test_a_folder_needs_no_more_than_its_path(visitor, db):
     assert "not checked yet" in visitor.get("/destinations/").text
 
 
-def test_mistakes_stand_beside_their_fields_and_secrets_are_not_shown(visitor, db):
+def test_errors_are_shown_at_fields_and_secrets_are_hidden(visitor, db):
     page = visitor.post("/destinations/new/", **BUCKET, secret_key="canary-7c1e")
     assert page.status == 422
     assert "needs an access key ID" in page.root.id("notes-access_key").text
@@ -36,12 +36,12 @@ def test_mistakes_stand_beside_their_fields_and_secrets_are_not_shown(visitor, d
     assert not Place.objects.exists()
 
 
-def test_why_one_cannot_be_used_is_told_where_snapshots_are(
+def test_destination_failure_is_also_shown_on_the_snapshot_list(
     visitor, db, settings, tmp_path
 ):
     settings.PANEL_HOME = tmp_path
     visitor.post("/destinations/new/", **BUCKET, **KEY)
-    keep(tmp_path)
+    store_snapshot(tmp_path)
     why = say("Access was refused ({why}).", why="AccessDenied").as_json()
     Place.objects.update(code="place_refused", reason=why, looked_at="2026-12-18T14Z")
     for address in ("/destinations/", "/snapshots/"):
@@ -53,12 +53,12 @@ def test_why_one_cannot_be_used_is_told_where_snapshots_are(
     assert Place.objects.get().secrets.secret_key == "new"
 
 
-def test_a_cluster_whose_machine_has_its_snapshots_too_is_warned(
+def test_snapshots_on_the_same_machine_as_members_raise_a_warning(
     visitor, docker, settings, tmp_path
 ):
     settings.PANEL_HOME = tmp_path
     cluster = builders.cluster_row("a")
-    keep(tmp_path, cluster_uuid=str(cluster.pk))
+    store_snapshot(tmp_path, cluster_uuid=str(cluster.pk))
     warning = "The snapshots are on the same machine as the members."
     assert warning in visitor.get("/clusters/a/backups/").text
     type(docker).objects.update(address="tcp://10.0.0.5:2375")
@@ -73,7 +73,7 @@ def test_a_cluster_whose_machine_has_its_snapshots_too_is_warned(
     )
 
 
-def test_one_is_removed_by_its_name(visitor, db):
+def test_removal_requires_the_name_as_confirmation(visitor, db):
     visitor.post("/destinations/new/", **FOLDER)
     page = visitor.post("/destinations/nas/remove/", confirm="no")
     assert (page.status, Place.objects.count()) == (422, 1)
@@ -81,12 +81,10 @@ def test_one_is_removed_by_its_name(visitor, db):
     assert not Place.objects.exists()
 
 
-def test_a_snapshot_that_is_elsewhere_is_copied_before_a_download(
-    visitor, db, settings, tmp_path
-):
+def test_remote_snapshot_is_fetched_before_a_download(visitor, db, settings, tmp_path):
     settings.PANEL_HOME = tmp_path
     visitor.post("/destinations/new/", **FOLDER)
-    row = keep(tmp_path)
+    row = store_snapshot(tmp_path)
     PlaceCopy.objects.create(place=Place.objects.get(), snapshot=row)
     assert "also at nas" in visitor.get("/snapshots/").text
     type(row).objects.update(is_here=False)
@@ -118,7 +116,7 @@ def test_a_form_error_never_turns_encryption_off(visitor, db):
     assert "not encrypted" not in visitor.get("/destinations/").text
 
 
-def test_a_place_without_encryption_says_so(visitor, db):
+def test_unencrypted_destination_is_labeled(visitor, db):
     visitor.post(
         "/destinations/new/", **FOLDER, encrypt="no", passphrase="typed before"
     )
@@ -139,7 +137,7 @@ def test_deleting_another_panels_copy_needs_acceptance(
 ):
     settings.PANEL_HOME = tmp_path
     visitor.post("/destinations/new/", **FOLDER)
-    row = keep(tmp_path)
+    row = store_snapshot(tmp_path)
     PlaceCopy.objects.create(place=Place.objects.get(), snapshot=row, is_foreign=True)
     assert "Another panel copied" in visitor.get(f"/snapshots/{row.pk}/delete/").text
     for code in ("", "foreign_copy"):

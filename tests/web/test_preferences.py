@@ -7,7 +7,7 @@ def theme(page):
     return page.root.one("html")["data-theme"]
 
 
-def test_the_system_decides_until_somebody_does(visitor):
+def test_default_theme_follows_the_system(visitor):
     assert theme(visitor.get("/")) == "auto"
 
 
@@ -21,14 +21,14 @@ def test_a_theme_is_chosen_from_any_page(visitor, chosen):
     assert theme(visitor.get("/hosts/")) == chosen
 
 
-def test_nonsense_is_not_remembered(visitor):
+def test_invalid_theme_is_ignored(visitor):
     visitor.post("/theme/", theme='"><script>')
     assert theme(visitor.get("/")) == "auto"
     visitor.client.cookies["theme"] = "purple"
     assert theme(visitor.get("/")) == "auto"
 
 
-def test_a_stranger_may_choose_too(stranger):
+def test_anonymous_user_can_choose_a_theme(stranger):
     stranger.post("/theme/", theme="dark", next="/accounts/login/")
     assert theme(stranger.get("/accounts/login/")) == "dark"
 

@@ -30,7 +30,7 @@ def lost(docker):
 PATH = "/clusters/a/recover/"
 
 
-def test_it_says_who_is_gone_and_where_all_go(visitor, lost):
+def test_page_shows_lost_members_and_their_new_host(visitor, lost):
     page = visitor.get(PATH)
     assert "intact, revision 77" in page.text
     assert page.text.count("unreachable") == 2
@@ -38,7 +38,7 @@ def test_it_says_who_is_gone_and_where_all_go(visitor, lost):
     assert "Can rack0, rack1 come back with the disk intact?" in page.text
 
 
-def test_one_button_after_the_name_was_typed(visitor, lost):
+def test_recovery_requires_the_name_as_confirmation(visitor, lost):
     refused = visitor.post(PATH, confirm="b")
     assert refused.status == 422
     assert refused.root.id("notes-confirm").text.startswith("Type a to confirm")
@@ -47,14 +47,14 @@ def test_one_button_after_the_name_was_typed(visitor, lost):
     assert {place["host"] for place in asked["places"].values()} == {"docker"}
 
 
-def test_a_host_that_does_not_do_stands_at_its_field(visitor, lost):
+def test_unusable_host_is_a_field_error(visitor, lost):
     page = visitor.post(PATH, confirm="a", hosts="rack0")
     assert page.status == 422
     assert "rack0 cannot be used" in page.notes("hosts")
     assert not Operation.objects.filter(kind="recover").exists()
 
 
-def test_without_any_data_and_any_snapshot_there_is_no_button(visitor, lost):
+def test_no_recovery_is_offered_without_data_or_a_snapshot(visitor, lost):
     Observation.objects.filter(member__isnull=False).update(status="lost", facts={})
     page = visitor.get(PATH)
     assert "No data of a is available" in page.text
@@ -98,7 +98,7 @@ def recovered(lost):
     return operation
 
 
-def test_afterwards_it_says_what_was_saved_and_what_is_kept_where(visitor, recovered):
+def test_report_shows_saved_data_and_retained_volumes(visitor, recovered):
     page = visitor.get(PATH)
     assert "etcd1 had 28,100 keys, revision 77." in page.text
     assert "3 writes are missing" in page.text
@@ -109,5 +109,5 @@ def test_afterwards_it_says_what_was_saved_and_what_is_kept_where(visitor, recov
     assert link in visitor.get(f"/operations/{recovered.pk}/").html
 
 
-def test_the_way_there_stands_beside_the_host_to_check(visitor, lost):
+def test_next_step_links_to_the_recovery_page(visitor, lost):
     assert visitor.get("/clusters/a/").root.id("next").one("a", href=PATH)

@@ -10,24 +10,24 @@ PAGE = "/clusters/demo/members/etcd2/replace/"
 
 @pytest.fixture
 def demo(docker):
-    return builders.observed(builders.cluster_row("demo"), lost=["etcd2"])
+    return builders.record_observations(builders.cluster_row("demo"), lost=["etcd2"])
 
 
-def test_a_lost_member_leads_to_the_page(visitor, demo):
+def test_lost_member_links_to_the_replace_page(visitor, demo):
     links = visitor.get("/clusters/demo/members/").root.all(
         "a", href=PAGE, cls="button"
     )
     assert [link.text for link in links] == ["Replace etcd2…"]
 
 
-def test_the_page_says_what_the_cluster_survives_and_each_step(visitor, demo):
+def test_page_shows_fault_tolerance_and_steps(visitor, demo):
     text = visitor.get(PAGE).text
     assert "Needed for quorum 2 2 2" in text
     assert "More failures survived 0 0 1" in text
     assert "Remove etcd2 from etcd's member list" in text
 
 
-def test_pressing_the_button_starts_it_once(visitor, demo):
+def test_double_submit_starts_one_replacement(visitor, demo):
     form = visitor.get(PAGE).root
     sent = {n: form.one("input", name=n)["value"] for n in ("key", "generation")}
     first, second = visitor.post(PAGE, sent), visitor.post(PAGE, sent)
@@ -36,17 +36,17 @@ def test_pressing_the_button_starts_it_once(visitor, demo):
     assert first.redirect_url == second.redirect_url == f"/operations/{operation.pk}/"
 
 
-def test_a_member_that_serves_needs_a_yes(visitor, demo):
-    builders.observed(demo)
+def test_replacing_a_healthy_member_requires_accept(visitor, demo):
+    builders.record_observations(demo)
     page = visitor.post("/clusters/demo/members/etcd1/replace/")
     assert page.status == 422
     assert "I accept: a member whose data is not lost" in page.text
     assert not Operation.objects.exists()
 
 
-def test_without_a_quorum_there_is_no_button_but_a_way_out(visitor, docker):
+def test_without_quorum_the_page_suggests_recovery(visitor, docker):
     row = builders.cluster_row("demo")
-    builders.observed(row, lost=["etcd2", "etcd3"])
+    builders.record_observations(row, lost=["etcd2", "etcd3"])
     page = visitor.get(PAGE)
     assert "recover the cluster" in page.text
     assert not page.root.all("button", type="submit", cls="primary")
@@ -54,7 +54,7 @@ def test_without_a_quorum_there_is_no_button_but_a_way_out(visitor, docker):
     assert not Operation.objects.exists()
 
 
-def test_an_old_page_is_shown_again(visitor, demo):
+def test_stale_generation_is_rejected(visitor, demo):
     Cluster.objects.update(generation=2)
     page = visitor.post(PAGE, generation="1")
     assert page.status == 409
@@ -62,11 +62,11 @@ def test_an_old_page_is_shown_again(visitor, demo):
     assert not Operation.objects.exists()
 
 
-def test_a_member_that_is_not_there_is_not_found(visitor, demo):
+def test_unknown_member_is_not_found(visitor, demo):
     assert visitor.get("/clusters/demo/members/etcd9/replace/").status == 404
 
 
-def test_the_panel_may_replace_by_itself(visitor, demo):
+def test_automatic_replacement_can_be_set_and_cleared(visitor, demo):
     address = "/clusters/demo/replace-after/"
     visitor.post(address, minutes="15", generation="1")
     assert Cluster.objects.get().replace_after == 15

@@ -22,18 +22,18 @@ from tests import builders
 from tests.web.test_old_paths import RENAMED_PAGES
 
 # Who is let in. Each kind of user may do what those before it may.
-PEOPLE = ("nobody", "may look", "may change", "superuser")
-ANYBODY, LOOK, CHANGE, MANAGE = range(4)
+ROLE_LABELS = ("nobody", "may look", "may change", "superuser")
+ANONYMOUS, VIEWER, OPERATOR, ADMIN = range(4)
 
 UNSAFE = ("post", "put", "patch", "delete")
-SOME = uuid.UUID(int=1)
+SAMPLE_UUID = uuid.UUID(int=1)
 SAMPLES = {
     "name": "a",
     "member": "etcd1",
-    "operation_id": SOME,
-    "check_id": SOME,
-    "token_id": SOME,
-    "snapshot_id": SOME,
+    "operation_id": SAMPLE_UUID,
+    "check_id": SAMPLE_UUID,
+    "token_id": SAMPLE_UUID,
+    "snapshot_id": SAMPLE_UUID,
     "user_id": 1,
     "form": "compose",
     "file": "compose.yml",
@@ -44,7 +44,7 @@ SAMPLES = {
 
 
 @dataclass(frozen=True)
-class Ask:
+class Probe:
     """What is sent, so that a wrong body is not what refuses it."""
 
     least: int
@@ -52,49 +52,54 @@ class Ask:
     query: str = ""
 
 
-READ = {"get": LOOK}
-POST = {"post": CHANGE}
-FORM = {"get": CHANGE, "post": CHANGE}
-PREVIEW = {"get": LOOK, "post": CHANGE}
-USERS = {"get": MANAGE, "post": MANAGE}
+READ = {"get": VIEWER}
+POST = {"post": OPERATOR}
+FORM = {"get": OPERATOR, "post": OPERATOR}
+PREVIEW = {"get": VIEWER, "post": OPERATOR}
+USERS = {"get": ADMIN, "post": ADMIN}
 CLUSTER = {"name": "a", "size": 3, "hosts": "docker"}
 FILE = "services: {etcd1: {image: quay.io/coreos/etcd:v3.6.17}}"
 IMPORT = {"compose": FILE, "name": "a"}
 
 # What is said to an operation.
-TO_ONE = ("cancel", "pause", "resume", "take-back", "retry", "dismiss")
+OPERATION_ACTIONS = ("cancel", "pause", "resume", "take-back", "retry", "dismiss")
 # What is done to all members of a cluster in turn.
-ON_ALL = (
+ROLLING_ACTIONS = (
     *("restart", "compact", "defragment", "clear-alarms", "free-space"),
     *("upgrade", "downgrade"),
 )
 MATRIX = {
-    "healthz": {"get": ANYBODY, "post": ANYBODY, "put": ANYBODY, "delete": ANYBODY},
-    "i18n/setlang/": {"get": ANYBODY, "post": ANYBODY},
-    "theme/": {"post": ANYBODY},
+    "healthz": {
+        "get": ANONYMOUS,
+        "post": ANONYMOUS,
+        "put": ANONYMOUS,
+        "delete": ANONYMOUS,
+    },
+    "i18n/setlang/": {"get": ANONYMOUS, "post": ANONYMOUS},
+    "theme/": {"post": ANONYMOUS},
     # One's own account
-    "accounts/login/": {"get": ANYBODY, "post": ANYBODY},
-    "accounts/logout/": {"post": LOOK},
-    "accounts/password/": {"get": LOOK, "post": LOOK},
+    "accounts/login/": {"get": ANONYMOUS, "post": ANONYMOUS},
+    "accounts/logout/": {"post": VIEWER},
+    "accounts/password/": {"get": VIEWER, "post": VIEWER},
     "accounts/password/done/": READ,
-    "accounts/set-password/<uidb64>/<token>/": {"get": ANYBODY, "post": ANYBODY},
+    "accounts/set-password/<uidb64>/<token>/": {"get": ANONYMOUS, "post": ANONYMOUS},
     "account/": READ,
-    "account/tokens/new/": {"get": LOOK, "post": LOOK},
-    "account/tokens/<slug:key>/revoke/": {"get": LOOK, "post": LOOK},
+    "account/tokens/new/": {"get": VIEWER, "post": VIEWER},
+    "account/tokens/<slug:key>/revoke/": {"get": VIEWER, "post": VIEWER},
     # Users
-    "users/": {"get": MANAGE},
+    "users/": {"get": ADMIN},
     "users/new/": USERS,
     "users/<int:user_id>/": USERS,
-    "users/<int:user_id>/password/": {"post": MANAGE},
+    "users/<int:user_id>/password/": {"post": ADMIN},
     "users/<int:user_id>/delete/": USERS,
     # Clusters
     "": READ,
-    "clusters/new/": {"get": LOOK, "post": Ask(CHANGE, CLUSTER)},
-    "clusters/new/preview/": {"post": LOOK},
-    "clusters/new/check/": {"post": LOOK},
+    "clusters/new/": {"get": VIEWER, "post": Probe(OPERATOR, CLUSTER)},
+    "clusters/new/preview/": {"post": VIEWER},
+    "clusters/new/check/": {"post": VIEWER},
     "clusters/new/check/<uuid:check_id>/": READ,
-    "clusters/import/": {"get": LOOK, "post": Ask(CHANGE, IMPORT)},
-    "clusters/import/preview/": {"post": LOOK},
+    "clusters/import/": {"get": VIEWER, "post": Probe(OPERATOR, IMPORT)},
+    "clusters/import/preview/": {"post": VIEWER},
     "clusters/<slug:name>/": READ,
     **{
         f"clusters/<slug:name>/{tab}/": READ
@@ -108,7 +113,9 @@ MATRIX = {
     "clusters/<slug:name>/free-space-days/": POST,
     "clusters/<slug:name>/resize/": PREVIEW,
     "clusters/<slug:name>/sync-members/": PREVIEW,
-    **{f"clusters/<slug:name>/{act}/": PREVIEW for act in (*ON_ALL, "options")},
+    **{
+        f"clusters/<slug:name>/{act}/": PREVIEW for act in (*ROLLING_ACTIONS, "options")
+    },
     "clusters/<slug:name>/members/add/": PREVIEW,
     **{
         f"clusters/<slug:name>/members/<str:member>/{act}/": PREVIEW
@@ -131,7 +138,7 @@ MATRIX = {
     "destinations/": READ,
     "destinations/new/": FORM,
     "destinations/<slug:name>/key/": FORM,
-    "destinations/<slug:name>/check/": {"post": LOOK},
+    "destinations/<slug:name>/check/": {"post": VIEWER},
     "destinations/<slug:name>/remove/": FORM,
     "clusters/<slug:name>/undo-restore/": FORM,
     "clusters/<slug:name>/recover/": FORM,
@@ -144,100 +151,105 @@ MATRIX = {
         f"operations/<uuid:operation_id>/{act}/": POST
         for act in ("cancel", "pause", "resume", "roll-back-member", "retry", "dismiss")
     },
-    "operations/dismiss/": {"post": Ask(CHANGE, {"newest": str(SOME)})},
+    "operations/dismiss/": {"post": Probe(OPERATOR, {"newest": str(SAMPLE_UUID)})},
     # Discovery
     "stores/": READ,
-    "stores/new/": {"get": LOOK, "post": Ask(CHANGE, {"kind": "managed"})},
-    "stores/new/preview/": {"post": LOOK},
+    "stores/new/": {"get": VIEWER, "post": Probe(OPERATOR, {"kind": "managed"})},
+    "stores/new/preview/": {"post": VIEWER},
     "stores/<slug:name>/": READ,
-    "stores/<slug:name>/check/": {"post": LOOK},
+    "stores/<slug:name>/check/": {"post": VIEWER},
     "stores/<slug:name>/anonymous/": POST,
     "stores/<slug:name>/token/": POST,
     "stores/<slug:name>/delete/": FORM,
     "tokens/": READ,
     "tokens/<uuid:token_id>/revoke/": POST,
-    "new": {"get": CHANGE, "put": CHANGE},
-    "new/": {"get": CHANGE, "put": CHANGE},
+    "new": {"get": OPERATOR, "put": OPERATOR},
+    "new/": {"get": OPERATOR, "put": OPERATOR},
     # REST
-    "api/v1/clusters/": {"get": LOOK, "post": Ask(CHANGE, {"name": "a"})},
-    "api/v1/clusters/import/": {"post": Ask(CHANGE, IMPORT)},
+    "api/v1/clusters/": {"get": VIEWER, "post": Probe(OPERATOR, {"name": "a"})},
+    "api/v1/clusters/import/": {"post": Probe(OPERATOR, IMPORT)},
     "api/v1/clusters/<str:name>/": {
-        "get": LOOK,
-        "patch": Ask(CHANGE, {"hands_off": True}),
-        "delete": Ask(CHANGE, query="?confirm=a"),
+        "get": VIEWER,
+        "patch": Probe(OPERATOR, {"hands_off": True}),
+        "delete": Probe(OPERATOR, query="?confirm=a"),
     },
-    "api/v1/clusters/<str:name>/members/": {"get": LOOK, "post": CHANGE},
-    "api/v1/clusters/<str:name>/members/<str:member>/": {"delete": CHANGE},
+    "api/v1/clusters/<str:name>/members/": {"get": VIEWER, "post": OPERATOR},
+    "api/v1/clusters/<str:name>/members/<str:member>/": {"delete": OPERATOR},
     **{
         f"api/v1/clusters/<str:name>/members/<str:member>/{act}/": POST
         for act in ("replace", "lead", "stop", "start", "restart")
     },
     "api/v1/clusters/<str:name>/align/": POST,
-    **{f"api/v1/clusters/<str:name>/{act}/": POST for act in ON_ALL},
+    **{f"api/v1/clusters/<str:name>/{act}/": POST for act in ROLLING_ACTIONS},
     "api/v1/clusters/<str:name>/options/": {
-        "post": Ask(CHANGE, {"options": {"log_level": "warn"}})
+        "post": Probe(OPERATOR, {"options": {"log_level": "warn"}})
     },
-    "api/v1/clusters/<str:name>/resize/": {"post": Ask(CHANGE, {"size": 5})},
+    "api/v1/clusters/<str:name>/resize/": {"post": Probe(OPERATOR, {"size": 5})},
     "api/v1/clusters/<str:name>/adopt/": POST,
     "api/v1/clusters/<str:name>/accept-id/": POST,
     "api/v1/clusters/<str:name>/login/": {
-        "get": LOOK,
-        "put": Ask(CHANGE, {"user": "root", "password": "x"}),
-        "delete": CHANGE,
+        "get": VIEWER,
+        "put": Probe(OPERATOR, {"user": "root", "password": "x"}),
+        "delete": OPERATOR,
     },
     "api/v1/clusters/<str:name>/export/": READ,
     "api/v1/operations/": READ,
     "api/v1/operations/<uuid:operation_id>/": READ,
     "api/v1/operations/<uuid:operation_id>/events/": READ,
-    **{f"api/v1/operations/<uuid:operation_id>/{act}/": POST for act in TO_ONE},
-    "api/v1/clusters/<str:name>/space/": READ,
-    "api/v1/clusters/<str:name>/snapshots/": {"get": LOOK, "post": CHANGE},
-    "api/v1/clusters/<str:name>/snapshots/schedule/": {
-        "get": LOOK,
-        "patch": Ask(CHANGE, {"hours": 2}),
+    **{
+        f"api/v1/operations/<uuid:operation_id>/{act}/": POST
+        for act in OPERATION_ACTIONS
     },
-    "api/v1/snapshots/": {"get": LOOK, "post": CHANGE},
+    "api/v1/clusters/<str:name>/space/": READ,
+    "api/v1/clusters/<str:name>/snapshots/": {"get": VIEWER, "post": OPERATOR},
+    "api/v1/clusters/<str:name>/snapshots/schedule/": {
+        "get": VIEWER,
+        "patch": Probe(OPERATOR, {"hours": 2}),
+    },
+    "api/v1/snapshots/": {"get": VIEWER, "post": OPERATOR},
     "api/v1/snapshots/<uuid:snapshot_id>/": {
-        "get": LOOK,
-        "patch": Ask(CHANGE, {"pinned": True}),
-        "delete": CHANGE,
+        "get": VIEWER,
+        "patch": Probe(OPERATOR, {"pinned": True}),
+        "delete": OPERATOR,
     },
     # It has all the data of a cluster.
-    "api/v1/snapshots/<uuid:snapshot_id>/file/": {"get": CHANGE},
+    "api/v1/snapshots/<uuid:snapshot_id>/file/": {"get": OPERATOR},
     "api/v1/snapshots/<uuid:snapshot_id>/prove/": POST,
     "api/v1/snapshots/<uuid:snapshot_id>/restore/": POST,
     "api/v1/snapshots/<uuid:snapshot_id>/fetch/": POST,
     "api/v1/places/": {
-        "get": LOOK,
-        "post": Ask(CHANGE, {"name": "a", "address": "/a"}),
+        "get": VIEWER,
+        "post": Probe(OPERATOR, {"name": "a", "address": "/a"}),
     },
     "api/v1/places/<str:name>/": {
-        "get": LOOK,
-        "patch": Ask(CHANGE, {"access_key": "a", "secret_key": "a"}),
-        "delete": Ask(CHANGE, query="?confirm=a"),
+        "get": VIEWER,
+        "patch": Probe(OPERATOR, {"access_key": "a", "secret_key": "a"}),
+        "delete": Probe(OPERATOR, query="?confirm=a"),
     },
-    "api/v1/places/<str:name>/look/": {"post": LOOK},
-    "api/v1/clusters/<str:name>/undo-restore/": {"post": Ask(CHANGE, {"confirm": "a"})},
-    "api/v1/clusters/<str:name>/recover/": {"post": Ask(CHANGE, {"confirm": "a"})},
+    "api/v1/places/<str:name>/look/": {"post": VIEWER},
+    "api/v1/clusters/<str:name>/undo-restore/": {
+        "post": Probe(OPERATOR, {"confirm": "a"})
+    },
+    "api/v1/clusters/<str:name>/recover/": {"post": Probe(OPERATOR, {"confirm": "a"})},
     "api/v1/checks/<uuid:check_id>/": READ,
     "api/v1/hosts/": READ,
     "api/v1/hosts/<str:name>/accept-engine/": POST,
     "api/v1/discovery/modes/": READ,
-    "api/v1/discovery/new": {"get": CHANGE, "put": CHANGE},
-    "api/v1/discovery/new/": {"get": CHANGE, "put": CHANGE},
-    "api/v1/discovery/stores/": {"get": LOOK, "post": Ask(CHANGE, {"name": "a"})},
+    "api/v1/discovery/new": {"get": OPERATOR, "put": OPERATOR},
+    "api/v1/discovery/new/": {"get": OPERATOR, "put": OPERATOR},
+    "api/v1/discovery/stores/": {"get": VIEWER, "post": Probe(OPERATOR, {"name": "a"})},
     "api/v1/discovery/stores/<str:name>/": {
-        "get": LOOK,
-        "patch": Ask(CHANGE, {"anonymous": True}),
-        "delete": Ask(CHANGE, query="?confirm=a"),
+        "get": VIEWER,
+        "patch": Probe(OPERATOR, {"anonymous": True}),
+        "delete": Probe(OPERATOR, query="?confirm=a"),
     },
-    "api/v1/discovery/stores/<str:name>/look/": {"post": LOOK},
-    "api/v1/discovery/tokens/": {"get": LOOK, "post": Ask(CHANGE, {"size": 3})},
+    "api/v1/discovery/stores/<str:name>/look/": {"post": VIEWER},
+    "api/v1/discovery/tokens/": {"get": VIEWER, "post": Probe(OPERATOR, {"size": 3})},
     "api/v1/discovery/tokens/<uuid:token_id>/": READ,
     "api/v1/discovery/tokens/<uuid:token_id>/burn/": POST,
     "api/v1/schema/": READ,
     "api/v1/docs/": READ,
-    "api/v1/^.*$": dict.fromkeys(("get", *UNSAFE), LOOK),
+    "api/v1/^.*$": dict.fromkeys(("get", *UNSAFE), VIEWER),
 }
 # An old page path needs the same role as its current one.
 MATRIX |= {old: MATRIX[new] for old, new in RENAMED_PAGES.items()}
@@ -254,19 +266,19 @@ MATRIX |= {
     rest_route(new.path): MATRIX[rest_route(old)] for old, new in OLD_ROUTES.items()
 }
 # The admin site has its own rows, in tests/admin/test_roles.py.
-ELSEWHERE = "admin/"
+ADMIN_ROUTE = "admin/"
 
 
-def asks(route):
+def probes(route):
     """Each method of an address, with what is sent."""
     for method, ask in MATRIX[route].items():
-        yield method, ask if isinstance(ask, Ask) else Ask(ask)
+        yield method, ask if isinstance(ask, Probe) else Probe(ask)
 
 
 def routes(patterns, before=""):
     for pattern in patterns:
         route = before + str(pattern.pattern)
-        if route == ELSEWHERE:
+        if route == ADMIN_ROUTE:
             continue
         if isinstance(pattern, URLResolver):
             yield from routes(pattern.url_patterns, route)
@@ -277,7 +289,7 @@ def routes(patterns, before=""):
 ROUTES = list(routes(get_resolver().url_patterns))
 
 
-class Person:
+class RoleClient:
     """Somebody with a browser for pages, and with a token for programs."""
 
     def __init__(self, user=None):
@@ -310,7 +322,7 @@ def people(db, django_user_model):
     looker = make.create_user("looker")
     Restriction.objects.create(user=looker)
     users = (None, looker, make.create_user("changer"), make.create_superuser("root"))
-    return [Person(user) for user in users]
+    return [RoleClient(user) for user in users]
 
 
 def is_refused(answer):
@@ -318,66 +330,68 @@ def is_refused(answer):
     return to_login or answer.status_code in {401, 403}
 
 
-def test_each_address_has_an_entry_and_each_entry_an_address():
+def test_matrix_covers_exactly_the_configured_urls():
     assert sorted(set(ROUTES)) == sorted(MATRIX)
 
 
 @pytest.mark.sampled(one_of=["route"], least=len(ROUTES) // 3)
 @pytest.mark.parametrize("route", ROUTES, ids=lambda route: f"/{route}")
-def test_who_may_use_it(route, people):
-    for method, ask in asks(route):
+def test_route_enforces_its_minimum_role(route, people):
+    for method, ask in probes(route):
         for number, person in enumerate(people):
             answer = person.send(method, route, ask)
-            who = (method, PEOPLE[number], answer.status_code)
+            who = (method, ROLE_LABELS[number], answer.status_code)
             assert is_refused(answer) == (number < ask.least), who
             assert answer.status_code != HTTPStatus.INTERNAL_SERVER_ERROR, who
     # Nor does it take a method without an entry. Django's own pages take a PUT for a
     # POST, and never read what is sent so.
     for method in set(UNSAFE) - MATRIX[route].keys():
-        answer = people[-1].send(method, route, Ask(MANAGE))
+        answer = people[-1].send(method, route, Probe(ADMIN))
         is_djangos = route.startswith(("accounts/", "i18n/", "healthz"))
         assert answer.status_code == HTTPStatus.METHOD_NOT_ALLOWED or is_djangos
 
 
-CHANGING = [route for route in MATRIX if any(a.least > LOOK for _, a in asks(route))]
+CHANGING = [
+    route for route in MATRIX if any(a.least > VIEWER for _, a in probes(route))
+]
 
 
 @pytest.mark.sampled(one_of=["route"], least=len(CHANGING) // 3)
 @pytest.mark.parametrize("route", CHANGING, ids=lambda route: f"/{route}")
-def test_who_may_only_look_changes_nothing(route, people, docker):
+def test_viewer_changes_nothing(route, people, docker):
     builders.cluster_row("a")
     Store.objects.create(name="b", protocol="v3", member_url="http://10.0.0.5:2379")
-    before = everything()
-    for method, ask in asks(route):
-        if ask.least > LOOK:
-            people[LOOK].send(method, route, ask)
-    assert everything() == before
+    before = dump_rows()
+    for method, ask in probes(route):
+        if ask.least > VIEWER:
+            people[VIEWER].send(method, route, ask)
+    assert dump_rows() == before
 
 
-def everything():
+def dump_rows():
     models = (Cluster, Store, Operation, DiscoveryToken, Restriction)
     return [list(model.objects.order_by("pk").values()) for model in models]
 
 
-def test_a_live_stream_is_for_those_who_log_in(people, docker):
+def test_event_stream_requires_a_login(people, docker):
     builders.cluster_row("a")
     operation = builders.operation_row("a")
     path = f"/api/v1/operations/{operation.pk}/events/"
     headers = {"Accept": "text/event-stream"}
     answers = [person.program.head(path, headers=headers) for person in people]
     assert [answer.status_code for answer in answers] == [401, 200, 200, 200]
-    assert answers[LOOK].headers["Content-Type"] == "text/event-stream"
+    assert answers[VIEWER].headers["Content-Type"] == "text/event-stream"
 
 
-def test_static_files_are_for_anybody(people, settings):
+def test_static_files_are_public(people, settings):
     settings.DEBUG = True
     for person in people:
         assert not is_refused(person.browser.get("/static/clusters/favicon.svg"))
 
 
-def test_programs_are_told_by_a_code_and_a_sentence(people):
+def test_api_rejection_has_a_code_and_a_message(people):
     body = {"name": "a", "hosts": ["docker"]}
-    answer = people[LOOK].program.post("/api/v1/clusters/", body, "application/json")
+    answer = people[VIEWER].program.post("/api/v1/clusters/", body, "application/json")
     assert answer.status_code == 403
     assert answer.json()["code"] == "only_looks"
     assert (
@@ -387,8 +401,8 @@ def test_programs_are_told_by_a_code_and_a_sentence(people):
     assert "Operator" in answer.json()["advice"]
 
 
-def test_people_are_told_by_a_page(people):
-    answer = people[LOOK].browser.post("/clusters/a/hands-off/", {"hands_off": "on"})
+def test_web_rejection_is_a_page(people):
+    answer = people[VIEWER].browser.post("/clusters/a/hands-off/", {"hands_off": "on"})
     assert answer.status_code == 403
     assert (
         "Your account has the Viewer role and cannot make changes."

@@ -4,7 +4,7 @@ import pytest
 
 from clusters.models import Operation, Restriction, Snapshot, SnapshotSchedule
 from tests import builders
-from tests.kept import keep
+from tests.kept import store_snapshot
 
 
 @pytest.fixture
@@ -16,10 +16,12 @@ def home(settings, tmp_path):
 @pytest.fixture
 def kept(home, docker):
     cluster = builders.cluster_row("a")
-    return keep(home, cluster_uuid=str(cluster.pk), keys=28_100, revision=28_114)
+    return store_snapshot(
+        home, cluster_uuid=str(cluster.pk), keys=28_100, revision=28_114
+    )
 
 
-def test_a_cluster_without_one_offers_the_first(visitor, docker):
+def test_cluster_without_snapshots_offers_to_take_one(visitor, docker):
     builders.cluster_row("a")
     card = visitor.get("/clusters/a/backups/").root.id("snapshots")
     assert "No snapshots yet." in card.text
@@ -28,28 +30,28 @@ def test_a_cluster_without_one_offers_the_first(visitor, docker):
     assert page.redirect_url == f"/operations/{operation.pk}/"
 
 
-def test_the_newest_stand_on_the_page_of_their_cluster(visitor, kept):
+def test_cluster_page_shows_the_newest_snapshots(visitor, kept):
     text = visitor.get("/clusters/a/backups/").root.id("snapshots").text
     assert "28,100 keys, revision 28114" in text
     assert "identical on all 3 members" in text
     assert "1 snapshot, " in text
 
 
-def test_those_of_a_deleted_cluster_are_in_the_list(visitor, home):
-    keep(home, members={"etcd1": "same", "etcd2": "other"})
+def test_snapshots_of_a_deleted_cluster_are_listed(visitor, home):
+    store_snapshot(home, members={"etcd1": "same", "etcd2": "other"})
     text = visitor.get("/snapshots/").text
     assert "deleted" in text
     assert "etcd2 had different data" in text
 
 
-def test_who_may_only_look_is_offered_no_file(visitor, kept, ann):
+def test_viewer_gets_no_download_link(visitor, kept, ann):
     Restriction.objects.create(user=ann)
     html = visitor.get("/clusters/a/backups/").html
     assert "revision 28114" in html
     assert f"/snapshots/{kept.pk}/" not in html
 
 
-def test_one_is_pinned_and_let_go(visitor, kept):
+def test_snapshot_can_be_pinned_and_unpinned(visitor, kept):
     path = f"/snapshots/{kept.pk}/pin/"
     assert (
         visitor.post(path, pinned="on", at="cluster").redirect_url
@@ -60,7 +62,7 @@ def test_one_is_pinned_and_let_go(visitor, kept):
     assert not Snapshot.objects.get().pinned
 
 
-def test_a_deletion_is_confirmed_and_says_when_nothing_is_left(visitor, kept):
+def test_delete_confirmation_warns_about_the_last_snapshot(visitor, kept):
     path = f"/snapshots/{kept.pk}/delete/"
     assert "This is the only snapshot of this cluster." in visitor.get(path).text
     assert Snapshot.objects.get().deleted_at is None
@@ -71,7 +73,7 @@ def test_a_deletion_is_confirmed_and_says_when_nothing_is_left(visitor, kept):
 SCHEDULE = "/clusters/a/snapshots/schedule/"
 
 
-def test_an_old_cluster_is_offered_a_schedule(visitor, kept):
+def test_cluster_without_a_schedule_is_offered_one(visitor, kept):
     assert "Set up a schedule…" in visitor.get("/clusters/a/backups/").text
     form = visitor.get(SCHEDULE)
     assert form.root.id("id_hourly").get("value") == "24"
@@ -80,12 +82,10 @@ def test_an_old_cluster_is_offered_a_schedule(visitor, kept):
     assert "A snapshot is taken every hour." in visitor.get("/clusters/a/backups/").text
 
 
-def test_what_a_rule_deletes_is_shown_before_and_again_when_it_is_more(
-    visitor, kept, home
-):
+def test_retention_deletions_are_confirmed_again_if_they_grow(visitor, kept, home):
     for hour in range(4):
         taken_at = f"2026-12-01T0{hour}:00:00Z"
-        keep(
+        store_snapshot(
             home, cluster_uuid=kept.cluster_uuid, taken_at=taken_at, reason="scheduled"
         )
     answers = {"hours": "1", "hourly": "2", "daily": "0", "weekly": "0"}
@@ -102,7 +102,7 @@ def test_what_a_rule_deletes_is_shown_before_and_again_when_it_is_more(
     assert SnapshotSchedule.objects.get().hourly == 2
 
 
-def test_a_wrong_number_stands_at_its_field(visitor, kept):
+def test_invalid_retention_count_is_a_field_error(visitor, kept):
     answers = {"hours": "1", "hourly": "5000", "daily": "7", "weekly": "4"}
     page = visitor.post(SCHEDULE, answers)
     assert page.status == 422
@@ -114,7 +114,7 @@ def test_the_deletion_of_a_cluster_says_that_its_snapshots_stay(visitor, kept):
     assert "1 snapshot is kept on the panel's disk" in text
 
 
-def test_one_is_restored_as_a_new_cluster(visitor, kept):
+def test_snapshot_is_restored_as_a_new_cluster(visitor, kept):
     page = visitor.get(f"/snapshots/{kept.pk}/restore/")
     assert page.root.id("id_name")["value"] == "a-1"
     assert "not verified yet" in page.text
@@ -126,7 +126,7 @@ def test_one_is_restored_as_a_new_cluster(visitor, kept):
     assert made.request["snapshot"] == kept.key
 
 
-def test_one_is_restored_in_place_once_that_is_confirmed(visitor, kept):
+def test_in_place_restore_requires_confirmation(visitor, kept):
     path = f"/snapshots/{kept.pk}/restore/"
     refused = visitor.post(path, way="in_place", confirm="b")
     assert refused.status == 422

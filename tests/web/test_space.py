@@ -39,7 +39,7 @@ def sized(docker):
     return fill
 
 
-def test_it_tells_what_defragmenting_gives_back_and_when_it_is_full(visitor, sized):
+def test_card_shows_free_space_and_the_time_until_full(visitor, sized):
     sized()
     card = visitor.get("/clusters/demo/members/").root.id("space")
     text = card.text.replace("\xa0", " ")
@@ -58,12 +58,12 @@ def test_it_tells_what_defragmenting_gives_back_and_when_it_is_full(visitor, siz
     ]
 
 
-def test_live_pages_get_it_anew(visitor, sized):
+def test_live_fragment_includes_the_card(visitor, sized):
     sized()
     assert "Last 24 hours" in visitor.get("/clusters/demo/members/", part="live").text
 
 
-def test_a_line_stops_where_nobody_looked(visitor, sized):
+def test_chart_has_a_gap_where_samples_are_missing(visitor, sized):
     sized(samples=100)
     hours = timezone.now() - timedelta(hours=4), timezone.now() - timedelta(hours=2)
     SpaceSample.objects.filter(every=300, at__range=hours).delete()
@@ -72,7 +72,7 @@ def test_a_line_stops_where_nobody_looked(visitor, sized):
     assert day.count("M") == 2
 
 
-def test_without_a_quota_there_is_neither_a_bar_nor_an_end(visitor, sized):
+def test_no_quota_means_no_bar_or_forecast(visitor, sized):
     sized(quota=None)
     card = visitor.get("/clusters/demo/members/").root.id("space")
     assert "Quota none" in card.text
@@ -80,6 +80,6 @@ def test_without_a_quota_there_is_neither_a_bar_nor_an_end(visitor, sized):
     assert not card.all("svg", cls="space-bar")
 
 
-def test_before_anybody_looked_there_is_no_card(visitor, docker):
+def test_card_is_hidden_before_the_first_check(visitor, docker):
     builders.cluster_row("demo")
     assert visitor.get("/clusters/demo/members/").root.id("space").has("hidden")

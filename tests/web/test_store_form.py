@@ -31,7 +31,7 @@ def outside():
     }
 
 
-def test_it_comes_filled_in_with_its_plan(visitor):
+def test_form_is_prefilled_and_shows_its_plan(visitor):
     page = visitor.get("/stores/new/")
     assert page.root.id("id_name")["value"] == "etcd-discovery"
     assert page.root.id("kind-managed").has("checked")
@@ -55,7 +55,7 @@ def test_only_versions_that_can_serve_v2_are_offered_for_it(visitor, asked):
     assert options[1] == "3.7.4"
 
 
-def test_a_filled_in_form_becomes_an_operation(visitor, asked):
+def test_submitted_form_starts_an_operation(visitor, asked):
     page = visitor.post(
         "/stores/new/",
         asked,
@@ -95,7 +95,7 @@ def test_a_filled_in_form_becomes_an_operation(visitor, asked):
         ("image", "etcd:latest", "The tag “latest” can change"),
     ],
 )
-def test_what_is_wrong_stands_beside_its_field(visitor, asked, field, value, words):
+def test_invalid_value_is_a_field_error(visitor, asked, field, value, words):
     page = visitor.post("/stores/new/", asked, **{field: value})
     assert page.status == 422
     assert words in page.notes(field)
@@ -103,7 +103,7 @@ def test_what_is_wrong_stands_beside_its_field(visitor, asked, field, value, wor
     assert not Store.objects.exists()
 
 
-def test_a_taken_name_is_told_while_typing(visitor, asked):
+def test_taken_name_is_reported_while_typing(visitor, asked):
     discovering.managed()
     page = visitor.post("/stores/new/preview/", asked)
     assert "A cluster named etcd-discovery already exists" in page.notes("name")
@@ -111,7 +111,7 @@ def test_a_taken_name_is_told_while_typing(visitor, asked):
     assert page.root.id("id_name")["value"] == "etcd-discovery-2"
 
 
-def test_a_warning_is_a_box(visitor, asked):
+def test_warning_must_be_accepted_with_a_checkbox(visitor, asked):
     page = visitor.post("/stores/new/", asked, bind_address="0.0.0.0")
     assert page.status == 422
     box = page.root.one("input", name="accept")
@@ -122,7 +122,7 @@ def test_a_warning_is_a_box(visitor, asked):
     assert page.status == 302
 
 
-def test_sent_twice_it_is_one_store(visitor, asked):
+def test_double_submit_creates_one_store(visitor, asked):
     key = visitor.get("/stores/new/").root.one("input", name="key")["value"]
     first = visitor.post("/stores/new/", asked, key=key)
     second = visitor.post("/stores/new/", asked, key=key)
@@ -130,7 +130,7 @@ def test_sent_twice_it_is_one_store(visitor, asked):
     assert Operation.objects.count() == 1
 
 
-def test_a_key_that_was_used_for_another_store_is_told(visitor, asked):
+def test_key_reused_for_another_store_is_rejected(visitor, asked):
     visitor.post("/stores/new/", asked, key="k")
     page = visitor.post("/stores/new/", asked, key="k", name="other")
     assert page.status == 409
@@ -138,7 +138,7 @@ def test_a_key_that_was_used_for_another_store_is_told(visitor, asked):
     assert page.root.one("input", name="key")["value"] != "k"
 
 
-def test_a_store_that_is_there_already_is_remembered(visitor, outside):
+def test_external_store_is_saved(visitor, outside):
     page = visitor.post(
         "/stores/new/",
         outside,
@@ -171,23 +171,21 @@ def test_a_store_that_is_there_already_is_remembered(visitor, outside):
         ("protocol", "v9", "protocol"),
     ],
 )
-def test_what_is_wrong_with_an_outside_store_stands_beside_its_field(
-    visitor, outside, field, value, at
-):
+def test_invalid_external_store_is_a_field_error(visitor, outside, field, value, at):
     page = visitor.post("/stores/new/", outside, **{field: value})
     assert page.status == 422
     assert page.notes(at)
     assert not Store.objects.exists()
 
 
-def test_an_outside_store_without_an_address_is_told_so(visitor, outside):
+def test_external_store_requires_an_address(visitor, outside):
     page = visitor.post("/stores/new/", outside, member_url="")
     assert page.status == 422
     assert page.notes("member_url")
     assert not Store.objects.exists()
 
 
-def test_v2_members_can_not_log_in(visitor, outside):
+def test_v2_store_rejects_credentials(visitor, outside):
     page = visitor.post(
         "/stores/new/", outside, protocol="v2", user="root", password="p"
     )
@@ -202,21 +200,21 @@ def test_secrets_are_never_written_back_into_the_form(visitor, outside):
     assert "PRIVATE KEY" not in page.html
 
 
-def test_the_plan_of_an_outside_store_is_a_look(visitor, outside):
+def test_external_store_plan_is_a_health_check(visitor, outside):
     page = visitor.post("/stores/new/preview/", outside)
     assert "checks that it responds" in page.root.id("plan").text
     page = visitor.post("/stores/new/preview/", outside, name="Bad")
     assert "Fix: Name" in page.root.id("plan").text
 
 
-def test_without_a_script_the_plan_comes_by_a_button(visitor, asked):
+def test_without_javascript_a_button_shows_the_plan(visitor, asked):
     page = visitor.post("/stores/new/", asked, name="meet", intent="plan")
     assert page.status == 200
     assert "meet-net" in page.root.id("plan").text
     assert not Store.objects.exists()
 
 
-def test_without_any_host_the_form_asks_again(visitor):
+def test_form_polls_while_there_are_no_hosts(visitor):
     from clusters.models import Host
 
     Host.objects.all().delete()
@@ -224,7 +222,7 @@ def test_without_any_host_the_form_asks_again(visitor):
     assert page.root.id("plan")["data-again"] == "3"
 
 
-def test_a_name_that_is_being_built_leads_to_its_operation(visitor, asked):
+def test_name_being_created_links_to_its_operation(visitor, asked):
     builders.cluster_row("etcd-discovery")
     running = builders.operation_row("etcd-discovery")
     page = visitor.post("/stores/new/", asked)

@@ -15,7 +15,7 @@ def row(page, name):
     return next(r for r in page.root.all("tr") if r.get("data-key") == name)
 
 
-def joining(name="orders", store="etcd-discovery"):
+def bootstrapping_cluster(name="orders", store="etcd-discovery"):
     """A cluster whose members may be registering just now."""
     builders.cluster_row(name, ticket={"store": store}, bootstrap="discovery_v2")
     return builders.operation_row(name)
@@ -27,12 +27,12 @@ def test_without_stores_the_page_says_what_they_are_for(visitor):
     assert page.root.id("stores").one("a", href="/stores/new/")
 
 
-def test_the_list_says_where_each_is_and_how(visitor):
+def test_list_shows_address_and_state(visitor):
     store = discovering.managed()
     discovering.token(store)
     discovering.token(store, "used", "etcd1")
     discovering.external(usable=False)
-    joining()
+    bootstrapping_cluster()
     page = visitor.get("/stores/")
     names = [tr["data-key"] for tr in page.root.all("tr") if tr.has("data-key")]
     assert names == ["prod", "etcd-discovery"]  # what can not be used comes first
@@ -58,7 +58,7 @@ def test_the_list_says_where_each_is_and_how(visitor):
         assert words in theirs
 
 
-def test_a_store_that_is_being_made_leads_to_its_operation(visitor):
+def test_store_being_created_links_to_its_operation(visitor):
     discovering.managed(usable=None)
     running = builders.operation_row("etcd-discovery")
     page = visitor.get("/stores/")
@@ -79,7 +79,7 @@ def test_the_page_of_a_store_says_both_addresses_and_its_ports(visitor):
         assert words in text
 
 
-def test_a_store_that_can_not_be_used_says_why_and_the_cure(visitor):
+def test_unusable_store_shows_reason_and_remedy(visitor):
     discovering.external(usable=False)
     page = visitor.get("/stores/prod/")
     notice = page.root.id("store").one("div", cls="notice")
@@ -88,7 +88,7 @@ def test_a_store_that_can_not_be_used_says_why_and_the_cure(visitor):
     assert "Remove this store from the panel" in page.text
 
 
-def test_the_tokens_of_a_store_say_who_registered_and_from_where(visitor):
+def test_tokens_show_their_registrations(visitor):
     store = discovering.managed()
     token = discovering.token(store, "in_use", "etcd1", "etcd3", cluster_name="orders")
     line = row(visitor.get("/stores/etcd-discovery/"), str(token.pk)).text
@@ -103,7 +103,7 @@ def test_the_tokens_of_a_store_say_who_registered_and_from_where(visitor):
         assert words in line
 
 
-def test_the_script_line_names_this_panel(visitor):
+def test_curl_example_uses_the_panel_address(visitor):
     discovering.managed()
     page = visitor.get("/stores/etcd-discovery/")
     login = '-H "Authorization: Bearer $TOKEN"'
@@ -113,7 +113,7 @@ def test_the_script_line_names_this_panel(visitor):
     assert page.root.id("curl").text == 'curl "http://testserver/new?size=3"'
 
 
-def test_tokens_can_be_given_to_anybody_and_to_those_who_log_in_again(visitor):
+def test_anonymous_access_can_be_toggled(visitor):
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/anonymous/", anonymous="on")
     assert (page.status, page.redirect_url) == (302, "/stores/etcd-discovery/")
@@ -132,7 +132,7 @@ def test_a_token_that_was_just_made_is_shown_with_a_copy_button(visitor):
     assert page.root.one("button", **{"data-copy": "fresh-token"})
 
 
-def test_a_token_that_no_worker_made_is_said_to_be_missing(visitor, monkeypatch):
+def test_token_timeout_shows_an_error(visitor, monkeypatch):
     monkeypatch.setattr("clusters.actions.discovery_tokens.MAX_WAIT_SECONDS", 0.05)
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/token/", size="3")
@@ -141,20 +141,20 @@ def test_a_token_that_no_worker_made_is_said_to_be_missing(visitor, monkeypatch)
     assert "Try again in a moment" in page.root.id("fresh").text
 
 
-def test_a_size_that_is_none_is_refused(visitor):
+def test_invalid_token_size_is_rejected(visitor):
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/token/", size="many")
     assert page.status == 422
     assert "Choose a size" in page.text
 
 
-def test_a_look_again_is_asked_of_a_worker(visitor):
+def test_health_check_can_be_requested(visitor):
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/check/")
     assert (page.status, page.redirect_url) == (302, "/stores/etcd-discovery/")
 
 
-def test_a_store_leads_to_a_form_that_uses_it(visitor):
+def test_store_links_to_a_prefilled_create_form(visitor):
     discovering.managed()
     page = visitor.get("/stores/etcd-discovery/")
     link = page.root.one("a", cls="primary")["href"]
@@ -163,7 +163,7 @@ def test_a_store_leads_to_a_form_that_uses_it(visitor):
     assert form.answers["discovery.store"] == ["etcd-discovery"]
 
 
-def test_a_delete_says_what_will_be_gone_and_wants_the_name(visitor):
+def test_delete_lists_the_resources_and_requires_the_name(visitor):
     store = discovering.managed()
     discovering.token(store)
     page = visitor.get("/stores/etcd-discovery/delete/")
@@ -178,7 +178,7 @@ def test_a_delete_says_what_will_be_gone_and_wants_the_name(visitor):
 
 def test_a_store_that_is_needed_is_not_deleted(visitor):
     discovering.managed()
-    joining()
+    bootstrapping_cluster()
     page = visitor.get("/stores/etcd-discovery/delete/")
     assert "Members of orders are registering here" in page.text
     page = visitor.post("/stores/etcd-discovery/delete/", confirm="etcd-discovery")
@@ -187,7 +187,7 @@ def test_a_store_that_is_needed_is_not_deleted(visitor):
     assert Store.objects.exists()
 
 
-def test_an_external_store_is_only_forgotten(visitor):
+def test_external_store_is_only_removed_from_the_panel(visitor):
     discovering.external()
     assert "Remove prod from the panel?" in visitor.get("/stores/prod/delete/").text
     page = visitor.post("/stores/prod/delete/", confirm="prod")
@@ -198,14 +198,14 @@ def test_an_external_store_is_only_forgotten(visitor):
 @pytest.mark.parametrize(
     "path", ["/stores/none/", "/stores/none/delete/", "/stores/none/?part=live"]
 )
-def test_a_store_that_is_not_there_is_not_found(visitor, path):
+def test_unknown_store_is_not_found(visitor, path):
     page = visitor.get(path)
     assert page.status == 404
     assert "There is no discovery store named none." in page.text
 
 
 @pytest.mark.parametrize(("path", "part"), [("/stores/", "stores")])
-def test_an_open_page_asks_for_what_changes(visitor, path, part):
+def test_list_has_a_live_fragment(visitor, path, part):
     discovering.managed()
     page = visitor.get(path, part="live")
     assert page.root.id(part)
@@ -219,7 +219,7 @@ def test_the_live_part_of_a_store_has_its_state_and_its_tokens(visitor):
     assert page.root.id("tokens")
 
 
-def test_the_cluster_of_a_store_says_so_and_is_in_no_list(visitor):
+def test_store_cluster_is_labeled_and_not_in_the_cluster_list(visitor):
     discovering.managed()
     page = visitor.get("/clusters/etcd-discovery/")
     assert "This cluster is a v2 discovery store" in page.text
@@ -227,7 +227,7 @@ def test_the_cluster_of_a_store_says_so_and_is_in_no_list(visitor):
     assert "etcd-discovery" not in visitor.get("/").root.id("clusters").text
 
 
-def test_all_tokens_can_be_sifted_by_store(visitor):
+def test_tokens_can_be_filtered_by_store(visitor):
     one, other = discovering.managed(), discovering.external()
     first, second = discovering.token(one), discovering.token(other, "burnt")
     page = visitor.get("/tokens/")
@@ -252,7 +252,7 @@ def test_older_tokens_are_on_the_next_page(visitor):
     assert visitor.get("/tokens/", before="nonsense").status == 200
 
 
-def test_a_fresh_token_can_be_burnt_and_no_other(visitor):
+def test_only_an_unused_token_can_be_revoked(visitor):
     store = discovering.managed()
     fresh, used = discovering.token(store), discovering.token(store, "used")
     page = visitor.get("/tokens/")
@@ -266,11 +266,11 @@ def test_a_fresh_token_can_be_burnt_and_no_other(visitor):
     assert "Only an unused token can be revoked" in page.text
 
 
-def test_a_token_that_is_not_there_can_not_be_burnt(visitor):
+def test_revoking_an_unknown_token_is_not_found(visitor):
     assert visitor.post(f"/tokens/{uuid.uuid4()}/revoke/").status == 404
 
 
-def test_a_stranger_changes_no_store(stranger):
+def test_anonymous_user_cannot_change_a_store(stranger):
     discovering.managed()
     stranger.post("/stores/etcd-discovery/anonymous/", anonymous="on")
     stranger.post("/stores/etcd-discovery/delete/", confirm="etcd-discovery")

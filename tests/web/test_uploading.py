@@ -23,7 +23,7 @@ def named(content, name="shop.db"):
     return file
 
 
-def test_it_leads_to_what_can_be_done_with_it(visitor, local):
+def test_upload_redirects_to_the_restore_page(visitor, local):
     assert PATH in visitor.get("/snapshots/").html
     page = visitor.post(PATH, name="", file=named(sample()))
     row = Snapshot.objects.get()
@@ -37,7 +37,7 @@ def test_it_leads_to_what_can_be_done_with_it(visitor, local):
     assert Operation.objects.get(kind="create").request["snapshot"] == row.key
 
 
-def test_one_with_a_login_is_not_tested_and_says_why(visitor, local):
+def test_snapshot_with_authentication_cannot_be_verified(visitor, local):
     page = visitor.post(PATH, name="", file=named(sample("3.6-login")))
     text = visitor.get(page.redirect_url).text
     assert "so the panel cannot verify it." in text
@@ -62,7 +62,7 @@ def test_the_list_calls_it_uploaded_and_not_deleted(visitor):
         (b"", "Choose a file."),
     ],
 )
-def test_what_is_wrong_with_the_file_stands_at_its_field(visitor, home, content, told):
+def test_invalid_file_is_a_field_error(visitor, home, content, told):
     page = visitor.post(PATH, name="shop", file=named(content) if content else "")
     assert page.status == 422
     assert told in page.notes("file")
@@ -71,17 +71,17 @@ def test_what_is_wrong_with_the_file_stands_at_its_field(visitor, home, content,
     assert not list(home.rglob("data"))
 
 
-def test_a_wrong_name_stands_at_its_field_too(visitor):
+def test_invalid_name_is_a_field_error(visitor):
     page = visitor.post(PATH, name="A B", file=named(sample()))
     assert "a-z, 0-9 and hyphens" in page.notes("name")
 
 
-def test_a_script_gets_the_form_alone(visitor):
+def test_live_request_returns_only_the_form(visitor):
     page = visitor.post(f"{PATH}?part=live", name="", file=named(b"text"))
     assert page.html.strip().startswith("<form")
 
 
-def test_without_the_forms_token_nothing_is_kept(ann, home):
+def test_upload_without_a_csrf_token_stores_nothing(ann, home):
     client = Client(enforce_csrf_checks=True)
     client.force_login(ann)
     answer = client.post(PATH, {"name": "", "file": named(sample())})
@@ -90,7 +90,7 @@ def test_without_the_forms_token_nothing_is_kept(ann, home):
     assert not list(home.rglob("data"))
 
 
-def test_who_may_only_look_is_not_offered_it(visitor, ann):
+def test_viewer_cannot_upload(visitor, ann):
     Restriction.objects.create(user=ann)
     assert PATH not in visitor.get("/snapshots/").html
     assert visitor.get(PATH).status == 403

@@ -10,20 +10,20 @@ from clusters.models import ApiToken
 from clusters.models.roles import role_of
 from tests.web.conftest import Visitor
 
-LONG = "a long enough one"
+PASSWORD = "a long enough one"
 NEW = {"name": "eve", "role": "look", "is_active": "on"}
 
 
 @pytest.fixture
 def root(db):
-    return Visitor(User.objects.create_superuser("root", password=LONG))
+    return Visitor(User.objects.create_superuser("root", password=PASSWORD))
 
 
 def link_on(page):
     return urlsplit(page.root.id("link").text).path
 
 
-def choose_password(visitor, path, password=LONG):
+def choose_password(visitor, path, password=PASSWORD):
     shown = visitor.get(path)
     sent = {"new_password1": password, "new_password2": password}
     return visitor.post(shown.redirect_url, sent)
@@ -36,7 +36,7 @@ def test_a_new_user_chooses_a_password_by_a_link_that_works_once(root, stranger)
     assert "too short" in weak.text
     assert choose_password(stranger, path).redirect_url == "/accounts/login/"
     assert "The password is set." in stranger.get("/accounts/login/").text
-    entered = stranger.post("/accounts/login/", username="eve", password=LONG)
+    entered = stranger.post("/accounts/login/", username="eve", password=PASSWORD)
     assert entered.redirect_url == "/"
     assert "Viewer" in stranger.get("/account/").text
     again = Visitor().get(path)
@@ -44,17 +44,17 @@ def test_a_new_user_chooses_a_password_by_a_link_that_works_once(root, stranger)
     assert again.status == 200
 
 
-def test_a_link_for_a_new_password_leaves_the_old_one_until_it_is_used(root):
-    ann = User.objects.create_user("ann", password=LONG)
+def test_old_password_works_until_the_reset_link_is_used(root):
+    ann = User.objects.create_user("ann", password=PASSWORD)
     path = link_on(root.post(f"/users/{ann.pk}/password/"))
-    assert Visitor().client.login(username="ann", password=LONG)
+    assert Visitor().client.login(username="ann", password=PASSWORD)
     path = link_on(root.post(f"/users/{ann.pk}/password/"))  # a login ends the first
     choose_password(Visitor(), path, "another long one")
-    assert not Visitor().client.login(username="ann", password=LONG)
+    assert not Visitor().client.login(username="ann", password=PASSWORD)
     assert Visitor().client.login(username="ann", password="another long one")
 
 
-def test_all_users_are_listed_with_what_they_may(root, ann):
+def test_users_are_listed_with_their_roles(root, ann):
     actions.create_token("ann", "ci")
     User.objects.create_user("gone", is_active=False)
     text = root.get("/users/").text
@@ -62,7 +62,7 @@ def test_all_users_are_listed_with_what_they_may(root, ann):
         assert words in text
 
 
-def test_name_role_and_login_are_changed_in_one_form(root, ann):
+def test_name_role_and_active_flag_change_in_one_form(root, ann):
     path = f"/users/{ann.pk}/"
     form = root.get(path).root
     assert form.id("id_name")["value"] == "ann"
@@ -83,7 +83,7 @@ def test_name_role_and_login_are_changed_in_one_form(root, ann):
         ({"role": "king"}, "king"),
     ],
 )
-def test_what_is_wrong_stands_at_its_field(root, ann, wrong, words):
+def test_invalid_value_is_a_field_error(root, ann, wrong, words):
     for path in ("/users/new/", f"/users/{ann.pk}/"):
         page = root.post(path, {**NEW, **wrong})
         assert page.status == 422
@@ -91,7 +91,7 @@ def test_what_is_wrong_stands_at_its_field(root, ann, wrong, words):
     assert set(User.objects.values_list("username", flat=True)) == {"root", "ann"}
 
 
-def test_the_last_superuser_is_told_why_not(root):
+def test_last_superuser_cannot_be_demoted_or_deleted(root):
     number = root.user.pk
     page = root.post(f"/users/{number}/", name="root", role="look", is_active="on")
     assert page.status == 409
@@ -119,6 +119,6 @@ def test_a_token_of_a_user_is_revoked_from_their_page(root, ann):
     assert not ApiToken.objects.exists()
 
 
-def test_a_user_who_is_gone_is_not_found(root):
+def test_unknown_user_is_not_found(root):
     for path in ("/users/999/", "/users/999/delete/", f"/users/{10**30}/"):
         assert root.get(path).status == 404

@@ -38,27 +38,27 @@ from clusters.web import tags, timeline, words
         (timeline._PHASES, StepKind),
     ],
 )
-def test_every_state_has_its_word(table, states):
+def test_every_state_has_a_label(table, states):
     assert set(table) == {str(state) for state in states}
 
 
-def test_every_form_of_an_export_has_its_title_and_its_sentence():
+def test_every_export_format_has_a_title_and_description():
     assert set(words.EXPORT_TITLES) == set(words.EXPORT_SENTENCES) == set(FORMATS)
 
 
-def test_every_state_of_an_operation_has_its_word_and_so_has_a_paused_one():
+def test_every_operation_state_including_paused_has_a_label():
     assert set(words.OPERATION) == {*OperationState.values, PAUSED}
 
 
-def test_every_state_of_a_token_has_its_word_and_so_has_an_expired_one():
+def test_every_token_state_including_expired_has_a_label():
     assert set(words.TOKEN) == {*TokenState.values, EXPIRED}
 
 
-def test_every_known_advisory_has_a_short_mark():
+def test_every_advisory_has_a_short_label():
     assert {advisory.code for advisory in ADVISORIES} <= set(words.ADVISORIES)
 
 
-def test_what_is_not_known_is_shown_by_its_own_name():
+def test_unknown_value_falls_back_to_its_name():
     assert words.get_style(words.STEP, "very_new").word == "very new"
     assert (
         words.format_title(words.STEP_TITLES, "move_member", "etcd1")
@@ -101,7 +101,7 @@ def test_the_time_of_a_line_has_milliseconds():
     assert tags.clock(None) == ""
 
 
-def test_a_phase_comes_once_in_every_plan():
+def test_each_phase_appears_once_per_plan():
     """Pages tell phases apart by their titles."""
     for steps in (StepKind, [*StepKind] * 2):
         titles = timeline._by_title(steps, timeline._title)

@@ -41,12 +41,12 @@ def measure(count: int) -> list[Outcome]:
     etcd = parts.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
         door.usable_host("local")
-        with filled(door, etcd.name) as endpoints:
+        with filled_cluster(door, etcd.name) as endpoints:
             sides = Sides(panel, door, etcd, endpoints)
             sides.await_verification()
-            saved = pairs.in_turn(count, sides.saves, sides.saves_by_tool)
+            saved = pairs.measure_pairs(count, sides.saves, sides.saves_by_tool)
             snapshot = sides.newest()  # each restore adds a newer safety snapshot
-            restored = pairs.in_turn(
+            restored = pairs.measure_pairs(
                 count,
                 partial(sides.restores, snapshot),
                 partial(sides.restores_by_tool, snapshot),
@@ -59,7 +59,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 @contextmanager
-def filled(door: Door, version: str) -> Iterator[list[str]]:
+def filled_cluster(door: Door, version: str) -> Iterator[list[str]]:
     """A cluster with so much data; where its members listen."""
     ports = free_ports(2 * SIZE)
     door.create(
@@ -144,7 +144,7 @@ def measure_recovery(count: int) -> list[Outcome]:
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
         door.usable_host("local")
         took = [
-            _recovered(panel, door, f"gone{number}", etcd.name)
+            _time_recovery(panel, door, f"gone{number}", etcd.name)
             for number in range(count)
         ]
     return [
@@ -161,7 +161,7 @@ def measure_recovery(count: int) -> list[Outcome]:
     ]
 
 
-def _recovered(panel: Panel, door: Door, name: str, version: str) -> float:
+def _time_recovery(panel: Panel, door: Door, name: str, version: str) -> float:
     ports = free_ports(2 * SIZE)
     body = {"name": name, "size": SIZE, "version": version, "hosts": ["local"]}
     own = {"client_ports": ports[:SIZE], "peer_ports": ports[SIZE:]}

@@ -44,7 +44,7 @@ def measure(count: int) -> list[Outcome]:
         compose = Compose(binary, url, folder)
         script = Script(compose, create.template())
         script.run(-1)
-        found = pairs.ratios_of(pairs.in_turn(count, create.run, script.run))
+        found = pairs.ratios_of(pairs.measure_pairs(count, create.run, script.run))
         versions = f"Engine {client.version()['Version']}, Compose {compose.version()}"
     notes = [
         f"{SIZE} members of etcd {VERSION} on {versions}",

@@ -13,7 +13,7 @@ from typing import Any
 from clusters.core.meeting import AddressRecord, SrvRecord
 from tests import parts
 from tests.bench import pairs
-from tests.bench.creates import SIZE, Creates, in_steps
+from tests.bench.creates import SIZE, TimedCreates, format_step_medians
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.rest import Door
@@ -27,7 +27,7 @@ NAME_SERVER = "127.0.54.1"
 LINES = ("3.5", "3.6", "3.7")
 
 # What a mode adds to the body of a create.
-Wanted = Callable[[dict[str, Any]], dict[str, Any]]
+ExtraFields = Callable[[dict[str, Any]], dict[str, Any]]
 
 
 def measure(count: int) -> list[Outcome]:
@@ -61,7 +61,7 @@ def _panel() -> Iterator[tuple[Door, NameServer]]:
 def _by_store(door: Door, host: str, protocol: str, count: int) -> Outcome:
     """etcd 3.7 has no v2 discovery, neither as a store nor as a member."""
     store, member = ("3.5", "3.6") if protocol == "v2" else ("3.7", "3.7")
-    keeper = Creates(door, host, _version(store))
+    keeper = TimedCreates(door, host, _version(store))
     name = f"store-{protocol}"
 
     def wanted(_: dict[str, Any]) -> dict[str, Any]:
@@ -69,7 +69,9 @@ def _by_store(door: Door, host: str, protocol: str, count: int) -> Outcome:
 
     with keeper.store(name, protocol):
         place = f"a store of etcd {keeper.version}"
-        made = _Made(door, host, _version(member), f"discovery_{protocol}", wanted)
+        made = _ModeComparison(
+            door, host, _version(member), f"discovery_{protocol}", wanted
+        )
         return made.outcome(count, place)
 
 
@@ -79,17 +81,17 @@ def _by_zone(door: Door, servers: NameServer, count: int) -> Outcome:
         servers.records += _records(domain, body["peer_ports"])
         return {"discovery": {"domain": domain}}
 
-    made = _Made(door, "local", _version("3.7"), "dns_srv", wanted)
+    made = _ModeComparison(door, "local", _version("3.7"), "dns_srv", wanted)
     return made.outcome(count, "a zone of our own")
 
 
-class _Made:
+class _ModeComparison:
     """Clusters of one mode and static ones, in turn."""
 
     def __init__(
-        self, door: Door, host: str, version: str, mode: str, wanted: Wanted
+        self, door: Door, host: str, version: str, mode: str, wanted: ExtraFields
     ) -> None:
-        self.creates = Creates(door, host, version)
+        self.creates = TimedCreates(door, host, version)
         self.mode = mode
         self.wanted = wanted
 
@@ -97,11 +99,11 @@ class _Made:
         for number in (-2, -1):  # the workers and the store's connections are warm then
             self.ours(number)
             self.theirs(number)
-        found = pairs.ratios_of(pairs.in_turn(count, self.ours, self.theirs))
+        found = pairs.ratios_of(pairs.measure_pairs(count, self.ours, self.theirs))
         creates = self.creates
         notes = [
             f"{SIZE} members of etcd {creates.version}, {place}",
-            *in_steps(self.mode, "static", found["parts"]),
+            *format_step_medians(self.mode, "static", found["parts"]),
         ]
         kind = f"{self.mode}, {creates.host}"
         return of_ratios(kind, TARGET, found, notes)

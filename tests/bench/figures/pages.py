@@ -47,7 +47,7 @@ def _compare(count: int, path: str, large: Get, small: Get) -> list[pairs.Pair]:
         return statistics.median(get(path) for _ in range(REQUESTS)), {}
 
     timed(large), timed(small)  # compiles the templates
-    return pairs.in_turn(count, lambda _: timed(large), lambda _: timed(small))
+    return pairs.measure_pairs(count, lambda _: timed(large), lambda _: timed(small))
 
 
 @contextmanager

@@ -10,13 +10,13 @@ from collections.abc import Callable
 from typing import Any
 
 from tests import parts
-from tests.bench.creates import SIZE, Creates
+from tests.bench.creates import SIZE, TimedCreates
 from tests.bench.outcome import Outcome
 from tests.bench.pairs import interval
 from tests.bench.panel import running
 
 TARGET_MS = 1000.0
-ASK_EVERY = 0.02
+POLL_SECONDS = 0.02
 MEMBERS, STORE = "3.6", "3.5"
 MODES: dict[str, dict[str, Any]] = {
     "static": {"bootstrap": "static"},
@@ -29,8 +29,8 @@ Check = tuple[float, list[dict[str, Any]]]
 def measure(count: int) -> list[Outcome]:
     with running(DOCKER_HOST=parts.engine("old")) as (_, door):
         door.usable_host("docker")
-        keeper = Creates(door, "docker", parts.etcd_dir(STORE).name)
-        creates = Creates(door, "docker", parts.etcd_dir(MEMBERS).name)
+        keeper = TimedCreates(door, "docker", parts.etcd_dir(STORE).name)
+        creates = TimedCreates(door, "docker", parts.etcd_dir(MEMBERS).name)
         with keeper.store("store", "v2"):
             found = _in_turn(count, lambda mode: _check(creates, mode))
     return [_outcome(mode, found[mode], creates.version) for mode in MODES]
@@ -47,14 +47,14 @@ def _in_turn(count: int, check: Callable[[str], Check]) -> dict[str, list[Check]
     return found
 
 
-def _check(creates: Creates, mode: str) -> Check:
+def _check(creates: TimedCreates, mode: str) -> Check:
     """Press the button, and ask for the lines until there are no more."""
     rest, body = creates.door.rest, creates.body("planned", SIZE) | MODES[mode]
     began = time.monotonic()
     address = rest.call("POST", "/clusters/?dry_run=true", body)["check"]
     path = address.removeprefix("/api/v1")
     while (check := rest.get(path))["state"] != "done":
-        threading.Event().wait(ASK_EVERY)
+        threading.Event().wait(POLL_SECONDS)
     took = time.monotonic() - began
     if check["blocked"]:
         raise RuntimeError(f"{mode}: {check['lines']}")

@@ -33,7 +33,7 @@ def measure(count: int) -> list[Outcome]:
         door.usable_host("local")
         create = Create(panel, door, etcd.name)
         script = Script(create.template(), folder)
-        found = pairs.ratios_of(pairs.in_turn(count, create.run, script.run))
+        found = pairs.ratios_of(pairs.measure_pairs(count, create.run, script.run))
     return [of_ratios("processes", TARGET, found, _notes(etcd.name, found["parts"]))]
 
 

@@ -17,11 +17,11 @@ from dataclasses import dataclass, field
 
 from tests import parts
 from tests.bench import pairs
-from tests.bench.creates import SIZE, Creates
-from tests.bench.journey import Journey
+from tests.bench.creates import SIZE, TimedCreates
+from tests.bench.journey import TakeoverTimeline
 from tests.bench.outcome import Outcome
-from tests.bench.whole import Containers, Processes, told_faults
-from tests.bench.workers import Stage, alone, two_workers
+from tests.bench.whole import Containers, Processes, journal_faults
+from tests.bench.workers import Stage, one_worker, two_workers
 
 LINE = "3.7"
 TWO_MEDIAN, TWO_SLOWEST = 2.0, 5.0
@@ -42,7 +42,7 @@ VICTIMS = {"child": "kill", "worker": "kill:group"}
 
 
 @dataclass(frozen=True, kw_only=True)
-class Ground:
+class HostSetup:
     """Where the members run, and what is passed in a create there."""
 
     host: str
@@ -57,7 +57,7 @@ class Ground:
 
 
 @dataclass
-class Killed:
+class KillResults:
     """The creates of one panel, killed and undisturbed, and what was wrong."""
 
     runs: list[pairs.Pair] = field(default_factory=list)
@@ -70,7 +70,7 @@ class Killed:
 
 
 def measure(count: int) -> list[Outcome]:
-    ground = Ground(
+    ground = HostSetup(
         host="local",
         steps=ON_HOST,
         members=Processes,
@@ -81,7 +81,7 @@ def measure(count: int) -> list[Outcome]:
 
 def measure_docker(count: int) -> list[Outcome]:
     """With two workers: what one does alone does not depend on the host."""
-    ground = Ground(
+    ground = HostSetup(
         host="docker",
         steps=ON_ENGINE,
         members=Containers,
@@ -90,29 +90,29 @@ def measure_docker(count: int) -> list[Outcome]:
     return _measure(ground, count, also_alone=False)
 
 
-def _measure(ground: Ground, count: int, *, also_alone: bool) -> list[Outcome]:
+def _measure(ground: HostSetup, count: int, *, also_alone: bool) -> list[Outcome]:
     outcomes: list[Outcome] = []
-    every: list[Killed] = []
+    every: list[KillResults] = []
     for victim in VICTIMS:
         every.append(_killed(ground, victim, two_workers, count))
-        outcomes += of_two(f"two workers, {victim}", every[-1])
+        outcomes += two_worker_outcomes(f"two workers, {victim}", every[-1])
         if also_alone:
-            every.append(_killed(ground, victim, alone, count))
-            outcomes += of_one(f"one worker, {victim}", every[-1])
-    return [_on(ground, each) for each in [*outcomes, of_faults(every)]]
+            every.append(_killed(ground, victim, one_worker, count))
+            outcomes += one_worker_outcomes(f"one worker, {victim}", every[-1])
+    return [_on(ground, each) for each in [*outcomes, fault_outcome(every)]]
 
 
-def _on(ground: Ground, outcome: Outcome) -> Outcome:
+def _on(ground: HostSetup, outcome: Outcome) -> Outcome:
     outcome.figure = f"recovery, {ground.host}, {outcome.figure}"
     return outcome
 
 
 def _killed(
-    ground: Ground,
+    ground: HostSetup,
     victim: str,
     panel: Callable[..., AbstractContextManager[Stage]],
     count: int,
-) -> Killed:
+) -> KillResults:
     """At each place at least once."""
     armed = dict.fromkeys(ground.places, VICTIMS[victim])
     with panel(ground.host, armed, **ground.settings) as stage:
@@ -120,7 +120,7 @@ def _killed(
         total = max(count, len(ground.places))
         try:
             run.warm()
-            run.result.runs = pairs.in_turn(total, run.killed, run.undisturbed)
+            run.result.runs = pairs.measure_pairs(total, run.killed, run.undisturbed)
         finally:
             run.members.clear(run.prefix)
         return run.result
@@ -129,16 +129,16 @@ def _killed(
 class Run:
     """Creates on one panel, one after another."""
 
-    def __init__(self, stage: Stage, ground: Ground, *, is_restarted: bool) -> None:
+    def __init__(self, stage: Stage, ground: HostSetup, *, is_restarted: bool) -> None:
         self.stage = stage
         self.is_restarted = is_restarted
         self.members = ground.members(stage.panel)
         version = parts.etcd_dir(LINE).name
-        self.creates = Creates(stage.door, ground.host, version)
+        self.creates = TimedCreates(stage.door, ground.host, version)
         self.places = itertools.cycle(ground.places)
         self.prefix = f"kill{os.getpid()}"
         self.names = (f"{self.prefix}-{number}" for number in itertools.count(1))
-        self.result = Killed()
+        self.result = KillResults()
 
     def warm(self) -> None:
         """What is loaded at first use is loaded then."""
@@ -155,12 +155,14 @@ class Run:
         place, name, door = next(self.places), next(self.names), self.stage.door
         body, before = self.creates.body(name), self.stage.readied()
         armed = self.stage.arm(place)
-        with Journey(self.stage.panel, name, armed, self.stage.readied) as journey:
+        with TakeoverTimeline(
+            self.stage.panel, name, armed, self.stage.readied
+        ) as journey:
             began = time.monotonic()
             operation = door.rest.call("POST", "/clusters/", body)["operation"]
             door.follow(operation)
             took = time.monotonic() - began
-        faults = [*told_faults(door, operation), *self.members.faults(name, SIZE)]
+        faults = [*journal_faults(door, operation), *self.members.faults(name, SIZE)]
         if journey.killed:
             self.recover(before)
         else:
@@ -188,7 +190,7 @@ class Run:
         door.follow(told["operation"])
 
 
-def of_two(figure: str, found: Killed) -> list[Outcome]:
+def two_worker_outcomes(figure: str, found: KillResults) -> list[Outcome]:
     extras = found.extras()
     return [
         _outcome(figure, TWO_MEDIAN, statistics.median(extras), extras, found),
@@ -196,14 +198,14 @@ def of_two(figure: str, found: Killed) -> list[Outcome]:
     ]
 
 
-def of_one(figure: str, found: Killed) -> list[Outcome]:
+def one_worker_outcomes(figure: str, found: KillResults) -> list[Outcome]:
     """A worker that is gone must start again first; that time is beside the target."""
     extras = found.extras(without=READY)
     told = f"{figure}, slowest"
     return [_outcome(told, ONE_SLOWEST, max(extras), extras, found)]
 
 
-def of_faults(every: list[Killed]) -> Outcome:
+def fault_outcome(every: list[KillResults]) -> Outcome:
     faults = [fault for found in every for fault in found.faults]
     return Outcome(
         figure="creates lost or done twice",
@@ -219,7 +221,7 @@ def of_faults(every: list[Killed]) -> Outcome:
 
 
 def _outcome(
-    figure: str, target: float, value: float, extras: list[float], found: Killed
+    figure: str, target: float, value: float, extras: list[float], found: KillResults
 ) -> Outcome:
     return Outcome(
         figure=figure,
@@ -236,7 +238,7 @@ def _outcome(
     )
 
 
-def _notes(extras: list[float], found: Killed) -> Iterator[str]:
+def _notes(extras: list[float], found: KillResults) -> Iterator[str]:
     yield f"median {statistics.median(extras):.2f} s"
     for name in pairs.medians([pair.parts for pair in found.runs]):
         took = sorted(p.parts[name] for p in found.runs if name in p.parts)

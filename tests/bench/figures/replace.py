@@ -19,12 +19,12 @@ import psutil
 from clusters.etcd.membership import EtcdMembership
 from tests import parts
 from tests.bench import members, pairs
-from tests.bench.again import again
-from tests.bench.living import SIZE, Living, above
+from tests.bench.again import retry_call
+from tests.bench.living import SIZE, LiveClusterBenchmark, overhead_outcome
 from tests.bench.outcome import Outcome
 from tests.bench.panel import running
 from tests.bench.readiness import await_all
-from tests.bench.rest import PATIENCE
+from tests.bench.rest import TIMEOUT
 
 # Above the script's time.
 TARGET_MS = 1000.0
@@ -38,12 +38,12 @@ def measure(count: int) -> list[Outcome]:
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
         door.usable_host("local")
         sides = Sides(panel, door, etcd.name)
-        found = pairs.in_turn(count, sides.ours, sides.theirs)
+        found = pairs.measure_pairs(count, sides.ours, sides.theirs)
     what = f"a member of {SIZE} of etcd {etcd.name}; time above the script's"
-    return [above("replace", TARGET_MS, found, [what, sides.note])]
+    return [overhead_outcome("replace", TARGET_MS, found, [what, sides.note])]
 
 
-class Sides(Living):
+class Sides(LiveClusterBenchmark):
     """The panel and the script."""
 
     def ours(self, number: int) -> pairs.Timed:
@@ -79,7 +79,7 @@ class Sides(Living):
 
     def await_lost(self, name: str) -> None:
         """The panel looks every five seconds; that is no part of the figure."""
-        ends = time.monotonic() + PATIENCE
+        ends = time.monotonic() + TIMEOUT
         while time.monotonic() < ends:
             path = f"/clusters/{name}/members/{LOST}/replace/?dry_run=true"
             if not self.door.rest.call("POST", path, {})["errors"]:
@@ -93,7 +93,7 @@ def _replace(argv: list[str], endpoints: list[str]) -> subprocess.Popen[bytes]:
     calls = EtcdMembership(endpoints[0])
     old = next(member for member in calls.listed() if member.name == LOST)
     calls.remove(old.id)
-    again(lambda: calls.add_learner(old.peer_urls[0]))
+    retry_call(lambda: calls.add_learner(old.peer_urls[0]))
     listed = calls.listed()
     new = next(member for member in listed if member.is_learner)
     everybody = ",".join(
@@ -111,6 +111,6 @@ def _replace(argv: list[str], endpoints: list[str]) -> subprocess.Popen[bytes]:
         env={},
         start_new_session=True,
     )
-    again(lambda: calls.promote(new.id))
+    retry_call(lambda: calls.promote(new.id))
     await_all(endpoints)
     return process

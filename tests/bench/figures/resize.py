@@ -17,8 +17,14 @@ from clusters.etcd.client import probe
 from clusters.etcd.membership import EtcdMembership
 from tests import parts
 from tests.bench import members, pairs
-from tests.bench.again import again
-from tests.bench.living import PAUSE, SIZE, Living, above, pauses
+from tests.bench.again import retry_call
+from tests.bench.living import (
+    PAUSE,
+    SIZE,
+    LiveClusterBenchmark,
+    overhead_outcome,
+    pauses,
+)
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.readiness import await_all
@@ -35,17 +41,17 @@ def measure(count: int) -> list[Outcome]:
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
         door.usable_host("local")
         sides = Sides(panel, door, etcd.name)
-        found = pairs.in_turn(count, sides.ours, sides.theirs)
+        found = pairs.measure_pairs(count, sides.ours, sides.theirs)
     notes = [f"3 → 5 → 3, etcd {etcd.name}; time above the script's", sides.note]
     ratios = pairs.ratios_of(pauses(found))
     told = ["the longest pause between two writes"]
     return [
-        above("resize", TARGET_MS, found, notes),
+        overhead_outcome("resize", TARGET_MS, found, notes),
         of_ratios("resize-pause", TARGET_PAUSE, ratios, told),
     ]
 
 
-class Sides(Living):
+class Sides(LiveClusterBenchmark):
     """The panel and the script."""
 
     def ours(self, number: int) -> pairs.Timed:
@@ -92,7 +98,7 @@ def _join(
     argv: list[str], endpoints: list[str], name: str, client: int, peer: int, to: Path
 ) -> subprocess.Popen[bytes]:
     calls, url = EtcdMembership(endpoints[0]), f"http://127.0.0.1:{peer}"
-    again(lambda: calls.add_learner(url))
+    retry_call(lambda: calls.add_learner(url))
     listed = calls.listed()
     new = next(member for member in listed if url in member.peer_urls)
     everybody = ",".join(f"{m.name or name}={u}" for m in listed for u in m.peer_urls)
@@ -117,7 +123,7 @@ def _join(
         env={},
         start_new_session=True,
     )
-    again(lambda: calls.promote(new.id))
+    retry_call(lambda: calls.promote(new.id))
     return process
 
 
@@ -129,4 +135,4 @@ def _leave(endpoints: list[str], name: str) -> None:
     if leader == listed[name].id:
         where = listed[name].client_urls[0].removeprefix("http://")
         EtcdMembership(where).move_leader(listed["etcd1"].id)
-    again(lambda: calls.remove(listed[name].id))
+    retry_call(lambda: calls.remove(listed[name].id))

@@ -21,7 +21,7 @@ from clusters.etcd.client import probe
 from clusters.etcd.membership import EtcdMembership
 from tests import parts
 from tests.bench import members, pairs
-from tests.bench.living import PAUSE, SIZE, Living, pauses
+from tests.bench.living import PAUSE, SIZE, LiveClusterBenchmark, pauses
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.readiness import await_all
@@ -44,7 +44,7 @@ def _measure(act: str, count: int, then: Path) -> list[Outcome]:
     with running(ETCDPANEL_ETCD_DIRS=folders) as (panel, door):
         door.usable_host("local")
         sides = Sides(panel, door, now.name)
-        found = pairs.in_turn(
+        found = pairs.measure_pairs(
             count,
             lambda number: sides.ours(number, act, then),
             lambda number: sides.theirs(number, then),
@@ -58,7 +58,7 @@ def _measure(act: str, count: int, then: Path) -> list[Outcome]:
     ]
 
 
-class Sides(Living):
+class Sides(LiveClusterBenchmark):
     """The panel and the script."""
 
     def ours(self, number: int, act: str, then: Path) -> pairs.Timed:
@@ -115,7 +115,11 @@ def _roll(
         )
         await_all(endpoints)
     line = binary.parent.name.rpartition(".")[0]
-    _until(lambda: all(_works_as(endpoint).startswith(line) for endpoint in endpoints))
+    _until(
+        lambda: all(
+            _cluster_version(endpoint).startswith(line) for endpoint in endpoints
+        )
+    )
     return started
 
 
@@ -126,7 +130,7 @@ def _end(argv: list[str]) -> None:
             process.wait()
 
 
-def _works_as(endpoint: str) -> str:
+def _cluster_version(endpoint: str) -> str:
     wire = HTTPConnection(endpoint, timeout=5)
     wire.request("GET", "/version")
     answer = json.loads(wire.getresponse().read())

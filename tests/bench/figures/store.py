@@ -6,7 +6,7 @@ the store is also asked as a store before its operation ends.
 
 from tests import parts
 from tests.bench import pairs
-from tests.bench.creates import STORES, Creates, in_steps
+from tests.bench.creates import STORES, TimedCreates, format_step_medians
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.rest import Door
@@ -29,7 +29,7 @@ def measure_docker(count: int) -> list[Outcome]:
 def _measure(door: Door, host: str, count: int) -> Outcome:
     door.usable_host(host)
     version = parts.etcd_dir(LINE).name
-    creates = Creates(door, host, version)
+    creates = TimedCreates(door, host, version)
 
     def ours(number: int) -> pairs.Timed:
         name = f"store-{number + 3}"
@@ -45,7 +45,7 @@ def _measure(door: Door, host: str, count: int) -> Outcome:
     for number in (-2, -1):  # the workers are warm then
         ours(number)
         theirs(number)
-    found = pairs.ratios_of(pairs.in_turn(count, ours, theirs))
+    found = pairs.ratios_of(pairs.measure_pairs(count, ours, theirs))
     more = f"static, one member, + {MORE_SECONDS} s"
-    notes = [f"etcd {version}, v2", *in_steps("store", more, found["parts"])]
+    notes = [f"etcd {version}, v2", *format_step_medians("store", more, found["parts"])]
     return of_ratios(f"store, {host}", TARGET, found, notes)

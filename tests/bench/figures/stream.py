@@ -24,7 +24,7 @@ TARGET_MS = 25.0
 CLIENTS = (1, 20)
 LINES = 200
 SETTLE_SECONDS = 1.5
-PATIENCE = 60.0
+TIMEOUT = 60.0
 
 _NUMBER = re.compile(rb"^id: (\d+)$", re.MULTILINE)
 
@@ -47,7 +47,7 @@ def _measure(panel: Panel, door: Door, clients: int) -> Outcome:
         operation = writer.stdout.readline().strip()
         seen = _follow(door, operation, clients, writer)
         committed = json.loads(writer.stdout.readline())
-        writer.communicate(timeout=PATIENCE)
+        writer.communicate(timeout=TIMEOUT)
     finally:
         writer.kill()
         writer.wait()
@@ -66,7 +66,7 @@ def _follow(
     _drain(selector, SETTLE_SECONDS, stop_after_silence=True)
     writer.stdin.write("go\n")
     writer.stdin.flush()
-    _drain(selector, PATIENCE, stop_after_silence=False)
+    _drain(selector, TIMEOUT, stop_after_silence=False)
     selector.close()
     return seen
 

@@ -13,7 +13,7 @@ from clusters.core.flags import member_flags
 from clusters.core.joining import join_network_snippet
 from clusters.core.leaving import static_bootstrap
 from clusters.queries.compose_text import dump_compose, load_compose
-from tests.builders import offer, offers
+from tests.builders import host_candidate, host_candidates
 from tests.drivers.docker_world import docker_world
 from tests.meeting.program import await_true
 from tests.parts import compose_binary
@@ -33,7 +33,7 @@ services:
 
 
 @pytest.mark.parametrize("which", ["old", "new"])
-def test_the_lines_of_the_report_let_a_program_reach_the_cluster(which, tmp_path):
+def test_suggested_override_lets_a_client_reach_the_cluster(which, tmp_path):
     with docker_world(which) as world:
         document = load_compose(FILE)
         reading = read_compose(document, name=world.name, version="")
@@ -58,7 +58,7 @@ def run(world, request):
     asked = replace(
         request, hosts=("docker",), client_ports=(client,), peer_ports=(peer,)
     )
-    spec = build_spec(asked, offers(offer()))
+    spec = build_spec(asked, host_candidates(host_candidate()))
     (member,) = spec.members
     bootstrap = static_bootstrap(spec, member)
     launch = world.launch(

@@ -15,8 +15,9 @@ from clusters.core.leaving import static_bootstrap
 from clusters.core.meeting import ANONYMOUS_ACCESS, DiscoveryConfig
 from clusters.core.spec import BootstrapMode, Role
 from clusters.discovery.flags import v2_flags, v3_flags
-from tests.builders import offer, offers
-from tests.core.leaving import SECONDS, Leaving, definition
+from tests.builders import host_candidate, host_candidates
+from tests.core.leaving import SECONDS, ExportedCluster
+from tests.core.leaving import build_spec as definition
 from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.meeting.program import await_true
 from tests.parts import etcd_dir
@@ -33,19 +34,19 @@ def world():
 
 @pytest.mark.sampled(one_of=["which"])
 @pytest.mark.parametrize("which", ["old", "new"])
-def test_a_static_cluster_goes_on_with_its_data_and_begins_anew_as_itself(
-    which, tmp_path
-):
+def test_static_cluster_resumes_and_rebootstraps_with_same_ids(which, tmp_path):
     with docker_world(which) as world:
-        left = Leaving(world, tmp_path, definition(world, cluster_token="to.leave"))
+        left = ExportedCluster(
+            world, tmp_path, definition(world, cluster_token="to.leave")
+        )
         left.form(static_bootstrap)
         left.assert_resumes_and_rebootstraps()
         asked = replace(left.imported(), name=world.name, hosts=("docker",))
-        assert build_spec(asked, offers(offer())) == left.spec
+        assert build_spec(asked, host_candidates(host_candidate())) == left.spec
 
 
-def test_the_containers_of_the_panel_may_stay_behind_stopped(world, tmp_path):
-    left = Leaving(world, tmp_path, definition(world, size=1))
+def test_stopped_panel_containers_do_not_conflict(world, tmp_path):
+    left = ExportedCluster(world, tmp_path, definition(world, size=1))
     left.form(static_bootstrap)
     left.write()
     left.stop()
@@ -56,9 +57,9 @@ def test_the_containers_of_the_panel_may_stay_behind_stopped(world, tmp_path):
     assert {f"/{world.name}-etcd1", f"/{world.name}-etcd1-1"} <= names
 
 
-def test_compose_reads_every_word_as_it_was_meant(world, tmp_path):
+def test_dollar_signs_are_escaped_for_compose(world, tmp_path):
     asked = definition(world, options={"auto_compaction_retention": "1h"})
-    left = Leaving(world, tmp_path, replace(asked, token="a$b${c}$$d"))
+    left = ExportedCluster(world, tmp_path, replace(asked, token="a$b${c}$$d"))
     left.write()
     read = json.loads(left.compose("config", "--format=json").stdout)
     member = left.spec.member("etcd2")
@@ -72,9 +73,7 @@ def test_compose_reads_every_word_as_it_was_meant(world, tmp_path):
     assert read["volumes"]["etcd2-data"]["name"] == f"{world.name}-etcd2-data"
 
 
-def test_a_cluster_by_v2_discovery_keeps_its_identity_without_its_store(
-    world, tmp_path
-):
+def test_v2_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     planned = definition(world)
     port = store(world, "3.5.36", "--enable-v2=true")
     path = "/v2/keys/discovery/my-token"
@@ -86,7 +85,7 @@ def test_a_cluster_by_v2_discovery_keeps_its_identity_without_its_store(
     urllib.request.urlopen(request, timeout=SECONDS).close()
     ticket = DiscoveryConfig(url=f"http://store:2379{path}", is_own=True)
     met = replace(planned, bootstrap=BootstrapMode.DISCOVERY_V2, ticket=ticket)
-    left = Leaving(world, tmp_path, met)
+    left = ExportedCluster(world, tmp_path, met)
     left.form(lambda spec, member: v2_flags(spec.ticket))
     world.raw.remove_container(f"{world.name}-store", force=True, v=True)
     left.assert_resumes_and_rebootstraps()
@@ -95,9 +94,7 @@ def test_a_cluster_by_v2_discovery_keeps_its_identity_without_its_store(
     assert again.discovery.url == ticket.url
 
 
-def test_a_cluster_by_v3_discovery_keeps_its_identity_without_its_store(
-    world, tmp_path
-):
+def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     planned = definition(world)
     port = store(world, "3.6.17")
     key = "/_etcd/registry/token-3/_config/size"
@@ -107,21 +104,19 @@ def test_a_cluster_by_v3_discovery_keeps_its_identity_without_its_store(
     subprocess.run(command, check=True, capture_output=True)
     ticket = DiscoveryConfig(token="token-3", endpoints=("http://store:2379",))
     met = replace(planned, bootstrap=BootstrapMode.DISCOVERY_V3, ticket=ticket)
-    left = Leaving(world, tmp_path, met)
+    left = ExportedCluster(world, tmp_path, met)
     left.form(lambda spec, member: v3_flags(spec.ticket, ANONYMOUS_ACCESS, {}))
     world.raw.remove_container(f"{world.name}-store", force=True, v=True)
     left.assert_resumes_and_rebootstraps()
     assert left.imported().bootstrap == "discovery_v3"
 
 
-def test_a_cluster_by_srv_records_begins_anew_as_itself_without_a_name_server(
-    world, tmp_path
-):
+def test_srv_cluster_keeps_its_ids_without_a_name_server(world, tmp_path):
     ticket = DiscoveryConfig(
         domain="example.test", dns="external", name_servers=("10.0.0.53",)
     )
     met = replace(definition(world), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
-    left = Leaving(world, tmp_path, met)
+    left = ExportedCluster(world, tmp_path, met)
     left.write()
     left.compose("up", "--detach")
     left.await_health()
@@ -129,10 +124,10 @@ def test_a_cluster_by_srv_records_begins_anew_as_itself_without_a_name_server(
     assert left.imported().discovery.domain == "example.test"
 
 
-def test_a_proxy_is_one_again(world, tmp_path):
+def test_proxy_is_exported_as_a_proxy(world, tmp_path):
     planned = definition(world, size=1, extra_members=1, version="3.5.36")
     assert [member.role for member in planned.members] == [Role.VOTER, Role.PROXY]
-    left = Leaving(world, tmp_path, planned)
+    left = ExportedCluster(world, tmp_path, planned)
     left.write()
     left.compose("up", "--detach")
     left.await_health()

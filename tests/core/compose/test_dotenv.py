@@ -49,7 +49,7 @@ AE=$A
 """
 
 
-def test_every_value_is_that_of_compose(tmp_path):
+def test_values_match_real_compose(tmp_path):
     names = [*re.findall(r"[A-Z]+(?= *[=:])", FILE), "L", "exportAD"]
     lines = (f"      V_{name}: ${{{name}-none}}" for name in names)
     head = "services:\n  e:\n    image: x\n    environment:\n"
@@ -66,7 +66,7 @@ def test_every_value_is_that_of_compose(tmp_path):
     }
 
 
-def test_line_ends_and_marks_of_windows_are_none_of_the_value():
+def test_crlf_and_bom_are_ignored():
     assert read_env_file("\ufeffA=1\r\nB='2'\r\n") == {"A": "1", "B": "2"}
 
 
@@ -88,7 +88,7 @@ def test_line_ends_and_marks_of_windows_are_none_of_the_value():
         ("{hunter2}", "Line 1 of the .env file: It does not have the form"),
     ],
 )
-def test_what_is_no_variable_is_told_by_its_line_and_not_repeated(text, said):
+def test_invalid_line_is_reported_by_number_without_its_content(text, said):
     with pytest.raises(SpecError) as error:
         read_env_file(text)
     (problem,) = error.value.problems
@@ -97,7 +97,7 @@ def test_what_is_no_variable_is_told_by_its_line_and_not_repeated(text, said):
     assert "hunter2" not in str(problem.text)
 
 
-def test_a_few_lines_do_not_grow_beyond_reason():
+def test_variable_expansion_is_bounded():
     doubled = "A=xxxxxxxx\n" + "A=$A$A\n" * 60
     at_once = f"A={'x' * 100_000}\nB={'$A' * 50_000}"
     for text in (doubled, at_once):
@@ -106,7 +106,7 @@ def test_a_few_lines_do_not_grow_beyond_reason():
 
 
 @given(st.text(max_size=200))
-def test_any_text_is_read_or_refused(text):
+def test_any_text_parses_or_raises_spec_error(text):
     with suppress(SpecError):
         assert all(read_env_file(text))
 
@@ -117,5 +117,5 @@ def test_any_text_is_read_or_refused(text):
         st.text(st.characters(min_codepoint=32, max_codepoint=126) | st.just("\n")),
     )
 )
-def test_what_is_written_is_read_as_it_was(values):
+def test_env_file_round_trips(values):
     assert read_env_file(write_env_file(values)) == values

@@ -36,11 +36,11 @@ def supplied(**services):
         ("${TAG", "${TAG"),
     ],
 )
-def test_known_values_take_the_place_of_their_variables(written, known):
+def test_known_variables_are_substituted(written, known):
     assert substitute_known(written, VALUES.get) == known
 
 
-def test_etcd_gets_what_it_asks_for_and_others_get_nothing():
+def test_only_etcd_settings_are_substituted():
     app = {"image": "app:${TAG}", "environment": {"P": "${PASSWORD}"}}
     body = {
         "image": IMAGE,
@@ -65,7 +65,7 @@ def test_etcd_gets_what_it_asks_for_and_others_get_nothing():
 
 
 @pytest.mark.parametrize("file", [".env", ["./.env"], [{"path": ".env"}]])
-def test_a_env_file_for_the_container_gives_all_settings_of_etcd(file):
+def test_env_file_supplies_all_etcd_settings(file):
     body = {"image": IMAGE, "env_file": file, "environment": {"ETCD_NAME": "own"}}
     service = supplied(etcd=body).document["services"]["etcd"]
     assert "env_file" not in service
@@ -77,14 +77,14 @@ def test_a_env_file_for_the_container_gives_all_settings_of_etcd(file):
 
 
 @pytest.mark.parametrize("written", ["ETCD_NAME=own", True])
-def test_an_environment_that_is_none_stays_for_whoever_refuses_it(written):
+def test_invalid_environment_is_left_unchanged(written):
     body = {"image": IMAGE, "env_file": ".env", "environment": written}
     service = supplied(etcd=body).document["services"]["etcd"]
     assert service["environment"] == written
 
 
 @pytest.mark.parametrize("name", ["ETCD_ROOT_PASS", "ETCD_ADMIN_PWD"])
-def test_a_password_is_left_in_the_env_file_whatever_it_is_called(name):
+def test_passwords_are_not_copied_from_the_env_file(name):
     values = {"TAG": "v3.6.17", name: "hunter2"}
     body = {"image": IMAGE, "env_file": ".env"}
     found = apply_env_values({"services": {"etcd": body}}, values)
@@ -92,7 +92,7 @@ def test_a_password_is_left_in_the_env_file_whatever_it_is_called(name):
     assert "hunter2" not in str(found)
 
 
-def test_a_program_that_gets_the_same_env_file_is_no_etcd_for_that():
+def test_sharing_the_env_file_does_not_make_a_service_etcd():
     values = VALUES | {"ETCD_LISTEN_CLIENT_URLS": "http://0.0.0.0:2379"}
     app = {"image": "example/app", "env_file": ".env"}
     services = {"etcd": {"image": IMAGE, "env_file": ".env"}, "app": app}
@@ -103,13 +103,13 @@ def test_a_program_that_gets_the_same_env_file_is_no_etcd_for_that():
     assert "ETCD_LISTEN_CLIENT_URLS" in found["services"]["etcd"]["environment"]
 
 
-def test_another_env_file_is_still_not_here():
+def test_other_env_files_stay_unresolved():
     body = {"image": IMAGE, "env_file": [".env", "more.env"]}
     service = supplied(etcd=body).document["services"]["etcd"]
     assert service["env_file"] == ["more.env"]
 
 
-def test_a_env_file_that_was_not_handed_over_is_asked_for():
+def test_missing_env_file_is_reported():
     body = {"image": "quay.io/coreos/etcd:v3.6.17", "env_file": "./.env"}
     reading = read_compose({"services": {"etcd": body}}, name="x", version="")
     assert [str(line.text) for line in reading.not_understood] == [
@@ -117,7 +117,7 @@ def test_a_env_file_that_was_not_handed_over_is_asked_for():
     ]
 
 
-def test_a_service_that_only_says_a_part_of_an_etcd_is_filled_too():
+def test_base_service_is_substituted_too():
     part = {"environment": {"ETCD_HEARTBEAT_INTERVAL": None}}
     found = supplied(etcd={"image": IMAGE, "extends": "part"}, part=part)
     assert found.document["services"]["part"] == {
@@ -126,24 +126,24 @@ def test_a_service_that_only_says_a_part_of_an_etcd_is_filled_too():
 
 
 @pytest.mark.parametrize("services", [None, [], {"a": None}, {"a": {"ports": 5}}])
-def test_what_is_no_service_stays_as_it_is(services):
+def test_invalid_services_are_left_unchanged(services):
     assert apply_env_values({"services": services}, VALUES).document == {
         "services": services
     }
 
 
-def test_a_broken_service_stays_for_whoever_refuses_it():
+def test_broken_service_is_left_unchanged():
     found = supplied(etcd={"image": IMAGE}, app=None)
     assert found.document["services"]["app"] is None
 
 
-def test_a_long_value_in_many_places_is_refused():
+def test_oversized_substitution_is_rejected():
     body = {"image": IMAGE, "command": "$LONG" * 1000}
     with pytest.raises(SpecError, match="are too long"):
         apply_env_values({"services": {"a": body}}, {"LONG": "x" * 100_000})
 
 
-def test_what_is_no_sound_file_is_left_to_its_reader():
+def test_oversized_document_is_left_unchanged():
     large = {"services": {"a": {"image": IMAGE, "command": ["x" * 8000] * 10_000}}}
     assert apply_env_values(large, VALUES).document is large
 
@@ -156,7 +156,7 @@ def problems(**body):
     return [str(problem.text) for problem in reading.problems]
 
 
-def test_a_missing_value_is_one_problem_with_all_its_places():
+def test_missing_variable_is_reported_once_with_all_locations():
     said = problems(
         ports=["${PORT}:2379"],
         command="etcd --initial-cluster-state ${STATE} --quota-backend-bytes ${PORT}",
@@ -167,7 +167,7 @@ def test_a_missing_value_is_one_problem_with_all_its_places():
     ]
 
 
-def test_a_variable_is_not_taken_for_one_whose_name_goes_on():
+def test_variable_is_not_confused_with_a_longer_name():
     command = "etcd --discovery http://store/v2/keys/$TOKEN --name n$TOKEN_2"
     said = problems(command=command)
     assert [words.partition(" has no value")[0] for words in said] == [
@@ -175,21 +175,21 @@ def test_a_variable_is_not_taken_for_one_whose_name_goes_on():
     ]
 
 
-def test_what_may_follow_from_a_missing_value_is_not_said():
+def test_consequences_of_a_missing_variable_are_not_reported():
     body = {"image": "quay.io/coreos/etcd:v3.6.17", "ports": ["${PORT}:2379"]}
     reading = read_compose({"services": {"a": body}}, name="x", version="")
     lines = (*reading.understood, *reading.changed)
     assert [line.key for line in lines if "port" in str(line.text).lower()] == []
 
 
-def test_what_is_wrong_whatever_the_value_is_said_beside_it():
+def test_unrelated_problems_are_reported_with_missing_variables():
     said = problems(ports=["${PORT}:2379"], command="etcd --cert-file=/x")
     assert "The variable PORT" in said[0]
     assert "TLS is not imported" in said[1]
 
 
 @pytest.mark.parametrize("item", ["ETCD_NAME: node0", {"ETCD_NAME": "node0"}])
-def test_a_colon_in_a_list_of_variables_is_told_as_that(item):
+def test_colon_in_an_environment_list_is_explained(item):
     image = "quay.io/coreos/etcd:v3.6.17"
     services = {"a": {"image": image, "environment": [item]}}
     reading = read_compose({"services": services}, name="x", version="")
@@ -201,7 +201,7 @@ def test_a_colon_in_a_list_of_variables_is_told_as_that(item):
     ]
 
 
-def test_a_password_is_never_repeated():
+def test_passwords_never_appear_in_the_result():
     environment = [
         "MY_PASSWORD=hunter2",
         "ETCD_API_KEY=${K:-hunter2}",

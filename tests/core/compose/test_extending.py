@@ -5,7 +5,7 @@ import pytest
 from clusters.core.compose.reading import read_compose
 
 PEERS = "a=http://a:2380,b=http://b:2380"
-PATTERN = {
+BASE_SERVICE = {
     "image": "quay.io/coreos/etcd:v3.6.17",
     "environment": {"ETCD_INITIAL_CLUSTER": PEERS, "ETCD_SNAPSHOT_COUNT": "5000"},
 }
@@ -20,8 +20,10 @@ def one(name, extends, environment=()):
     return {"extends": extends, "environment": [url, *environment]}
 
 
-def test_members_have_all_that_their_pattern_says():
-    reading = read(base=PATTERN, a=one("a", "base"), b=one("b", {"service": "base"}))
+def test_members_inherit_from_the_base_service():
+    reading = read(
+        base=BASE_SERVICE, a=one("a", "base"), b=one("b", {"service": "base"})
+    )
     assert reading.problems == ()
     assert reading.request.member_names == ("a", "b")
     assert reading.request.options == {"snapshot_count": 5000}
@@ -30,9 +32,9 @@ def test_members_have_all_that_their_pattern_says():
     ]
 
 
-def test_its_own_words_win():
+def test_own_settings_override_inherited_ones():
     own = one("b", "a", ["ETCD_SNAPSHOT_COUNT=7000"])
-    a = {**PATTERN, **one("a", ""), "environment": {**PATTERN["environment"]}}
+    a = {**BASE_SERVICE, **one("a", ""), "environment": {**BASE_SERVICE["environment"]}}
     a["environment"]["ETCD_INITIAL_ADVERTISE_PEER_URLS"] = "http://a:2380"
     del a["extends"]
     reading = read(a=a, b=own)
@@ -44,17 +46,20 @@ def test_its_own_words_win():
     "extends",
     [{"file": "common.yml", "service": "etcd"}, "missing", "a"],
 )
-def test_what_is_not_there_is_refused_and_nothing_that_follows_from_it(extends):
+def test_unresolvable_extends_is_the_only_problem_reported(extends):
     reading = read(a=one("a", extends), app={"image": "example/app"})
     assert [problem.code for problem in reading.problems] == ["compose_extends"]
 
 
-def test_a_pattern_that_many_take_over_counts_for_each():
-    many = {"image": PATTERN["image"], "environment": [f"A{n}=1" for n in range(9000)]}
+def test_inherited_settings_count_toward_the_size_limit():
+    many = {
+        "image": BASE_SERVICE["image"],
+        "environment": [f"A{n}=1" for n in range(9000)],
+    }
     reading = read(a=many, b={"extends": "a"}, c={"extends": "a"})
     assert [problem.code for problem in reading.problems] == ["compose_too_large"]
 
 
-def test_a_service_of_which_another_file_says_all_may_be_the_etcd():
+def test_extends_from_another_file_is_rejected():
     reading = read(etcd={"extends": {"file": "common.yml", "service": "etcd"}})
     assert [problem.code for problem in reading.problems] == ["compose_extends"]

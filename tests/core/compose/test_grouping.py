@@ -1,7 +1,7 @@
 """A Compose file with several clusters says so, and one of them can be chosen."""
 
 from clusters.core.compose.reading import read_compose
-from tests.core.compose.test_reading import codes, member, told
+from tests.core.compose.test_reading import codes, format_lines, member
 
 
 def cluster(prefix, flags=""):
@@ -27,10 +27,10 @@ def test_the_clusters_are_listed_in_one_problem():
     assert "2 separate clusters: a1, a2, a3; b1, b2, b3." in str(problem.text)
 
 
-def test_a_service_chooses_its_whole_cluster():
+def test_service_selects_its_whole_cluster():
     reading = read("a2")
     assert reading.request.member_names == ("m1", "m2", "m3")
-    assert "b1, b2, b3 | Ignored: it belongs to another cluster." in told(
+    assert "b1, b2, b3 | Ignored: it belongs to another cluster." in format_lines(
         reading.changed
     )
 

@@ -25,7 +25,7 @@ def read(*bodies, capabilities=DOCKER_HOST):
     )
 
 
-def taken(reading):
+def limits_and_labels(reading):
     assert not reading.problems, reading.problems
     asked = reading.request
     return asked.memory, asked.cpus, asked.labels
@@ -49,18 +49,18 @@ READ = {"mem_limit", "cpus", "labels", "deploy"}
         },
     ],
 )
-def test_each_way_of_writing_them_is_read(body):
+def test_every_limit_and_label_syntax_is_read(body):
     reading = read(body)
-    assert taken(reading) == ("1g", "0.5", {"team": "storage"})
+    assert limits_and_labels(reading) == ("1g", "0.5", {"team": "storage"})
     assert keys(reading.changed) == []
 
 
-def test_what_differs_between_members_is_told():
+def test_differences_between_members_are_reported():
     reading = read(
         {"mem_limit": "1g", "labels": {"team": "storage", "member": "1"}},
         {"mem_limit": "2g", "labels": {"team": "storage", "member": "2"}},
     )
-    assert taken(reading) == ("1g", "", {"team": "storage"})
+    assert limits_and_labels(reading) == ("1g", "", {"team": "storage"})
     assert {*keys(reading.changed)} == {
         (("n1",), "mem_limit"),
         (("n0", "n1"), "labels"),
@@ -70,31 +70,31 @@ def test_what_differs_between_members_is_told():
 @pytest.mark.parametrize(
     "label", ["com.docker.compose.project=b", "io.etcdpanel.cluster=b", "a=${B}"]
 )
-def test_labels_that_mislead_or_have_no_value_are_left_out(label):
+def test_reserved_and_unresolved_labels_are_dropped(label):
     reading = read({"labels": [label]})
-    assert taken(reading) == ("", "", {})
+    assert limits_and_labels(reading) == ("", "", {})
     assert keys(reading.changed) == [(("n0",), "labels")]
 
 
-def test_a_limit_with_which_etcd_does_not_work_is_left_out():
+def test_limits_too_low_for_etcd_are_dropped():
     reading = read({"mem_limit": "32m", "cpus": 0.05})
-    assert (taken(reading), reading.problems) == (("", "", {}), ())
+    assert (limits_and_labels(reading), reading.problems) == (("", "", {}), ())
     assert {*keys(reading.changed)} == {(("n0",), "mem_limit"), (("n0",), "cpus")}
 
 
 @pytest.mark.parametrize("none", [0, "0", "0m"])
 def test_zero_is_no_limit(none):
     reading = read({"mem_limit": none, "cpus": 0})
-    assert (taken(reading), reading.problems) == (("", "", {}), ())
+    assert (limits_and_labels(reading), reading.problems) == (("", "", {}), ())
     assert keys(reading.changed) == []
 
 
-def test_what_is_no_size_is_refused():
+def test_invalid_memory_size_is_rejected():
     (problem,) = read({"mem_limit": "much"}).problems
     assert problem.code == "compose_invalid"
 
 
-def test_processes_have_none_of_it():
+def test_limits_and_labels_are_ignored_for_processes():
     reading = read({"mem_limit": "1g", "labels": {"a": "b"}}, capabilities=PROCESS_HOST)
-    assert taken(reading) == ("", "", {})
+    assert limits_and_labels(reading) == ("", "", {})
     assert len(keys(reading.changed)) == 2

@@ -19,7 +19,7 @@ WRITTEN = """
 VALUES = WRITTEN.split()
 
 
-def test_numbers_are_those_of_compose(tmp_path):
+def test_scalars_match_real_compose(tmp_path):
     lines = (f"      V{number}: {value}" for number, value in enumerate(VALUES))
     file = tmp_path / "compose.yml"
     head = "services:\n  e:\n    image: x\n    environment:\n"
@@ -37,10 +37,10 @@ def test_numbers_are_those_of_compose(tmp_path):
     ("written", "handed"),
     [("10_000", "10000"), ("014", "12"), ("8e9", "8e+09"), ("22:22", "22:22")],
 )
-def test_some_of_them_are_known_without_it(written, handed):
+def test_known_scalar_conversions(written, handed):
     assert format_plain_scalar(written) == handed
 
 
-def test_a_hostile_number_stays_a_text():
+def test_huge_number_stays_a_string():
     assert format_plain_scalar("9" * 100_000) == "9" * 100_000
     assert format_plain_scalar("1e999999999") == "1e999999999"

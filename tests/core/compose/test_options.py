@@ -4,10 +4,10 @@ from dataclasses import replace
 
 from clusters.core.compose.reading import read_compose
 from clusters.core.drafting import build_spec
-from tests.builders import offer, offers
+from tests.builders import host_candidate, host_candidates
 
 
-def test_documented_values_of_options_are_taken():
+def test_documented_option_values_are_accepted():
     given = {
         "ETCD_QUOTA_BACKEND_BYTES": "0",
         "ETCD_PRE_VOTE": "TRUE",
@@ -19,7 +19,7 @@ def test_documented_values_of_options_are_taken():
     read = read_compose({"services": {"a": service}}, name="demo", version="")
     assert read.request is not None
     asked = replace(read.request, hosts=("docker",))
-    assert build_spec(asked, offers(offer())).options == {
+    assert build_spec(asked, host_candidates(host_candidate())).options == {
         "pre_vote": True,
         "max_wals": 0,
         "auto_compaction_retention": "1.5h",

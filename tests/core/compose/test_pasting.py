@@ -30,23 +30,23 @@ FILE = "services:\n  etcd:\n    image: etcd # größer\n"
         FILE.encode("utf-32-be"),
     ],
 )
-def test_every_encoding_of_unicode_is_known_by_its_first_bytes(content):
+def test_unicode_encodings_are_detected(content):
     assert decode(content) == FILE
 
 
 @pytest.mark.parametrize("page", ["cp1252", "gb18030", "mac-roman"])
-def test_letters_of_a_code_page_are_marked_and_the_rest_is_read(page):
+def test_legacy_code_page_characters_are_marked_unreadable(page):
     text = decode(FILE.encode(page))
     assert text.splitlines()[:2] == FILE.splitlines()[:2]
     assert UNREADABLE in text.splitlines()[2]
 
 
 @pytest.mark.parametrize("content", [b"", b"\xff", b"\xff\xfea", b"\0", b"\0\0\0\0"])
-def test_what_is_no_text_does_not_break_it(content):
+def test_binary_content_does_not_raise(content):
     decode(content)
 
 
-def test_line_ends_blanks_and_what_is_not_seen():
+def test_whitespace_and_invisible_characters_are_normalized():
     assert normalize_text("a:\r\n\u00a0\u00a0b:\u202fc\rd\u200b: \ufeffe\u00ad") == (
         "a:\n  b: c\nd: e"
     )
@@ -66,11 +66,11 @@ def test_line_ends_blanks_and_what_is_not_seen():
         ("```\n```", "\n"),
     ],
 )
-def test_what_markdown_puts_around_a_file_is_passed_over(pasted, file):
+def test_markdown_fences_are_stripped(pasted, file):
     assert without_fences(pasted, field="compose") == file
 
 
-def test_of_two_files_neither_is_guessed():
+def test_two_fenced_files_are_rejected():
     text = "```\nservices: {a: b}\n```\nor\n```\nservices: {c: d}\n```"
     with pytest.raises(SpecError) as error:
         without_fences(text, field="compose")

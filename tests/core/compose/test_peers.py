@@ -34,7 +34,7 @@ FIXED = {"net": {"ipv4_address": "172.28.0.2"}}
         ),
     ],
 )
-def test_a_member_that_would_start_is_taken(listed, flags, body):
+def test_matching_peer_urls_are_accepted(listed, flags, body):
     assert read(listed, *flags, **body) == []
 
 
@@ -58,11 +58,11 @@ def test_a_member_that_would_start_is_taken(listed, flags, body):
         ),
     ],
 )
-def test_one_that_would_not_is_refused(listed, flags, body):
+def test_mismatched_peer_urls_are_rejected(listed, flags, body):
     assert read(listed, *flags, **body) == ["compose_peer_url"]
 
 
-def test_members_that_are_in_other_files_are_named_with_what_to_do():
+def test_members_defined_in_other_files_are_reported():
     peers = "http://192.0.2.1:2380,b=http://192.0.2.2:2380,c=http://192.0.2.3:2380"
     url = "--initial-advertise-peer-urls=http://192.0.2.1:2380"
     (problem,) = problems(peers, url, network_mode="host")
@@ -74,7 +74,7 @@ def test_members_that_are_in_other_files_are_named_with_what_to_do():
     )
 
 
-def test_more_urls_than_a_member_has_are_not_compared_with_each_other():
+def test_long_url_lists_are_not_compared_pairwise():
     urls = [f"http://h{number}:1" for number in range(400)]
     told = ",".join(reversed(urls))
     listed = ",a=".join(urls)

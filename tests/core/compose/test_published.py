@@ -28,7 +28,7 @@ from clusters.core.compose.published import PublishedPort, read_port
         ({"target": 2379, "protocol": "UDP"}, []),
     ],
 )
-def test_every_way_to_publish_a_port_is_read(written, read):
+def test_every_port_syntax_is_parsed(written, read):
     found = read_port(written)
     assert found == tuple(
         PublishedPort(inside=inside, outside=outside, address=address)
@@ -60,5 +60,5 @@ def test_every_way_to_publish_a_port_is_read(written, read):
         {"target": 2379, "host_ip": "localhost"},
     ],
 )
-def test_what_is_no_port_is_none(written):
+def test_invalid_port_returns_none(written):
     assert read_port(written) is None

@@ -11,7 +11,7 @@ from clusters.core.drafting import build_spec
 from clusters.core.identity import as_hex
 from clusters.core.request import DiscoveryRequest
 from clusters.queries.compose_text import load_compose
-from tests.builders import offer, offers
+from tests.builders import host_candidate, host_candidates
 
 FILES = Path(__file__).parents[2] / "data/compose"
 
@@ -29,7 +29,7 @@ def member(**body):
     return {"image": "quay.io/coreos/etcd:v3.6.17", **body}
 
 
-def told(lines):
+def format_lines(lines):
     """Each line as one text: where, and what."""
     return [f"{line.place} | {line.text}" for line in lines]
 
@@ -40,7 +40,7 @@ def codes(reading):
     return [problem.code for problem in reading.problems]
 
 
-def test_the_well_known_static_file_gives_just_its_cluster():
+def test_official_static_file_is_imported():
     request = read("static-official").request
     assert (request.name, request.size, request.version) == ("demo", 3, "3.5.1")
     assert (request.bootstrap, request.hosts) == ("static", ())
@@ -54,7 +54,7 @@ def test_the_well_known_static_file_gives_just_its_cluster():
         "",
     )
     asked = replace(request, hosts=("docker",), accept=("release_corrupting",))
-    spec = build_spec(asked, offers(offer()))
+    spec = build_spec(asked, host_candidates(host_candidate()))
     assert [as_hex(spec.predicted_member_id(m)) for m in spec.members] == [
         "ade526d28b1f92f7",
         "d282ac2ce600c1ce",
@@ -63,8 +63,8 @@ def test_the_well_known_static_file_gives_just_its_cluster():
     assert as_hex(spec.predicted_cluster_id()) == "8f2a2ec5c0087dcb"
 
 
-def test_of_the_well_known_file_it_is_said_what_was_understood():
-    assert told(read("static-official").understood) == [
+def test_official_static_file_reports_imported_settings():
+    assert format_lines(read("static-official").understood) == [
         "etcd1 | It becomes the member etcd1.",
         "etcd2 | It becomes the member etcd2.",
         "etcd3 | It becomes the member etcd3.",
@@ -82,10 +82,10 @@ def test_of_the_well_known_file_it_is_said_what_was_understood():
     ]
 
 
-def test_of_the_well_known_file_it_is_said_what_will_differ():
+def test_official_static_file_reports_changes():
     reading = read("static-official")
     all_three = "etcd1, etcd2, etcd3"
-    assert sorted(told(reading.changed)) == sorted(
+    assert sorted(format_lines(reading.changed)) == sorted(
         [
             (
                 f"{all_three}: container_name | The panel names the container after "
@@ -133,18 +133,19 @@ def test_a_single_bitnami_etcd_without_a_version_gets_the_default():
     assert (
         "etcd: image | docker.io/bitnami/etcd:latest has no version in its tag. The "
         "panel's default version is used."
-    ) in told(reading.changed)
+    ) in format_lines(reading.changed)
 
 
-def test_latest_is_the_version_that_was_given():
+def test_latest_tag_uses_the_requested_version():
     reading = read("bitnami-one", version="v3.6.17")
     assert reading.request.version == "3.6.17"
-    assert "etcd: image | docker.io/bitnami/etcd:latest: etcd 3.6.17 is used." in told(
-        reading.changed
+    assert (
+        "etcd: image | docker.io/bitnami/etcd:latest: etcd 3.6.17 is used."
+        in format_lines(reading.changed)
     )
 
 
-def test_a_bitnami_cluster_of_merged_keys_becomes_the_official_image():
+def test_bitnami_cluster_uses_the_official_image():
     reading = read("bitnami-cluster")
     request = reading.request
     assert (request.version, request.image) == ("3.5.9", "")
@@ -152,7 +153,7 @@ def test_a_bitnami_cluster_of_merged_keys_becomes_the_official_image():
     assert request.cluster_token == "etcd-tkn"
     assert request.options == {"heartbeat_interval": 250, "election_timeout": 1500}
     assert (request.client_ports, request.peer_ports) == ((), ())
-    changed = told(reading.changed)
+    changed = format_lines(reading.changed)
     assert (
         "node1, node2, node3: image | The official image is used instead of "
         "bitnamilegacy/etcd:3.5.9-debian-11-r4, because the panel knows its paths and "
@@ -164,11 +165,11 @@ def test_a_bitnami_cluster_of_merged_keys_becomes_the_official_image():
     ) in changed
 
 
-def test_a_password_is_loudly_not_taken_over():
+def test_root_password_is_dropped_with_a_warning():
     reading = read("bitnami-password")
     assert reading.request.member_names == ("etcd-00",)
     assert reading.request.bind_address == "127.0.0.1"
-    assert told(reading.not_understood) == [
+    assert format_lines(reading.not_understood) == [
         (
             "etcd-00: env_file | The file etcd.env is not available here. Its "
             "settings are ignored."
@@ -184,7 +185,7 @@ def test_a_password_is_loudly_not_taken_over():
     assert "s3cret" not in str(reading)
 
 
-def test_flags_of_a_list_and_ports_written_long_are_read():
+def test_command_list_and_long_port_syntax_are_read():
     reading = read("command-list")
     request = reading.request
     assert (request.size, request.version, request.image) == (1, "3.6.17", "")
@@ -196,7 +197,7 @@ def test_flags_of_a_list_and_ports_written_long_are_read():
         "quota_backend_bytes": 8_589_934_592,
         "auto_compaction_retention": "1h",
     }
-    assert told(reading.not_understood) == [
+    assert format_lines(reading.not_understood) == [
         "s1: ulimits | Ignored: “ulimits” is not recognized.",
         (
             "s1: --experimental-watch-progress-notify-interval | Ignored: "
@@ -205,7 +206,7 @@ def test_flags_of_a_list_and_ports_written_long_are_read():
     ]
 
 
-def test_an_etcd_among_other_services_is_found_and_they_are_left_out():
+def test_etcd_is_found_among_other_services():
     reading = read("command-string")
     request = reading.request
     assert request.member_names == ("etcd",)
@@ -215,7 +216,7 @@ def test_an_etcd_among_other_services_is_found_and_they_are_left_out():
         "quota_backend_bytes": 4_294_967_296,
         "snapshot_count": 50_000,
     }
-    changed = told(reading.changed)
+    changed = format_lines(reading.changed)
     assert "minio | Not imported: it is not a member of the cluster." in changed
     assert (
         "standalone | Not imported: it is not a member of the cluster. It reaches the "
@@ -227,11 +228,11 @@ def test_an_etcd_among_other_services_is_found_and_they_are_left_out():
     ) in changed
 
 
-def test_programs_that_only_ask_an_etcd_are_no_members():
+def test_etcd_clients_are_not_members():
     reading = read("with-neighbours")
     assert reading.request.member_names == ("etcd",)
     assert reading.request.version == "3.5.9"
-    changed = told(reading.changed)
+    changed = format_lines(reading.changed)
     assert (
         "apisix, init, browser, later | Not imported: it is not a member of the "
         "cluster. It reaches the cluster at http://etcd:2379 after it joins the "
@@ -241,12 +242,12 @@ def test_programs_that_only_ask_an_etcd_are_no_members():
         "etcd: image | registry.k8s.io/etcd:3.5.9-0 is not a known etcd image. The "
         "official image is used instead."
     ) in changed
-    assert told(reading.not_understood) == [
+    assert format_lines(reading.not_understood) == [
         "etcd: command | Ignored: “surplus” is not recognized."
     ]
 
 
-def test_a_place_for_a_token_is_no_fresh_token():
+def test_token_placeholder_is_not_a_token():
     reading = read("public-placeholder")
     assert reading.request.bootstrap == "discovery_public"
     assert reading.request.network == "etcd-net"
@@ -256,10 +257,10 @@ def test_a_place_for_a_token_is_no_fresh_token():
     assert (
         "etcd1, etcd2, etcd3: discovery | https://discovery.etcd.io/{uuid} does not "
         "contain a token. A new one will be used."
-    ) in told(reading.changed)
+    ) in format_lines(reading.changed)
 
 
-def test_a_store_in_the_file_is_no_member_of_the_cluster_that_meets_there():
+def test_discovery_store_service_is_not_a_member():
     url = (
         "http://etcd-discovery:2379/v2/keys/discovery/"
         "7f6b1f0e-3c0a-4d4e-9a55-0a1f7e7d3c10"
@@ -274,7 +275,7 @@ def test_a_store_in_the_file_is_no_member_of_the_cluster_that_meets_there():
     assert reading.discovery_is_fresh_looking
     assert any(
         line.startswith("etcd-discovery | Ignored: it is the discovery store")
-        for line in told(reading.changed)
+        for line in format_lines(reading.changed)
     )
 
 
@@ -286,8 +287,8 @@ def test_a_v3_token_and_its_store_are_read():
     assert reading.not_understood == ()
 
 
-def test_variables_that_an_old_etcd_passes_over_are_named():
-    assert told(read("v3-discovery-3.5").not_understood) == [
+def test_variables_ignored_by_old_etcd_are_reported():
+    assert format_lines(read("v3-discovery-3.5").not_understood) == [
         (
             "a, b, c: environment | etcd 3.5.36 silently ignores these variables, so "
             "each member would have formed its own cluster. They work in etcd 3.6.0 "
@@ -296,13 +297,13 @@ def test_variables_that_an_old_etcd_passes_over_are_named():
     ]
 
 
-def test_srv_records_with_a_name_server_in_the_file_get_one_of_the_panel():
+def test_name_server_in_the_file_becomes_managed_dns():
     reading = read("srv")
     request = reading.request
     assert (request.bootstrap, request.cluster_token) == ("dns_srv", "srv-token")
     assert request.member_names == ("n1", "n2", "n3")
     assert request.discovery == DiscoveryRequest(domain="example.test", dns="managed")
-    assert not any("Its peer URL is" in line for line in told(reading.changed))
+    assert not any("Its peer URL is" in line for line in format_lines(reading.changed))
 
 
 def test_srv_records_of_another_name_server_are_external():
@@ -321,13 +322,13 @@ def test_srv_records_of_another_name_server_are_external():
     )
 
 
-def test_defaults_of_variables_are_taken_and_names_become_labels():
+def test_variable_defaults_apply_and_names_become_dns_labels():
     reading = read("variables")
     request = reading.request
     assert (request.version, request.member_names) == ("3.6.17", ("etcd-1",))
     assert (request.cluster_token, request.bind_address) == ("pay$day", "0.0.0.0")
     assert request.client_ports == ()
-    changed = told(reading.changed)
+    changed = format_lines(reading.changed)
     for line in (
         "etcd_1: image | ETCD_TAG is “v3.6.17”, the default in the file.",
         (
@@ -349,7 +350,7 @@ def test_defaults_of_variables_are_taken_and_names_become_labels():
         assert line in changed
 
 
-def test_variables_without_a_default_are_named():
+def test_variables_without_a_default_are_reported():
     reading = read("variables-open")
     missing = (
         "has no value. Set it in the Compose file or in the .env file that you upload"
@@ -370,7 +371,7 @@ def test_variables_without_a_default_are_named():
     ]
 
 
-def test_a_version_that_is_a_variable_may_be_given():
+def test_requested_version_fills_an_image_variable():
     services = {"etcd": {"image": "quay.io/coreos/etcd:${VERSION}"}}
     reading = read_compose({"services": services}, name="demo", version="3.6.17")
     assert (reading.request.version, reading.request.image) == ("3.6.17", "")
@@ -392,17 +393,17 @@ def test_members_on_the_hosts_network_keep_their_ports():
         (12380, 22380),
     )
     assert (request.bind_address, request.cluster_token) == ("127.0.0.1", "h")
-    assert told(reading.changed)[-1] == (
+    assert format_lines(reading.changed)[-1] == (
         "a, b: network_mode | The cluster gets its own network instead of the host's "
         "network."
     )
     assert (
         "b: --advertise-client-urls | Members advertise http://b:2379 to clients, not "
         "http://127.0.0.1:22379."
-    ) in told(reading.changed)
+    ) in format_lines(reading.changed)
 
 
-def test_every_contradiction_is_named():
+def test_every_contradiction_is_reported():
     reading = read("contradictions")
     assert codes(reading) == [
         "compose_versions_differ",
@@ -427,13 +428,15 @@ def test_every_contradiction_is_named():
     )
 
 
-def test_tls_is_refused_rather_than_lost():
+def test_tls_is_rejected_instead_of_dropped():
     reading = read("tls")
     assert codes(reading) == ["compose_tls"]
-    assert not any("PEER_AUTO_TLS" in line for line in told(reading.not_understood))
+    assert not any(
+        "PEER_AUTO_TLS" in line for line in format_lines(reading.not_understood)
+    )
 
 
-def test_members_that_would_be_clusters_of_their_own_are_refused():
+def test_unrelated_members_are_rejected():
     assert codes(read_services({"a": member(), "b": member()})) == [
         "compose_not_one_cluster",
     ]
@@ -488,11 +491,11 @@ def test_members_that_would_be_clusters_of_their_own_are_refused():
         ({"a": member(environment={"ETCD_NAME": "a${"})}, "compose_invalid"),
     ],
 )
-def test_what_can_not_be_imported_is_refused_with_its_reason(services, code):
+def test_unsupported_services_are_rejected_with_a_code(services, code):
     assert codes(read_services(services))[0] == code
 
 
-def test_two_urls_never_meet():
+def test_different_discovery_urls_are_rejected():
     services = {
         name: member(command=f"--discovery=http://{host}:2379/v2/keys/d/t")
         for name, host in (("a", "s"), ("b", "127.0.0.1"))
@@ -520,29 +523,29 @@ def test_depth_is_bounded():
     assert codes(read_compose(deep, name="demo", version="")) == ["compose_too_large"]
 
 
-def test_a_flag_wins_over_a_variable_and_it_is_said():
+def test_flag_overrides_variable_with_a_notice():
     services = {"a": member(command="--name=b", environment={"ETCD_NAME": "c"})}
     reading = read_services(services)
     assert reading.request.member_names == ("b",)
     assert (
         "a: command | The environment variable and the flag --name are both set, "
         "which etcd does not accept. The flag is used."
-    ) in told(reading.changed)
+    ) in format_lines(reading.changed)
 
 
-def test_a_file_gives_no_more_lines_than_somebody_reads():
+def test_report_length_is_bounded():
     many = {f"ETCD_X{number}": "y" for number in range(5000)}
     reading = read_services({"a": member(environment=many)})
     assert len(reading.not_understood) == 300
 
 
-def test_lines_can_be_kept_as_json():
+def test_report_lines_serialize_to_json():
     line = read("bitnami-one").changed[0]
     assert line.as_json()["services"] == ["etcd"]
     assert line.as_json()["key"] == "volumes"
 
 
-def test_the_first_members_option_is_that_of_all():
+def test_first_members_option_applies_to_all():
     peers = "a=http://a:2380,b=http://b:2380"
     services = {
         name: member(
@@ -556,10 +559,10 @@ def test_the_first_members_option_is_that_of_all():
     assert (
         "b: --snapshot-count | --snapshot-count is 7000 here but 5000 in an earlier "
         "service. All members share one value: 5000."
-    ) in told(reading.changed)
+    ) in format_lines(reading.changed)
 
 
-def test_a_huge_number_stays_a_text_that_the_rules_refuse():
+def test_huge_number_stays_a_truncated_string():
     services = {"a": member(command=f"--snapshot-count={'9' * 5000}")}
     request = read_services(services).request
     assert request.options == {"snapshot_count": "9" * 80}
@@ -594,13 +597,13 @@ def test_a_huge_number_stays_a_text_that_the_rules_refuse():
         ("theirs/etcd:v9", "", ("", "")),
     ],
 )
-def test_the_image_and_the_version_that_are_asked_for(image, given, expected):
+def test_requested_image_and_version(image, given, expected):
     services = {"etcd": {"image": image}}
     reading = read_compose({"services": services}, name="demo", version=given)
     assert (reading.request.image, reading.request.version) == expected
 
 
-def test_the_panels_own_mirror_is_its_own_image():
+def test_configured_repository_is_not_a_custom_image():
     document = {"services": {"etcd": {"image": "mine.local/etcd-copy:v3.6.17"}}}
     reading = read_compose(
         document, name="demo", version="", repository="mine.local/etcd-copy"
@@ -623,12 +626,12 @@ def test_the_panels_own_mirror_is_its_own_image():
         ([2379], (), "127.0.0.1"),
     ],
 )
-def test_the_ports_and_the_address_that_are_asked_for(ports, client, bind):
+def test_requested_ports_and_bind_address(ports, client, bind):
     request = read_services({"etcd": member(ports=ports)}).request
     assert (request.client_ports, request.bind_address) == (client, bind)
 
 
-def test_a_port_inside_may_be_another_one():
+def test_nonstandard_container_port_is_mapped():
     services = {
         "etcd": member(
             command="--listen-client-urls=http://0.0.0.0:4001", ports=["23791:4001"]
@@ -649,7 +652,7 @@ def test_a_port_inside_may_be_another_one():
         (None, {}, ""),
     ],
 )
-def test_only_a_network_that_is_there_already_is_asked_for(networks, top, expected):
+def test_only_external_networks_are_requested(networks, top, expected):
     reading = read_services({"etcd": member(networks=networks)}, networks=top)
     assert reading.request.network == expected
 
@@ -658,14 +661,18 @@ def test_a_service_without_networks_is_on_the_default_one():
     shared = {"default": {"external": True, "name": "shared"}}
     reading = read_services({"etcd": member()}, networks=shared)
     assert reading.request.network == "shared"
-    assert "etcd: networks | It joins the network shared." in told(reading.understood)
+    assert "etcd: networks | It joins the network shared." in format_lines(
+        reading.understood
+    )
 
 
 @pytest.mark.parametrize("body", [{"deploy": {"replicas": 0}}, {"scale": "0"}])
-def test_a_service_that_is_off_is_left_out(body):
+def test_service_scaled_to_zero_is_skipped(body):
     reading = read_services({"old": member(**body), "etcd": member()})
     assert reading.request.member_names == ("etcd",)
-    assert "old | Ignored: it is scaled to 0 containers." in told(reading.changed)
+    assert "old | Ignored: it is scaled to 0 containers." in format_lines(
+        reading.changed
+    )
 
 
 SERVER = "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379"
@@ -680,18 +687,18 @@ SERVER = "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379"
         {"image": "example/store", "command": "--initial-cluster=a=http://a:2380"},
     ],
 )
-def test_settings_that_only_a_server_has_make_it_one_whatever_its_image(body):
+def test_server_settings_identify_a_member_with_any_image(body):
     reading = read_compose({"services": {"a": body}}, name="demo", version="3.6.17")
     assert [p.code for p in reading.problems] in ([], ["compose_peer_url"])
-    assert "a | It becomes the member a." in told(reading.understood)
+    assert "a | It becomes the member a." in format_lines(reading.understood)
 
 
-def test_an_image_that_is_not_known_yet_is_the_one_thing_to_say():
+def test_unresolved_image_is_the_only_problem_reported():
     reading = read_services({"a": {"image": "${IMAGE}", "environment": [SERVER]}})
     assert codes(reading) == ["compose_variable_missing"]
 
 
-def test_the_names_that_programs_know_stay_names_of_the_member():
+def test_service_names_become_member_aliases():
     services = {
         "store": member(
             container_name="shop-kv",
@@ -706,10 +713,11 @@ def test_the_names_that_programs_know_stay_names_of_the_member():
     reading = read_services(services)
     names = ("etcd", "kv.example.test", "shop-kv", "store")
     assert reading.request.member_aliases == {"n0": names}
-    assert f"store | Other containers can also reach it as {', '.join(names)}." in told(
-        reading.understood
+    assert (
+        f"store | Other containers can also reach it as {', '.join(names)}."
+        in format_lines(reading.understood)
     )
-    changed = told(reading.changed)
+    changed = format_lines(reading.changed)
     assert "store | n1 is now the name of another member." in changed
     assert (
         "store: --advertise-client-urls | Members advertise http://n0:2379 to "
@@ -726,13 +734,13 @@ def test_the_names_that_programs_know_stay_names_of_the_member():
         ({"type": "volume", "target": "/data"}, "The member gets a new, empty volume"),
     ],
 )
-def test_of_each_volume_it_is_said_what_becomes_of_it(volume, words):
+def test_each_volume_change_is_reported(volume, words):
     reading = read_services({"etcd": member(volumes=[volume])})
     said = [str(line.text) for line in reading.changed if line.key == "volumes"]
     assert [text.startswith(words) for text in said] == [True]
 
 
-def test_as_processes_members_have_no_image_no_network_and_no_volume():
+def test_process_members_have_no_image_network_or_volume():
     text = (FILES / "static-official.yml").read_text()
     shared = load_compose(text)
     shared["networks"] = {"etcd-net": {"external": True}}
@@ -740,7 +748,7 @@ def test_as_processes_members_have_no_image_no_network_and_no_volume():
     request = reading.request
     assert (request.network, request.image, reading.volumes) == ("", "", ())
     assert request.member_aliases == {}
-    said = " ".join(told((*reading.changed, *reading.understood)))
+    said = " ".join(format_lines((*reading.changed, *reading.understood)))
     assert "its own network" not in said
     assert "It joins the network" not in said
     assert "new, empty volume" not in said
@@ -764,15 +772,17 @@ def test_as_processes_members_have_no_image_no_network_and_no_volume():
             "from the one in the file."
         ),
     ):
-        assert line in told(reading.changed)
+        assert line in format_lines(reading.changed)
 
 
-def test_ports_of_others_in_the_members_container_are_not_published():
+def test_non_etcd_ports_are_not_published():
     reading = read_services({"etcd": member(ports=["6443:6443", "23791:2379"])})
-    assert "etcd: ports | Port 6443 will not be published." in told(reading.changed)
+    assert "etcd: ports | Port 6443 will not be published." in format_lines(
+        reading.changed
+    )
 
 
-def test_a_script_that_only_asks_etcd_is_no_member():
+def test_etcdctl_script_is_not_a_member():
     asker = member(command="sh -c 'sleep 5; exec etcdctl --endpoints=a:2379 put k v'")
     reading = read_services({"a": member(command="etcd"), "seed": asker})
     assert reading.problems == ()

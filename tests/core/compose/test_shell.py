@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.core.compose.test_reading import codes, member, read_services, told
+from tests.core.compose.test_reading import codes, format_lines, member, read_services
 
 BITNAMI = "/opt/bitnami/scripts/etcd"
 
@@ -28,7 +28,9 @@ def test_a_script_that_prepares_and_starts_etcd_is_read(script):
 
 def test_commands_that_will_not_run_are_named_without_their_arguments():
     reading = read_services({"a": shell("echo secret; chmod 700 /d; etcd")})
-    assert any("not run: echo, chmod." in line for line in told(reading.changed))
+    assert any(
+        "not run: echo, chmod." in line for line in format_lines(reading.changed)
+    )
 
 
 @pytest.mark.parametrize(
@@ -43,7 +45,7 @@ def test_commands_that_will_not_run_are_named_without_their_arguments():
         member(entrypoint="/start.sh"),
     ],
 )
-def test_any_other_script_is_refused_with_that_cause(service):
+def test_other_scripts_are_rejected(service):
     assert codes(read_services({"a": service})) == ["compose_shell"]
 
 

@@ -86,7 +86,7 @@ def test_a_url_with_a_token_looks_fresh(url):
         "",
     ],
 )
-def test_a_place_for_a_token_does_not_look_fresh(url):
+def test_token_placeholder_does_not_look_fresh(url):
     assert not has_real_token(url)
 
 
@@ -98,7 +98,7 @@ def test_a_fresh_looking_url_is_kept():
     assert request.discovery == DiscoveryRequest(url=V2_URL)
 
 
-def test_a_url_that_was_used_is_not_kept():
+def test_used_url_is_not_kept():
     reading = read(f"--discovery={V2_URL}")
     assert needs_renewal(reading, {V2_URL})
     _, problems = resolve_token(reading, TokenChoice.KEEP, STORES, {V2_URL})
@@ -119,14 +119,14 @@ def test_a_placeholder_is_not_kept_but_may_be_renewed():
     )
 
 
-def test_a_renewed_private_url_is_of_the_same_store():
+def test_renewed_private_url_uses_the_same_store():
     reading = read("--discovery=http://etcd-discovery:2379/v2/keys/discovery/${ID}")
     request, problems = resolve_token(reading, TokenChoice.RENEW, STORES)
     assert problems == ()
     assert request.discovery == DiscoveryRequest(store="etcd-discovery")
 
 
-def test_a_renewed_private_url_of_nobody_is_of_whichever_store_fits():
+def test_renewed_url_of_an_unknown_store_uses_any_store():
     reading = read("--discovery=http://elsewhere:2379/v2/keys/discovery/x")
     request, _ = resolve_token(reading, TokenChoice.RENEW, STORES)
     assert (request.bootstrap, request.discovery) == (
@@ -141,13 +141,13 @@ def test_a_v3_token_is_kept_with_the_store_of_its_endpoint():
     assert request.discovery == DiscoveryRequest(token="t", store="beside")
 
 
-def test_a_v3_token_of_an_unknown_store_is_not_taken_to_another():
+def test_v3_token_of_an_unknown_store_is_rejected():
     _, problems = resolve_token(v3(), TokenChoice.KEEP, NO_DISCOVERY_RESOURCES)
     assert [problem.code for problem in problems] == ["compose_store_unknown"]
     assert "http://s:2379 is not a discovery store" in str(problems[0].text)
 
 
-def test_a_static_file_has_no_token_to_settle():
+def test_static_file_has_no_token_to_resolve():
     reading = read("--initial-cluster=a=http://a:2380")
     assert resolve_token(reading, TokenChoice.KEEP, NO_DISCOVERY_RESOURCES) == (
         reading.request,
@@ -171,7 +171,7 @@ def srv(dns="managed"):
     return read_compose(document, name="demo", version="")
 
 
-def test_a_subnet_that_another_cluster_has_is_left_to_it():
+def test_subnet_used_by_another_cluster_is_dropped():
     lent = DiscoveryResources(subnets=("10.213.7.0/24",))
     settled = resolve_subnet(srv(), lent)
     assert settled.request.discovery == DiscoveryRequest(domain="a.test", dns="managed")
@@ -181,13 +181,13 @@ def test_a_subnet_that_another_cluster_has_is_left_to_it():
     )
 
 
-def test_a_subnet_stays_when_it_is_free_or_a_zone_of_ones_own_names_it():
+def test_subnet_is_kept_if_free_or_dns_is_external():
     lent = DiscoveryResources(subnets=("10.213.7.0/24",))
     assert resolve_subnet(srv(), NO_DISCOVERY_RESOURCES) == srv()
     assert resolve_subnet(srv("external"), lent) == srv("external")
 
 
-def test_a_file_that_can_not_be_imported_has_nothing_to_settle():
+def test_failed_import_has_no_token_to_resolve():
     reading = replace(read(), request=None)
     assert resolve_token(reading, TokenChoice.RENEW, NO_DISCOVERY_RESOURCES) == (
         None,

@@ -23,7 +23,7 @@ from clusters.core.compose.writing import escape_dollars
         ("${A:-http://h:1/?x=1}", "http://h:1/?x=1"),
     ],
 )
-def test_defaults_take_the_place_of_variables(written, text):
+def test_defaults_are_substituted(written, text):
     filled = interpolate(written)
     assert (filled.text, filled.missing, filled.is_invalid) == (text, (), False)
 
@@ -43,18 +43,18 @@ def test_variables_without_a_default_are_missing(written, missing):
     assert interpolate(written).missing == missing
 
 
-def test_what_is_missing_stays_as_it_is_written():
+def test_missing_variable_is_left_unexpanded():
     assert interpolate("https://d/${TOKEN}").text == "https://d/${TOKEN}"
 
 
-def test_which_defaults_were_taken_is_known():
+def test_used_defaults_are_recorded():
     assert interpolate("${A:-x${B-y}}").defaults == (("A", "xy"), ("B", "y"))
 
 
 @pytest.mark.parametrize(
     "written", ["$", "a$ b", "${", "${}", "${A", "${1A}", "${A!x}", "${A:-${B}"]
 )
-def test_what_compose_would_refuse_is_wrong(written):
+def test_invalid_syntax_is_flagged(written):
     assert interpolate(written).is_invalid
     assert interpolate(written).text == written
 
@@ -62,16 +62,16 @@ def test_what_compose_would_refuse_is_wrong(written):
 @pytest.mark.parametrize(
     "written", ["${A:-" * 2000 + "}" * 2000, "${A:-" * 50_000, "$" * 100_001]
 )
-def test_hostile_depth_is_refused_at_once(written):
+def test_excessive_nesting_is_rejected(written):
     assert interpolate(written).is_invalid
 
 
 @given(st.text())
-def test_escaped_words_are_read_as_they_were(words):
+def test_escaped_text_round_trips(words):
     filled = interpolate(escape_dollars(words))
     assert (filled.text, filled.missing, filled.is_invalid) == (words, (), False)
 
 
 @given(st.text(alphabet="${}A:-?+ x"))
-def test_no_text_breaks_it(words):
+def test_arbitrary_text_does_not_raise(words):
     interpolate(words)

@@ -18,7 +18,15 @@ from clusters.core.request import (
 )
 from clusters.core.spec import BootstrapMode, HostKind
 from clusters.queries.compose_text import dump_compose, load_compose
-from tests.builders import REPOSITORY, facts, offer, offers, processes, request, spec
+from tests.builders import (
+    REPOSITORY,
+    facts,
+    host_candidate,
+    host_candidates,
+    process_host,
+    request,
+    spec,
+)
 
 STORES = DiscoveryResources(
     stores={
@@ -36,7 +44,7 @@ STORES = DiscoveryResources(
 ACCEPT = ("size_even", "published_beyond_loopback", "release_corrupting")
 
 
-def again(definition, there, places=STORES, repository=REPOSITORY):
+def round_trip(definition, there, places=STORES, repository=REPOSITORY):
     """The definition that comes of its own export, imported again."""
     text = dump_compose(export_compose(definition, repository=repository))
     reading = read_compose(
@@ -49,7 +57,7 @@ def again(definition, there, places=STORES, repository=REPOSITORY):
     return build_spec(asked, there, places)
 
 
-def test_a_service_has_the_command_the_ports_and_the_volume_of_its_member():
+def test_service_has_the_members_command_ports_and_volume():
     written = export_compose(spec(size=1, version="3.6.17"))
     assert written == {
         "name": "a",
@@ -91,7 +99,7 @@ def test_a_service_has_the_command_the_ports_and_the_volume_of_its_member():
     }
 
 
-def test_an_existing_network_stays_that_one():
+def test_existing_network_is_exported_as_external():
     written = export_compose(spec(network="etcd-net"))
     assert written["networks"] == {"net": {"external": True, "name": "etcd-net"}}
 
@@ -102,8 +110,8 @@ def test_no_container_has_a_fixed_name():
     assert not any("container_name" in service for service in services)
 
 
-def test_a_file_of_one_host_has_the_members_of_that_host():
-    definition = spec(offer("one"), offer("two"), network="overlay")
+def test_per_host_file_has_only_that_hosts_members():
+    definition = spec(host_candidate("one"), host_candidate("two"), network="overlay")
     assert [*export_compose(definition, host="one")["services"]] == ["etcd1", "etcd3"]
     peers = "--initial-cluster=etcd1=http://etcd1:2380,etcd2=http://etcd2:2380"
     command = export_compose(definition, host="two")["services"]["etcd2"]["command"]
@@ -116,7 +124,7 @@ def test_dollars_are_doubled_for_compose():
     assert "--initial-cluster-token=a$$b" in command
 
 
-def test_no_text_of_the_file_is_a_variable_for_compose():
+def test_metadata_block_is_escaped_too():
     """Compose looks at the panel's own block too, and refuses all for one `${`."""
     written = export_compose(replace(spec(size=1), token="a${b"))
     assert written["x-etcdpanel"]["token"] == "a$${b"
@@ -124,7 +132,7 @@ def test_no_text_of_the_file_is_a_variable_for_compose():
     assert reading.request.cluster_token == "a${b"
 
 
-def test_a_discovery_url_becomes_the_token_of_a_static_start():
+def test_discovery_url_becomes_the_static_cluster_token():
     url = "http://store:2379/v2/keys/d/t"
     definition = replace(
         spec(size=1),
@@ -140,7 +148,7 @@ def test_a_discovery_url_becomes_the_token_of_a_static_start():
     }
 
 
-def test_a_member_by_srv_records_keeps_its_full_name_beside_a_short_host_name():
+def test_srv_member_has_a_short_hostname_and_an_fqdn_alias():
     """Linux ends a host name at 64 characters, and an engine refuses a longer one."""
     definition = replace(
         spec(size=1),
@@ -155,7 +163,7 @@ def test_a_member_by_srv_records_keeps_its_full_name_beside_a_short_host_name():
     )
 
 
-def test_a_proxy_is_told_of_the_members():
+def test_proxy_gets_the_initial_cluster():
     definition = spec(size=1, extra_members=1, version="3.5.36")
     command = export_compose(definition)["services"]["etcd2"]["command"]
     assert command[-2:] == [
@@ -164,8 +172,8 @@ def test_a_proxy_is_told_of_the_members():
     ]
 
 
-def test_processes_become_containers_on_the_network_of_the_host():
-    service = export_compose(spec(processes(), size=1))["services"]["etcd1"]
+def test_processes_become_host_network_containers():
+    service = export_compose(spec(process_host(), size=1))["services"]["etcd1"]
     assert service["network_mode"] == "host"
     assert "ports" not in service
     assert "--listen-client-urls=http://127.0.0.1:23791" in service["command"]
@@ -232,22 +240,22 @@ def requests(draw):
 
 
 @given(asked=requests())
-def test_an_exported_definition_imported_again_is_the_same(asked):
-    there = offers(offer())
+def test_exported_spec_round_trips(asked):
+    there = host_candidates(host_candidate())
     definition = build_spec(asked, there)
-    assert again(definition, there) == definition
+    assert round_trip(definition, there) == definition
 
 
 @given(size=st.sampled_from([1, 3, 5]), bind=st.sampled_from(["127.0.0.1", "10.1.2.3"]))
-def test_processes_imported_again_are_the_same(size, bind):
-    there = offers(processes())
+def test_process_cluster_round_trips(size, bind):
+    there = host_candidates(process_host())
     asked = request(hosts=("local",), size=size, bind_address=bind, accept=ACCEPT)
     definition = build_spec(asked, there)
-    assert again(definition, there) == definition
+    assert round_trip(definition, there) == definition
 
 
-def test_a_cluster_of_a_managed_store_is_asked_of_that_store_again():
-    there = offers(offer())
+def test_cluster_with_a_managed_store_round_trips():
+    there = host_candidates(host_candidate())
     for mode, version in (("discovery_v2", "3.5.36"), ("discovery_v3", "3.7.4")):
         store = f"store-{mode[-2:]}"
         asked = request(
@@ -261,12 +269,12 @@ def test_a_cluster_of_a_managed_store_is_asked_of_that_store_again():
         token = {"url": "http://store-v2:2379/v2/keys/x/t", "token": "t"}
         ticket = replace(definition.ticket, **token)
         formed = replace(definition, ticket=ticket)
-        assert again(formed, there) == definition
+        assert round_trip(formed, there) == definition
 
 
 @pytest.mark.parametrize(("protocol", "version"), [("v2", "3.5.36"), ("v3", "3.7.4")])
-def test_a_discovery_store_is_one_again(protocol, version):
-    there = offers(offer())
+def test_discovery_store_round_trips(protocol, version):
+    there = host_candidates(host_candidate())
     asked = request(
         "etcd-discovery",
         size=1,
@@ -281,7 +289,7 @@ def test_a_discovery_store_is_one_again(protocol, version):
     service = written["services"]["etcd-discovery"]
     assert ("--enable-v2=true" in service["command"]) == (protocol == "v2")
     assert written["volumes"]["etcd-discovery-data"] == {"name": "discovery_data"}
-    assert again(definition, there) == definition
+    assert round_trip(definition, there) == definition
 
 
 @pytest.mark.parametrize(
@@ -297,17 +305,17 @@ def test_a_discovery_store_is_one_again(protocol, version):
         {"discovery": [], "bootstrap": "discovery_public"},
     ],
 )
-def test_a_forged_note_is_refused_by_the_rules_or_means_nothing(note):
+def test_forged_metadata_is_rejected_or_ignored(note):
     written = {**export_compose(spec(version="3.6.17"))}
     written["x-etcdpanel"] = {"bootstrap": "static", **note}
     reading = read_compose(written, name="a", version="")
-    there = offers(offer())
+    there = host_candidates(host_candidate())
     with suppress(SpecError):
         build_spec(replace(reading.request, hosts=("docker",)), there)
 
 
-def test_a_cluster_by_srv_records_is_the_same_again():
-    there = offers(offer())
+def test_srv_cluster_round_trips():
+    there = host_candidates(host_candidate())
     for discovery in (
         DiscoveryRequest(domain="a.test"),
         DiscoveryRequest(domain="a.test", service_name="blue", dns="managed"),
@@ -317,13 +325,13 @@ def test_a_cluster_by_srv_records_is_the_same_again():
     ):
         asked = request(bootstrap="dns_srv", discovery=discovery, version="3.7.4")
         definition = build_spec(asked, there)
-        assert again(definition, there) == definition
+        assert round_trip(definition, there) == definition
 
 
 @pytest.mark.parametrize("asked", [{}, {"bootstrap": "dns_srv"}])
-def test_the_other_names_of_a_member_are_its_own_again(asked):
+def test_member_aliases_round_trip(asked):
     """A name that the file has for the sake of a zone is none of them."""
-    there = offers(offer())
+    there = host_candidates(host_candidate())
     if asked:
         asked = {**asked, "discovery": DiscoveryRequest(domain="a.test")}
     definition = build_spec(request(version="3.7.4", **asked), there)
@@ -332,10 +340,10 @@ def test_the_other_names_of_a_member_are_its_own_again(asked):
         for member in definition.members
     )
     definition = replace(definition, members=known)
-    assert again(definition, there) == definition
+    assert round_trip(definition, there) == definition
 
 
-def test_a_note_of_the_panel_that_can_not_be_read_changes_nothing():
+def test_unreadable_metadata_is_ignored():
     for note in (None, "x", {"bootstrap": 3}, {"bootstrap": "static", "image": ["x"]}):
         written = {**export_compose(spec()), "x-etcdpanel": note}
         reading = read_compose(written, name="a", version="")
@@ -344,7 +352,7 @@ def test_a_note_of_the_panel_that_can_not_be_read_changes_nothing():
         )
 
 
-def test_the_image_that_was_asked_for_counts_only_while_the_services_run_it():
+def test_recorded_image_applies_only_if_services_use_it():
     there = {
         "docker": HostCandidate(name="docker", kind=HostKind.DOCKER, facts=facts())
     }
@@ -357,7 +365,7 @@ def test_the_image_that_was_asked_for_counts_only_while_the_services_run_it():
     assert read_compose(written, name="a", version="").request.image == ""
 
 
-def test_a_name_with_two_hyphens_in_a_row_is_a_label_and_stays():
-    there = offers(offer())
+def test_name_with_a_double_hyphen_round_trips():
+    there = host_candidates(host_candidate())
     definition = build_spec(request(size=1, member_names=("a--06",)), there)
-    assert again(definition, there) == definition
+    assert round_trip(definition, there) == definition

@@ -15,24 +15,33 @@ from tests import parts
 from tests.ports import free_ports
 
 # Only a machine that stands still waits that long; what is waited for ends the wait.
-GENEROUS = 90.0
+TIMEOUT_SECONDS = 90.0
 NAME_SERVER = Path(__file__).with_name("name_server.py")
 # A network, mounts and process ids of its own: all of it is gone with the command.
-ALONE = ("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c")
+UNSHARE_COMMAND = (
+    "unshare",
+    "--net",
+    "--mount",
+    "--pid",
+    "--fork",
+    "--kill-child",
+    "sh",
+    "-c",
+)
 # What parts a command from the machine is found on the machine's own PATH.
-OWN_PATH = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
-WITH_NAMES = 'ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"'
+SYSTEM_PATH = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
+RESOLVER_SCRIPT = 'ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"'
 
 
 @dataclass(frozen=True)
-class Heard:
+class CapturedLog:
     """The last lines of a member, and words that their explanation must contain."""
 
     lines: list[str]
     words: tuple[str, ...] = ()
 
 
-class Etcd:
+class EtcdProcess:
     """One start of a real etcd."""
 
     def __init__(self, command: Iterable[str], folder: Path, environment=None):
@@ -51,32 +60,32 @@ class Etcd:
     def text(self) -> str:
         return self.log.read_text(errors="replace")
 
-    def wait_for_log(self, *words: str) -> "Etcd":
+    def wait_for_log(self, *words: str) -> "EtcdProcess":
         """Wait until it has written all of these words."""
-        await_that(lambda: all(w in self.text for w in words), self, words)
+        wait_until(lambda: all(w in self.text for w in words), self, words)
         return self
 
-    def ends(self) -> "Etcd":
+    def ends(self) -> "EtcdProcess":
         """Wait until it has ended by itself."""
-        await_that(lambda: self.process.poll() is not None, self, "its end")
+        wait_until(lambda: self.process.poll() is not None, self, "its end")
         return self
 
-    def stop(self) -> "Etcd":
+    def stop(self) -> "EtcdProcess":
         """Ask it to end, and wait until it has."""
         self.process.terminate()
         return self.ends()
 
-    def kill(self) -> "Etcd":
+    def kill(self) -> "EtcdProcess":
         self.process.kill()
         self.process.wait()
         return self
 
-    def heard(self, *words: str) -> Heard:
-        return Heard(self.text.splitlines()[-LINES_TO_READ:], words)
+    def heard(self, *words: str) -> CapturedLog:
+        return CapturedLog(self.text.splitlines()[-LINES_TO_READ:], words)
 
 
-def await_that(holds: Callable[[], bool], etcd: Etcd, wanted) -> None:
-    until = monotonic() + GENEROUS
+def wait_until(holds: Callable[[], bool], etcd: EtcdProcess, wanted) -> None:
+    until = monotonic() + TIMEOUT_SECONDS
     while not holds():
         gone = etcd.process.poll() is not None and not holds()
         assert not gone, (wanted, etcd.text[-4000:])
@@ -85,7 +94,7 @@ def await_that(holds: Callable[[], bool], etcd: Etcd, wanted) -> None:
 
 
 @dataclass
-class Bench:
+class Harness:
     """A folder, a line of etcd, and what was started there; all of it ends with it."""
 
     line: str
@@ -105,27 +114,27 @@ class Bench:
         }
         return {k: v for k, v in {**flags, **changes}.items() if v is not None}
 
-    def start(self, flags, *, line="", environment=None, around=()) -> Etcd:
+    def start(self, flags, *, line="", environment=None, around=()) -> EtcdProcess:
         """Run a member with these flags, of another line if one is given."""
-        command = [*around, *binary(line or self.line), *written(flags)]
-        return self.keep(Etcd(command, self.folder, environment))
+        command = [*around, *binary(line or self.line), *format_flags(flags)]
+        return self.keep(EtcdProcess(command, self.folder, environment))
 
-    def etcd(self, name: str = "a", **changes) -> Etcd:
+    def etcd(self, name: str = "a", **changes) -> EtcdProcess:
         """A member with its usual flags and these."""
         return self.start(self.member(name, **changes))
 
     def static(self, name: str = "a", **changes) -> dict[str, str]:
         """The flags of a cluster of one member."""
         flags = self.member(name)
-        return flags | {"initial_cluster": listed(flags)} | changes
+        return flags | {"initial_cluster": format_initial_cluster(flags)} | changes
 
-    def start_with_dns(self, flags, *zone: str, mood: str = "answers") -> Etcd:
+    def start_with_dns(self, flags, *zone: str, mood: str = "answers") -> EtcdProcess:
         """Run it where a name server knows these records of ex.test, and nothing else.
 
         Whoever is not allowed to make a namespace can not provoke these words.
         """
         parts.require(
-            may_part() or None, "no namespace may be made", "run the tests as root"
+            can_unshare() or None, "no namespace may be made", "run the tests as root"
         )
         file = self.folder / f"{secrets.token_hex(4)}.zone"
         file.write_text("".join(f"{record}\n" for record in zone))
@@ -134,10 +143,10 @@ class Bench:
         options = f"options timeout:{seconds} attempts:1"
         resolver.write_text(f"nameserver 127.0.0.1\n{options}\n")
         server = (sys.executable, str(NAME_SERVER), mood, str(file))
-        around = (*ALONE, WITH_NAMES, str(resolver), *server)
-        return self.start(flags, around=around, environment=OWN_PATH)
+        around = (*UNSHARE_COMMAND, RESOLVER_SCRIPT, str(resolver), *server)
+        return self.start(flags, around=around, environment=SYSTEM_PATH)
 
-    def keep(self, etcd: Etcd) -> Etcd:
+    def keep(self, etcd: EtcdProcess) -> EtcdProcess:
         self.stack.callback(etcd.kill)
         return etcd
 
@@ -147,15 +156,15 @@ def binary(line: str) -> list[str]:
     return [*command, "--logger=zap"] if line == "3.4" else command
 
 
-def written(flags) -> list[str]:
+def format_flags(flags) -> list[str]:
     return [f"--{name.replace('_', '-')}={value}" for name, value in flags.items()]
 
 
-def listed(*members) -> str:
+def format_initial_cluster(*members) -> str:
     """The initial cluster of these members."""
     return ",".join(f"{m['name']}={m['initial_advertise_peer_urls']}" for m in members)
 
 
-def may_part() -> bool:
-    done = subprocess.run([*ALONE, "true"], capture_output=True, check=False)
+def can_unshare() -> bool:
+    done = subprocess.run([*UNSHARE_COMMAND, "true"], capture_output=True, check=False)
     return done.returncode == 0

@@ -7,7 +7,7 @@ FROM_3_5 = ("3.5", "3.6", "3.7")
 READY = "serving client traffic"
 
 
-def named(bench, host="n1.ex.test", **changes):
+def srv_member_flags(bench, host="n1.ex.test", **changes):
     """A member that advertises a name of the zone."""
     peer = free_port()
     scheme = "https" if bench.line == "3.4" else "http"
@@ -31,40 +31,40 @@ def record(bench, port, target="n1"):
 
 @scene("srv_not_found")
 def dns_has_no_srv_records(bench, stores):
-    flags, _ = named(bench)
+    flags, _ = srv_member_flags(bench)
     return bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1").ends().heard("ex.test")
 
 
 @scene("srv_without_this_member")
 def dns_record_has_another_port(bench, stores):
-    flags, peer = named(bench)
+    flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer + 1), "n1 60 IN A 127.0.0.1")
     return bench.start_with_dns(flags, *zone).ends().heard("n1")
 
 
 @scene("srv_without_this_member")
 def dns_record_has_another_address(bench, stores):
-    flags, peer = named(bench)
+    flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer, "n2"), "n1 60 IN A 127.0.0.1", "n2 60 IN A 127.0.0.2")
     return bench.start_with_dns(flags, *zone).ends().heard("n1")
 
 
 @scene("srv_target_unknown")
 def dns_target_has_no_address(bench, stores):
-    flags, peer = named(bench)
+    flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer, "gone"), "n1 60 IN A 127.0.0.1")
     return bench.start_with_dns(flags, *zone).ends().heard("gone.ex.test")
 
 
 @scene("name_not_resolved")
-def dns_does_not_know_what_the_member_advertises(bench, stores):
-    flags, peer = named(bench, host="zz.ex.test")
+def dns_advertised_name_unresolvable(bench, stores):
+    flags, peer = srv_member_flags(bench, host="zz.ex.test")
     zone = (record(bench, peer), "n1 60 IN A 127.0.0.1")
     return bench.start_with_dns(flags, *zone).ends().heard("zz.ex.test")
 
 
 @scene("srv_not_found", ("3.4",))
-def dns_over_plain_http_where_that_can_not_work(bench, stores):
+def dns_plain_http_unsupported(bench, stores):
     peer = free_port()
     flags = bench.member("n1", discovery_srv="ex.test")
     zone = (f"_etcd-server._tcp 60 IN SRV 0 0 {peer} n1", "n1 60 IN A 127.0.0.1")
@@ -73,21 +73,21 @@ def dns_over_plain_http_where_that_can_not_work(bench, stores):
 
 @scene("name_server_fails")
 def dns_server_fails(bench, stores):
-    flags, _ = named(bench)
+    flags, _ = srv_member_flags(bench)
     etcd = bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1", mood="servfail")
     return etcd.ends().heard("server misbehaving")
 
 
 @scene("name_server_fails")
-def dns_server_is_silent(bench, stores):
-    flags, _ = named(bench)
+def dns_server_times_out(bench, stores):
+    flags, _ = srv_member_flags(bench)
     etcd = bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1", mood="silent")
     return etcd.ends().heard("i/o timeout")
 
 
 @scene("srv_record_twice")
 def dns_has_one_record_twice(bench, stores):
-    flags, peer = named(bench)
+    flags, peer = srv_member_flags(bench)
     other = record(bench, peer).replace("SRV 0 0", "SRV 5 0")
     zone = (record(bench, peer), other, "n1 60 IN A 127.0.0.1")
     return bench.start_with_dns(flags, *zone).ends().heard(f"n1.ex.test:{peer}")
@@ -95,7 +95,7 @@ def dns_has_one_record_twice(bench, stores):
 
 @scene("srv_scheme_differs", FROM_3_5)
 def dns_records_are_of_the_other_scheme(bench, stores):
-    flags, peer = named(bench)
+    flags, peer = srv_member_flags(bench)
     zone = (
         f"_etcd-server-ssl._tcp 60 IN SRV 0 0 {peer} n1",
         "n1 60 IN A 127.0.0.1",
@@ -105,7 +105,7 @@ def dns_records_are_of_the_other_scheme(bench, stores):
 
 
 @scene("name_not_resolved")
-def static_peer_has_a_name_that_nobody_knows(bench, stores):
+def static_peer_name_unresolvable(bench, stores):
     flags = bench.member(initial_advertise_peer_urls="http://n1.ex.test:2380")
     flags["initial_cluster"] = "a=http://127.0.0.1:2380"
     etcd = bench.start_with_dns(flags)
@@ -115,13 +115,13 @@ def static_peer_has_a_name_that_nobody_knows(bench, stores):
 # etcd leaves it out and forms a smaller cluster: only the panel's own look notices.
 @scene("")
 def dns_one_target_of_two_has_no_address(bench, stores):
-    flags, peer = named(bench)
+    flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer), record(bench, peer, "gone"), "n1 60 IN A 127.0.0.1")
     return bench.start_with_dns(flags, *zone).wait_for_log(READY).heard()
 
 
 @scene("")
-def dns_that_is_right(bench, stores):
-    flags, peer = named(bench)
+def dns_zone_is_correct(bench, stores):
+    flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer), "n1 60 IN A 127.0.0.1")
     return bench.start_with_dns(flags, *zone).wait_for_log(READY).heard()

@@ -23,7 +23,7 @@ import dns.zone
 ORIGIN = "ex.test."
 
 
-class Answer(socketserver.BaseRequestHandler):
+class QueryHandler(socketserver.BaseRequestHandler):
     """One question by UDP, answered from the zone, with its targets' addresses."""
 
     zone: dns.zone.Zone
@@ -58,10 +58,12 @@ class Answer(socketserver.BaseRequestHandler):
 
 
 def main(mood: str, zone_file: str, *command: str) -> int:
-    Answer.behavior = mood
+    QueryHandler.behavior = mood
     text = f"@ 60 IN SOA ns hostmaster 1 60 60 60 60\n{Path(zone_file).read_text()}"
-    Answer.zone = dns.zone.from_text(text, ORIGIN, relativize=False, check_origin=False)
-    server = socketserver.ThreadingUDPServer(("127.0.0.1", 53), Answer)
+    QueryHandler.zone = dns.zone.from_text(
+        text, ORIGIN, relativize=False, check_origin=False
+    )
+    server = socketserver.ThreadingUDPServer(("127.0.0.1", 53), QueryHandler)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     return subprocess.call(command)
 

@@ -6,7 +6,7 @@ from tests.core.provoking.scenes import UP_TO_3_6, scene
 from tests.core.provoking.v2_scenes import READY, WAITS
 from tests.meeting.public_service import public_service
 
-NOBODYS = "0123456789abcdef0123456789abcdef"
+UNKNOWN_TOKEN = "0123456789abcdef0123456789abcdef"
 
 
 def service(bench, stores):
@@ -16,7 +16,7 @@ def service(bench, stores):
 
 @scene("discovery_token_unknown", UP_TO_3_6)
 def public_token_is_gone(bench, stores):
-    url = f"{service(bench, stores).url}/{NOBODYS}"
+    url = f"{service(bench, stores).url}/{UNKNOWN_TOKEN}"
     return bench.etcd(discovery=url).ends().heard()
 
 
@@ -28,7 +28,7 @@ def public_token_is_full(bench, stores):
 
 
 @scene("discovery_duplicate_name", UP_TO_3_6)
-def public_two_of_one_name(bench, stores):
+def public_duplicate_name(bench, stores):
     url = service(bench, stores).new(2)
     bench.etcd(discovery=url)
     return bench.etcd(discovery=url).ends().heard()
@@ -42,12 +42,12 @@ def public_killed_while_it_waited_and_started_again(bench, stores):
 
 
 @scene("discovery_size_invalid", UP_TO_3_6)
-def public_size_is_no_size(bench, stores):
+def public_size_is_zero(bench, stores):
     url = service(bench, stores).new(0)
     return bench.etcd(discovery=url).ends().heard()
 
 
 @scene("flag_unknown", ("3.7",))
-def public_service_of_an_etcd_that_has_no_v2_discovery(bench, stores):
+def public_discovery_unsupported(bench, stores):
     url = service(bench, stores).new(1)
     return bench.etcd(discovery=url).ends().heard("--discovery")

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tests.core.provoking.bench import Bench, Heard
+from tests.core.provoking.bench import CapturedLog, Harness
 from tests.core.provoking.stores import Stores
 
 LINES = ("3.4", "3.5", "3.6", "3.7")
@@ -13,24 +13,24 @@ FROM_3_6 = ("3.6", "3.7")
 
 
 @dataclass(frozen=True)
-class Scene:
+class Scenario:
     """One way to make a member say something, and the cause that it must lead to."""
 
     name: str
     code: str
     lines: tuple[str, ...]
-    play: Callable[[Bench, Stores], Heard]
+    play: Callable[[Harness, Stores], CapturedLog]
 
 
-SCENES: dict[str, Scene] = {}
+SCENARIOS: dict[str, Scenario] = {}
 
 
 def scene(code: str, lines: tuple[str, ...] = LINES):
     """Enter a function in the list."""
 
     def enter(play):
-        assert play.__name__ not in SCENES, play.__name__
-        SCENES[play.__name__] = Scene(play.__name__, code, lines, play)
+        assert play.__name__ not in SCENARIOS, play.__name__
+        SCENARIOS[play.__name__] = Scenario(play.__name__, code, lines, play)
         return play
 
     return enter

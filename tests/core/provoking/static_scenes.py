@@ -8,74 +8,81 @@ from pathlib import Path
 from urllib.error import HTTPError
 
 from tests import parts
-from tests.core.provoking.bench import ALONE, OWN_PATH, listed, may_part
+from tests.core.provoking.bench import (
+    SYSTEM_PATH,
+    UNSHARE_COMMAND,
+    can_unshare,
+    format_initial_cluster,
+)
 from tests.core.provoking.scenes import UP_TO_3_5, scene
-from tests.core.provoking.stores import READY, Store, ask
+from tests.core.provoking.stores import READY, Store, http_request
 from tests.meeting.program import await_true
 
 # Elections are ten times as quick as by default, so that a loss is noticed sooner.
-QUICK = {"heartbeat_interval": "50", "election_timeout": "500"}
+FAST_ELECTIONS = {"heartbeat_interval": "50", "election_timeout": "500"}
 OLDER = {"3.5": "3.4", "3.6": "3.5", "3.7": "3.6"}
 FULL = 'mount -t tmpfs -o size=1m tmpfs "$0" && exec "$@"'
 READ_ONLY = 'mount --bind "$0" "$0" && mount -o remount,ro,bind "$0" && exec "$@"'
 
 
-def one(bench, **changes):
+def start_single_member(bench, **changes):
     """A cluster of one that serves."""
-    flags = bench.static(**QUICK, **changes)
+    flags = bench.static(**FAST_ELECTIONS, **changes)
     etcd = bench.start(flags).wait_for_log(READY)
     return flags, Store(etcd, flags["advertise_client_urls"])
 
 
-def joining(bench, *others, **changes):
-    flags = bench.member("b", initial_cluster_state="existing", **QUICK, **changes)
-    return flags | {"initial_cluster": listed(*others, flags)}
+def joining_flags(bench, *others, **changes):
+    flags = bench.member(
+        "b", initial_cluster_state="existing", **FAST_ELECTIONS, **changes
+    )
+    return flags | {"initial_cluster": format_initial_cluster(*others, flags)}
 
 
-def added(store, flags):
+def add_member(store, flags):
     urls = [flags["initial_advertise_peer_urls"]]
     return store.call("cluster/member/add", peerURLs=urls)["member"]["ID"]
 
 
 @scene("cluster_lists_others")
-def cluster_was_not_told_of_a_member(bench, stores):
-    first, _ = one(bench)
-    return bench.start(joining(bench, first)).ends().heard()
+def member_joins_without_being_added(bench, stores):
+    first, _ = start_single_member(bench)
+    return bench.start(joining_flags(bench, first)).ends().heard()
 
 
 @scene("cluster_lists_others")
-def cluster_was_told_another_address(bench, stores):
-    first, store = one(bench)
-    added(store, bench.member("b"))
-    return bench.start(joining(bench, first)).ends().heard()
+def member_added_with_another_url(bench, stores):
+    first, store = start_single_member(bench)
+    add_member(store, bench.member("b"))
+    return bench.start(joining_flags(bench, first)).ends().heard()
 
 
 @scene("already_bootstrapped")
 def member_lost_its_data(bench, stores):
-    both = [bench.member(name, **QUICK) for name in "ab"]
-    flags = [each | {"initial_cluster": listed(*both)} for each in both]
+    both = [bench.member(name, **FAST_ELECTIONS) for name in "ab"]
+    flags = [each | {"initial_cluster": format_initial_cluster(*both)} for each in both]
     running = [bench.start(each) for each in flags]
     for etcd in running:
         etcd.wait_for_log(READY)
-    await_true(lambda: knows_how_to_reach_clients_of(flags[0], 2))
+    await_true(lambda: knows_client_urls(flags[0], 2))
     running[1].kill()
     shutil.rmtree(flags[1]["data_dir"])
     return bench.start(flags[1]).ends().heard()
 
 
-def knows_how_to_reach_clients_of(flags, size: int) -> bool:
+def knows_client_urls(flags, size: int) -> bool:
     """Until it has heard of a member's client URLs, a member takes it for a new one."""
     url = f"{flags['initial_advertise_peer_urls']}/members"
-    members = json.loads(ask(url, method="GET"))
+    members = json.loads(http_request(url, method="GET"))
     return sum(bool(member.get("clientURLs")) for member in members) == size
 
 
-def removed(bench):
+def start_and_remove_member(bench):
     """A member that joined, and was then removed."""
     # Else it would count for 5 s as a cluster that is not healthy yet.
-    first, store = one(bench, strict_reconfig_check="false")
-    flags = joining(bench, first)
-    member = added(store, flags)
+    first, store = start_single_member(bench, strict_reconfig_check="false")
+    flags = joining_flags(bench, first)
+    member = add_member(store, flags)
     etcd = bench.start(flags).wait_for_log(READY)
     await_true(lambda: is_removed(store, member))
     return flags, etcd
@@ -92,21 +99,21 @@ def is_removed(store, member):
 
 @scene("member_was_removed")
 def member_is_removed_while_it_runs(bench, stores):
-    _, etcd = removed(bench)
+    _, etcd = start_and_remove_member(bench)
     return etcd.ends().heard()
 
 
 @scene("member_was_removed")
 def removed_member_is_started_again(bench, stores):
-    flags, etcd = removed(bench)
+    flags, etcd = start_and_remove_member(bench)
     etcd.ends()
     return bench.start(flags).ends().heard()
 
 
 @scene("cluster_id_mismatch")
 def members_have_different_tokens(bench, stores):
-    both = [bench.member(name, **QUICK) for name in "ab"]
-    flags = [each | {"initial_cluster": listed(*both)} for each in both]
+    both = [bench.member(name, **FAST_ELECTIONS) for name in "ab"]
+    flags = [each | {"initial_cluster": format_initial_cluster(*both)} for each in both]
     first, _ = (
         bench.start(each | {"initial_cluster_token": each["name"]}) for each in flags
     )
@@ -115,7 +122,7 @@ def members_have_different_tokens(bench, stores):
 
 @scene("version_too_old", tuple(OLDER))
 def older_etcd_on_newer_data(bench, stores):
-    flags, store = one(bench)
+    flags, store = start_single_member(bench)
     store.etcd.wait_for_log("cluster version is updated").kill()
     return bench.start(flags, line=OLDER[bench.line]).ends().heard()
 
@@ -123,19 +130,19 @@ def older_etcd_on_newer_data(bench, stores):
 # What is stopped writes all that it holds: 3.6 then stumbles over the data itself.
 @scene("version_too_old", ("3.7",))
 def older_etcd_on_data_that_a_newer_one_wrote_in_full(bench, stores):
-    flags, store = one(bench)
+    flags, store = start_single_member(bench)
     store.etcd.wait_for_log('"new-storage-version":"3.7.0"').stop()
     older = bench.start(flags, line=OLDER[bench.line])
     return older.wait_for_log("is not supported").ends().heard()
 
 
-def held_keys_of_v2(bench, later: int):
+def upgrade_with_v2_keys(bench, later: int):
     """A member of 3.5 that held such a key, and then took so many others."""
     flags = bench.static(snapshot_count="3", enable_v2="true")
     old = bench.start(flags, line="3.5").wait_for_log(READY)
     store = Store(old, flags["advertise_client_urls"])
     # Under the prefix of a person's own: what is below /_etcd, etcd 3.6 overlooks.
-    ask(f"{store.endpoint}/v2/keys/discovery/t", b"value=3", method="PUT")
+    http_request(f"{store.endpoint}/v2/keys/discovery/t", b"value=3", method="PUT")
     for _ in range(later):
         store.v3_token("3")
     if later:
@@ -147,18 +154,18 @@ def held_keys_of_v2(bench, later: int):
 
 @scene("v2_content_left", ("3.6",))
 def data_with_keys_of_v2_in_its_log(bench, stores):
-    return held_keys_of_v2(bench, later=0)
+    return upgrade_with_v2_keys(bench, later=0)
 
 
 @scene("v2_content_left", ("3.6",))
 def data_with_keys_of_v2_in_its_snapshot(bench, stores):
-    return held_keys_of_v2(bench, later=20)
+    return upgrade_with_v2_keys(bench, later=20)
 
 
 # From 3.6 on the log is silent of it; the member's alarms are not.
 @scene("database_full", UP_TO_3_5)
 def quota_is_reached(bench, stores):
-    _, store = one(bench, quota_backend_bytes="65536")
+    _, store = start_single_member(bench, quota_backend_bytes="65536")
     for _ in range(64):
         try:
             store.call("kv/put", key="YQ==", value="YWFh" * 4000)
@@ -168,8 +175,8 @@ def quota_is_reached(bench, stores):
 
 
 @scene("too_many_learners", ("3.5", "3.6", "3.7"))
-def one_learner_more_than_may_be(bench, stores):
-    _, store = one(bench, strict_reconfig_check="false")
+def too_many_learners(bench, stores):
+    _, store = start_single_member(bench, strict_reconfig_check="false")
     for _ in range(2):
         url = bench.member("b")["initial_advertise_peer_urls"]
         with suppress(OSError):
@@ -179,7 +186,7 @@ def one_learner_more_than_may_be(bench, stores):
 
 @scene("data_in_use")
 def data_is_open_in_another_etcd(bench, stores):
-    first, _ = one(bench)
+    first, _ = start_single_member(bench)
     return (
         bench.etcd(data_dir=first["data_dir"], initial_cluster=None)
         .wait_for_log("flocked by another process")
@@ -187,26 +194,28 @@ def data_is_open_in_another_etcd(bench, stores):
     )
 
 
-def mounted(bench, how):
-    parts.require(may_part() or None, "no mount may be made", "run the tests as root")
+def run_with_mount(bench, how):
+    parts.require(
+        can_unshare() or None, "no mount may be made", "run the tests as root"
+    )
     flags = bench.static()
     Path(flags["data_dir"]).mkdir(mode=0o700)
-    around = (*ALONE, f"ip link set lo up; {how}", flags["data_dir"])
-    return bench.start(flags, around=around, environment=OWN_PATH).ends().heard()
+    around = (*UNSHARE_COMMAND, f"ip link set lo up; {how}", flags["data_dir"])
+    return bench.start(flags, around=around, environment=SYSTEM_PATH).ends().heard()
 
 
 @scene("disk_full")
 def disk_is_full(bench, stores):
-    return mounted(bench, FULL)
+    return run_with_mount(bench, FULL)
 
 
 @scene("data_read_only")
 def disk_can_only_be_read(bench, stores):
-    return mounted(bench, READ_ONLY)
+    return run_with_mount(bench, READ_ONLY)
 
 
 @scene("certificate_invalid")
-def certificate_is_no_certificate(bench, stores):
+def certificate_file_is_invalid(bench, stores):
     file = bench.folder / "no.pem"
     file.write_text("no certificate")
     url = bench.static()["listen_client_urls"].replace("http", "https")
@@ -221,13 +230,13 @@ def certificate_is_no_certificate(bench, stores):
 
 @scene("peers_unreachable")
 def other_member_never_starts(bench, stores):
-    both = [bench.member(name, **QUICK) for name in "ab"]
-    flags = both[0] | {"initial_cluster": listed(*both)}
+    both = [bench.member(name, **FAST_ELECTIONS) for name in "ab"]
+    flags = both[0] | {"initial_cluster": format_initial_cluster(*both)}
     return bench.start(flags).wait_for_log("connection refused").heard()
 
 
 @scene("environment_conflicts")
-def variable_beside_the_option(bench, stores):
+def variable_conflicts_with_flag(bench, stores):
     flags = bench.static()
     return bench.start(flags, environment={"ETCD_NAME": "b"}).ends().heard("ETCD_NAME")
 
@@ -236,14 +245,16 @@ def variable_beside_the_option(bench, stores):
 def peers_do_not_trust_one_another(bench, stores):
     both = []
     for name in "ab":
-        flags = bench.member(name, **QUICK)
+        flags = bench.member(name, **FAST_ELECTIONS)
         tls = {
             k: v.replace("http:", "https:")
             for k, v in flags.items()
             if "peer_urls" in k
         }
         both.append(flags | tls | {"peer_auto_tls": "true"})
-    first, second = (each | {"initial_cluster": listed(*both)} for each in both)
+    first, second = (
+        each | {"initial_cluster": format_initial_cluster(*both)} for each in both
+    )
     fixtures = Path(second["data_dir"], "fixtures/peer")
     other = bench.start(second).wait_for_log("created key file")
     first |= {"peer_trusted_ca_file": str(fixtures / "cert.pem")}

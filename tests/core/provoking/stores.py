@@ -8,7 +8,7 @@ import urllib.parse
 import urllib.request
 from dataclasses import dataclass
 
-from tests.core.provoking.bench import Bench, Etcd
+from tests.core.provoking.bench import EtcdProcess, Harness
 
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 READY = "serving client traffic"
@@ -18,7 +18,7 @@ READY = "serving client traffic"
 class Store:
     """One running etcd, and where it answers."""
 
-    etcd: Etcd
+    etcd: EtcdProcess
     endpoint: str
 
     def url(self, token: str) -> str:
@@ -28,27 +28,27 @@ class Store:
         """The whole discovery URL of a fresh token."""
         token = secrets.token_hex(8)
         body = urllib.parse.urlencode({"value": size}).encode()
-        ask(f"{self.url(token)}/_config/size", body, method="PUT")
+        http_request(f"{self.url(token)}/_config/size", body, method="PUT")
         return self.url(token)
 
     def v3_token(self, size: str) -> str:
         token = secrets.token_hex(8)
         self.call(
             "kv/put",
-            key=coded(f"/_etcd/registry/{token}/_config/size"),
-            value=coded(size),
+            key=encode_base64(f"/_etcd/registry/{token}/_config/size"),
+            value=encode_base64(size),
         )
         return token
 
     def call(self, verb: str, **body) -> dict:
-        answer = ask(f"{self.endpoint}/v3/{verb}", json.dumps(body).encode())
+        answer = http_request(f"{self.endpoint}/v3/{verb}", json.dumps(body).encode())
         return json.loads(answer)
 
 
 class Stores:
     """Every kind of store that a scene may ask for; scenes ask side by side."""
 
-    def __init__(self, bench: Bench):
+    def __init__(self, bench: Harness):
         self.bench = bench
         self.lock = threading.Lock()
         self.running: dict[str, Store] = {}
@@ -101,11 +101,11 @@ class Stores:
         store.call("auth/enable")
 
 
-def ask(url: str, body: bytes | None = None, method: str = "POST") -> bytes:
+def http_request(url: str, body: bytes | None = None, method: str = "POST") -> bytes:
     request = urllib.request.Request(url, body, method=method)
     with OPENER.open(request, timeout=90) as answer:
         return answer.read()
 
 
-def coded(text: str) -> str:
+def encode_base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from tests.core.provoking.scenes import FROM_3_6, UP_TO_3_5, UP_TO_3_6, scene
 from tests.core.provoking.stores import Stores
-from tests.discovery.raw_server import answer, is_silent, raw_server
+from tests.discovery.raw_server import http_response, never_replies, raw_server
 from tests.ports import free_port
 
 JSON = "application/json"
@@ -56,13 +56,13 @@ def v2_data_was_removed(bench, stores):
 
 
 @scene("discovery_duplicate_name", UP_TO_3_6)
-def v2_two_of_one_name(bench, stores):
+def v2_duplicate_name(bench, stores):
     url = stores.v2.v2_token("2")
     bench.etcd(discovery=url)
     return bench.etcd(discovery=url).ends().heard()
 
 
-def full(bench, stores):
+def full_token_url(bench, stores):
     """A token whose cluster of one has formed."""
     url = stores.v2.v2_token("1")
     bench.etcd(discovery=url).wait_for_log(READY)
@@ -71,31 +71,33 @@ def full(bench, stores):
 
 @scene("discovery_full", UP_TO_3_6)
 def v2_full_and_no_proxy_wanted(bench, stores):
-    url = full(bench, stores)
+    url = full_token_url(bench, stores)
     return bench.etcd("b", discovery=url, discovery_fallback="exit").ends().heard()
 
 
 @scene("discovery_full", ("3.6",))
 def v2_full_and_no_proxy_by_default(bench, stores):
-    return bench.etcd("b", discovery=full(bench, stores)).ends().heard()
+    return bench.etcd("b", discovery=full_token_url(bench, stores)).ends().heard()
 
 
 @scene("became_proxy", UP_TO_3_5)
 def v2_full_and_a_proxy_by_default(bench, stores):
     return (
-        bench.etcd("b", discovery=full(bench, stores)).wait_for_log(PROXY_READY).heard()
+        bench.etcd("b", discovery=full_token_url(bench, stores))
+        .wait_for_log(PROXY_READY)
+        .heard()
     )
 
 
 @scene("proxy_and_member_data", UP_TO_3_5)
 def v2_proxy_started_again(bench, stores):
-    flags = bench.member("b", discovery=full(bench, stores))
+    flags = bench.member("b", discovery=full_token_url(bench, stores))
     bench.start(flags).wait_for_log(PROXY_READY).kill()
     return bench.start(flags).ends().heard()
 
 
 @scene("proxy_gone", ("3.6",))
-def data_of_a_proxy_under_an_etcd_that_has_none(bench, stores):
+def proxy_data_unsupported(bench, stores):
     first = bench.static()
     bench.start(first).wait_for_log(READY)
     flags = bench.member(
@@ -107,22 +109,22 @@ def data_of_a_proxy_under_an_etcd_that_has_none(bench, stores):
 
 
 @scene("proxy_gone", FROM_3_6)
-def fallback_to_a_proxy_that_there_is_not(bench, stores):
+def proxy_fallback_unsupported(bench, stores):
     return bench.etcd(discovery_fallback="proxy").ends().heard()
 
 
 @scene("flag_unknown", FROM_3_6)
-def role_of_a_proxy_that_there_is_not(bench, stores):
+def proxy_flag_unsupported(bench, stores):
     return bench.etcd(proxy="on").ends().heard("--proxy")
 
 
 @scene("flag_unknown", FROM_3_6)
-def store_for_v2_that_serves_none(bench, stores):
+def enable_v2_flag_unsupported(bench, stores):
     return bench.etcd(enable_v2="true").ends().heard("--enable-v2")
 
 
 @scene("flag_unknown", ("3.7",))
-def v2_discovery_of_an_etcd_that_has_none(bench, stores):
+def v2_discovery_unsupported(bench, stores):
     return bench.etcd(discovery=stores.v2.url("t")).ends().heard("--discovery")
 
 
@@ -159,10 +161,12 @@ def hangs_up(*_):
     raise ConnectionAbortedError
 
 
-def until_it_registers(then):
+def store_failing_at_registration(then):
     """A store up to where a member writes its own key."""
-    nodes = answer('{"node": {"key": "/t", "dir": true}}', "200 OK", JSON)
-    size = answer('{"node": {"key": "/t/_config/size", "value": "3"}}', "200 OK", JSON)
+    nodes = http_response('{"node": {"key": "/t", "dir": true}}', "200 OK", JSON)
+    size = http_response(
+        '{"node": {"key": "/t/_config/size", "value": "3"}}', "200 OK", JSON
+    )
 
     def handle(connection, request, is_over):
         if request.startswith(b"PUT"):
@@ -174,14 +178,14 @@ def until_it_registers(then):
 
 @scene("discovery_broke_off", UP_TO_3_6)
 def v2_store_dies_while_a_member_registers(bench, stores):
-    with until_it_registers(hangs_up) as store:
+    with store_failing_at_registration(hangs_up) as store:
         etcd = bench.etcd(discovery=f"{store.url}/v2/keys/t").ends()
     return etcd.heard("EOF")
 
 
 @scene("discovery_broke_off", UP_TO_3_6)
-def v2_store_says_nothing_to_a_member_that_registers(bench, stores):
-    with until_it_registers(is_silent) as store:
+def v2_registration_times_out(bench, stores):
+    with store_failing_at_registration(never_replies) as store:
         etcd = bench.etcd(discovery=f"{store.url}/v2/keys/t").ends()
     return etcd.heard("context deadline exceeded")
 
@@ -194,7 +198,7 @@ def v2_name_of_the_store_is_unknown(bench, stores):
 
 
 @scene("discovery_certificate_refused", UP_TO_3_6)
-def v2_certificate_is_of_nobody_known(bench, stores):
+def v2_certificate_is_untrusted(bench, stores):
     etcd = bench.etcd(discovery=stores.with_tls.url("t"))
     return etcd.wait_for_log(RETRIES, "unknown authority").heard("unknown authority")
 

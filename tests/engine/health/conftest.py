@@ -9,7 +9,7 @@ from django.db.models.functions import Now
 from clusters.engine.health import claims
 from clusters.engine.monitor.loop import Monitor
 from clusters.models import Cluster
-from tests.up.panels import PATIENCE
+from tests.up.panels import TIMEOUT_SECONDS
 
 
 def make_due(**filters):
@@ -20,7 +20,7 @@ def make_due(**filters):
 def monitor(host):
     monitor = Monitor(max_channels=10)
     yield monitor
-    assert monitor.finish(PATIENCE)
+    assert monitor.finish(TIMEOUT_SECONDS)
     connection.close()
 
 
@@ -33,6 +33,6 @@ def run_round(monitor, monkeypatch):
     def run():
         make_due()
         monitor.tick()
-        assert monitor.finish(PATIENCE)
+        assert monitor.finish(TIMEOUT_SECONDS)
 
     return run

@@ -6,7 +6,7 @@ import pytest
 from clusters.core.login import EtcdLogin
 from clusters.etcd.channels import CONNECTION_LOST, ChannelPool
 from tests.etcd.conftest import site_with  # noqa: F401 (a fixture)
-from tests.etcd.test_client import PATIENCE, turn_login_on
+from tests.etcd.test_client import TIMEOUT, enable_auth
 from tests.up.panels import until
 
 
@@ -38,7 +38,7 @@ def test_channels_are_reused_up_to_the_limit(build, pool):
     _, endpoints = build(3)
     seen = []
     for _ in range(2):
-        assert all(pool.probe(e, PATIENCE, None, None).serves for e in endpoints)
+        assert all(pool.probe(e, TIMEOUT, None, None).serves for e in endpoints)
         until(lambda: len(connections(endpoints)) == 2)
         seen.append(connections(endpoints))
     assert seen[0] == seen[1]
@@ -49,19 +49,19 @@ def test_channels_are_reused_up_to_the_limit(build, pool):
 def test_a_restart_between_two_probes_is_reported_once(build, pool):
     site, (endpoint,) = build(1)
     (member,) = site.spec.members
-    assert pool.probe(endpoint, PATIENCE, None, None).serves
+    assert pool.probe(endpoint, TIMEOUT, None, None).serves
     site.driver.stop_instance(site.id_of(member))
     assert "stopping grpc server due to error" not in site.last_lines(member)
     site.start(member)
     site.await_service(member)
-    assert pool.probe(endpoint, PATIENCE, None, None).error == CONNECTION_LOST
-    assert pool.probe(endpoint, PATIENCE, None, None).serves
+    assert pool.probe(endpoint, TIMEOUT, None, None).error == CONNECTION_LOST
+    assert pool.probe(endpoint, TIMEOUT, None, None).serves
 
 
 def test_an_open_channel_follows_authentication_being_enabled(build, pool):
     site, (endpoint,) = build(1)
     root = EtcdLogin(user="root", password="x")
-    assert not pool.probe(endpoint, PATIENCE, root, None).wants_login
-    turn_login_on(site.spec.members[0])
-    report = pool.probe(endpoint, PATIENCE, root, None)
+    assert not pool.probe(endpoint, TIMEOUT, root, None).wants_login
+    enable_auth(site.spec.members[0])
+    report = pool.probe(endpoint, TIMEOUT, root, None)
     assert (report.serves, report.is_authenticated, len(pool)) == (True, True, 1)

@@ -13,7 +13,7 @@ from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.models import Cluster, Observation, StateTransition
 from tests.builders import cluster_row, operation_row
 from tests.engine.health.conftest import make_due
-from tests.racing import at_once
+from tests.racing import run_concurrently
 
 pytestmark = pytest.mark.usefixtures("transactional_db")
 
@@ -38,7 +38,7 @@ def test_each_due_cluster_is_claimed_by_one_worker():
     ids = [cluster.pk for cluster in clusters(12)]
     make_due()
     claimed = []
-    at_once(4, lambda _: claimed.extend(claims.claim_due(3, 60)))
+    run_concurrently(4, lambda _: claimed.extend(claims.claim_due(3, 60)))
     claimed += claims.claim_due(12, 60)
     assert sorted(claim.cluster_id for claim in claimed) == sorted(ids)
     assert claims.claim_due(12, 60) == []

@@ -18,7 +18,7 @@ from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Installation, Observation, Operation
 from tests.builders import cluster_row, host_row
 from tests.engine.health.conftest import make_due
-from tests.up.panels import PATIENCE, until
+from tests.up.panels import TIMEOUT_SECONDS, until
 
 
 @pytest.fixture(autouse=True)
@@ -138,7 +138,7 @@ def test_hung_checks_delay_no_other_cluster_or_host(cluster, monitor, monkeypatc
     def hang(row, *rest):
         if row.name != "a":
             waiting.append(row.name)
-            release.wait(PATIENCE)
+            release.wait(TIMEOUT_SECONDS)
         return inspect(row, *rest)
 
     def is_checked_after(moment):
@@ -164,7 +164,7 @@ def test_a_fresh_check_needs_no_free_pool_process_and_starts_no_repair(
     monkeypatch.setattr(fresh_check, "has_external_broker", lambda: True)
     monkeypatch.setattr(fresh_check, "enqueue_cluster_check", lambda _: True)
     monkeypatch.setattr(fresh_check, "REQUEST_SECONDS", 0.1)
-    monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", PATIENCE)
+    monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", TIMEOUT_SECONDS)
     monkeypatch.setattr(claims, "MIN_INTERVAL_SECONDS", 3600)
     monkeypatch.setattr(claims, "MAX_INTERVAL_SECONDS", 3600)
     Cluster.objects.update(next_check_at=Now() + timedelta(hours=1))
@@ -179,7 +179,7 @@ def test_a_fresh_check_needs_no_free_pool_process_and_starts_no_repair(
     requester.start()
     until(lambda: monitor.tick() or answers)
     requester.join()
-    assert monitor.finish(PATIENCE)
+    assert monitor.finish(TIMEOUT_SECONDS)
     assert (answers, stored().status) == ([True], "degraded")
     assert not Operation.objects.filter(kind="repair").exists()
 

@@ -8,10 +8,10 @@ from tests.up.panels import until
 
 VERSION = "3.6.17"
 # A look at clusters comes every 5 s.
-SEEN_SECONDS = 90.0
+CHECK_TIMEOUT = 90.0
 
 
-def made(driven, name, host="docker", size=1, version=VERSION):
+def create_and_list_members(driven, name, host="docker", size=1, version=VERSION):
     wanted = {"version": version, "size": size, **ports(size)}
     driven.succeeded(driven.create(name, host, **wanted))
     return driven.members(name)
@@ -31,35 +31,37 @@ def statuses(driven, name):
     return [member["status"] for member in driven.members(name)]
 
 
-def page(driven, name):
+def cluster_details(driven, name):
     return driven.get(f"/clusters/{name}/")
 
 
 def state(driven, name):
-    return page(driven, name)["verdict"]["state"]
+    return cluster_details(driven, name)["verdict"]["state"]
 
 
-def keep_hands_off(driven, name, *, hands_off):
+def set_repair_paused(driven, name, *, hands_off):
     body = {"hands_off": hands_off}
     status, answer = driven.ask("PATCH", f"/clusters/{name}/", body)
     assert status == 200, answer
 
 
-def becomes(driven, name, wanted):
+def await_state(driven, name, wanted):
     """Until the cluster is said to be so; while its members elect, none has quorum."""
-    until(lambda: state(driven, name) == wanted, SEEN_SECONDS)
+    until(lambda: state(driven, name) == wanted, CHECK_TIMEOUT)
 
 
-def kinds(driven, name):
-    return [operation["kind"] for operation in page(driven, name)["operations"]]
+def operation_kinds(driven, name):
+    return [
+        operation["kind"] for operation in cluster_details(driven, name)["operations"]
+    ]
 
 
-def looked_at(driven, name, times=2):
+def await_health_checks(driven, name, times=2):
     """Until the panel has looked so many times more."""
-    seen = {page(driven, name)["seen_at"]}
+    seen = {cluster_details(driven, name)["seen_at"]}
 
     def often() -> bool:
-        seen.add(page(driven, name)["seen_at"])
+        seen.add(cluster_details(driven, name)["seen_at"])
         return len(seen) > times
 
-    until(often, times * SEEN_SECONDS)
+    until(often, times * CHECK_TIMEOUT)

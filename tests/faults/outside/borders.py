@@ -10,7 +10,7 @@ from tests.up.panels import until
 REACHED_SECONDS = 60.0
 
 
-class Borders:
+class HoldPoints:
     """The borders at which one panel's workers may be held.
 
     All are armed when the panel starts, and none holds before it is asked to.
@@ -22,9 +22,9 @@ class Borders:
         self.environment = {"ETCDPANEL_FAILPOINTS": armed}
 
     @contextmanager
-    def held(self, place: str) -> Iterator["Held"]:
+    def held(self, place: str) -> Iterator["HeldWorker"]:
         """The next worker at the border waits there until it is let go."""
-        held = Held(self._now(place), self._fifo(place))
+        held = HeldWorker(self._now(place), self._fifo(place))
         held.now.touch()
         try:
             yield held
@@ -42,7 +42,7 @@ class Borders:
         return self.folder / f"{place}.now"
 
 
-class Held:
+class HeldWorker:
     """One worker, or nobody yet."""
 
     def __init__(self, now: Path, fifo: Path) -> None:

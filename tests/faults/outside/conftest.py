@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.faults.outside.borders import Borders
+from tests.faults.outside.borders import HoldPoints
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
 from tests.scenarios.panels import (
-    Driven,
+    PanelClient,
     home_of,
     remove_containers,
     remove_members,
@@ -20,7 +20,7 @@ HELD = [f"{step}.before_call" for step in (*STEPS, "remove_volume")]
 
 @pytest.fixture(scope="session")
 def borders(tmp_path_factory):
-    return Borders(tmp_path_factory.mktemp("borders"), *HELD)
+    return HoldPoints(tmp_path_factory.mktemp("borders"), *HELD)
 
 
 @pytest.fixture(scope="session")
@@ -29,7 +29,7 @@ def outside(tmp_path_factory, borders):
     home = home_of(tmp_path_factory.mktemp("outside"))
     panel = Panel(home, free_port(), **environment() | borders.environment)
     try:
-        yield Driven(panel.start())
+        yield PanelClient(panel.start())
     finally:
         panel.end()
         remove_members(panel)

@@ -25,7 +25,7 @@ DOCKERD = "/usr/sbin/dockerd"
 NAME = "own"
 
 
-class OwnEngine:
+class PrivateEngine:
     """Started and ended by its own pid; its folders are below one folder."""
 
     def __init__(self, folder: Path, network: str) -> None:
@@ -173,11 +173,11 @@ class OwnEngine:
 
 
 @contextmanager
-def own_engine(folder: Path) -> Iterator[OwnEngine]:
+def private_engine(folder: Path) -> Iterator[PrivateEngine]:
     """An engine with the images of one release; its network is named by it."""
     network = f"etcdpanel-faults-{secrets.token_hex(3)}"
     subprocess.run(["ip", "netns", "add", network], check=True)
-    engine = OwnEngine(folder, network)
+    engine = PrivateEngine(folder, network)
     try:
         subprocess.run(["ip", "-n", network, "link", "set", "lo", "up"], check=True)
         engine.start()

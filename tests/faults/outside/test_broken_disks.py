@@ -9,18 +9,18 @@ import pytest
 
 from tests import parts
 from tests.faults.outside.asking import (
-    SEEN_SECONDS,
-    becomes,
-    keep_hands_off,
-    kinds,
-    looked_at,
-    made,
-    page,
+    CHECK_TIMEOUT,
+    await_health_checks,
+    await_state,
+    cluster_details,
+    create_and_list_members,
+    operation_kinds,
+    set_repair_paused,
     state,
     statuses,
 )
-from tests.faults.outside.things import data_of, engine, lives, things_of
-from tests.scenarios.panels import etcds_of, ports
+from tests.faults.outside.things import container_starts, data_of, engine, resources_of
+from tests.scenarios.panels import find_member_processes, ports
 from tests.up.panels import until
 
 # Less than one WAL segment of etcd, which is 64 MB.
@@ -49,7 +49,7 @@ def data_folder(driven, name, host):
 
 @pytest.mark.fault("F37")
 @pytest.mark.parametrize("host", VERSIONS)
-def test_a_disk_that_is_full_is_named_and_all_is_taken_back(
+def test_full_disk_is_reported_and_the_create_is_rolled_back(
     outside, borders, name, host
 ):
     with (
@@ -68,8 +68,8 @@ def test_a_disk_that_is_full_is_named_and_all_is_taken_back(
     assert progress["advice"]
     assert any("no space left" in line for line in progress["evidence"])
     assert "healthy" not in states
-    assert things_of(name) == {}
-    assert etcds_of(outside.panel) == []
+    assert resources_of(name) == {}
+    assert find_member_processes(outside.panel) == []
     assert outside.ask("GET", f"/clusters/{name}/")[0] == 404
 
 
@@ -81,7 +81,7 @@ def damage(folder):
         file.write(b"\xff" * 4096)
 
 
-def looping(driven, name):
+def crash_looping_member(driven, name):
     """The second member, as long as it is said to end again and again, and why.
 
     The first look may come before it has written anything.
@@ -94,42 +94,42 @@ def looping(driven, name):
 def test_a_member_with_damaged_data_is_a_crash_loop_with_its_cause(
     outside, name, record_property
 ):
-    made(outside, name, size=3)
-    before = lives(name)
+    create_and_list_members(outside, name, size=3)
+    before = container_starts(name)
     with engine() as client:
         container = client.containers.get(f"{name}-etcd2")
         container.stop()
         damage(data_of(f"{name}-etcd2-data"))
         container.start()
-    until(lambda: statuses(outside, name)[1] == "crash_loop", SEEN_SECONDS)
-    becomes(outside, name, "degraded")
-    member = until(partial(looping, outside, name), SEEN_SECONDS)
+    until(lambda: statuses(outside, name)[1] == "crash_loop", CHECK_TIMEOUT)
+    await_state(outside, name, "degraded")
+    member = until(partial(crash_looping_member, outside, name), CHECK_TIMEOUT)
     assert member["cause"] == "data_damaged"
     assert "was restarted" in member["why"]
     assert member["advice"]
     assert any("proto:" in line for line in member["evidence"]), member
     as_it_is = ["started", "crash_loop", "started"]
-    until(lambda: statuses(outside, name) == as_it_is, SEEN_SECONDS)
-    assert kinds(outside, name)[-1] == "create"
-    now = lives(name)
+    until(lambda: statuses(outside, name) == as_it_is, CHECK_TIMEOUT)
+    assert operation_kinds(outside, name)[-1] == "create"
+    now = container_starts(name)
     for other in (f"{name}-etcd1", f"{name}-etcd3"):
         assert now[other] == before[other]
 
 
 @pytest.mark.fault("F38")
-def test_repairs_of_a_member_with_damaged_data_end_after_three(outside, name):
-    (member,) = made(outside, name, "local", version=LOCAL)
-    (process,) = etcds_of(outside.panel)
+def test_repair_of_damaged_data_stops_after_three_attempts(outside, name):
+    (member,) = create_and_list_members(outside, name, "local", version=LOCAL)
+    (process,) = find_member_processes(outside.panel)
     # No repair comes between its end and the damage.
-    keep_hands_off(outside, name, hands_off=True)
+    set_repair_paused(outside, name, hands_off=True)
     process.kill()
     process.wait(10)
     damage(data_folder(outside, name, "local"))
-    keep_hands_off(outside, name, hands_off=False)
+    set_repair_paused(outside, name, hands_off=False)
     for count in (1, 2, 3):
-        until(partial(has_repaired, outside, name, count), SEEN_SECONDS)
+        until(partial(has_repaired, outside, name, count), CHECK_TIMEOUT)
         make_older(outside, name)
-    looked_at(outside, name)
+    await_health_checks(outside, name)
     assert repairs(outside, name) == ["failed"] * 3
     (member,) = outside.members(name)
     assert member["status"] == "unstarted"
@@ -145,7 +145,7 @@ def has_repaired(driven, name, count):
 
 
 def operations(driven, name):
-    found = page(driven, name)["operations"]
+    found = cluster_details(driven, name)["operations"]
     return [one for one in found if one["kind"] == "repair"]
 
 

@@ -8,16 +8,16 @@ import pytest
 from clusters.core.errors import Unavailable
 from clusters.drivers.docker import DockerDriver
 from tests import parts
-from tests.faults.outside.borders import Borders
-from tests.faults.outside.own_engine import NAME, own_engine
+from tests.faults.outside.borders import HoldPoints
+from tests.faults.outside.own_engine import NAME, private_engine
 from tests.offline import REPOSITORY
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
 from tests.scenarios.panels import (
-    Driven,
-    containers_of,
+    PanelClient,
     engine_client,
-    etcds_of,
+    find_containers,
+    find_member_processes,
     home_of,
     ports,
     remove_containers,
@@ -28,14 +28,14 @@ from tests.up.panels import Panel, until
 VERSION = "3.6.17"
 IMAGE = f"{REPOSITORY}:v{VERSION}"
 # A look at clusters comes every 5 s, and one at hosts every 10 s.
-SEEN_SECONDS = 90.0
+CHECK_TIMEOUT = 90.0
 # A stopped engine takes its socket away, a killed one leaves it.
-AWAY = ("docker_socket_absent", "docker_not_answering")
+UNREACHABLE_CODES = ("docker_socket_absent", "docker_not_answering")
 SLOW = "responds too slowly"
 LOCAL = parts.etcd_dir("3.7").name
 # A call is given 10 s; the rest is for a busy machine.
 ANSWER_SECONDS = 30.0
-AWAY_WORDS = ("The Docker socket", "No Docker engine is listening at")
+UNREACHABLE_MESSAGES = ("The Docker socket", "No Docker engine is listening at")
 # Where a create of how many members is when its engine goes, and how it goes.
 HELD = {
     "start_member.before_call": (3, signal.SIGKILL),
@@ -49,7 +49,7 @@ def engine(tmp_path_factory):
     """The engine, which tests/parts.py finds as any other."""
     with (
         pytest.MonkeyPatch.context() as patch,
-        own_engine(tmp_path_factory.mktemp("engine")) as engine,
+        private_engine(tmp_path_factory.mktemp("engine")) as engine,
     ):
         patch.setenv(f"ETCDPANEL_TEST_ENGINE_{NAME.upper()}", engine.url)
         patch.setenv(f"ETCDPANEL_TEST_ENGINE_{NAME.upper()}_NETNS", engine.network)
@@ -60,7 +60,7 @@ def engine(tmp_path_factory):
 @pytest.fixture(scope="module")
 def own_borders(tmp_path_factory):
     folder = tmp_path_factory.mktemp("borders")
-    return Borders(folder, *HELD)
+    return HoldPoints(folder, *HELD)
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +71,7 @@ def driven(engine, own_borders, tmp_path_factory):
     with parts.network_of(NAME):
         panel = Panel(home, free_port(), **wanted)
         try:
-            yield Driven(panel.start())
+            yield PanelClient(panel.start())
         finally:
             panel.end()
 
@@ -79,7 +79,7 @@ def driven(engine, own_borders, tmp_path_factory):
 @pytest.fixture
 def name(engine, driven):
     chosen = unique("e")
-    until(lambda: host_of(driven)["usable"], SEEN_SECONDS)
+    until(lambda: host_of(driven)["usable"], CHECK_TIMEOUT)
     yield chosen
     if engine.process.poll() is not None:
         engine.start()
@@ -100,10 +100,10 @@ def create(driven, name, size):
     return driven.create(name, "docker", version=VERSION, size=size, **ports(size))
 
 
-def lives(name):
+def container_starts(name):
     """What each container is, and since when it runs."""
     client = engine_client(NAME)
-    found = containers_of(client, name)
+    found = find_containers(client, name)
     lives = {c.name: (c.id, c.attrs["State"]["StartedAt"]) for c in found}
     client.close()
     return lives
@@ -121,7 +121,7 @@ def statuses(driven, name):
     return [member["status"] for member in driven.members(name)]
 
 
-def is_whole(driven, name):
+def is_fully_healthy(driven, name):
     state = driven.get(f"/clusters/{name}/")["verdict"]["state"]
     return state == "healthy" and set(statuses(driven, name)) == {"started"}
 
@@ -131,19 +131,22 @@ def host_of(driven):
     return next(host for host in hosts if host["name"] == "docker")
 
 
-def looked_at(driven, name):
+def last_checked_at(driven, name):
     return driven.get(f"/clusters/{name}/")["seen_at"]
 
 
-def is_away(driven):
-    return host_of(driven)["usable"] is False and host_of(driven)["code"] in AWAY
+def is_host_unreachable(driven):
+    return (
+        host_of(driven)["usable"] is False
+        and host_of(driven)["code"] in UNREACHABLE_CODES
+    )
 
 
-def made(name):
-    return {container: pk for container, (pk, _) in lives(name).items()}
+def container_ids(name):
+    return {container: pk for container, (pk, _) in container_starts(name).items()}
 
 
-def says(driven, operation, words):
+def has_step_message(driven, operation, words):
     """Whether a step that waits says one of these things."""
     progress = driven.operation(operation)
     assert not progress["finished_at"], progress
@@ -155,7 +158,7 @@ def is_over(driven, operation):
     return driven.operation(operation)["finished_at"]
 
 
-def seconds(asks):
+def seconds_until(asks):
     """How long it took until the answer was true."""
     began = time.monotonic()
     until(asks)
@@ -164,32 +167,32 @@ def seconds(asks):
 
 def is_repaired(driven, name):
     kinds = [one["kind"] for one in driven.get(f"/clusters/{name}/")["operations"]]
-    return kinds == ["repair", "create"] and is_whole(driven, name)
+    return kinds == ["repair", "create"] and is_fully_healthy(driven, name)
 
 
 @pytest.mark.fault("F28")
-def test_members_come_back_with_their_engine_and_none_is_made_anew(
+def test_members_return_with_their_engine_without_recreation(
     engine, driven, healthy, record_property
 ):
-    before, ids = lives(healthy), [m["id"] for m in driven.members(healthy)]
+    before, ids = container_starts(healthy), [m["id"] for m in driven.members(healthy)]
     engine.stop()
-    until(lambda: is_away(driven), SEEN_SECONDS)
-    until(lambda: statuses(driven, healthy) == ["unreachable"] * 3, SEEN_SECONDS)
+    until(lambda: is_host_unreachable(driven), CHECK_TIMEOUT)
+    until(lambda: statuses(driven, healthy) == ["unreachable"] * 3, CHECK_TIMEOUT)
     engine.start()
     began = time.monotonic()
-    until(lambda: is_whole(driven, healthy), SEEN_SECONDS)
+    until(lambda: is_fully_healthy(driven, healthy), CHECK_TIMEOUT)
     record_property("whole_after", round(time.monotonic() - began, 1))
     done = driven.get(f"/clusters/{healthy}/")["operations"]
     record_property("repairs", [one["state"] for one in done[:-1]])
-    assert made(healthy) == {name: pk for name, (pk, _) in before.items()}
+    assert container_ids(healthy) == {name: pk for name, (pk, _) in before.items()}
     assert [m["id"] for m in driven.members(healthy)] == ids
-    until(lambda: host_of(driven)["usable"], SEEN_SECONDS)
+    until(lambda: host_of(driven)["usable"], CHECK_TIMEOUT)
     assert driven.get(f"/clusters/{healthy}/")["drift"] == []
 
 
 @pytest.mark.fault("F28")
 @pytest.mark.parametrize("place", HELD)
-def test_a_create_goes_on_when_its_engine_comes_back(
+def test_create_resumes_when_its_engine_returns(
     engine, driven, own_borders, name, place, record_property
 ):
     size, how = HELD[place]
@@ -197,39 +200,37 @@ def test_a_create_goes_on_when_its_engine_comes_back(
         operation = create(driven, name, size)
         held.await_worker()
         # The first may start while others are still made.
-        until(lambda: len(made(name)) == size)
-        before = made(name)
+        until(lambda: len(container_ids(name)) == size)
+        before = container_ids(name)
         engine.stop(how)
         held.let_go()
-    until(lambda: says(driven, operation, AWAY_WORDS))
+    until(lambda: has_step_message(driven, operation, UNREACHABLE_MESSAGES))
     engine.start()
     began = time.monotonic()
     progress = driven.succeeded(operation)
-    until(lambda: is_whole(driven, name), SEEN_SECONDS)
+    until(lambda: is_fully_healthy(driven, name), CHECK_TIMEOUT)
     record_property("whole_after", round(time.monotonic() - began, 1))
     assert len(before) == size
-    assert made(name) == before
+    assert container_ids(name) == before
     numbers = [event["number"] for event in driven.events(operation)]
     assert numbers == list(range(1, progress["last_event"] + 1))
 
 
 @pytest.mark.fault("F29")
-def test_members_serve_on_while_an_engine_with_live_restore_is_away(
-    engine, driven, name
-):
+def test_members_keep_serving_with_live_restore(engine, driven, name):
     with engine.restoring_live():
-        until(lambda: host_of(driven)["usable"], SEEN_SECONDS)
+        until(lambda: host_of(driven)["usable"], CHECK_TIMEOUT)
         driven.succeeded(create(driven, name, 1))
-        before = lives(name)
+        before = container_starts(name)
         engine.stop()
-        until(lambda: is_away(driven), SEEN_SECONDS)
-        seen_at = looked_at(driven, name)
-        until(lambda: looked_at(driven, name) > seen_at, SEEN_SECONDS)
-        until(lambda: is_whole(driven, name), SEEN_SECONDS)
+        until(lambda: is_host_unreachable(driven), CHECK_TIMEOUT)
+        seen_at = last_checked_at(driven, name)
+        until(lambda: last_checked_at(driven, name) > seen_at, CHECK_TIMEOUT)
+        until(lambda: is_fully_healthy(driven, name), CHECK_TIMEOUT)
         engine.start()
-        until(lambda: host_of(driven)["usable"], SEEN_SECONDS)
-        until(lambda: is_whole(driven, name), SEEN_SECONDS)
-        assert lives(name) == before
+        until(lambda: host_of(driven)["usable"], CHECK_TIMEOUT)
+        until(lambda: is_fully_healthy(driven, name), CHECK_TIMEOUT)
+        assert container_starts(name) == before
         (only,) = driven.get(f"/clusters/{name}/")["operations"]
         assert only["kind"] == "create"
         driven.succeeded(driven.delete(name))
@@ -244,38 +245,38 @@ def neighbour(driven):
 
 
 @pytest.mark.fault("F30")
-def test_an_engine_that_never_answers_holds_up_nobody_else(
+def test_frozen_engine_does_not_block_other_hosts(
     engine, driven, own_borders, healthy, neighbour, record_property
 ):
-    late, before = f"{healthy}-b", lives(healthy)
+    late, before = f"{healthy}-b", container_starts(healthy)
     with own_borders.held("start_member.before_call") as held:
         operation = create(driven, late, 1)
         held.await_worker()
         with engine.frozen():
             held.let_go()
-            said = seconds(lambda: says(driven, operation, [SLOW]))
+            said = seconds_until(lambda: has_step_message(driven, operation, [SLOW]))
             record_property("said_after", said)
             assert said < ANSWER_SECONDS
             began = time.monotonic()
             driven.succeeded(driven.create(neighbour, "local", version=LOCAL))
             record_property("local_created_in", round(time.monotonic() - began, 1))
-            etcds_of(driven.panel)[0].kill()
-            took = seconds(lambda: is_repaired(driven, neighbour))
+            find_member_processes(driven.panel)[0].kill()
+            took = seconds_until(lambda: is_repaired(driven, neighbour))
             record_property("local_repaired_in", took)
-            until(lambda: is_away(driven), SEEN_SECONDS)
+            until(lambda: is_host_unreachable(driven), CHECK_TIMEOUT)
             assert engine.url in host_of(driven)["reason"]
             assert SLOW in host_of(driven)["reason"]
-            until(lambda: is_whole(driven, healthy), SEEN_SECONDS)
-    record_property("went_on_after", seconds(lambda: is_over(driven, operation)))
+            until(lambda: is_fully_healthy(driven, healthy), CHECK_TIMEOUT)
+    record_property("went_on_after", seconds_until(lambda: is_over(driven, operation)))
     driven.succeeded(operation)
-    until(lambda: is_whole(driven, late), SEEN_SECONDS)
-    assert lives(healthy).items() >= before.items()
-    assert len(made(late)) == 1
+    until(lambda: is_fully_healthy(driven, late), CHECK_TIMEOUT)
+    assert container_starts(healthy).items() >= before.items()
+    assert len(container_ids(late)) == 1
     driven.succeeded(driven.delete(late))
 
 
 @pytest.mark.fault("F30")
-def test_a_silent_engine_makes_nobody_wait_again_and_again(engine, record_property):
+def test_calls_to_a_frozen_engine_fail_fast_after_a_timeout(engine, record_property):
     driver = DockerDriver(engine.url, answer_seconds=4.0, repository=REPOSITORY)
     try:
         driver.subnets()
@@ -285,7 +286,9 @@ def test_a_silent_engine_makes_nobody_wait_again_and_again(engine, record_proper
         record_property("waited", [first, second, round(more, 1)])
         assert first >= 4.0
         assert more < second, "for a while it is not asked at all"
-        record_property("asked_again_after", seconds(lambda: refused_after(driver) < 0))
+        record_property(
+            "asked_again_after", seconds_until(lambda: refused_after(driver) < 0)
+        )
     finally:
         driver.close()
 
@@ -301,17 +304,17 @@ def refused_after(driver):
 
 
 @pytest.mark.fault("F40")
-def test_on_another_engine_at_the_same_address_nothing_is_done(engine, driven, name):
+def test_different_engine_at_the_same_address_is_left_alone(engine, driven, name):
     driven.succeeded(create(driven, name, 1))
-    before, known = lives(name), info()["ID"]
+    before, known = container_starts(name), info()["ID"]
     with engine.replaced():
         assert info()["ID"] != known
-        until(lambda: host_of(driven)["code"] == "engine_changed", SEEN_SECONDS)
+        until(lambda: host_of(driven)["code"] == "engine_changed", CHECK_TIMEOUT)
         assert host_of(driven)["usable"] is False
         assert host_of(driven)["reason"]
         assert host_of(driven)["cure"]
-        seen_at = looked_at(driven, name)
-        until(lambda: looked_at(driven, name) > seen_at, SEEN_SECONDS)
+        seen_at = last_checked_at(driven, name)
+        until(lambda: last_checked_at(driven, name) > seen_at, CHECK_TIMEOUT)
         assert statuses(driven, name) == ["unreachable"], "it is not lost"
         body = {"name": f"{name}-b", "size": 1, "hosts": ["docker"], **ports(1)}
         status, refusal = driven.ask("POST", "/clusters/", body)
@@ -319,5 +322,7 @@ def test_on_another_engine_at_the_same_address_nothing_is_done(engine, driven, n
         assert info()["Containers"] == 0
         (only,) = driven.get(f"/clusters/{name}/")["operations"]
         assert only["kind"] == "create"
-    until(lambda: is_whole(driven, name), SEEN_SECONDS)
-    assert made(name) == {container: pk for container, (pk, _) in before.items()}
+    until(lambda: is_fully_healthy(driven, name), CHECK_TIMEOUT)
+    assert container_ids(name) == {
+        container: pk for container, (pk, _) in before.items()
+    }

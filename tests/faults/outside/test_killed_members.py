@@ -7,9 +7,14 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests import parts
-from tests.faults.outside.asking import SEEN_SECONDS, made, page, state
+from tests.faults.outside.asking import (
+    CHECK_TIMEOUT,
+    cluster_details,
+    create_and_list_members,
+    state,
+)
 from tests.faults.outside.things import engine
-from tests.scenarios.panels import etcds_of
+from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 
 # Two looks, and a busy machine.
@@ -21,7 +26,7 @@ pytestmark = pytest.mark.siblings
 def kill_process(driven, name, member):
     (process,) = [
         one
-        for one in etcds_of(driven.panel)
+        for one in find_member_processes(driven.panel)
         if f"--name={member['name']}" in one.cmdline()
     ]
     process.kill()
@@ -45,7 +50,7 @@ def is_written(member):
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
-def seconds(asks, most):
+def seconds_until(asks, most):
     began = time.monotonic()
     until(asks, most)
     return round(time.monotonic() - began, 1)
@@ -53,12 +58,12 @@ def seconds(asks, most):
 
 @pytest.mark.fault("F46")
 @pytest.mark.parametrize("host", KILLS)
-def test_a_leader_that_is_killed_is_missed_and_comes_back_by_itself(
+def test_killed_leader_is_detected_and_restarted(
     outside, borders, name, host, record_property
 ):
     line, kill = KILLS[host]
     version = parts.etcd_dir(line).name
-    members = made(outside, name, host, size=3, version=version)
+    members = create_and_list_members(outside, name, host, size=3, version=version)
     leader = next(member for member in members if member["is_leader"])
     others = [member for member in members if member != leader]
 
@@ -70,12 +75,12 @@ def test_a_leader_that_is_killed_is_missed_and_comes_back_by_itself(
     ):
         kill(outside, name, leader)
         missed = watching.submit(
-            seconds, lambda: state(outside, name) != "healthy", NOTICED_SECONDS
+            seconds_until, lambda: state(outside, name) != "healthy", NOTICED_SECONDS
         )
-        written = seconds(lambda: is_written(others[0]), WRITTEN_SECONDS)
+        written = seconds_until(lambda: is_written(others[0]), WRITTEN_SECONDS)
         noticed = missed.result()
     until(lambda: is_written(others[1]), WRITTEN_SECONDS)
-    back = seconds(lambda: state(outside, name) == "healthy", SEEN_SECONDS)
+    back = seconds_until(lambda: state(outside, name) == "healthy", CHECK_TIMEOUT)
     for what, took in (("written", written), ("noticed", noticed), ("back", back)):
         record_property(f"{what}_after", took)
     now = outside.started(name)
@@ -83,14 +88,16 @@ def test_a_leader_that_is_killed_is_missed_and_comes_back_by_itself(
     started = {member["name"]: member["started_at"] for member in now}
     for member in others:
         assert started[member["name"]] == member["started_at"], "it was left alone"
-    kinds = [operation["kind"] for operation in page(outside, name)["operations"]]
+    kinds = [
+        operation["kind"] for operation in cluster_details(outside, name)["operations"]
+    ]
     assert kinds == ["repair", "create"]
-    assert_remembered(outside, name, leader["name"])
+    assert_exit_recorded(outside, name, leader["name"])
 
 
-def assert_remembered(driven, name, member):
+def assert_exit_recorded(driven, name, member):
     """The restart has wiped from the host how it ended; the repair keeps it."""
-    done = page(driven, name)["operations"]
+    done = cluster_details(driven, name)["operations"]
     repair = next(
         driven.operation(one["id"]) for one in done if one["kind"] == "repair"
     )

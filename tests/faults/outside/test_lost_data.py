@@ -7,24 +7,26 @@ import signal
 import pytest
 
 from tests.faults.outside.asking import (
-    SEEN_SECONDS,
-    becomes,
+    CHECK_TIMEOUT,
+    await_health_checks,
+    await_state,
+    cluster_details,
+    create_and_list_members,
     etcdctl,
-    kinds,
-    looked_at,
-    made,
-    page,
+    operation_kinds,
     statuses,
 )
 from tests.faults.outside.things import data_of, engine
-from tests.scenarios.panels import etcds_of
+from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 
 
 def process_of(driven, name, member):
     """The etcd of one member, if it runs."""
     mine = f"/{name}-{member}-data/"
-    lines = ((each, " ".join(each.cmdline())) for each in etcds_of(driven.panel))
+    lines = (
+        (each, " ".join(each.cmdline())) for each in find_member_processes(driven.panel)
+    )
     return next((each for each, line in lines if mine in line), None)
 
 
@@ -36,31 +38,33 @@ def row(driven, name, member):
     return next(row for row in driven.members(name) if row["name"] == member)
 
 
-def becomes_so(driven, name, member, **wanted):
-    until(lambda: wanted.items() <= row(driven, name, member).items(), SEEN_SECONDS)
+def await_member(driven, name, member, **wanted):
+    until(lambda: wanted.items() <= row(driven, name, member).items(), CHECK_TIMEOUT)
     return row(driven, name, member)
 
 
 @pytest.mark.fault("F50")
-def test_processes_whose_data_is_gone_are_lost_and_never_started_empty(outside, name):
-    first, *_ = made(outside, name, host="local", size=3, version="3.7.4")
+def test_processes_without_data_are_lost_and_never_started_empty(outside, name):
+    first, *_ = create_and_list_members(
+        outside, name, host="local", size=3, version="3.7.4"
+    )
     etcdctl(first["endpoint"], "put", "kept", "yes")
     # Under a member that runs: etcd goes on with what it has open.
     shutil.rmtree(folder_of(outside, name, "etcd3"))
-    going = becomes_so(outside, name, "etcd3", cause="data_removed")
+    going = await_member(outside, name, "etcd3", cause="data_removed")
     assert going["status"] == "started"
     assert "lost when it stops" in going["why"]
     # Under one that has ended; both folders of the other are still there.
     shutil.rmtree(folder_of(outside, name, "etcd2") / "data/member")
     process_of(outside, name, "etcd2").send_signal(signal.SIGKILL)
-    lost = becomes_so(outside, name, "etcd2", status="lost", cause="member_lost")
+    lost = await_member(outside, name, "etcd2", status="lost", cause="member_lost")
     assert "Its data is missing" in lost["why"]
     process_of(outside, name, "etcd3").send_signal(signal.SIGKILL)
-    becomes_so(outside, name, "etcd3", status="lost")
-    becomes(outside, name, "no_quorum")
-    looked_at(outside, name)
+    await_member(outside, name, "etcd3", status="lost")
+    await_state(outside, name, "no_quorum")
+    await_health_checks(outside, name)
     assert statuses(outside, name) == ["started", "lost", "lost"]
-    assert kinds(outside, name) == ["create"]
+    assert operation_kinds(outside, name) == ["create"]
     assert not folder_of(outside, name, "etcd3").exists()
     assert not [*(folder_of(outside, name, "etcd2") / "data").iterdir()]
     read = ("get", "kept", "--consistency=s", "--print-value-only")
@@ -70,31 +74,31 @@ def test_processes_whose_data_is_gone_are_lost_and_never_started_empty(outside, 
 @pytest.mark.fault("F50")
 def test_a_container_whose_volume_was_emptied_is_lost(outside, name):
     """Its engine starts it again and again; etcd itself refuses to begin anew."""
-    made(outside, name, size=3)
+    create_and_list_members(outside, name, size=3)
     shutil.rmtree(data_of(f"{name}-etcd2-data") / "member")
     with engine() as client:
         client.containers.get(f"{name}-etcd2").kill()
-    lost = becomes_so(outside, name, "etcd2", status="lost", cause="member_lost")
+    lost = await_member(outside, name, "etcd2", status="lost", cause="member_lost")
     assert "Its data is missing" in lost["why"]
-    becomes(outside, name, "degraded")
-    assert kinds(outside, name) == ["create"]
+    await_state(outside, name, "degraded")
+    assert operation_kinds(outside, name) == ["create"]
 
 
 @pytest.mark.fault("F55")
-def test_a_cluster_that_began_anew_on_an_emptied_volume_is_never_healthy(outside, name):
+def test_cluster_reset_on_an_emptied_volume_is_never_healthy(outside, name):
     """All its IDs are as before: a cluster of one needs nobody to begin with."""
-    (member,) = made(outside, name)
+    (member,) = create_and_list_members(outside, name)
     for number in range(20):
         etcdctl(member["endpoint"], "put", "key", str(number))
     outside.manage("reconcile")  # which looks at once
-    before = page(outside, name)
+    before = cluster_details(outside, name)
     assert before["verdict"]["state"] == "healthy"
     shutil.rmtree(data_of(f"{name}-etcd1-data") / "member")
     with engine() as client:
         process = client.containers.get(f"{name}-etcd1").attrs["State"]["Pid"]
     os.kill(process, signal.SIGKILL)  # so that its engine starts it again
-    until(lambda: page(outside, name)["went_back"], SEEN_SECONDS)
-    found = page(outside, name)
+    until(lambda: cluster_details(outside, name)["went_back"], CHECK_TIMEOUT)
+    found = cluster_details(outside, name)
     assert (found["verdict"]["state"], found["verdict"]["code"]) == (
         "degraded",
         "data_anew",
@@ -103,25 +107,25 @@ def test_a_cluster_that_began_anew_on_an_emptied_volume_is_never_healthy(outside
     assert found["cluster_id"] == before["cluster_id"]
     assert found["members"][0]["id"] == before["members"][0]["id"]
     assert etcdctl(member["endpoint"], "get", "key") == ""
-    assert kinds(outside, name) == ["create"]
+    assert operation_kinds(outside, name) == ["create"]
     status, _ = outside.ask("POST", f"/clusters/{name}/accept-id/")
     assert status == 200
-    becomes(outside, name, "healthy")
+    await_state(outside, name, "healthy")
 
 
 @pytest.mark.fault("F50")
-def test_a_repair_says_at_once_that_the_data_is_damaged(outside, name):
+def test_repair_reports_damaged_data_immediately(outside, name):
     """It waits for no quorum, which the others have."""
-    made(outside, name, size=3)
+    create_and_list_members(outside, name, size=3)
     (log, *_) = sorted((data_of(f"{name}-etcd2-data") / "member/wal").glob("*.wal"))
     with log.open("r+b") as file:  # read at the next start: a repair may come at once
         file.seek(200)
         file.write(b"\xa5" * 4000)
     with engine() as client:
         client.containers.get(f"{name}-etcd2").kill()
-    until(lambda: kinds(outside, name) == ["repair", "create"], SEEN_SECONDS)
-    (repair, _) = page(outside, name)["operations"]
-    failed = outside.ended(repair["id"], SEEN_SECONDS)
+    until(lambda: operation_kinds(outside, name) == ["repair", "create"], CHECK_TIMEOUT)
+    (repair, _) = cluster_details(outside, name)["operations"]
+    failed = outside.ended(repair["id"], CHECK_TIMEOUT)
     assert (failed["state"], failed["code"]) == ("failed", "data_damaged")
     assert failed["explanation"].endswith(
         "The member's data is damaged or incomplete. The other members have a quorum."

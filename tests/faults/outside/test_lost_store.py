@@ -3,14 +3,14 @@
 import pytest
 
 from tests import parts
-from tests.faults.outside.borders import Borders
-from tests.faults.outside.things import logs_of, things_of
+from tests.faults.outside.borders import HoldPoints
+from tests.faults.outside.things import logs_of, resources_of
 from tests.meeting.stores import v2_store
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
-from tests.scenarios.meeting import gateway, waiting
+from tests.scenarios.meeting import count_waiting, gateway
 from tests.scenarios.panels import (
-    Driven,
+    PanelClient,
     home_of,
     ports,
     remove_containers,
@@ -23,7 +23,7 @@ START = "start_member.before_call"
 
 @pytest.fixture
 def own_borders(tmp_path):
-    return Borders(tmp_path, START)
+    return HoldPoints(tmp_path, START)
 
 
 @pytest.fixture
@@ -33,7 +33,7 @@ def driven(own_borders, tmp_path):
     wanted["ETCDPANEL_BOOTSTRAP_SECONDS"] = "30"
     panel = Panel(home_of(tmp_path), free_port(), **wanted)
     try:
-        yield Driven(panel.start())
+        yield PanelClient(panel.start())
     finally:
         panel.end()
 
@@ -66,7 +66,7 @@ def token_of(driven, place):
 
 
 @pytest.mark.fault("F41")
-def test_containers_whose_store_dies_are_taken_back_and_a_retry_meets_anew(
+def test_store_failure_rolls_back_and_a_retry_uses_a_new_token(
     driven, own_borders, store, place, name
 ):
     wanted = {
@@ -78,13 +78,13 @@ def test_containers_whose_store_dies_are_taken_back_and_a_retry_meets_anew(
     with own_borders.held(START) as held:
         first = driven.create(name, "docker", **wanted)
         held.await_worker()
-        until(lambda: waiting(logs_of(name)) == 2)
+        until(lambda: count_waiting(logs_of(name)) == 2)
         assert len(store.registrations(token_of(driven, place))) == 2
         store.kill()
     ended = driven.ended(first)
     assert (ended["state"], ended["code"]) == ("failed", "discovery_timeout"), ended
     assert ended["advice"]
-    assert things_of(name) == {}
+    assert resources_of(name) == {}
     assert driven.ask("GET", f"/clusters/{name}/")[0] == 404
     store.start()
     status, again = driven.ask("POST", f"/operations/{first}/retry/")

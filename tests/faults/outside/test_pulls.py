@@ -11,15 +11,15 @@ from tests.drivers.docker_registry import (
     real_registry,
 )
 from tests.drivers.docker_world import docker_world
-from tests.faults.outside.things import engine, things_of
+from tests.faults.outside.things import engine, resources_of
 from tests.scenarios.panels import ports
-from tests.scenarios.slow_line import slow_line
+from tests.scenarios.slow_line import run_throttled_proxy
 from tests.up.panels import until
 
 VERSION = "3.6.17"
 MEGABYTES = 8
 RATE = 2_000_000  # so that the layer takes four seconds
-REFUSALS = {"denied": "pull_denied", "limited": "pull_rate_limited"}
+ERROR_CODES = {"denied": "pull_denied", "limited": "pull_rate_limited"}
 pytestmark = pytest.mark.siblings
 
 
@@ -28,7 +28,7 @@ def line(tmp_path):
     """A slow line to a real registry, which alone has the image."""
     with docker_world("old") as world, real_registry(tmp_path) as registry:
         publish_image(world, registry, MEGABYTES)
-        with slow_line(registry, RATE) as line:
+        with run_throttled_proxy(registry, RATE) as line:
             world.images.add(f"{line.repository}:v{VERSION}")
             yield line
 
@@ -48,9 +48,7 @@ PULL = "pull_image"
 
 
 @pytest.mark.fault("F2")
-def test_a_pull_whose_worker_is_killed_goes_on_and_the_image_is_there_once(
-    outside, name, line, record_property
-):
+def test_pull_resumes_after_its_worker_is_killed(outside, name, line, record_property):
     reference = f"{line.repository}:v{VERSION}"
     operation = create(outside, name, reference)
     until(lambda: pulled(outside, operation) > 0)
@@ -69,16 +67,14 @@ def test_a_pull_whose_worker_is_killed_goes_on_and_the_image_is_there_once(
 
 
 @pytest.mark.fault("F33")
-@pytest.mark.parametrize("mode", REFUSALS)
-def test_a_registry_that_refuses_ends_the_create_and_nothing_is_left(
-    outside, name, mode
-):
+@pytest.mark.parametrize("mode", ERROR_CODES)
+def test_registry_error_fails_the_create_and_leaves_nothing(outside, name, mode):
     with failing_registry(mode) as registry:
         progress = outside.ended(create(outside, name, registry.reference))
         reference, asked = registry.reference, len(registry.asked)
-    assert (progress["state"], progress["code"]) == ("failed", REFUSALS[mode])
+    assert (progress["state"], progress["code"]) == ("failed", ERROR_CODES[mode])
     assert reference in progress["explanation"]
     assert progress["advice"]
     assert asked < 10, "it is not asked again and again"
-    assert things_of(name) == {}
+    assert resources_of(name) == {}
     assert outside.ask("GET", f"/clusters/{name}/")[0] == 404

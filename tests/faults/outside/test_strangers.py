@@ -6,9 +6,9 @@ from contextlib import contextmanager
 import pytest
 
 from tests import parts
-from tests.faults.outside.things import engine, things_of
+from tests.faults.outside.things import engine, resources_of
 from tests.offline import REPOSITORY
-from tests.scenarios.panels import containers_of, etcds_of, ports
+from tests.scenarios.panels import find_containers, find_member_processes, ports
 from tests.up.panels import until
 
 VERSION = "3.6.17"
@@ -36,14 +36,14 @@ def make_volume(client, name):
 
 
 # What a stranger makes, and the border right before the panel makes the same.
-STRANGERS = {
+FOREIGN_RESOURCES = {
     "container": (make_container, "create_member.before_call"),
     "network": (make_network, "create_network.before_call"),
     "volume": (make_volume, "create_volume.before_call"),
 }
 
 
-@pytest.fixture(params=STRANGERS)
+@pytest.fixture(params=FOREIGN_RESOURCES)
 def kind(request):
     return request.param
 
@@ -55,14 +55,14 @@ def stranger(kind, name):
 
     def make():
         with engine() as client:
-            made["id"] = STRANGERS[kind][0](client, name)
+            made["id"] = FOREIGN_RESOURCES[kind][0](client, name)
 
     yield make
-    assert list(things_of(name).values()) == [made["id"]], "and was not changed"
+    assert list(resources_of(name).values()) == [made["id"]], "and was not changed"
 
 
 @pytest.mark.fault("F35")
-def test_a_name_that_a_stranger_has_is_refused(outside, name, stranger, kind):
+def test_existing_foreign_name_is_rejected(outside, name, stranger, kind):
     stranger()
     progress = outside.ended(create(outside, name))
     assert (progress["state"], progress["code"]) == ("rejected", "name_conflict")
@@ -72,10 +72,10 @@ def test_a_name_that_a_stranger_has_is_refused(outside, name, stranger, kind):
 
 
 @pytest.mark.fault("F35")
-def test_a_name_that_a_stranger_takes_meanwhile_is_refused_and_all_taken_back(
+def test_name_taken_during_create_causes_a_rollback(
     outside, borders, name, stranger, kind
 ):
-    with borders.held(STRANGERS[kind][1]) as held:
+    with borders.held(FOREIGN_RESOURCES[kind][1]) as held:
         operation = create(outside, name)
         held.await_worker()
         stranger()
@@ -93,7 +93,7 @@ def taken(port):
 
 @pytest.mark.fault("F36")
 @pytest.mark.parametrize("host", VERSIONS)
-def test_a_port_that_a_stranger_takes_meanwhile_is_named_and_a_retry_works(
+def test_port_taken_during_create_is_reported_and_retry_works(
     outside, borders, name, host
 ):
     chosen = ports(1)
@@ -107,8 +107,8 @@ def test_a_port_that_a_stranger_takes_meanwhile_is_named_and_a_retry_works(
     assert (progress["state"], progress["code"]) == ("failed", "port_in_use")
     assert str(port) in progress["explanation"]
     assert progress["advice"]
-    assert things_of(name) == {}
-    assert etcds_of(outside.panel) == []
+    assert resources_of(name) == {}
+    assert find_member_processes(outside.panel) == []
     status, again = outside.ask("POST", f"/operations/{operation}/retry/")
     assert status == 202, again
     outside.succeeded(again["operation"])
@@ -134,12 +134,12 @@ def moving_tag(name):
 
 def images_of(name):
     with engine() as client:
-        found = containers_of(client, f"{name}-etcd")
+        found = find_containers(client, f"{name}-etcd")
         return [container.attrs["Image"] for container in found]
 
 
 @pytest.mark.fault("F34")
-def test_a_tag_that_moves_between_two_members_moves_no_member(
+def test_tag_moved_during_create_does_not_change_the_image(
     outside, borders, name, moving_tag
 ):
     with engine() as client:

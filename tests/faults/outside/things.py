@@ -6,7 +6,7 @@ from pathlib import Path
 
 import docker
 
-from tests.scenarios.panels import containers_of, engine_client
+from tests.scenarios.panels import engine_client, find_containers
 
 
 @contextmanager
@@ -18,28 +18,28 @@ def engine() -> Iterator[docker.DockerClient]:
         client.close()
 
 
-def things_of(name: str) -> dict[str, str]:
+def resources_of(name: str) -> dict[str, str]:
     """Containers, networks and volumes whose names begin so, with their IDs."""
     with engine() as client:
         found = [
-            *containers_of(client),
+            *find_containers(client),
             *client.networks.list(),
             *client.volumes.list(),
         ]
         return {one.name: one.id for one in found if one.name.startswith(name)}
 
 
-def lives(name: str) -> dict[str, tuple[str, str]]:
+def container_starts(name: str) -> dict[str, tuple[str, str]]:
     """Each container of a cluster: its ID, and since when it runs."""
     with engine() as client:
-        found = containers_of(client, name)
+        found = find_containers(client, name)
         return {c.name: (c.id, c.attrs["State"]["StartedAt"]) for c in found}
 
 
 def logs_of(name: str) -> list[str]:
     """What each container of a cluster has said."""
     with engine() as client:
-        found = containers_of(client, name)
+        found = find_containers(client, name)
         return [container.logs().decode() for container in found]
 
 

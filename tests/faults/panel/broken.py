@@ -22,8 +22,8 @@ from tests.faults.panel.rows import Rows
 from tests.ports import free_port
 from tests.scenarios.panels import (
     PASSWORD,
-    Driven,
-    etcds_of,
+    PanelClient,
+    find_member_processes,
     home_of,
     ports,
     remove_members,
@@ -32,10 +32,10 @@ from tests.up.panels import Panel, alive, is_monitor, until
 
 LINE = "3.7"
 # What a panel that is four times too busy may need.
-SOON = 120.0
+TIMEOUT = 120.0
 
 
-class Breakable(Driven):
+class BreakablePanel(PanelClient):
     """A panel with failpoints, its database, and its processes by name."""
 
     def __init__(self, panel: Panel, folder: Path) -> None:
@@ -92,7 +92,7 @@ class Breakable(Driven):
         (self.folder / place).touch()
 
     def await_failpoint(self, place: str) -> None:
-        until(lambda: not (self.folder / place).exists(), SOON)
+        until(lambda: not (self.folder / place).exists(), TIMEOUT)
 
     def hold_at(self, place: str, operation: str) -> int:
         """Wait until a worker hangs there; its pid."""
@@ -102,12 +102,12 @@ class Breakable(Driven):
             assert not row["finished_at"], row
             return not (self.folder / place).exists()
 
-        until(came, SOON, tell=lambda: self.rows.all_of(operation))
+        until(came, TIMEOUT, tell=lambda: self.rows.all_of(operation))
         return until(lambda: self.holder(operation))
 
     def let_go(self, place: str) -> None:
         """Of the worker that hangs there, or is about to."""
-        os.close(until(lambda: self._gate(place), SOON))
+        os.close(until(lambda: self._gate(place), TIMEOUT))
 
     def _gate(self, place: str) -> int | None:
         try:
@@ -120,10 +120,10 @@ class Breakable(Driven):
 
     # Wait
 
-    def ended(self, pk: str, seconds: float = 2 * SOON) -> Any:
+    def ended(self, pk: str, seconds: float = 2 * TIMEOUT) -> Any:
         return super().ended(pk, seconds)
 
-    def succeeded(self, pk: str, seconds: float = 2 * SOON) -> Any:
+    def succeeded(self, pk: str, seconds: float = 2 * TIMEOUT) -> Any:
         return super().succeeded(pk, seconds)
 
     # Its processes
@@ -196,7 +196,7 @@ class Breakable(Driven):
     def etcds(self, name: str = "") -> dict[int, float]:
         """The members that run, of one cluster or all: pid and start time."""
         found = {}
-        for process in etcds_of(self.panel, name):
+        for process in find_member_processes(self.panel, name):
             with suppress(psutil.NoSuchProcess):
                 found[process.pid] = process.create_time()
         return found
@@ -255,7 +255,7 @@ def _given(body: dict[str, Any]) -> dict[str, Any]:
 @contextmanager
 def breakable(
     folder: Path, *places: str, database: str = "", broker: str = "", **variables: str
-) -> Iterator[Breakable]:
+) -> Iterator[BreakablePanel]:
     """A panel as `make run` starts it, or on a database and a broker that are named.
 
     A place is written as `kind.border=MODE`; of mode `hang` it hangs until `let_go`.
@@ -273,9 +273,9 @@ def breakable(
         **{name: value for name, value in outside.items() if value},
         **variables,
     )
-    made: list[Breakable] = []
+    made: list[BreakablePanel] = []
     try:
-        made.append(Breakable(panel.start(), breaks))
+        made.append(BreakablePanel(panel.start(), breaks))
         yield made[0]
     finally:
         for one in made:

@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.faults.panel.broken import SOON, breakable, database
+from tests.faults.panel.broken import TIMEOUT, breakable, database
 from tests.faults.panel.own_servers import own_redis
 from tests.up.panels import until
 
-DEADLY = (
+KILL_POINTS = (
     "check_host.before_intent",
     "create_volume.after_call",
     "create_member.after_call",
@@ -17,12 +17,16 @@ DEADLY = (
 HELD = "create_member.before_call"
 # The same, before anything is made.
 CHECK = "check_host.after_intent"
-PLACES = (f"{HELD}=hang", f"{CHECK}=hang", *(f"{place}=kill" for place in DEADLY))
+FAILPOINTS = (
+    f"{HELD}=hang",
+    f"{CHECK}=hang",
+    *(f"{place}=kill" for place in KILL_POINTS),
+)
 
 
 @pytest.fixture(scope="session")
 def _embedded(tmp_path_factory):
-    with breakable(tmp_path_factory.mktemp("embedded"), *PLACES) as panel:
+    with breakable(tmp_path_factory.mktemp("embedded"), *FAILPOINTS) as panel:
         yield panel
 
 
@@ -31,24 +35,24 @@ def _production(tmp_path_factory):
     folder = tmp_path_factory.mktemp("production")
     with own_redis(folder) as broker, database() as url:
         broker.start()
-        with breakable(folder, *PLACES, database=url, broker=broker.url) as panel:
+        with breakable(folder, *FAILPOINTS, database=url, broker=broker.url) as panel:
             yield panel
 
 
 @pytest.fixture
 def embedded(_embedded):
     """SQLite and the embedded broker, as `make run` starts it."""
-    yield from _whole(_embedded)
+    yield from _use_and_heal(_embedded)
 
 
 @pytest.fixture
 def production(_production):
     """PostgreSQL and a real Redis."""
-    yield from _whole(_production)
+    yield from _use_and_heal(_production)
 
 
-def _whole(panel):
-    until(panel.is_worker_ready, SOON)
+def _use_and_heal(panel):
+    until(panel.is_worker_ready, TIMEOUT)
     yield panel
     panel.heal()
 

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
-from tests.faults.panel.broken import Breakable
-from tests.freezing import stands_still
+from tests.faults.panel.broken import BreakablePanel
+from tests.freezing import is_stopped
 from tests.up.panels import until
 
 
@@ -16,14 +16,14 @@ from tests.up.panels import until
 def frozen(*pids: int) -> Iterator[None]:
     """Processes that do nothing meanwhile; also the panel's parent, which then
     starts nothing again."""
-    tell(pids, signal.SIGSTOP)
+    signal_all(pids, signal.SIGSTOP)
     try:
         yield
     finally:
-        tell(pids, signal.SIGCONT)
+        signal_all(pids, signal.SIGCONT)
 
 
-def tell(pids: Iterable[int], what: signal.Signals) -> None:
+def signal_all(pids: Iterable[int], what: signal.Signals) -> None:
     """All of them that are there."""
     for pid in pids:
         with suppress(ProcessLookupError):
@@ -31,16 +31,16 @@ def tell(pids: Iterable[int], what: signal.Signals) -> None:
 
 
 @contextmanager
-def frozen_in_peace(panel: Breakable, *pids: int) -> Iterator[None]:
+def frozen_without_locks(panel: BreakablePanel, *pids: int) -> Iterator[None]:
     """Frozen while they hold nothing of the database: a frozen process keeps its
     locks."""
 
     def is_free() -> bool:
-        tell(pids, signal.SIGSTOP)
-        until(lambda: all(stands_still(pid) for pid in pids))
+        signal_all(pids, signal.SIGSTOP)
+        until(lambda: all(is_stopped(pid) for pid in pids))
         if panel.rows.has_no_open_transaction():
             return True
-        tell(pids, signal.SIGCONT)
+        signal_all(pids, signal.SIGCONT)
         return False
 
     until(is_free)

@@ -8,15 +8,15 @@ import psutil
 import pytest
 import redis
 
-from tests.faults.panel.broken import SOON, breakable
+from tests.faults.panel.broken import TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
-from tests.faults.panel.harm import frozen, frozen_in_peace, kill_group_of
+from tests.faults.panel.harm import frozen, frozen_without_locks, kill_group_of
 from tests.faults.panel.own_servers import own_redis
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, until
 
 # A quiet machine answers in 0.1 s, a door waits for its broker for 0.3 s at most.
-AT_ONCE = 5.0
+MAX_RESPONSE_SECONDS = 5.0
 MANY = 8
 pytestmark = pytest.mark.siblings
 
@@ -41,10 +41,10 @@ def panel(without_broker, redis_server):
     without_broker.heal()
 
 
-def busy(panel):
+def occupy_pool(panel):
     """Both children of the pool hang in an operation: by name, their IDs."""
     held = {}
-    with frozen_in_peace(panel, *panel.substitutes()):  # from an earlier test
+    with frozen_without_locks(panel, *panel.substitutes()):  # from an earlier test
         for number in range(2):
             name = unique(f"r{number}")
             panel.break_at(HELD)
@@ -74,18 +74,18 @@ def kill_broker(panel, *, with_its_file):
 @pytest.mark.parametrize("with_its_file", [False, True])
 def test_a_killed_broker_loses_no_operation(embedded, with_its_file, record_property):
     panel = embedded
-    running = busy(panel)
+    running = occupy_pool(panel)
     queued = {name: panel.begin(name) for name in (unique("q1"), unique("q2"))}
     with frozen(panel.panel.process.pid):  # which would start it again at once
         kill_broker(panel, with_its_file=with_its_file)
         late = unique("q3")
         queued[late], seconds = panel.begin_timed(late)
     record_property("asked_without", round(seconds, 2))
-    assert seconds < AT_ONCE
-    check_gone_on(panel, running, queued)
+    assert seconds < MAX_RESPONSE_SECONDS
+    assert_all_continue(panel, running, queued)
 
 
-def check_gone_on(panel, running, queued):
+def assert_all_continue(panel, running, queued):
     panel.let_go(HELD)
     check_all_done(panel, running | queued)
     for operation in running.values():
@@ -93,7 +93,7 @@ def check_gone_on(panel, running, queued):
 
 
 @pytest.mark.fault("F20")
-def test_without_any_broker_who_asks_is_answered_and_it_is_done(panel, record_property):
+def test_operations_complete_without_a_broker(panel, record_property):
     web = psutil.Process(panel.panel.pids()["web"])
     threads, times, operations = web.num_threads(), [], {}
     for number in range(MANY):
@@ -102,7 +102,7 @@ def test_without_any_broker_who_asks_is_answered_and_it_is_done(panel, record_pr
         times.append(seconds)
     asked = time.monotonic()
     record_property("slowest_answer", round(max(times), 2))
-    assert max(times) < AT_ONCE
+    assert max(times) < MAX_RESPONSE_SECONDS
     for operation in operations.values():
         panel.succeeded(operation)
     record_property(f"{MANY}_done_after", round(time.monotonic() - asked, 1))
@@ -112,7 +112,7 @@ def test_without_any_broker_who_asks_is_answered_and_it_is_done(panel, record_pr
 
 
 @pytest.mark.fault("F20")
-def test_a_broker_that_comes_is_used_and_nothing_is_done_twice(
+def test_late_broker_is_used_and_nothing_runs_twice(
     panel, redis_server, record_property
 ):
     names = [unique(f"o{number}") for number in range(4)]
@@ -124,7 +124,7 @@ def test_a_broker_that_comes_is_used_and_nothing_is_done_twice(
         panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - began, 1))
     check_all_done(panel, operations)
-    until(lambda: is_listened_to(redis_server), SOON)
+    until(lambda: is_listened_to(redis_server), TIMEOUT)
     record_property("listened_to_after", round(time.monotonic() - began, 1))
 
 
@@ -135,35 +135,35 @@ def is_listened_to(server):
 
 
 @pytest.mark.fault("F19", "F20")
-def test_a_broker_that_is_away_for_a_while_has_lost_nothing_that_matters(
+def test_temporary_broker_outage_loses_no_operation(
     panel, redis_server, record_property
 ):
     redis_server.start()
-    until(lambda: is_listened_to(redis_server), SOON)
-    running = busy(panel)
+    until(lambda: is_listened_to(redis_server), TIMEOUT)
+    running = occupy_pool(panel)
     queued = {name: panel.begin(name) for name in (unique("w1"), unique("w2"))}
     redis_server.kill()
     late = unique("w3")
     queued[late], seconds = panel.begin_timed(late)
     record_property("asked_without", round(seconds, 2))
-    assert seconds < AT_ONCE
+    assert seconds < MAX_RESPONSE_SECONDS
     # Both children of the pool hang, and nobody can be rung for.
     done = time.monotonic()
     for operation in queued.values():
         panel.succeeded(operation)
     record_property("done_without_after", round(time.monotonic() - done, 1))
     redis_server.start()
-    check_gone_on(panel, running, queued)
+    assert_all_continue(panel, running, queued)
 
 
 @pytest.mark.fault("F21")
 @pytest.mark.sampled(one_of=["either"])
-def test_a_message_that_died_with_its_worker_is_not_missed(either, record_property):
+def test_operation_runs_if_its_message_dies_with_a_worker(either, record_property):
     panel = either
-    name, operation, worker = eaten(panel)
-    until(lambda: panel.is_worker_ready(but=worker), SOON)
+    name, operation, worker = lose_task_message(panel)
+    until(lambda: panel.is_worker_ready(but=worker), TIMEOUT)
     back = time.monotonic()
-    until(lambda: panel.rows.operation(operation)["started_at"], SOON)
+    until(lambda: panel.rows.operation(operation)["started_at"], TIMEOUT)
     seconds = time.monotonic() - back
     record_property("started_after", round(seconds, 1))
     assert seconds < 20
@@ -172,7 +172,7 @@ def test_a_message_that_died_with_its_worker_is_not_missed(either, record_proper
     panel.remove(name)
 
 
-def eaten(panel):
+def lose_task_message(panel):
     """A create whose message a frozen worker took before it was killed: its name, its
     ID, the worker."""
     for _ in range(20):
@@ -180,7 +180,7 @@ def eaten(panel):
         worker = pids["worker"]
         # Nobody else rings, or goes on with what waits.
         still = (pids["beat"], worker, *panel.substitutes())
-        with frozen_in_peace(panel, *still), broker_of(panel) as broker:
+        with frozen_without_locks(panel, *still), broker_of(panel) as broker:
             before = pushed(broker)
             operation = panel.begin(name)
             until(lambda before=before, broker=broker: pushed(broker) > before)

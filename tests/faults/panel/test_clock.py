@@ -7,18 +7,18 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from tests import parts
-from tests.faults.panel.broken import LINE, SOON
+from tests.faults.panel.broken import LINE, TIMEOUT
 from tests.faults.panel.conftest import HELD
-from tests.faults.panel.harm import frozen_in_peace
+from tests.faults.panel.harm import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
 HOUR = 3600
 # Several looks of each lookout, one every half second.
-LOOKS = 3.0
+POLLING_SECONDS = 3.0
 
 
-class OddWorker:
+class SkewedWorker:
     """One more worker of a panel, whose clock says what the test wants."""
 
     def __init__(self, panel, file):
@@ -29,7 +29,7 @@ class OddWorker:
             LD_PRELOAD=str(parts.clock_library()),
             CLOCK_AHEAD=str(file),
         )
-        until(lambda: len(panel.pool(self.pid)) == 2, SOON)
+        until(lambda: len(panel.pool(self.pid)) == 2, TIMEOUT)
 
     @property
     def pid(self):
@@ -44,7 +44,7 @@ class OddWorker:
 
 @pytest.fixture
 def odd(production, tmp_path):
-    return OddWorker(production, tmp_path / "ahead")
+    return SkewedWorker(production, tmp_path / "ahead")
 
 
 @pytest.mark.fault("F26")
@@ -53,14 +53,16 @@ def odd(production, tmp_path):
     [(HOUR, True), (-HOUR, True), (HOUR, False)],
     ids=["its own, forth", "its own, back", "another's, forth"],
 )
-def test_a_clock_that_jumps_takes_nothing_over_and_ends_nothing(
+def test_clock_jump_causes_no_takeover_or_timeout(
     production, odd, seconds, is_odd, record_property
 ):
     panel, name = production, unique("j")
     steady = panel.panel.pids()["worker"]
     worker, other = (odd.pid, steady) if is_odd else (steady, odd.pid)
-    with frozen_in_peace(panel, other, *(child.pid for child in panel.children(other))):
-        until(lambda: offers_etcd(panel), 2 * SOON)
+    with frozen_without_locks(
+        panel, other, *(child.pid for child in panel.children(other))
+    ):
+        until(lambda: host_has_etcd(panel), 2 * TIMEOUT)
         panel.break_at(HELD)
         operation = panel.begin(name)
         asked = time.monotonic()
@@ -68,7 +70,7 @@ def test_a_clock_that_jumps_takes_nothing_over_and_ends_nothing(
         assert holder in {child.pid for child in panel.children(worker)}
         record_property("held_after", round(time.monotonic() - asked, 1))
         odd.jump(seconds)
-    NEVER.wait(LOOKS)
+    NEVER.wait(POLLING_SECONDS)
     assert panel.holder(operation) == holder, "nobody took it over"
     panel.let_go(HELD)
     freed = time.monotonic()
@@ -80,7 +82,7 @@ def test_a_clock_that_jumps_takes_nothing_over_and_ends_nothing(
     panel.remove(name)
 
 
-def offers_etcd(panel):
+def host_has_etcd(panel):
     """A worker that was frozen while it asked the binary asks again in a minute."""
     (local,) = [h for h in panel.get("/hosts/")["results"] if h["name"] == "local"]
     return parts.etcd_dir(LINE).name in local["versions"]

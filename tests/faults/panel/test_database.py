@@ -7,7 +7,7 @@ import urllib.request
 
 import pytest
 
-from tests.faults.panel.broken import SOON, breakable
+from tests.faults.panel.broken import TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
 from tests.faults.panel.harm import locked
 from tests.faults.panel.own_servers import own_postgres
@@ -36,16 +36,14 @@ def panel(tmp_path_factory, server):
 @pytest.mark.fault("F22")
 @pytest.mark.sampled(one_of=["place"])
 @pytest.mark.parametrize("place", [HELD, STARTED])
-def test_a_create_goes_on_after_its_database_crashed_and_came_back(
-    panel, server, place, record_property
-):
+def test_create_resumes_after_a_database_crash(panel, server, place, record_property):
     name = unique("d")
     panel.break_at(place)
     operation = panel.begin(name, 3)
     panel.hold_at(place, operation)
     # The first one leads: it starts when it is made, and the others when all are.
     running = int(place == STARTED or held_member(panel, operation) != "etcd1")
-    until(lambda: len(panel.etcds(name)) == running, SOON)
+    until(lambda: len(panel.etcds(name)) == running, TIMEOUT)
     before = panel.etcds(name)
     server.restart()
     panel.let_go(place)
@@ -66,12 +64,12 @@ def held_member(panel, operation):
         still = [step["target"] for step in made if step["state"] != "succeeded"]
         return still if len(still) == 1 else None
 
-    (member,) = until(left, SOON)
+    (member,) = until(left, TIMEOUT)
     return member
 
 
 @pytest.mark.fault("F22")
-def test_who_lives_while_its_database_crashes_has_not_crashed(panel, server):
+def test_database_crash_does_not_count_as_a_worker_crash(panel, server):
     """Its lock goes with the server, so another goes on; three crashes are poison."""
     name = unique("l")
     panel.break_at(HELD)
@@ -80,7 +78,7 @@ def test_who_lives_while_its_database_crashes_has_not_crashed(panel, server):
     server.restart()
     log = panel.panel.home.logs / "worker.log"
     gone = (f"operation {operation} lost the database", f"operation {operation} died")
-    until(lambda: any(words in log.read_text() for words in gone), SOON)
+    until(lambda: any(words in log.read_text() for words in gone), TIMEOUT)
     assert gone[1] not in log.read_text()
     panel.let_go(HELD)
     panel.succeeded(operation)
@@ -89,16 +87,14 @@ def test_who_lives_while_its_database_crashes_has_not_crashed(panel, server):
 
 
 @pytest.mark.fault("F22")
-def test_a_create_survives_a_database_that_crashes_again_and_again(
-    panel, server, record_property
-):
+def test_create_survives_repeated_database_crashes(panel, server, record_property):
     name = unique("a")
     operation = panel.begin(name, 3)
     began = time.monotonic()
     for _ in range(3):
         NEVER.wait(0.4)  # at no certain place
         server.restart()
-    until(lambda: ask_healthz(panel)[0] == 200, SOON)
+    until(lambda: get_healthz(panel)[0] == 200, TIMEOUT)
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - began, 1))
     panel.assert_ran_once(operation, name, 3)
@@ -106,9 +102,7 @@ def test_a_create_survives_a_database_that_crashes_again_and_again(
 
 
 @pytest.mark.fault("F22")
-def test_a_database_file_that_is_locked_by_another_is_waited_for(
-    embedded, record_property
-):
+def test_locked_database_file_is_waited_for(embedded, record_property):
     panel, name, late = embedded, unique("s"), unique("m")
     panel.break_at(HELD)
     operation = panel.begin(name, 3)
@@ -131,9 +125,7 @@ def test_a_database_file_that_is_locked_by_another_is_waited_for(
 
 
 @pytest.mark.fault("F23")
-def test_while_the_database_is_away_who_asks_is_told_to_come_again(
-    panel, server, record_property
-):
+def test_requests_get_503_while_the_database_is_down(panel, server, record_property):
     name, running = unique("u"), unique("v")
     panel.succeeded(panel.begin(running))
     members = panel.etcds()
@@ -142,7 +134,7 @@ def test_while_the_database_is_away_who_asks_is_told_to_come_again(
         began = time.monotonic()
         refusal = panel.ask_for(name)
         record_property("answered_after", round(time.monotonic() - began, 1))
-        health = ask_healthz(panel)
+        health = get_healthz(panel)
     finally:
         server.start()
     check_refused(refusal)
@@ -150,7 +142,7 @@ def test_while_the_database_is_away_who_asks_is_told_to_come_again(
     assert panel.folders(name) == {"instances": [], "volumes": []}
     assert panel.etcds() == members, "they need no panel"
     back = time.monotonic()
-    until(lambda: ask_healthz(panel)[0] == 200, SOON)
+    until(lambda: get_healthz(panel)[0] == 200, TIMEOUT)
     operation = panel.begin(name)
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - back, 1))
@@ -168,7 +160,7 @@ def check_refused(refusal):
     assert headers["Content-Type"] == "application/problem+json"
 
 
-def ask_healthz(panel):
+def get_healthz(panel):
     try:
         address = f"http://127.0.0.1:{panel.panel.port}/healthz"
         with urllib.request.urlopen(address, timeout=30) as reply:

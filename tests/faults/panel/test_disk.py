@@ -10,10 +10,10 @@ from contextlib import contextmanager, suppress
 import pytest
 
 from tests import parts
-from tests.faults.panel.broken import SOON, breakable
+from tests.faults.panel.broken import TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
 from tests.faults.panel.harm import kill_group_of
-from tests.faults.panel.test_database import ask_healthz
+from tests.faults.panel.test_database import get_healthz
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
@@ -42,7 +42,7 @@ def panel(tmp_path_factory):
 
 
 @contextmanager
-def full(panel):
+def full_disk(panel):
     """Not a byte is left, nor one that somebody gives back meanwhile."""
     ballast, over = panel.panel.home.path / "ballast", threading.Event()
     with ballast.open("wb", buffering=0) as file:
@@ -81,37 +81,37 @@ def has_settled(panel, name):
 
 
 @pytest.mark.fault("F25")
-def test_a_full_disk_is_told_of_and_breaks_nothing(panel, record_property):
+def test_full_disk_is_reported_and_breaks_nothing(panel, record_property):
     running, name = unique("r"), unique("n")
     panel.succeeded(panel.begin(running))
-    until(lambda: has_settled(panel, running), SOON)
+    until(lambda: has_settled(panel, running), TIMEOUT)
     members = panel.etcds()
-    with full(panel):
+    with full_disk(panel):
         began = time.monotonic()
         refusal = panel.ask_for(name)
         record_property("answered_after", round(time.monotonic() - began, 1))
-        health = ask_healthz(panel)
+        health = get_healthz(panel)
         reading = panel.ask("GET", f"/clusters/{running}/")[0]
-    check_told(*refusal)
+    assert_disk_error(*refusal)
     assert health == (503, {"status": "unavailable", "why": "disk"})
     record_property("a_look_is_answered", reading)
     assert reading in {200, 503}, "SQLite needs a few bytes to read, too"
     assert panel.etcds() == members
-    check_goes_on(panel, name, record_property)
+    assert_recovers(panel, name, record_property)
     panel.remove(running)
 
 
-def check_told(status, answer, headers):
+def assert_disk_error(status, answer, headers):
     assert (status, answer["code"]) == (503, "database_disk"), answer
     assert answer["detail"] == "The disk of the panel's database is full or broken."
     assert answer["advice"] == "Free some disk space, then try again."
     assert int(headers["Retry-After"]) > 0
 
 
-def check_goes_on(panel, name, record_property):
+def assert_recovers(panel, name, record_property):
     back = time.monotonic()
-    until(lambda: ask_healthz(panel)[0] == 200, SOON)
-    until(lambda: has_seen_space(panel), SOON)
+    until(lambda: get_healthz(panel)[0] == 200, TIMEOUT)
+    until(lambda: host_reports_free_space(panel), TIMEOUT)
     operation = panel.begin(name)
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - back, 1))
@@ -120,19 +120,19 @@ def check_goes_on(panel, name, record_property):
     panel.remove(name)
 
 
-def has_seen_space(panel):
+def host_reports_free_space(panel):
     """A create believes what was last seen of a host, a few seconds ago."""
     (local,) = [h for h in panel.get("/hosts/")["results"] if h["name"] == "local"]
     return local["disk_free"] > 512 * 1024**2
 
 
 @pytest.mark.fault("F25")
-def test_an_operation_goes_on_when_there_is_space_again(panel, record_property):
+def test_operation_ends_once_space_is_available(panel, record_property):
     name = unique("o")
     panel.break_at(HELD)
     operation = panel.begin(name)
     panel.hold_at(HELD, operation)
-    with full(panel):
+    with full_disk(panel):
         panel.let_go(HELD)
         NEVER.wait(3)
     back = time.monotonic()
@@ -149,12 +149,12 @@ def test_an_operation_goes_on_when_there_is_space_again(panel, record_property):
 
 @pytest.mark.fault("F25")
 def test_the_launcher_starts_a_worker_again_on_a_full_disk(panel, record_property):
-    until(panel.is_worker_ready, SOON)
+    until(panel.is_worker_ready, TIMEOUT)
     worker = panel.panel.pids()["worker"]
-    with full(panel):
+    with full_disk(panel):
         kill_group_of(worker)
         until(lambda: "worker was killed by SIGKILL" in panel.panel.output)
         NEVER.wait(3)
         assert panel.panel.process.poll() is None, panel.panel.output
-    until(lambda: panel.is_worker_ready(but=worker), SOON)
-    check_goes_on(panel, unique("w"), record_property)
+    until(lambda: panel.is_worker_ready(but=worker), TIMEOUT)
+    assert_recovers(panel, unique("w"), record_property)

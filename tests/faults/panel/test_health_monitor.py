@@ -5,8 +5,8 @@ import signal
 
 import psutil
 
-from tests.faults.panel.broken import SOON
-from tests.faults.panel.harm import frozen_in_peace
+from tests.faults.panel.broken import TIMEOUT
+from tests.faults.panel.harm import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, is_monitor, until
 
@@ -19,7 +19,9 @@ CHECKED = """
 def await_checks(panel, name):
     """Wait for two more checks, so that one has certainly begun after this call."""
     seen = set()
-    until(lambda: seen.add(str(panel.rows.ask(CHECKED, name))) or len(seen) > 2, SOON)
+    until(
+        lambda: seen.add(str(panel.rows.ask(CHECKED, name))) or len(seen) > 2, TIMEOUT
+    )
 
 
 def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):
@@ -27,10 +29,10 @@ def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):
     panel.succeeded(panel.begin(name))
     (killed,) = panel.monitors()
     os.kill(killed, signal.SIGKILL)
-    until(lambda: set(panel.monitors()) - {killed}, SOON)
-    until(panel.is_worker_ready, SOON)
+    until(lambda: set(panel.monitors()) - {killed}, TIMEOUT)
+    until(panel.is_worker_ready, TIMEOUT)
     others = [child.pid for child in panel.children() if not is_monitor(child)]
-    with frozen_in_peace(panel, panel.panel.pids()["worker"], *others):
+    with frozen_without_locks(panel, panel.panel.pids()["worker"], *others):
         await_checks(panel, name)
     panel.remove(name)
 
@@ -40,13 +42,13 @@ def test_a_plain_celery_worker_has_a_monitor_that_ends_with_it(production):
     panel.succeeded(panel.begin(name))
     worker = panel.start_another("-m", "celery", "-A", "etcdpanel", "worker", "-c", "1")
     children = psutil.Process(worker.pid).children
-    (monitor,) = until(lambda: list(filter(is_monitor, children())), SOON)
+    (monitor,) = until(lambda: list(filter(is_monitor, children())), TIMEOUT)
     own = [panel.panel.pids()["worker"], *(child.pid for child in panel.children())]
-    with frozen_in_peace(panel, *own):
-        pool = until(lambda: [child.pid for child in panel.pool(worker.pid)], SOON)
-        with frozen_in_peace(panel, *pool):
+    with frozen_without_locks(panel, *own):
+        pool = until(lambda: [child.pid for child in panel.pool(worker.pid)], TIMEOUT)
+        with frozen_without_locks(panel, *pool):
             await_checks(panel, name)
     worker.kill()
-    until(lambda: not alive(monitor.pid), SOON)
+    until(lambda: not alive(monitor.pid), TIMEOUT)
     panel.end_others()
     panel.remove(name)

@@ -12,7 +12,7 @@ from contextlib import closing, suppress
 import pytest
 
 from tests import parts
-from tests.faults.panel.broken import LINE, SOON, breakable
+from tests.faults.panel.broken import LINE, TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
 from tests.scenarios.panels import unique
 from tests.up.panels import until
@@ -26,7 +26,7 @@ def panel(tmp_path_factory):
         yield panel
 
 
-def pull_the_plug(panel):
+def kill_everything(panel):
     """Everything at once, members too; nobody is asked to end."""
     panel.panel.process.kill()
     kill_all(panel.panel.pids().values())
@@ -47,15 +47,15 @@ def kill_all(groups):
 
 def key(panel, name, *words):
     """What etcdctl says of a key, at the first member."""
-    return ask_etcd(panel, name, *words).split()
+    return run_etcdctl(panel, name, *words).split()
 
 
 def ids(panel, name):
-    listed = json.loads(ask_etcd(panel, name, "member", "list", "-w", "json"))
+    listed = json.loads(run_etcdctl(panel, name, "member", "list", "-w", "json"))
     return {member["ID"]: member["name"] for member in listed["members"]}
 
 
-def ask_etcd(panel, name, *words):
+def run_etcdctl(panel, name, *words):
     """Again while its members elect a leader."""
     endpoint = panel.members(name)[0]["endpoint"]
 
@@ -74,9 +74,7 @@ def ask_etcd(panel, name, *words):
 
 
 @pytest.mark.fault("F27")
-def test_after_a_reboot_members_are_back_on_their_data_and_operations_end(
-    panel, record_property
-):
+def test_reboot_restores_members_and_finishes_operations(panel, record_property):
     healthy, name = unique("h"), unique("i")
     panel.succeeded(panel.begin(healthy, 3))
     assert key(panel, healthy, "put", "kept", "value") == ["OK"]
@@ -84,7 +82,7 @@ def test_after_a_reboot_members_are_back_on_their_data_and_operations_end(
     panel.break_at(HELD)
     operation = panel.begin(name, 3)
     panel.hold_at(HELD, operation)
-    pull_the_plug(panel)
+    kill_everything(panel)
     began = time.monotonic()
     panel.panel.start()
     record_property("answers_after", round(time.monotonic() - began, 1))
@@ -110,7 +108,7 @@ def is_healthy(panel, name):
 
 
 @pytest.mark.fault("F24")
-def test_members_that_an_older_database_does_not_know_are_told_of_and_kept(
+def test_members_unknown_to_an_older_database_are_kept_as_orphans(
     panel, record_property
 ):
     known, name = unique("k"), unique("z")
@@ -126,7 +124,7 @@ def test_members_that_an_older_database_does_not_know_are_told_of_and_kept(
     assert len(members) == 4
     restore(panel, older)
     began = time.monotonic()
-    orphans = until(lambda: orphans_of(panel, name), SOON)
+    orphans = until(lambda: orphans_of(panel, name), TIMEOUT)
     record_property("told_after", round(time.monotonic() - began, 1))
     assert orphans == {f"{name}-etcd{n}": "running" for n in (1, 2, 3)}
     assert panel.ask("GET", f"/clusters/{name}/")[0] == 404

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from tests.faults.panel.broken import SOON
+from tests.faults.panel.broken import TIMEOUT
 from tests.faults.panel.harm import frozen
 from tests.scenarios.panels import unique
 from tests.up.panels import until
@@ -22,12 +22,12 @@ def stop_a_member(panel, name):
     return {pid: began for pid, began in before.items() if pid != victim}
 
 
-def brought_back(panel, name, size):
+def await_repair(panel, name, size):
     def is_back():
         repairs = panel.rows.operations_of(name, "repair")
         return repairs if len(panel.etcds(name)) == size and repairs else None
 
-    return until(is_back, 2 * SOON)
+    return until(is_back, 2 * TIMEOUT)
 
 
 @pytest.mark.fault("F15")
@@ -46,7 +46,7 @@ def test_two_schedulers_and_a_reconciler_at_once_do_nothing_twice(
         assert panel.rows.operation(operation)["crashes"] == 0
     killed = time.monotonic()
     assert stop_a_member(panel, names[0]) == {}
-    (repair,) = brought_back(panel, names[0], 1)
+    (repair,) = await_repair(panel, names[0], 1)
     panel.succeeded(repair)
     record_property("brought_back_after", round(time.monotonic() - killed, 1))
     panel.assert_ran_once(repair, names[0], 1)
@@ -68,7 +68,7 @@ def test_without_a_scheduler_operations_end_and_members_come_back(
         panel.assert_ran_once(operation, name, 3)
         killed = time.monotonic()
         others = stop_a_member(panel, name)
-        (repair,) = brought_back(panel, name, 3)
+        (repair,) = await_repair(panel, name, 3)
         panel.succeeded(repair)
         record_property("brought_back_after", round(time.monotonic() - killed, 1))
         assert others.items() <= panel.etcds(name).items()

@@ -5,8 +5,8 @@ import time
 
 import pytest
 
-from tests.faults.panel.broken import SOON, breakable, database
-from tests.faults.panel.harm import frozen, frozen_in_peace, kill_group_of, locked
+from tests.faults.panel.broken import TIMEOUT, breakable, database
+from tests.faults.panel.harm import frozen, frozen_without_locks, kill_group_of, locked
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
@@ -16,14 +16,14 @@ LEASE = 4
 BEFORE = "start_member.before_call"
 AFTER = "create_member.after_call"
 HELD = "create_volume.before_call"
-PLACES = [f"{place}=hang" for place in (BEFORE, AFTER, HELD)]
+FAILPOINTS = [f"{place}=hang" for place in (BEFORE, AFTER, HELD)]
 SHORT = {"ETCDPANEL_LEASE_SECONDS": str(LEASE)}
 pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture(scope="module")
 def _on_sqlite(tmp_path_factory):
-    with breakable(tmp_path_factory.mktemp("sqlite"), *PLACES, **SHORT) as panel:
+    with breakable(tmp_path_factory.mktemp("sqlite"), *FAILPOINTS, **SHORT) as panel:
         yield panel
 
 
@@ -33,7 +33,7 @@ def _on_postgres(tmp_path_factory):
     folder = tmp_path_factory.mktemp("postgres")
     with (
         database() as url,
-        breakable(folder, *PLACES, database=url, **SHORT) as panel,
+        breakable(folder, *FAILPOINTS, database=url, **SHORT) as panel,
     ):
         yield panel
 
@@ -51,7 +51,7 @@ def on_postgres(_on_postgres):
 def settled(panel):
     """Only its pool takes operations: a substitute, which comes when a first look is
     late and stays for a minute, would be one more who may hold or inherit them."""
-    until(lambda: panel.is_worker_ready() and not panel.substitutes(), SOON)
+    until(lambda: panel.is_worker_ready() and not panel.substitutes(), TIMEOUT)
     return panel
 
 
@@ -60,7 +60,7 @@ def panel(request):
     return request.getfixturevalue(request.param)
 
 
-def said(panel):
+def count_lease_losses(panel):
     log = panel.panel.home.logs / "worker.log"
     return log.read_text().count("is lost; this worker stops")
 
@@ -68,16 +68,14 @@ def said(panel):
 @pytest.mark.fault("F10")
 @pytest.mark.sampled
 @pytest.mark.parametrize("place", [BEFORE, AFTER])
-def test_who_was_frozen_beyond_its_lease_does_nothing_more(
-    panel, place, record_property
-):
+def test_worker_frozen_beyond_its_lease_is_fenced_off(panel, place, record_property):
     name = unique("f")
     panel.break_at(place)
     operation = panel.begin(name, 3)
     sleeper = panel.hold_at(place, operation)
     first = panel.rows.operation(operation)["fence"]
-    refusals = said(panel)
-    with frozen_in_peace(panel, sleeper):
+    refusals = count_lease_losses(panel)
+    with frozen_without_locks(panel, sleeper):
         began = time.monotonic()
         panel.succeeded(operation)
         record_property("finished_after", round(time.monotonic() - began, 1))
@@ -85,7 +83,7 @@ def test_who_was_frozen_beyond_its_lease_does_nothing_more(
         before = panel.rows.all_of(operation), panel.etcds(), panel.folders(name)
     assert before[0][0]["fence"] > first
     panel.let_go(place)
-    until(lambda: said(panel) > refusals)
+    until(lambda: count_lease_losses(panel) > refusals)
     now = panel.rows.all_of(operation), panel.etcds(), panel.folders(name)
     assert now == before
     assert sleeper in {child.pid for child in panel.pool()}, "it lives, and may work"
@@ -93,9 +91,7 @@ def test_who_was_frozen_beyond_its_lease_does_nothing_more(
 
 
 @pytest.mark.fault("F9")
-def test_a_second_worker_takes_over_from_one_that_was_killed_with_its_group(
-    on_postgres, record_property
-):
+def test_second_worker_takes_over_from_a_killed_one(on_postgres, record_property):
     panel, name = on_postgres, unique("w")
     second = panel.start_another("-m", "etcdpanel.worker")
     until(lambda: len(panel.pool(second.pid)) == 2)
@@ -117,11 +113,11 @@ def test_a_second_worker_takes_over_from_one_that_was_killed_with_its_group(
     panel.assert_ran_once(operation, name, 1)
     panel.remove(name)
     panel.end_others()
-    until(panel.is_worker_ready, SOON)
+    until(panel.is_worker_ready, TIMEOUT)
 
 
 @pytest.mark.fault("F10")
-def test_who_lives_keeps_its_operation_however_long_a_call_takes(panel):
+def test_slow_worker_keeps_its_operation(panel):
     """The heartbeat renews the lease: no one is taken for frozen who is only slow."""
     name = unique("s")
     panel.break_at(HELD)
@@ -136,7 +132,7 @@ def test_who_lives_keeps_its_operation_however_long_a_call_takes(panel):
 
 
 @pytest.mark.fault("F22")
-def test_a_file_that_is_locked_for_longer_than_the_lease_makes_nothing_twice(
+def test_database_locked_beyond_the_lease_duplicates_nothing(
     on_sqlite, record_property
 ):
     panel, name = on_sqlite, unique("l")

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import pytest
 
-from tests.faults.panel.broken import SOON
+from tests.faults.panel.broken import TIMEOUT
 from tests.ports import free_port
 from tests.scenarios.panels import unique
 from tests.up.panels import until
@@ -31,14 +31,14 @@ BEFORE_COMMIT = "asking.Event.first"
 pytestmark = pytest.mark.siblings
 
 
-def ask_one_that_dies(panel, name, key, where):
+def submit_to_dying_process(panel, name, key, where):
     """Ask a web process that is killed on its way through; there is no answer."""
     port = free_port()
     web = panel.start_another("-c", WEB.format(name=where), str(port))
-    until(lambda: answers(port) or web.poll() is not None, SOON)
+    until(lambda: answers(port) or web.poll() is not None, TIMEOUT)
     with pytest.raises(OSError, match=r"reset|refused|closed|without response"):
         panel.ask_for(name, key=key, port=port)
-    assert web.wait(SOON) == -signal.SIGKILL
+    assert web.wait(TIMEOUT) == -signal.SIGKILL
 
 
 def answers(port):
@@ -48,16 +48,16 @@ def answers(port):
 
 
 @pytest.mark.fault("F13")
-def test_what_was_committed_but_not_rung_for_is_found(either, record_property):
+def test_committed_but_not_enqueued_operation_is_picked_up(either, record_property):
     panel, name, key = either, unique("c"), str(uuid.uuid4())
-    ask_one_that_dies(panel, name, key, AFTER_COMMIT)
+    submit_to_dying_process(panel, name, key, AFTER_COMMIT)
     committed = time.monotonic()
     (operation,) = panel.rows.operations_of(name, "create")
-    until(lambda: panel.rows.operation(operation)["started_at"], SOON)
+    until(lambda: panel.rows.operation(operation)["started_at"], TIMEOUT)
     seconds = time.monotonic() - committed
     record_property("started_after", round(seconds, 1))
     assert seconds < 20
-    status, answer, _ = panel.ask_for(name, key=key, **asked(panel, name))
+    status, answer, _ = panel.ask_for(name, key=key, **stored_ports(panel, name))
     assert (status, answer["operation"]) == (202, operation), "the same one"
     panel.succeeded(operation)
     panel.assert_ran_once(operation, name, 1)
@@ -65,9 +65,9 @@ def test_what_was_committed_but_not_rung_for_is_found(either, record_property):
 
 
 @pytest.mark.fault("F14")
-def test_what_was_not_committed_is_not_there_and_can_be_asked_for_again(embedded):
+def test_uncommitted_request_leaves_nothing_and_can_be_repeated(embedded):
     panel, name, key = embedded, unique("n"), str(uuid.uuid4())
-    ask_one_that_dies(panel, name, key, BEFORE_COMMIT)
+    submit_to_dying_process(panel, name, key, BEFORE_COMMIT)
     assert panel.rows.operations_of(name, "create") == []
     assert panel.ask("GET", f"/clusters/{name}/")[0] == 404
     assert panel.folders(name) == {"instances": [], "volumes": []}
@@ -78,7 +78,7 @@ def test_what_was_not_committed_is_not_there_and_can_be_asked_for_again(embedded
     panel.remove(name)
 
 
-def asked(panel, name):
+def stored_ports(panel, name):
     """The ports of the first time, for the key stands for the same request."""
     rows = panel.rows.ask(
         "SELECT m.client_port, m.peer_port FROM clusters_member m"

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.faults.panel.broken import SOON
+from tests.faults.panel.broken import TIMEOUT
 from tests.faults.panel.conftest import CHECK, HELD
-from tests.faults.panel.harm import frozen_in_peace, kill_group_of
+from tests.faults.panel.harm import frozen_without_locks, kill_group_of
 from tests.ports import free_port
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, until
@@ -34,12 +34,12 @@ def check_resumed(panel, place, record_property):
     panel.break_at(place)
     operation = panel.begin(name, 3)
     panel.await_failpoint(place)
-    killed = as_it_was(panel, name, operation)
-    check_goes_on(panel, place, killed, record_property)
+    killed = capture_state(panel, name, operation)
+    assert_resumes(panel, place, killed, record_property)
     return name, operation, killed.etcds
 
 
-def as_it_was(panel, name, operation):
+def capture_state(panel, name, operation):
     """A create when its worker was killed."""
     return SimpleNamespace(
         name=name,
@@ -50,7 +50,7 @@ def as_it_was(panel, name, operation):
     )
 
 
-def check_goes_on(panel, place, killed, record_property):
+def assert_resumes(panel, place, killed, record_property):
     """By itself, and on what was there."""
     name, operation = killed.name, killed.operation
     panel.succeeded(operation)
@@ -63,55 +63,55 @@ def check_goes_on(panel, place, killed, record_property):
 
 
 @pytest.mark.fault("F1")
-def test_ports_that_were_settled_before_the_kill_are_kept(panel, record_property):
+def test_ports_allocated_before_the_kill_are_kept(panel, record_property):
     chosen = {"client_ports": None, "peer_ports": None, "bind_address": own_address()}
     name = unique("p")
     panel.break_at(PORTS)
     operation = panel.begin(name, 3, **chosen)
     panel.await_failpoint(PORTS)
-    before = lent(panel, name)
+    before = leased_ports(panel, name)
     killed = time.monotonic()
     panel.succeeded(operation)
     record_property("resumed_after", round(time.monotonic() - killed, 1))
     assert len(before) == 6
-    assert lent(panel, name) == before
+    assert leased_ports(panel, name) == before
     panel.assert_ran_once(operation, name, 3)
     panel.remove(name)
 
 
 @pytest.mark.fault("F3")
-def test_a_volume_that_was_made_before_the_kill_is_taken_over(panel, record_property):
+def test_volume_created_before_the_kill_is_adopted(panel, record_property):
     name, operation, _ = check_resumed(panel, VOLUME, record_property)
-    check_no_complaint(panel, operation)
+    assert_no_warnings(panel, operation)
     panel.remove(name)
 
 
 @pytest.mark.fault("F4")
-def test_a_member_that_was_made_before_the_kill_is_taken_over(panel, record_property):
+def test_member_created_before_the_kill_is_adopted(panel, record_property):
     name, operation, _ = check_resumed(panel, MEMBER, record_property)
-    check_no_complaint(panel, operation)
+    assert_no_warnings(panel, operation)
     panel.remove(name)
 
 
 @pytest.mark.fault("F5")
-def test_the_members_that_run_go_on_and_the_rest_is_started(panel, record_property):
+def test_running_members_are_kept_and_the_rest_are_started(panel, record_property):
     name = unique("k")
     panel.break_at(CHECK)
     operation = panel.begin(name, 3)
     holder = panel.hold_at(CHECK, operation)
     # Meanwhile nobody is told to take over.
-    with frozen_in_peace(panel, panel.panel.pids()["worker"]):
+    with frozen_without_locks(panel, panel.panel.pids()["worker"]):
         panel.break_at(START)
         panel.let_go(CHECK)
-        until(lambda: not alive(holder), SOON)
-        killed = as_it_was(panel, name, operation)
-    check_goes_on(panel, START, killed, record_property)
+        until(lambda: not alive(holder), TIMEOUT)
+        killed = capture_state(panel, name, operation)
+    assert_resumes(panel, START, killed, record_property)
     assert 1 <= len(killed.etcds) < 3, "some of them ran"
     panel.remove(name)
 
 
 @pytest.mark.fault("F6")
-def test_the_wait_for_the_quorum_goes_on_with_the_same_deadline(panel, record_property):
+def test_quorum_wait_resumes_with_the_same_deadline(panel, record_property):
     name, _, before = check_resumed(panel, QUORUM, record_property)
     assert len(before) == 3
     panel.remove(name)
@@ -134,14 +134,14 @@ def test_a_worker_that_is_killed_with_its_group_is_started_again(
 
 
 @pytest.mark.fault("F11")
-def test_a_step_that_ends_every_worker_stops_and_others_go_on(panel, record_property):
+def test_step_that_kills_every_worker_stops_only_its_operation(panel, record_property):
     beside, name = unique("b"), unique("x")
     panel.succeeded(panel.begin(beside))
     panel.break_at(HELD)
     began = time.monotonic()
     operation = panel.begin(name)
     other = panel.delete(beside)
-    kill_who_comes(panel, operation, 3)
+    kill_each_owner(panel, operation, 3)
     progress = panel.ended(operation)
     record_property("given_up_after", round(time.monotonic() - began, 1))
     assert (progress["state"], progress["code"]) == ("needs_operator", "poison")
@@ -156,7 +156,7 @@ def test_a_step_that_ends_every_worker_stops_and_others_go_on(panel, record_prop
 
 
 @pytest.mark.fault("F12")
-def test_a_worker_that_is_asked_to_end_fails_nothing(panel, record_property):
+def test_graceful_worker_shutdown_fails_no_operation(panel, record_property):
     names = [unique(f"t{number}") for number in range(3)]
     panel.break_at(HELD)
     operations = [panel.begin(name) for name in names]
@@ -168,7 +168,7 @@ def test_a_worker_that_is_asked_to_end_fails_nothing(panel, record_property):
     panel.let_go(HELD)
     for operation in operations:
         panel.succeeded(operation)
-    until(lambda: panel.is_worker_ready(but=old), SOON)
+    until(lambda: panel.is_worker_ready(but=old), TIMEOUT)
     seconds = time.monotonic() - asked
     record_property("replaced_after", round(seconds, 1))
     until(lambda: not any(alive(child.pid) for child in pool))
@@ -178,7 +178,7 @@ def test_a_worker_that_is_asked_to_end_fails_nothing(panel, record_property):
         panel.remove(name)
 
 
-def kill_who_comes(panel, operation, times):
+def kill_each_owner(panel, operation, times):
     """To the step where they hang, one after the other."""
     for left in reversed(range(times)):
         holder = panel.hold_at(HELD, operation)
@@ -193,7 +193,7 @@ def own_address():
     return f"127.54.{high}.{low}"
 
 
-def lent(panel, name):
+def leased_ports(panel, name):
     """The ports that are kept for a cluster's members."""
     rows = panel.rows.ask(
         "SELECT l.port FROM clusters_portlease l JOIN clusters_member m ON m.id = "
@@ -203,7 +203,7 @@ def lent(panel, name):
     return {row["port"] for row in rows}
 
 
-def check_no_complaint(panel, operation):
+def assert_no_warnings(panel, operation):
     """Nobody is told that something "exists already"."""
     levels = {event["level"] for event in panel.events(operation)}
     assert levels == {"info"}

@@ -16,12 +16,12 @@ from clusters.engine.runner import StepRunner
 from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import OperationKind
-from tests.engine.conftest import ASKER
-from tests.engine.failpoint_runs import IMAGES, in_a_child, status_of
+from tests.engine.conftest import ACTOR
+from tests.engine.failpoint_runs import IMAGES, run_in_child, wait_for_status
 from tests.promises.journals.stored import dump, outcome
-from tests.promises.stored import PROMISES
+from tests.promises.stored import RECORDINGS_DIR
 
-WISHES = {
+CHANGE_FIELDS = {
     "remove": {"member": "etcd3"},
     "stop": {"member": "etcd3"},
     "start": {"member": "etcd3"},
@@ -46,16 +46,16 @@ class Requests:
 
     def change(self, kind):
         sweep.check_clusters()
-        wish = queries.ChangeRequest(kind=kind, **WISHES.get(kind, {}))
+        wish = queries.ChangeRequest(kind=kind, **CHANGE_FIELDS.get(kind, {}))
         return actions.change_members(
-            ASKER, "a", wish, accept=["size_even"], confirm=wish.member
+            ACTOR, "a", wish, accept=["size_even"], confirm=wish.member
         )
 
     def create(self):
         return self._create("b")
 
     def delete(self):
-        return actions.delete_cluster(ASKER, "a", confirm="a", snapshot=True)
+        return actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=True)
 
     def repair(self):
         self.world.remove("a-etcd2")
@@ -63,7 +63,7 @@ class Requests:
         return Operation.objects.get(kind="repair")
 
     def replace(self):
-        return actions.replace_member(ASKER, "a", "etcd2", accept=["member_not_lost"])
+        return actions.replace_member(ACTOR, "a", "etcd2", accept=["member_not_lost"])
 
     def clean_up(self):
         self.done(self.replace())
@@ -87,35 +87,35 @@ class Requests:
         return self.change("clear_alarms")
 
     def snapshot(self):
-        return actions.take_snapshot(ASKER, "a")
+        return actions.take_snapshot(ACTOR, "a")
 
     def taken(self):
         self.done(self.snapshot())
         return Snapshot.objects.get().pk
 
     def prove(self):
-        return actions.verify_snapshot(ASKER, self.taken())
+        return actions.verify_snapshot(ACTOR, self.taken())
 
     def restore(self):
-        return actions.restore_in_place(ASKER, self.taken(), confirm="a")
+        return actions.restore_in_place(ACTOR, self.taken(), confirm="a")
 
     def restore_as_new(self):
-        return actions.restore_as_new(ASKER, self.taken(), "b")
+        return actions.restore_as_new(ACTOR, self.taken(), "b")
 
     def undo(self):
         self.done(self.restore())
-        return actions.undo_restore(ASKER, "a", confirm="a")
+        return actions.undo_restore(ACTOR, "a", confirm="a")
 
     def recover(self):
         for thing in ("a-etcd1", "a-etcd1-data", "a-etcd2", "a-etcd2-data"):
             self.world.remove(thing)
         sweep.check_clusters()
-        return actions.recover_cluster(ASKER, "a", confirm="a")
+        return actions.recover_cluster(ACTOR, "a", confirm="a")
 
 
 @pytest.fixture(scope="module")
 def journals():
-    file = PROMISES / f"journals-{os.environ['COMMIT']}.json.xz"
+    file = RECORDINGS_DIR / f"journals-{os.environ['COMMIT']}.json.xz"
     found = json.loads(lzma.decompress(file.read_bytes())) if file.exists() else {}
     yield found
     file.write_bytes(lzma.compress(json.dumps(found).encode()))
@@ -143,7 +143,7 @@ def kill_halfway(operation, finish):
         failpoints._ARMED[f"{steps[len(steps) // 2].kind}.after_record"] = "kill"
         finish(operation)
 
-    assert os.WIFSIGNALED(status_of(in_a_child(work)))
+    assert os.WIFSIGNALED(wait_for_status(run_in_child(work)))
     Operation.objects.filter(pk=operation.pk).update(owner="", lease_until=None)
 
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from copy import deepcopy
 from types import SimpleNamespace
 
-from tests.drivers.pretended_server import Handler, RefusalError, Server
+from tests.drivers.pretended_server import FakeEngineError, Handler, Server
 
 
 def repeatable_ids(monkeypatch):
@@ -28,7 +28,7 @@ class ReplayServer(Server):
     def replay(self, requests):
         caller = SimpleNamespace(server=self, _answer=lambda _: None)
         for request in deepcopy(requests):
-            with suppress(RefusalError):
+            with suppress(FakeEngineError):
                 Handler._reply(caller, request)
 
     def state(self):

@@ -43,7 +43,7 @@ def load(journal, server, home):
         (home / name).parent.mkdir(parents=True, exist_ok=True)
         (home / name).write_bytes(bytes.fromhex(content))
     age = timezone.now() - datetime.fromisoformat(journal["at"])
-    rows = [_later(row, age) for row in journal["rows"]]
+    rows = [_shift_timestamps(row, age) for row in journal["rows"]]
     with transaction.atomic(), connection.cursor() as cursor:
         Installation.objects.all().delete()
         for row in serializers.deserialize("python", rows, ignorenonexistent=True):
@@ -53,7 +53,7 @@ def load(journal, server, home):
     return Operation.objects.get(pk=journal["operation"])
 
 
-def _later(row, age):
+def _shift_timestamps(row, age):
     def moved(time):
         return (datetime.fromisoformat(time[0]) + age).isoformat(timespec="seconds")
 

@@ -7,22 +7,24 @@ from functools import cache
 import pytest
 
 from tests.promises.journals.stored import load, outcome
-from tests.promises.stored import PROMISES
+from tests.promises.stored import RECORDINGS_DIR
 
 
 @cache
 def journals(file):
-    return json.loads(lzma.decompress((PROMISES / file).read_bytes()))
+    return json.loads(lzma.decompress((RECORDINGS_DIR / file).read_bytes()))
 
 
-FILES = sorted(path.name for path in PROMISES.glob("journals-*.json.xz"))
+FILES = sorted(path.name for path in RECORDINGS_DIR.glob("journals-*.json.xz"))
 CASES = [(file, case) for file in FILES for case in journals(file)]
 
 
 @pytest.mark.usefixtures("world")
 @pytest.mark.parametrize("moment", ["planned", "halfway"])
 @pytest.mark.parametrize(("file", "case"), CASES)
-def test_it_is_resumed_and_succeeds(file, case, moment, server, finish, tmp_path):
+def test_recorded_operation_is_resumed_and_succeeds(
+    file, case, moment, server, finish, tmp_path
+):
     recorded = journals(file)[case]
     operation = load(recorded[moment], server, tmp_path)
     assert operation.state == "running"

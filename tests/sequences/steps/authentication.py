@@ -5,7 +5,7 @@ from base64 import b64encode
 from clusters.etcd.compat import etcdrpc, grpc
 from tests.sequences.etcd import PASSWORD, USER, Connection, call
 from tests.sequences.failures import GuaranteeError
-from tests.sequences.steps.members import downtime, release
+from tests.sequences.steps.members import adjacent_release, downtime_consent
 from tests.sequences.world import World
 
 # PASSWORD at bcrypt's lowest cost. At etcd's default, logins that time out on a loaded
@@ -35,7 +35,11 @@ def failing_snapshot(world: World, change: str) -> None:
         "upgrade": (
             "POST",
             world.path("upgrade/"),
-            {"version": release(world, +1), "snapshot": True, **downtime(world)},
+            {
+                "version": adjacent_release(world, +1),
+                "snapshot": True,
+                **downtime_consent(world),
+            },
         ),
         "resize": ("POST", world.path("resize/"), {"size": 1, "snapshot": True}),
     }

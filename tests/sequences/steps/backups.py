@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from tests.sequences.backdating import SNAPSHOTS, backdate
-from tests.sequences.failures import GuaranteeError, SequenceError, some
+from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
 from tests.sequences.ledger import missing
 from tests.sequences.world import World
 from tests.up.panels import until
@@ -66,4 +66,6 @@ def age(world: World, hours: str) -> None:
         rarest=1.0,
     )
     if lost := missing(before, world.snapshots.read(row).keys):
-        raise GuaranteeError(5, f"the scheduled snapshot lacks writes: {some(lost)}")
+        raise GuaranteeError(
+            5, f"the scheduled snapshot lacks writes: {summarize_keys(lost)}"
+        )

@@ -64,30 +64,30 @@ def stop(world: World, position: str) -> None:
 
 
 def restart(world: World, _: str) -> None:
-    world.change("restart/", downtime(world))
+    world.change("restart/", downtime_consent(world))
 
 
 def options(world: World, count: str) -> None:
-    body = {"options": {"snapshot_count": int(count)}, **downtime(world)}
+    body = {"options": {"snapshot_count": int(count)}, **downtime_consent(world)}
     world.change("options/", body, may_fail=["options_unchanged"])
 
 
 def upgrade(world: World, _: str) -> None:
-    _change_release(world, "upgrade/", release(world, +1))
+    _change_release(world, "upgrade/", adjacent_release(world, +1))
 
 
 def downgrade(world: World, _: str) -> None:
-    _change_release(world, "downgrade/", release(world, -1))
+    _change_release(world, "downgrade/", adjacent_release(world, -1))
 
 
-def release(world: World, distance: int) -> str:
+def adjacent_release(world: World, distance: int) -> str:
     """The next or the previous release; empty if the host has none."""
     versions = list(world.host.releases)
     index = versions.index(world.version) + distance
     return versions[index] if 0 <= index < len(versions) else ""
 
 
-def downtime(world: World) -> dict[str, object]:
+def downtime_consent(world: World) -> dict[str, object]:
     """A cluster of one or two has no quorum while a member restarts."""
     accepted = {"accept": ["breaks_quorum"], "confirm": world.name}
     return accepted if len(world.members) < 3 else {}
@@ -95,7 +95,7 @@ def downtime(world: World) -> dict[str, object]:
 
 def _change_release(world: World, action: str, version: str) -> None:
     before = world.acknowledged()
-    if world.change(action, {"version": version, **downtime(world)}):
+    if world.change(action, {"version": version, **downtime_consent(world)}):
         world.require_snapshot(before)
         world.refresh()
         if world.version != version:

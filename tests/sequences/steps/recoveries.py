@@ -4,13 +4,13 @@ from typing import Any
 
 from tests.sequences.checks import check_keys
 from tests.sequences.failures import GuaranteeError
-from tests.sequences.snapshots import line
-from tests.sequences.steps.restores import confirm, switch_model, warnings
+from tests.sequences.snapshots import minor_version
+from tests.sequences.steps.restores import confirm, restore_warnings, switch_model
 from tests.sequences.steps.space import BLOCKED
 from tests.sequences.world import World
 
 # More than the 512 messages that a leader sends to a follower without an answer.
-LAG = 700
+LAG_WRITES = 700
 
 
 def recover(world: World, survivor: str) -> None:
@@ -30,7 +30,7 @@ def recover_lagging(world: World, _: str) -> None:
     world.down[lagging] = "frozen"
     world.host.freeze(world.instance(lagging))
     with world.writer.paused:
-        world.write(LAG)
+        world.write(LAG_WRITES)
         check_keys(world)
         world.host.freeze(world.instance(advanced))
         _destroy(world, lost)
@@ -66,7 +66,7 @@ def recover_from_snapshot(world: World, _: str) -> None:
     _destroy(world, list(world.members))
     row = newest_snapshot(world)
     contents, world.source = world.snapshots.read(row), row["id"]
-    body = {"accept": ["from_snapshot", *warnings(world, row, contents)]}
+    body = {"accept": ["from_snapshot", *restore_warnings(world, row, contents)]}
     if world.rest.get(world.path("login/"))["user"] and not contents.has_authentication:
         # With no member to ask, a stored login counts as authentication being on.
         body["accept"] = sorted({*body["accept"], "disables_authentication"})
@@ -83,7 +83,11 @@ def newest_snapshot(world: World) -> Any:
     for row in world.rest.get(world.path("snapshots/?limit=100"))["results"]:
         taken_of = int(row["manifest"]["cluster_id"], 16)
         if taken_of == world.cluster_id or row["id"] == world.source:
-            return row if line(row["etcd_version"]) <= line(world.version) else None
+            return (
+                row
+                if minor_version(row["etcd_version"]) <= minor_version(world.version)
+                else None
+            )
     return None
 
 

@@ -6,7 +6,7 @@ from tests.sequences.etcd import Connection, Contents, call
 from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.ledger import Keys
 from tests.sequences.rest import Outcome
-from tests.sequences.snapshots import Snapshot, line
+from tests.sequences.snapshots import Snapshot, minor_version
 from tests.sequences.steps.authentication import set_login
 from tests.sequences.steps.space import BLOCKED
 from tests.sequences.world import MB, World
@@ -64,7 +64,7 @@ def confirm(world: World, path: str, body: dict[str, Any], **how: Any) -> Outcom
     return world.request("POST", path, body, **how)
 
 
-def warnings(world: World, row: Any, contents: Contents) -> list[str]:
+def restore_warnings(world: World, row: Any, contents: Contents) -> list[str]:
     """Those that a restore of this snapshot may raise."""
     applies = {
         "exceeds_quota": row["size"] + MB > world.quota,
@@ -85,10 +85,10 @@ def switch_model(world: World, contents: Contents, *, may_go_down: bool) -> Keys
 
 
 def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) -> None:
-    if accept := warnings(world, source.row, source.contents):
+    if accept := restore_warnings(world, source.row, source.contents):
         body["accept"] = accept
     may_fail = [*BLOCKED] if "exceeds_quota" in accept else []
-    if line(source.row["etcd_version"]) > line(world.version):
+    if minor_version(source.row["etcd_version"]) > minor_version(world.version):
         may_fail.append("snapshot_newer")
     succeeded = world.expect(confirm(world, path, body), may_fail)
     if world.read().cluster_id == world.cluster_id:

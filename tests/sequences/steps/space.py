@@ -2,8 +2,8 @@
 
 from clusters.etcd.compat import etcdrpc
 from tests.sequences.checks import check_keys
-from tests.sequences.etcd import WRITES, Connection, call, span
-from tests.sequences.steps.members import downtime
+from tests.sequences.etcd import WRITES, Connection, call, prefix_range
+from tests.sequences.steps.members import downtime_consent
 from tests.sequences.world import HEADROOM, MB, World
 from tests.up.panels import until
 
@@ -32,7 +32,7 @@ def fill(world: World, _: str) -> None:
 
 def delete_keys(world: World, _: str) -> None:
     """An application's mistake: all of the writer's keys are deleted."""
-    request = etcdrpc.DeleteRangeRequest(**span(WRITES))
+    request = etcdrpc.DeleteRangeRequest(**prefix_range(WRITES))
     ledger = world.ledger
     with world.writer.paused:
         check_keys(world)
@@ -46,11 +46,11 @@ def compact(world: World, _: str) -> None:
 
 
 def defragment(world: World, _: str) -> None:
-    world.change("defragment/", downtime(world))
+    world.change("defragment/", downtime_consent(world))
 
 
 def free_space(world: World, _: str) -> None:
-    world.change("free-space/", downtime(world))
+    world.change("free-space/", downtime_consent(world))
 
 
 def clear_alarms(world: World, _: str) -> None:
@@ -65,5 +65,5 @@ def quota(world: World, direction: str) -> None:
     else:
         free_space(world, "")
         wanted = world.first_quota
-    body = {"options": {"quota_backend_bytes": wanted}, **downtime(world)}
+    body = {"options": {"quota_backend_bytes": wanted}, **downtime_consent(world)}
     world.change("options/", body)
