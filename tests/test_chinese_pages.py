@@ -13,7 +13,7 @@ from clusters.core.text import say
 from clusters.models import Observation
 from clusters.web.cluster_tabs import TABS
 from tests import builders
-from tests.engine.conftest import create, delete, finish, host, one_world, world  # noqa: F401
+from tests.engine.conftest import create, delete, finish, host, shared_world, world  # noqa: F401
 from tests.web.markup import parse
 
 # Names, protocols, formats and units. What is code stands in <code> or <pre>.

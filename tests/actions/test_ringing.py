@@ -32,7 +32,7 @@ class FakeCeleryApp:
 
 
 @pytest.fixture
-def hang(monkeypatch):
+def fake_celery(monkeypatch):
     def hang(error=None):
         bell = FakeCeleryApp(error)
         monkeypatch.setattr(ringing, "current_app", bell)
@@ -51,21 +51,21 @@ def patient(monkeypatch):
     monkeypatch.setattr(ringing, "SEND_TIMEOUT_SECONDS", 60.0)
 
 
-def test_healthy_broker_has_the_message_when_enqueue_returns(patient, hang):
-    bell = hang()
+def test_healthy_broker_has_the_message_when_enqueue_returns(patient, fake_celery):
+    bell = fake_celery()
     ringing._enqueue("watch_store", 7)
     assert bell.sent_tasks == [("clusters.tasks.watch_store", "7")]
 
 
-def test_dead_broker_does_not_raise(patient, hang):
-    bell = hang(OperationalError("dead"))
+def test_dead_broker_does_not_raise(patient, fake_celery):
+    bell = fake_celery(OperationalError("dead"))
     for _ in range(3 * ringing.MAX_SENDER_THREADS):
         ringing._enqueue("watch_store", 7)
     assert len(bell.sent_tasks) == 3 * ringing.MAX_SENDER_THREADS
 
 
-def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, hang):
-    bell = hang()
+def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, fake_celery):
+    bell = fake_celery()
     bell.hangs.clear()
     began, before = time.monotonic(), threading.active_count()
     for _ in range(20):
@@ -80,8 +80,8 @@ def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, hang):
         ringing._sender_slots.release()
 
 
-def test_every_task_enqueued_by_name_is_registered(patient, hang, monkeypatch):
-    bell = hang()
+def test_every_task_enqueued_by_name_is_registered(patient, fake_celery, monkeypatch):
+    bell = fake_celery()
     monkeypatch.setattr(ringing.wakeup, "notify_new_lines", lambda subject: None)
     rings = [value for name, value in vars(ringing).items() if name.startswith("ring_")]
     for ring in rings:

@@ -46,7 +46,7 @@ HELPERS = {
 
 
 @pytest.fixture
-def looker(ann):
+def viewer(ann):
     set_viewer(ann, viewer=True)
     return ann
 
@@ -63,9 +63,9 @@ def call_action(name, user):
 
 
 @pytest.mark.parametrize("name", sorted(set(ACTION_NAMES) - VIEWER_ACTIONS))
-def test_viewer_is_rejected(name, looker):
+def test_viewer_is_rejected(name, viewer):
     with pytest.raises(PanelError) as refused:
-        call_action(name, looker)
+        call_action(name, viewer)
     assert refused.value.code in {"only_looks", "superuser_needed"}
 
 
@@ -78,9 +78,9 @@ def test_disabled_user_is_rejected(name, ann):
 
 
 @pytest.mark.parametrize("action", CLUSTER_ACTIONS, ids=lambda action: action.command)
-def test_a_viewer_cannot_submit_a_declared_action(action, looker):
+def test_a_viewer_cannot_submit_a_declared_action(action, viewer):
     with pytest.raises(PanelError) as refused:
-        ActionCall(action=action, cluster="shop").submit(make_actor(looker))
+        ActionCall(action=action, cluster="shop").submit(make_actor(viewer))
     assert refused.value.code == "only_looks"
 
 
@@ -108,10 +108,10 @@ def test_unrestricted_user_is_an_operator(ann):
     assert not is_viewer(ann)
 
 
-def test_restriction_can_be_added_and_removed(looker):
-    assert role_of(looker) == UserRole.VIEWER
-    set_viewer(looker, viewer=False)
-    assert role_of(looker) == UserRole.OPERATOR
+def test_restriction_can_be_added_and_removed(viewer):
+    assert role_of(viewer) == UserRole.VIEWER
+    set_viewer(viewer, viewer=False)
+    assert role_of(viewer) == UserRole.OPERATOR
 
 
 def test_a_superuser_is_never_restricted(ann):

@@ -105,7 +105,7 @@ def set_host_versions(host, *versions):
 
 
 @pytest.mark.parametrize(
-    ("line", "there", "chosen"),
+    ("line", "there", "subnet_site"),
     [
         ("3.5", ("3.4.45", "3.5.36", "3.6.17"), "3.5.36"),
         ("3.5", ("3.4.45", "3.6.17", "3.7.4"), "3.6.17"),
@@ -113,13 +113,13 @@ def set_host_versions(host, *versions):
     ],
 )
 def test_restore_as_new_picks_a_compatible_release(
-    upload, ann, local, line, there, chosen
+    upload, ann, local, line, there, subnet_site
 ):
     set_host_versions(local, *there)
     row = upload(sample(line), name="shop")
     actions.restore_as_new(builders.make_actor(ann), row.pk, "shop")
     made = Operation.objects.get(kind="create")
-    assert (made.cluster.version, made.cluster.size) == (chosen, 3)
+    assert (made.cluster.version, made.cluster.size) == (subnet_site, 3)
 
 
 def test_restore_as_new_fails_without_a_compatible_release(upload, ann, local):

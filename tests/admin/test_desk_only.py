@@ -81,7 +81,7 @@ UNMANAGED = {Host, ApiToken}
 
 
 @pytest.fixture
-def shut(monkeypatch):
+def blocked_actions(monkeypatch):
     """A desk that refuses everything and counts who asked."""
     asked = []
 
@@ -127,7 +127,9 @@ def test_action_list_is_complete():
     assert set(ACTION_NAMES) == set(actions.__all__) - {"Asker"}
 
 
-def test_list_actions_write_nothing_when_actions_are_blocked(root, rows, shut):
+def test_list_actions_write_nothing_when_actions_are_blocked(
+    root, rows, blocked_actions
+):
     before = dump_managed_rows()
     request = RequestFactory().get("/")
     request.user = root.user
@@ -142,7 +144,7 @@ def test_list_actions_write_nothing_when_actions_are_blocked(root, rows, shut):
             page = root.act(path, name, *chosen, follow=True, **answers)
             assert page.status == 200, (model, name)
     assert dump_managed_rows() == before
-    assert set(shut) == {
+    assert set(blocked_actions) == {
         "accept_cluster_id",
         "cancel_operation",
         "delete_cluster",
@@ -157,7 +159,7 @@ def test_list_actions_write_nothing_when_actions_are_blocked(root, rows, shut):
     }
 
 
-def test_forms_write_nothing_when_actions_are_blocked(root, rows, shut):
+def test_forms_write_nothing_when_actions_are_blocked(root, rows, blocked_actions):
     before = dump_managed_rows()
     for model, _ in admins():
         name = f"admin:clusters_{model._meta.model_name}"
@@ -174,7 +176,7 @@ def test_forms_write_nothing_when_actions_are_blocked(root, rows, shut):
             answers["confirm"] = str(row)
             root.post(reverse(f"{name}_delete", args=args), post="yes", **answers)
     assert dump_managed_rows() == before
-    assert set(shut) == {
+    assert set(blocked_actions) == {
         "add_external_store",
         "change_cluster",
         "change_store",
@@ -190,7 +192,7 @@ def test_forms_write_nothing_when_actions_are_blocked(root, rows, shut):
     ("model", "asked"), [(Cluster, "delete_cluster"), (Store, "delete_store")]
 )
 def test_django_delete_hooks_call_the_actions_layer(
-    root, rows, shut, way, model, asked
+    root, rows, blocked_actions, way, model, asked
 ):
     request = RequestFactory().post("/")
     request.user = root.user
@@ -198,10 +200,10 @@ def test_django_delete_hooks_call_the_actions_layer(
     subject = row if way == "delete_model" else model.objects.all()
     with pytest.raises(PanelError):
         getattr(admin.site._registry[model], way)(request, subject)
-    assert shut == [asked]
+    assert blocked_actions == [asked]
 
 
-def test_rejection_is_a_message_not_a_server_error(root, rows, shut):
+def test_rejection_is_a_message_not_a_server_error(root, rows, blocked_actions):
     operation = Operation.objects.get(cluster_name="b")
     path = reverse("admin:clusters_operation_changelist")
     page = root.act(path, "retry", operation, follow=True)

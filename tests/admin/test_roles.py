@@ -20,7 +20,7 @@ PASSWORD = "a long enough one"
 
 
 @pytest.fixture
-def looker(db):
+def viewer(db):
     """Staff with every permission that Django knows, and the restriction."""
     user = User.objects.create_user("looker", password=PASSWORD, is_staff=True)
     user.user_permissions.set(Permission.objects.all())
@@ -40,46 +40,46 @@ def dump_rows():
 
 
 @pytest.mark.parametrize("model", ADMIN_MODELS, ids=lambda model: model.__name__)
-def test_viewer_can_view_but_not_change_a_model(model, looker, idle):
+def test_viewer_can_view_but_not_change_a_model(model, viewer, idle):
     idle()
     request = RequestFactory().get("/")
-    request.user = looker.user
+    request.user = viewer.user
     site = admin.site._registry[model]
     assert site.has_view_permission(request)
     assert not site.has_add_permission(request)
     assert not site.has_change_permission(request)
     assert not site.has_delete_permission(request)
-    assert looker.get(url(model, "changelist")).status == 200
+    assert viewer.get(url(model, "changelist")).status == 200
     before = dump_rows()
-    assert looker.post(url(model, "add"), name="x").status == 403
+    assert viewer.post(url(model, "add"), name="x").status == 403
     for row in model._default_manager.all():
-        assert looker.get(url(model, "change", quote(row.pk))).status == 200
+        assert viewer.get(url(model, "change", quote(row.pk))).status == 200
         for what in ("change", "delete"):
             path = url(model, what, quote(row.pk))
-            assert looker.post(path, post="yes", name="x").status == 403
+            assert viewer.post(path, post="yes", name="x").status == 403
     assert dump_rows() == before
 
 
 @pytest.mark.parametrize("model", ADMIN_MODELS, ids=lambda model: model.__name__)
-def test_viewer_list_actions_change_nothing(model, looker, idle):
+def test_viewer_list_actions_change_nothing(model, viewer, idle):
     idle()
     before = dump_rows()
     request = RequestFactory().get("/")
-    request.user = looker.user
+    request.user = viewer.user
     rows = list(model._default_manager.all())
     for action in [*admin.site._registry[model].get_actions(request), "x"]:
-        page = looker.act(url(model, "changelist"), action, *rows, post="yes")
+        page = viewer.act(url(model, "changelist"), action, *rows, post="yes")
         assert page.status < 500
     assert dump_rows() == before
 
 
-def test_viewer_cannot_see_an_unused_discovery_token(looker, root):
+def test_viewer_cannot_see_an_unused_discovery_token(viewer, root):
     address = "http://store/s3cret"
     fresh = DiscoveryToken.objects.create(mode="discovery_v2", address=address, size=3)
     path = url(DiscoveryToken, "changelist")
     assert "s3cret" in root.get(path).html
-    assert "s3cret" not in looker.get(path).html
-    assert looker.get(url(DiscoveryToken, "change", fresh.pk)).status == 302
+    assert "s3cret" not in viewer.get(path).html
+    assert viewer.get(url(DiscoveryToken, "change", fresh.pk)).status == 302
 
 
 # Roles in the form of a user

@@ -19,7 +19,7 @@ PASSWORD = "a long enough one"
 
 
 @pytest.fixture(autouse=True)
-def _no_request_is_counted_yet():
+def _reset_throttles():
     cache.clear()
 
 

@@ -93,7 +93,7 @@ def known(create, monkeypatch):
 
 
 @pytest.fixture(autouse=True)
-def _as_often_as_one_likes(monkeypatch):
+def _disable_throttles(monkeypatch):
     never = {"change": None, "check": None}
     monkeypatch.setattr(throttles.ChangeThrottle, "THROTTLE_RATES", never)
     monkeypatch.setattr(throttles.CheckThrottle, "THROTTLE_RATES", never)

@@ -17,7 +17,7 @@ from tests.engine.conftest import (  # noqa: F401 (fixtures)
     create_store,
     finish,
     host,
-    one_world,
+    shared_world,
     world,
 )
 
@@ -32,7 +32,7 @@ def store(create_store):  # noqa: F811 (the fixture)
 
 
 @pytest.fixture
-def everybody(store):
+def anonymous_store(store):
     Store.objects.update(anonymous=True)
 
 
@@ -56,7 +56,7 @@ def worker(store, monkeypatch):
 
 
 @pytest.fixture
-def nobody_works(monkeypatch):
+def no_token_wait(monkeypatch):
     monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 0.0)
 
 
@@ -170,7 +170,7 @@ def test_unauthenticated_request_explains_how_to_authenticate(store, method, que
     assert not DiscoveryToken.objects.exists()
 
 
-def test_wrong_token_is_rejected_even_with_anonymous_access(everybody):
+def test_wrong_token_is_rejected_even_with_anonymous_access(anonymous_store):
     assert (
         assert_plain_text(bearer_client("pnl_wrong").get("/new"), 401)
         == "Invalid token.\n"
@@ -178,7 +178,9 @@ def test_wrong_token_is_rejected_even_with_anonymous_access(everybody):
 
 
 @pytest.mark.parametrize("method", ["get", "put"])
-def test_anonymous_request_works_when_the_store_allows_it(everybody, worker, method):
+def test_anonymous_request_works_when_the_store_allows_it(
+    anonymous_store, worker, method
+):
     url = assert_plain_text(getattr(Client(), method)("/new"), 200)
 
     assert URL.fullmatch(url)
@@ -187,7 +189,7 @@ def test_anonymous_request_works_when_the_store_allows_it(everybody, worker, met
 
 def test_anonymous_request_uses_only_anonymous_stores(
     worker,
-    everybody,
+    anonymous_store,
     create_store,  # noqa: F811 (the fixture)
     token,
 ):
@@ -269,7 +271,7 @@ def test_disallowed_host_is_rejected(token, store):
 # When there is nothing to answer
 
 
-def test_missing_worker_returns_503_with_retry_after(token, store, nobody_works):
+def test_missing_worker_returns_503_with_retry_after(token, store, no_token_wait):
     answer = bearer_client(token).get("/new")
 
     assert "No token was created: No worker responded in time." in assert_plain_text(
@@ -296,7 +298,7 @@ def test_v3_store_is_not_used(token, create_store):  # noqa: F811 (the fixture)
 # How often
 
 
-def test_anonymous_limit_is_ten_per_minute_per_address(everybody, nobody_works):
+def test_anonymous_limit_is_ten_per_minute_per_address(anonymous_store, no_token_wait):
     def ask(**headers):
         return Client().get("/new?size=9", headers=headers)
 
@@ -310,7 +312,7 @@ def test_anonymous_limit_is_ten_per_minute_per_address(everybody, nobody_works):
     assert other.status_code == 400
 
 
-def test_user_limit_is_sixty_per_minute(token, store, nobody_works):
+def test_user_limit_is_sixty_per_minute(token, store, no_token_wait):
     client = bearer_client(token)
     for _ in range(60):
         assert client.get("/new?size=9").status_code == 400
@@ -347,7 +349,7 @@ def test_json_endpoint_uses_the_request_host(api, worker):
     assert (found["store"], found["size"]) == ("meet", 3)
 
 
-def test_json_endpoint_returns_503_without_a_worker(api, store, nobody_works):
+def test_json_endpoint_returns_503_without_a_worker(api, store, no_token_wait):
     answer = api.post("/discovery/tokens/", {"store": "meet", "size": 3})
 
     assert_problem(answer, 503, "token_not_ready")

@@ -40,7 +40,7 @@ def web(django_db_setup, django_db_blocker, broker):
 
 
 @pytest.fixture(scope="module")
-def lonely_web(django_db_setup, django_db_blocker):
+def web_without_broker(django_db_setup, django_db_blocker):
     """A web process whose broker is away."""
     with django_db_blocker.unblock():
         web = WebServer(f"redis://127.0.0.1:{free_port()}/0").start()
@@ -49,7 +49,7 @@ def lonely_web(django_db_setup, django_db_blocker):
 
 
 @pytest.fixture
-def bell(broker, monkeypatch):
+def broker_notifications(broker, monkeypatch):
     """What this process announces reaches the broker."""
     monkeypatch.setattr(current_app.conf, "broker_url", broker.url)
     wakeup._reset_after_fork()
@@ -164,7 +164,9 @@ def test_stream_past_the_last_line_sends_only_the_end(web, log, token):
         assert [told.kind for told in opened] == ["progress", "end"]
 
 
-def test_reconnecting_readers_get_each_line_once_and_in_order(web, log, token, bell):
+def test_reconnecting_readers_get_each_line_once_and_in_order(
+    web, log, token, broker_notifications
+):
     random.seed(7)
     readers = [
         partial(follow, web, log, token, rest=random.Random(n) if n % 2 else None)
@@ -182,7 +184,7 @@ def test_reconnecting_readers_get_each_line_once_and_in_order(web, log, token, b
         assert numbers == [*range(1, last + 1)]
 
 
-def test_fifty_readers_get_the_same_lines(web, log, token, bell):
+def test_fifty_readers_get_the_same_lines(web, log, token, broker_notifications):
     readers = [partial(follow, web, log, token) for _ in range(50)]
 
     _, *told = in_threads(partial(write_and_announce, log, 20, 0.05), *readers)
@@ -217,7 +219,9 @@ def latencies(web, log, token, count):
     )
 
 
-def test_a_line_arrives_within_milliseconds(web, log, token, bell, capsys):
+def test_a_line_arrives_within_milliseconds(
+    web, log, token, broker_notifications, capsys
+):
     times = latencies(web, log, token, 200)
 
     p50, p99 = statistics.median(times), times[int(len(times) * 0.99) - 1]
@@ -227,7 +231,9 @@ def test_a_line_arrives_within_milliseconds(web, log, token, bell, capsys):
     assert p50 < 250  # a tenth of it on an idle machine
 
 
-def test_progress_is_sent_for_step_changes_not_for_lines(web, log, token, bell):
+def test_progress_is_sent_for_step_changes_not_for_lines(
+    web, log, token, broker_notifications
+):
     add_steps(log)
 
     with web.stream(log, token) as opened:
@@ -256,12 +262,12 @@ def test_progress_is_sent_for_step_changes_not_for_lines(web, log, token, bell):
 # Without a broker
 
 
-def test_all_lines_arrive_without_a_broker(lonely_web, log, token):
+def test_all_lines_arrive_without_a_broker(web_without_broker, log, token):
     began = time.monotonic()
 
     _, told = in_threads(
         partial(write_and_announce, log, 20, 0.1),
-        partial(follow, lonely_web, log, token),
+        partial(follow, web_without_broker, log, token),
     )
 
     last = Operation.objects.get().last_event

@@ -66,7 +66,7 @@ def page(tab):
 
 
 @pytest.fixture
-def standing(tab):
+def paused_page(tab):
     """The page after its first look; its clock goes on only when it is told to."""
     tab.page.clock.install()
     page = tab.open("/clusters/new/")
@@ -182,9 +182,9 @@ def test_host_check_survives_dropped_requests(page):
     assert begun.count() == 1
 
 
-def test_half_typed_plan_is_never_checked(standing):
+def test_half_typed_plan_is_never_checked(paused_page):
     """More is typed before the look, then before the answer; the last one is slow."""
-    page, holding = standing, PreviewGate(standing)
+    page, holding = paused_page, PreviewGate(paused_page)
     page.fill("#id_name", "ord")
     page.clock.run_for(TYPING_DELAY_MS)
     holding.let_go()

@@ -51,7 +51,7 @@ def record_health(cluster, statuses, serving, **said):
 
 
 @pytest.fixture
-def thirty(docker, web):
+def thirty_clusters(docker, web):
     """Three are ill, and not the first ones by name; some operations failed, too."""
     for number, name in enumerate(NAMES):
         cluster = builders.cluster_row(name, first_port=10_000 + 20 * number)
@@ -82,7 +82,7 @@ def bottom(locator):
 )
 @pytest.mark.parametrize("screen", [WIDE, PHONE], ids=["wide", "phone"])
 def test_unhealthy_clusters_are_on_top_with_cause_and_next_step(
-    tab_with, thirty, screen, locale, language, scheme
+    tab_with, thirty_clusters, screen, locale, language, scheme
 ):
     page = tab_with(viewport=screen, locale=locale, color_scheme=scheme).open("/")
     with translation.override(language):
@@ -108,18 +108,18 @@ FITS_CELL_JS = """(element) => {
 }"""
 
 
-def test_a_screen_holds_many_clusters(tab_with, thirty):
+def test_a_screen_holds_many_clusters(tab_with, thirty_clusters):
     page = tab_with(viewport=WIDE).open("/")
     lines = page.locator("tbody tr").all()
     assert sum(bottom(line) <= WIDE["height"] for line in lines) >= ROWS
 
 
-def test_the_list_uses_a_large_screen(tab_with, thirty):
+def test_the_list_uses_a_large_screen(tab_with, thirty_clusters):
     page = tab_with(viewport={"width": 1920, "height": 1080}).open("/")
     assert page.locator("#clusters").bounding_box()["width"] > 1800
 
 
-def test_page_title_counts_unhealthy_clusters_live(tab, thirty):
+def test_page_title_counts_unhealthy_clusters_live(tab, thirty_clusters):
     page = tab.open("/")
     expect(page).to_have_title("(3) Clusters · etcdpanel")
     Observation.objects.filter(cluster__name="staging").update(status="healthy")
@@ -127,7 +127,9 @@ def test_page_title_counts_unhealthy_clusters_live(tab, thirty):
     expect(page.locator("tbody tr").nth(1)).to_have_attribute("data-key", "payments")
 
 
-def test_failures_banner_expands_stays_open_and_can_be_dismissed(tab_with, thirty):
+def test_failures_banner_expands_stays_open_and_can_be_dismissed(
+    tab_with, thirty_clusters
+):
     page = tab_with(viewport=PHONE).open("/")
     line = page.locator("#failures")
     assert line.bounding_box()["height"] < 60
@@ -141,7 +143,7 @@ def test_failures_banner_expands_stays_open_and_can_be_dismissed(tab_with, thirt
     expect(line).to_be_empty()
 
 
-def test_filter_search_and_sort_can_be_combined(tab, thirty):
+def test_filter_search_and_sort_can_be_combined(tab, thirty_clusters):
     page = tab.open("/")
     page.get_by_role("link", name="27 healthy").click()
     page.get_by_role("link", name="Name").click()

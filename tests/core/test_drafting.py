@@ -63,7 +63,7 @@ def test_accepted_warning_does_not_block():
 
 
 @pytest.mark.parametrize(
-    ("chosen", "version"),
+    ("subnet_site", "version"),
     [
         ([host_candidate(versions=("3.6.17", "3.7.4"))], "3.7.4"),
         ([host_candidate(versions=("3.5.36",), pullable=("3.6.17",))], "3.6.17"),
@@ -89,8 +89,8 @@ def test_accepted_warning_does_not_block():
         ([], str(NEWEST)),
     ],
 )
-def test_default_is_the_newest_version_on_all_hosts(chosen, version):
-    assert default_version(chosen) == Version.parse(version)
+def test_default_is_the_newest_version_on_all_hosts(subnet_site, version):
+    assert default_version(subnet_site) == Version.parse(version)
 
 
 def test_docker_host_accepts_a_version_it_must_pull():

@@ -86,7 +86,7 @@ def world(request):
 
 
 @pytest.fixture(params=[Shell, Compose, Units])
-def leaves(request, world, tmp_path):
+def export_cluster(request, world, tmp_path):
     """Makes a cluster that leaves in one of the ways."""
     made = []
 
@@ -117,8 +117,8 @@ def settings(left, name):
 
 
 @pytest.mark.sampled(one_of=["world"])
-def test_exported_containers_match_the_panels_settings(world, leaves):
-    left = leaves(build_spec(world, size=1))
+def test_exported_containers_match_the_panels_settings(world, export_cluster):
+    left = export_cluster(build_spec(world, size=1))
     (member,) = left.spec.members
     left.form(static_bootstrap)
     name = left.spec.instance(member)
@@ -134,7 +134,7 @@ def test_exported_containers_match_the_panels_settings(world, leaves):
 
 
 @pytest.mark.sampled(rows=())
-def test_members_with_a_long_domain_keep_their_addresses(world, leaves):
+def test_members_with_a_long_domain_keep_their_addresses(world, export_cluster):
     planned = build_spec(world)
     create_network_on_free_subnet(world.driver, planned.network_name, world.labels)
     subnet = world.driver.network_subnet(planned.network_name)
@@ -147,7 +147,7 @@ def test_members_with_a_long_domain_keep_their_addresses(world, leaves):
     mode = BootstrapMode.DNS_SRV
     met = replace(planned, members=members, bootstrap=mode, ticket=ticket)
     assert all(len(met.host_name(member)) > 64 for member in members)
-    left = leaves(met)
+    left = export_cluster(met)
     left.form(static_bootstrap)
     left.etcdctl("put", "before", "leaving")
     left.stop()

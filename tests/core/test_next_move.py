@@ -85,9 +85,9 @@ def describe_move(move):
             return "pauses"
 
 
-@pytest.mark.parametrize(("kind", "standing", "failed", "done", "left"), CASES)
-def test_transitions(kind, standing, failed, done, left):
-    now = OperationStatus(rules=OPERATIONS[kind], **standing)
+@pytest.mark.parametrize(("kind", "paused_page", "failed", "done", "left"), CASES)
+def test_transitions(kind, paused_page, failed, done, left):
+    now = OperationStatus(rules=OPERATIONS[kind], **paused_page)
     assert [
         describe_move(decide_transition(now, BROKEN, is_complete=False)),
         describe_move(decide_transition(now, None, is_complete=True)),
@@ -110,14 +110,14 @@ def test_failed_rollback_reports_its_reason():
 
 
 @pytest.mark.parametrize(
-    ("standing", "advice"),
+    ("paused_page", "advice"),
     [
         (FIRST, "All resources that the operation created were removed."),
         (RETRY, "Everything that exi"),
     ],
 )
-def test_cancellation_reports_the_actor_and_the_result(standing, advice):
-    now = OperationStatus(rules=OPERATIONS["create"], **standing, **CANCELLED)
+def test_cancellation_reports_the_actor_and_the_result(paused_page, advice):
+    now = OperationStatus(rules=OPERATIONS["create"], **paused_page, **CANCELLED)
     why = decide_transition(now, None, is_complete=False).why
     assert str(why.why) == "ann cancelled it."
     assert str(why.advice).startswith(advice)

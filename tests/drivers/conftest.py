@@ -92,7 +92,7 @@ def docker_host(which: str, stack: ExitStack) -> HostSetup:
 
 
 @pytest.fixture
-def alone(tmp_path: Path) -> Iterator[Site]:
+def process_site(tmp_path: Path) -> Iterator[Site]:
     """A site for one member that is a process of the newest etcd."""
     place = process_host(tmp_path, NEWEST)
     site = Site(place, build_cluster_spec(place, 1), place.open())
@@ -101,7 +101,7 @@ def alone(tmp_path: Path) -> Iterator[Site]:
 
 
 @pytest.fixture
-def site_of(place: HostSetup) -> Iterator[Callable[[int], Site]]:
+def make_site(place: HostSetup) -> Iterator[Callable[[int], Site]]:
     """Make a site for a cluster of so many members; it is cleared in the end."""
     sites: list[Site] = []
 
@@ -115,17 +115,17 @@ def site_of(place: HostSetup) -> Iterator[Callable[[int], Site]]:
 
 
 @pytest.fixture
-def site(site_of: Callable[[int], Site]) -> Site:
+def site(make_site: Callable[[int], Site]) -> Site:
     """A site for one member, with its network."""
-    alone = site_of(1)
+    alone = make_site(1)
     alone.make_network()
     return alone
 
 
 @pytest.fixture
-def chosen(site_of):
+def subnet_site(make_site):
     """A site for one member, on a network whose subnet was chosen."""
-    site = site_of(1)
+    site = make_site(1)
     if site.place.in_containers:
         create_network_on_free_subnet(site.driver, site.spec.network_name, site.labels)
     return site

@@ -185,8 +185,8 @@ def test_exited_member_reports_exit_code_and_log(site, member):
     assert found.code == "name_not_in_initial_cluster"
 
 
-def test_cluster_forms_with_the_predicted_ids(site_of):
-    site = site_of(3)
+def test_cluster_forms_with_the_predicted_ids(make_site):
+    site = make_site(3)
     reports = site.build()
     spec = site.spec
     predicted = {m.name: spec.predicted_member_id(m) for m in spec.members}
@@ -241,8 +241,8 @@ def test_labels_of_other_installations_are_visible(site, member):
     site.driver.remove_instance(instance.id)
 
 
-def test_all_instances_of_an_installation_are_listed(site_of):
-    site = site_of(3)
+def test_all_instances_of_an_installation_are_listed(make_site):
+    site = make_site(3)
     site.make_network()
     for member in site.spec.members:
         site.make(member)
@@ -256,8 +256,8 @@ def test_all_instances_of_an_installation_are_listed(site_of):
     assert seen[site.spec.instance(site.spec.members[0])] == RunState.RUNNING
 
 
-def test_all_volumes_and_networks_of_an_installation_are_listed(site_of):
-    site = site_of(3)
+def test_all_volumes_and_networks_of_an_installation_are_listed(make_site):
+    site = make_site(3)
     site.make_network()
     for member in site.spec.members:
         site.driver.create_volume(site.spec.volume(member), site.labels)

@@ -40,9 +40,9 @@ def test_host_reports_its_clock_offset(site):
     assert abs(site.driver.facts().clock_ahead) < 60
 
 
-def test_network_has_the_requested_subnet(chosen):
-    driver, name = chosen.driver, chosen.spec.network_name
-    if not chosen.place.in_containers:
+def test_network_has_the_requested_subnet(subnet_site):
+    driver, name = subnet_site.driver, subnet_site.spec.network_name
+    if not subnet_site.place.in_containers:
         assert get_error_code(networks_of, driver) == "unsupported_on_host"
         return
     assert driver.network_subnet("t-nowhere-net") == ""
@@ -59,13 +59,13 @@ def test_network_gets_a_subnet_by_default(site):
     assert subnet in site.driver.subnets()
 
 
-def test_overlapping_or_invalid_subnet_is_rejected(chosen):
-    if not chosen.place.in_containers:
+def test_overlapping_or_invalid_subnet_is_rejected(subnet_site):
+    if not subnet_site.place.in_containers:
         return
-    driver, name = chosen.driver, f"{chosen.spec.network_name}-2"
-    within = driver.network_subnet(chosen.spec.network_name).replace("/24", "/25")
+    driver, name = subnet_site.driver, f"{subnet_site.spec.network_name}-2"
+    within = driver.network_subnet(subnet_site.spec.network_name).replace("/24", "/25")
     assert (
-        get_error_code(driver.create_network, name, chosen.labels, within)
+        get_error_code(driver.create_network, name, subnet_site.labels, within)
         == "subnet_taken"
     )
     for wrong in ("banana", "10.9.9.0/99"):
@@ -75,21 +75,21 @@ def test_overlapping_or_invalid_subnet_is_rejected(chosen):
     assert driver.find_network(name) is None
 
 
-def test_all_member_names_resolve_to_its_address(chosen):
-    (member,) = chosen.spec.members
-    driver, network = chosen.driver, chosen.spec.network_name
-    address, named = address_in(chosen, 10), ("etcd1", "etcd1.ex.test")
-    chosen.make(member, address=address, hostname=named[1], aliases=named)
-    if not chosen.place.in_containers:
+def test_all_member_names_resolve_to_its_address(subnet_site):
+    (member,) = subnet_site.spec.members
+    driver, network = subnet_site.driver, subnet_site.spec.network_name
+    address, named = address_in(subnet_site, 10), ("etcd1", "etcd1.ex.test")
+    subnet_site.make(member, address=address, hostname=named[1], aliases=named)
+    if not subnet_site.place.in_containers:
         return
     assert driver.address_of(network, "etcd1") == ""  # it does not run yet
-    chosen.start(member)
-    names = (*named, chosen.spec.instance(member))
+    subnet_site.start(member)
+    names = (*named, subnet_site.spec.instance(member))
     assert {driver.address_of(network, name) for name in names} == {address}
     assert driver.address_of(network, "nobody") == ""
     assert driver.address_of("t-nowhere-net", "etcd1") == ""
     taken = driver.names_on_network(network)
-    assert {taken[name] for name in names} == {chosen.spec.instance(member)}
+    assert {taken[name] for name in names} == {subnet_site.spec.instance(member)}
 
 
 def test_member_gets_an_address_by_default(site, member):

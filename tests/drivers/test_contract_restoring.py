@@ -113,9 +113,9 @@ def test_verification_reports_contents_and_cleans_up(site, member, copied):
         assert not any(site.place.folder.glob("trial*"))
 
 
-def test_offline_snapshot_of_one_member_needs_no_quorum(site_of, tmp_path):
+def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):
     """Its own data is not touched, so nothing is lost by trying."""
-    site = site_of(3)
+    site = make_site(3)
     site.build()
     spec = site.spec
     survivor = spec.members[0]

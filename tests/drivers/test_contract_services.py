@@ -19,18 +19,18 @@ pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
 
 @pytest.fixture
-def service(chosen, request):
+def service(subnet_site, request):
     """The name server of a zone with one member, not made yet."""
-    if chosen.place.kind == "docker":
+    if subnet_site.place.kind == "docker":
         parts.coredns_image(request.node.callspec.params["place"].partition("-")[2])
-    address = address_in(chosen, 2)
-    zone = zone_of(chosen)
+    address = address_in(subnet_site, 2)
+    zone = zone_of(subnet_site)
     return ServiceSpec(
-        name=f"{chosen.spec.name}-dns",
-        image=chosen.place.name_server,
+        name=f"{subnet_site.spec.name}-dns",
+        image=subnet_site.place.name_server,
         command=("-conf", COREFILE_PATH),
-        labels=chosen.labels,
-        network=chosen.spec.network_name,
+        labels=subnet_site.labels,
+        network=subnet_site.spec.network_name,
         address=address,
         aliases=("names",),
         files={
@@ -46,24 +46,24 @@ def zone_of(site):
     return Zone(domain="ex.test", members=(member,))
 
 
-def test_name_server_serves_the_files_it_started_with(chosen, service):
-    driver = chosen.driver
-    if not chosen.place.in_containers:
+def test_name_server_serves_the_files_it_started_with(subnet_site, service):
+    driver = subnet_site.driver
+    if not subnet_site.place.in_containers:
         assert get_error_code(services_of, driver) == "unsupported_on_host"
         return
     driver.create_service(service)
     made = driver.find_instance(service.name)
     assert made.state == RunState.CREATED
-    assert made.labels.items() >= chosen.labels.items()
+    assert made.labels.items() >= subnet_site.labels.items()
     assert driver.published_udp(service.name, 53) == ""
     driver.start_service(made.id, service.files)
     assert driver.find_instance(service.name).state == RunState.RUNNING
-    address = chosen.driver.address_of(service.network, "names")
+    address = subnet_site.driver.address_of(service.network, "names")
     assert address == service.address
     server = driver.published_udp(service.name, 53)
     assert server.startswith("127.0.0.1:")
-    seen = until(lambda: query_name_server(chosen, server), bool)
-    zone = zone_of(chosen)
+    seen = until(lambda: query_name_server(subnet_site, server), bool)
+    zone = zone_of(subnet_site)
     record = SrvRecord(name=zone.server_name, target="etcd1.ex.test", port=2380)
     assert seen.srv[zone.server_name] == (record,)
     assert seen.addresses == {"etcd1.ex.test": (zone.members[0].address,)}
@@ -75,10 +75,10 @@ def query_name_server(site, server):
         return site.place.resolver(server).inspect(zone_of(site))[server]
 
 
-def test_starting_a_service_twice_does_not_restart_it(chosen, service):
-    if not chosen.place.in_containers:
+def test_starting_a_service_twice_does_not_restart_it(subnet_site, service):
+    if not subnet_site.place.in_containers:
         return
-    driver = chosen.driver
+    driver = subnet_site.driver
     driver.create_service(service)
     made = driver.find_instance(service.name)
     driver.start_service(made.id, service.files)
@@ -87,10 +87,10 @@ def test_starting_a_service_twice_does_not_restart_it(chosen, service):
     assert driver.find_instance(service.name) == first
 
 
-def test_service_is_created_once_and_removed_completely(chosen, service):
-    if not chosen.place.in_containers:
+def test_service_is_created_once_and_removed_completely(subnet_site, service):
+    if not subnet_site.place.in_containers:
         return
-    driver = chosen.driver
+    driver = subnet_site.driver
     driver.create_service(service)
     assert get_error_code(driver.create_service, service) == "name_taken"
     made = driver.find_instance(service.name)
@@ -102,8 +102,8 @@ def test_service_is_created_once_and_removed_completely(chosen, service):
     assert get_error_code(start, made.id, service.files) == "instance_missing"
 
 
-def test_service_with_a_missing_image_is_rejected(chosen, service):
-    if not chosen.place.in_containers:
+def test_service_with_a_missing_image_is_rejected(subnet_site, service):
+    if not subnet_site.place.in_containers:
         return
     wrong = replace(service, image="coredns/coredns:0.0.1")
-    assert get_error_code(chosen.driver.create_service, wrong) == "image_not_found"
+    assert get_error_code(subnet_site.driver.create_service, wrong) == "image_not_found"

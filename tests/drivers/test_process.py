@@ -74,12 +74,12 @@ def find_etcd_processes(site):
 
 
 @pytest.fixture
-def starter(alone):
+def starter(process_site):
     """Makes workers that are ready to start an instance; none outlives the test."""
     workers = []
 
     def make(instance_id, script=STARTER):
-        place = [alone.driver._root, alone.driver._extra_dirs[0]]
+        place = [process_site.driver._root, process_site.driver._extra_dirs[0]]
         worker = subprocess.Popen(
             [sys.executable, "-c", script, *place, instance_id],
             cwd=REPO,
@@ -108,67 +108,69 @@ def finish(worker):
 
 
 @pytest.fixture
-def member(alone):
-    return alone.spec.members[0]
+def member(process_site):
+    return process_site.spec.members[0]
 
 
 @pytest.fixture
-def running(alone, member):
-    alone.make(member)
-    alone.start(member)
-    alone.await_service(member)
-    return alone
+def running(process_site, member):
+    process_site.make(member)
+    process_site.start(member)
+    process_site.await_service(member)
+    return process_site
 
 
-def test_concurrent_workers_start_one_process(alone, member, starter):
-    instance_id = alone.make(member)
+def test_concurrent_workers_start_one_process(process_site, member, starter):
+    instance_id = process_site.make(member)
     workers = [starter(instance_id) for _ in range(6)]
     for worker in workers:
         trigger_start(worker)
     assert [worker.stdout.readline() for worker in workers] == [b"started\n"] * 6
-    alone.await_service(member)
-    assert len(find_etcd_processes(alone)) == 1
+    process_site.await_service(member)
+    assert len(find_etcd_processes(process_site)) == 1
     for worker in workers:
         finish(worker)
-    assert len(find_etcd_processes(alone)) == 1
+    assert len(find_etcd_processes(process_site)) == 1
 
 
-def test_concurrent_threads_start_one_process(alone, member):
-    instance_id = alone.make(member)
+def test_concurrent_threads_start_one_process(process_site, member):
+    instance_id = process_site.make(member)
     threads = [
-        threading.Thread(target=alone.place.open().start_instance, args=(instance_id,))
+        threading.Thread(
+            target=process_site.place.open().start_instance, args=(instance_id,)
+        )
         for _ in range(8)
     ]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    alone.await_service(member)
-    assert len(find_etcd_processes(alone)) == 1
+    process_site.await_service(member)
+    assert len(find_etcd_processes(process_site)) == 1
 
 
-def test_worker_killed_during_a_start_leaves_no_orphan(alone, member, starter):
+def test_worker_killed_during_a_start_leaves_no_orphan(process_site, member, starter):
     for _ in range(12):
-        instance_id = alone.make(member)
+        instance_id = process_site.make(member)
         worker = starter(instance_id)
         trigger_start(worker)
         threading.Event().wait(random.uniform(0, 0.03))
         finish(worker)
-        alone.start(member)
-        seen = alone.driver.find_instance(alone.spec.instance(member))
-        assert seen.state == RunState.RUNNING, (seen, alone.last_lines(member))
-        alone.await_service(member)
-        assert len(find_etcd_processes(alone)) == 1
-        alone.remove(member)
-        assert find_etcd_processes(alone) == []
-        alone.driver.remove_volume(alone.spec.volume(member))
+        process_site.start(member)
+        seen = process_site.driver.find_instance(process_site.spec.instance(member))
+        assert seen.state == RunState.RUNNING, (seen, process_site.last_lines(member))
+        process_site.await_service(member)
+        assert len(find_etcd_processes(process_site)) == 1
+        process_site.remove(member)
+        assert find_etcd_processes(process_site) == []
+        process_site.driver.remove_volume(process_site.spec.volume(member))
 
 
 @pytest.fixture(params=["write_json", "_fork"])
-def sleeper(alone, member, starter, request):
+def sleeper(process_site, member, starter, request):
     """A worker that was frozen while it starts the member."""
     worker = starter(
-        alone.make(member), SELF_FREEZE.format(act=request.param) + STARTER
+        process_site.make(member), SELF_FREEZE.format(act=request.param) + STARTER
     )
     trigger_start(worker)
     until(lambda: is_stopped(worker.pid), bool)
@@ -176,36 +178,40 @@ def sleeper(alone, member, starter, request):
 
 
 @pytest.mark.sampled(rows=())
-def test_frozen_worker_does_not_block_another_start(alone, member, sleeper):
-    alone.start(member)
-    alone.await_service(member)
-    before = alone.driver.find_instance(alone.spec.instance(member))
+def test_frozen_worker_does_not_block_another_start(process_site, member, sleeper):
+    process_site.start(member)
+    process_site.await_service(member)
+    before = process_site.driver.find_instance(process_site.spec.instance(member))
     os.kill(sleeper.pid, signal.SIGCONT)
     assert sleeper.stdout.readline() == b"start_in_progress\n"
-    assert alone.driver.find_instance(alone.spec.instance(member)) == before
-    assert len(find_etcd_processes(alone)) == 1
+    assert (
+        process_site.driver.find_instance(process_site.spec.instance(member)) == before
+    )
+    assert len(find_etcd_processes(process_site)) == 1
 
 
 @pytest.mark.sampled(rows=())
-def test_a_member_whose_starter_is_frozen_can_be_removed(alone, member, sleeper):
-    alone.remove(member)
+def test_a_member_whose_starter_is_frozen_can_be_removed(process_site, member, sleeper):
+    process_site.remove(member)
     os.kill(sleeper.pid, signal.SIGCONT)
     assert sleeper.stdout.readline() in {b"start_in_progress\n", b"host_refused\n"}
-    assert alone.driver.find_instance(alone.spec.instance(member)) is None
-    assert find_etcd_processes(alone) == []
+    assert process_site.driver.find_instance(process_site.spec.instance(member)) is None
+    assert find_etcd_processes(process_site) == []
 
 
-def test_a_member_outlives_the_worker_that_started_it(alone, member, starter):
-    instance_id = alone.make(member)
+def test_a_member_outlives_the_worker_that_started_it(process_site, member, starter):
+    instance_id = process_site.make(member)
     worker = starter(instance_id)
     trigger_start(worker)
     assert worker.stdout.readline() == b"started\n"
-    before = alone.driver.find_instance(alone.spec.instance(member))
+    before = process_site.driver.find_instance(process_site.spec.instance(member))
     os.kill(worker.pid, signal.SIGKILL)
     finish(worker)
-    alone.await_service(member)
-    assert alone.driver.find_instance(alone.spec.instance(member)) == before
-    process = psutil.Process(pid_of(alone))
+    process_site.await_service(member)
+    assert (
+        process_site.driver.find_instance(process_site.spec.instance(member)) == before
+    )
+    process = psutil.Process(pid_of(process_site))
     assert os.getsid(process.pid) == process.pid
 
 
@@ -270,18 +276,18 @@ def test_restart_resets_start_time_and_exit_code(running, member):
     assert again.started_at > first.started_at
 
 
-def test_a_zombie_of_another_worker_counts_as_ended(alone, member, starter):
-    instance_id = alone.make(member)
+def test_a_zombie_of_another_worker_counts_as_ended(process_site, member, starter):
+    instance_id = process_site.make(member)
     worker = starter(instance_id)
     trigger_start(worker)
     assert worker.stdout.readline() == b"started\n"
     freeze(worker.pid)  # its thread can not reap
-    pid = pid_of(alone)
+    pid = pid_of(process_site)
     os.kill(pid, signal.SIGKILL)
-    seen = alone.await_exit(member)
+    seen = process_site.await_exit(member)
     assert psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
     assert seen.exit_code is None
-    alone.remove(member)
+    process_site.remove(member)
     finish(worker)
 
 
@@ -293,32 +299,32 @@ def test_frozen_member_is_removed_immediately(running, member):
     assert find_etcd_processes(running) == []
 
 
-def test_panel_environment_is_not_passed_to_members(alone, member, monkeypatch):
+def test_panel_environment_is_not_passed_to_members(process_site, member, monkeypatch):
     monkeypatch.setenv("ETCD_NAME", "shadowed")
     monkeypatch.setenv("LISTEN_FDS", "3")
-    alone.make(member)
-    alone.start(member)
-    alone.await_service(member)
-    environment = psutil.Process(pid_of(alone)).environ()
+    process_site.make(member)
+    process_site.start(member)
+    process_site.await_service(member)
+    environment = psutil.Process(pid_of(process_site)).environ()
     assert not {"ETCD_NAME", "LISTEN_FDS"} & set(environment)
 
 
-def test_a_member_without_its_data_folder_is_not_started_empty(alone, member):
-    instance_id = alone.make(member)
-    Path(alone.driver.data_dir(alone.spec.volume(member))).rmdir()
+def test_a_member_without_its_data_folder_is_not_started_empty(process_site, member):
+    instance_id = process_site.make(member)
+    Path(process_site.driver.data_dir(process_site.spec.volume(member))).rmdir()
     with pytest.raises(BackendError) as refusal:
-        alone.driver.start_instance(instance_id)
+        process_site.driver.start_instance(instance_id)
     assert refusal.value.code == "volume_missing"
-    assert find_etcd_processes(alone) == []
+    assert find_etcd_processes(process_site) == []
 
 
-def test_start_fails_with_advice_if_etcd_was_uninstalled(alone, member):
-    instance_id = alone.make(member)
-    elsewhere = ProcessDriver(alone.driver._root, [])
+def test_start_fails_with_advice_if_etcd_was_uninstalled(process_site, member):
+    instance_id = process_site.make(member)
+    elsewhere = ProcessDriver(process_site.driver._root, [])
     with pytest.raises(BackendError) as refusal:
         elsewhere.start_instance(instance_id)
     assert refusal.value.code == "no_etcd_binary"
-    assert alone.spec.version in str(refusal.value.text)
+    assert process_site.spec.version in str(refusal.value.text)
     assert refusal.value.advice
 
 

@@ -26,23 +26,23 @@ from tests.drivers.test_process import find_etcd_processes, folder_of, pid_of
 
 
 @pytest.fixture
-def member(alone):
-    return alone.spec.members[0]
+def member(process_site):
+    return process_site.spec.members[0]
 
 
 @pytest.fixture
-def written(alone, member):
+def written(process_site, member):
     """A member that runs, and has a key."""
-    alone.build()
-    return put(alone.endpoint(member))
+    process_site.build()
+    return put(process_site.endpoint(member))
 
 
 @pytest.fixture
-def elsewhere(alone, tmp_path):
+def elsewhere(process_site, tmp_path):
     """The same cluster, as a panel sees it whose home is at another place."""
     place = process_host(tmp_path / "moved", NEWEST)
     place.folder.parent.mkdir()
-    site = Site(place, alone.spec, place.open())
+    site = Site(place, process_site.spec, place.open())
     yield site
     site.clear()
 
@@ -56,23 +56,25 @@ def revision_of(site, member):
     return site.await_service(member).revision
 
 
-def test_moved_home_keeps_its_data(alone, member, written, elsewhere):
-    before = alone.driver.find_instance(alone.spec.instance(member))
-    kill(alone, member)
-    shutil.move(alone.place.folder, elsewhere.place.folder)
+def test_moved_home_keeps_its_data(process_site, member, written, elsewhere):
+    before = process_site.driver.find_instance(process_site.spec.instance(member))
+    kill(process_site, member)
+    shutil.move(process_site.place.folder, elsewhere.place.folder)
     elsewhere.start(member)
     assert revision_of(elsewhere, member) == written
-    assert not alone.place.folder.exists()
-    after = elsewhere.driver.find_instance(alone.spec.instance(member))
+    assert not process_site.place.folder.exists()
+    after = elsewhere.driver.find_instance(process_site.spec.instance(member))
     assert (after.id, after.labels) == (before.id, before.labels)
-    assert after.moved == (str(alone.place.folder), str(elsewhere.place.folder))
+    assert after.moved == (str(process_site.place.folder), str(elsewhere.place.folder))
 
 
-def test_running_member_survives_renaming_the_home(alone, member, written, elsewhere):
-    before = alone.driver.find_instance(alone.spec.instance(member))
-    alone.place.folder.rename(elsewhere.place.folder)
+def test_running_member_survives_renaming_the_home(
+    process_site, member, written, elsewhere
+):
+    before = process_site.driver.find_instance(process_site.spec.instance(member))
+    process_site.place.folder.rename(elsewhere.place.folder)
     elsewhere.start(member)
-    after = elsewhere.driver.find_instance(alone.spec.instance(member))
+    after = elsewhere.driver.find_instance(process_site.spec.instance(member))
     assert (after.state, after.started_at) == (RunState.RUNNING, before.started_at)
     kill(elsewhere, member)
     elsewhere.start(member)
@@ -81,26 +83,28 @@ def test_running_member_survives_renaming_the_home(alone, member, written, elsew
 
 
 def test_copied_home_leaves_the_original_member_alone(
-    alone, member, written, elsewhere
+    process_site, member, written, elsewhere
 ):
-    shutil.copytree(alone.place.folder, elsewhere.place.folder)
-    seen = elsewhere.driver.find_instance(alone.spec.instance(member))
+    shutil.copytree(process_site.place.folder, elsewhere.place.folder)
+    seen = elsewhere.driver.find_instance(process_site.spec.instance(member))
     assert seen.state == RunState.EXITED
     with pytest.raises(BackendError) as refusal:
         elsewhere.start(member)
     assert refusal.value.code == "home_is_a_copy"
-    assert str(alone.place.folder) in str(refusal.value.text)
+    assert str(process_site.place.folder) in str(refusal.value.text)
     elsewhere.remove(member)
-    assert revision_of(alone, member) == written
+    assert revision_of(process_site, member) == written
 
 
 def test_new_panel_at_the_old_path_does_not_block_members(
-    alone, member, written, elsewhere
+    process_site, member, written, elsewhere
 ):
-    kill(alone, member)
-    shutil.move(alone.place.folder, elsewhere.place.folder)
-    spec = build_cluster_spec(alone.place, 1)
-    newcomer = Site(alone.place, spec, alone.place.open(), "another-installation")
+    kill(process_site, member)
+    shutil.move(process_site.place.folder, elsewhere.place.folder)
+    spec = build_cluster_spec(process_site.place, 1)
+    newcomer = Site(
+        process_site.place, spec, process_site.place.open(), "another-installation"
+    )
     newcomer.build()
     try:
         elsewhere.start(member)
@@ -110,15 +114,15 @@ def test_new_panel_at_the_old_path_does_not_block_members(
 
 
 def test_moved_home_works_if_the_old_path_is_unreadable(
-    alone, member, written, elsewhere, monkeypatch
+    process_site, member, written, elsewhere, monkeypatch
 ):
     """From the home of another user, say."""
-    kill(alone, member)
-    shutil.move(alone.place.folder, elsewhere.place.folder)
+    kill(process_site, member)
+    shutil.move(process_site.place.folder, elsewhere.place.folder)
     is_dir = Path.is_dir
 
     def looked_at(path):
-        if path == alone.place.folder:
+        if path == process_site.place.folder:
             raise PermissionError(errno.EACCES, "Permission denied", str(path))
         return is_dir(path)
 
@@ -128,48 +132,52 @@ def test_moved_home_works_if_the_old_path_is_unreadable(
 
 
 @pytest.mark.usefixtures("written")
-def test_copy_of_a_stopped_home_writes_only_its_own_data(alone, member, elsewhere):
-    kill(alone, member)
-    shutil.copytree(alone.place.folder, elsewhere.place.folder)
-    before = written_at(alone.place.folder)
+def test_copy_of_a_stopped_home_writes_only_its_own_data(
+    process_site, member, elsewhere
+):
+    kill(process_site, member)
+    shutil.copytree(process_site.place.folder, elsewhere.place.folder)
+    before = written_at(process_site.place.folder)
     elsewhere.start(member)
     elsewhere.await_service(member)
     put(elsewhere.endpoint(member))
-    assert written_at(alone.place.folder) == before
+    assert written_at(process_site.place.folder) == before
 
 
 def written_at(folder):
     return {path: path.stat().st_mtime_ns for path in sorted(folder.rglob("*"))}
 
 
-def test_file_flags_point_to_the_new_location(alone, member, elsewhere):
+def test_file_flags_point_to_the_new_location(process_site, member, elsewhere):
     """Those of a discovery store's TLS."""
-    instance = alone.spec.instance(member)
-    key = Path(alone.driver.files_dir(instance)) / "key"
-    flags = alone.launch(member).flags
-    known = alone.make(member, flags=(*flags, f"--discovery-key={key}"))
-    shutil.move(alone.place.folder, elsewhere.place.folder)
+    instance = process_site.spec.instance(member)
+    key = Path(process_site.driver.files_dir(instance)) / "key"
+    flags = process_site.launch(member).flags
+    known = process_site.make(member, flags=(*flags, f"--discovery-key={key}"))
+    shutil.move(process_site.place.folder, elsewhere.place.folder)
     elsewhere.driver.start_instance(known)
     argv = json.loads((folder_of(elsewhere) / "pid.json").read_text())["argv"]
     assert f"--discovery-key={elsewhere.driver.files_dir(instance)}/key" in argv
-    assert not [flag for flag in argv if f"{alone.place.folder}/" in flag]
+    assert not [flag for flag in argv if f"{process_site.place.folder}/" in flag]
 
 
-def test_symlinked_home_is_the_same_home(alone, member, written, elsewhere):
-    elsewhere.place.folder.symlink_to(alone.place.folder)
-    linked = ProcessDriver(elsewhere.place.folder, alone.driver._extra_dirs)
-    seen = linked.find_instance(alone.spec.instance(member))
+def test_symlinked_home_is_the_same_home(process_site, member, written, elsewhere):
+    elsewhere.place.folder.symlink_to(process_site.place.folder)
+    linked = ProcessDriver(elsewhere.place.folder, process_site.driver._extra_dirs)
+    seen = linked.find_instance(process_site.spec.instance(member))
     assert seen.state == RunState.RUNNING
-    kill(alone, member)
+    kill(process_site, member)
     linked.start_instance(seen.id)
-    assert revision_of(alone, member) == written
+    assert revision_of(process_site, member) == written
 
 
-def test_member_of_a_moved_home_still_matches_its_plan(alone, member, elsewhere):
-    alone.driver.create_volume(alone.spec.volume(member), alone.labels)
+def test_member_of_a_moved_home_still_matches_its_plan(process_site, member, elsewhere):
+    process_site.driver.create_volume(
+        process_site.spec.volume(member), process_site.labels
+    )
     step = CreateMember()
-    step.apply(build_create_job(alone, member), None)
-    shutil.move(alone.place.folder, elsewhere.place.folder)
+    step.apply(build_create_job(process_site, member), None)
+    shutil.move(process_site.place.folder, elsewhere.place.folder)
     job = build_create_job(elsewhere, member)
     assert isinstance(step.evaluate(job, step.observe(job)), Done)
     other = build_create_job(elsewhere, member, options={"heartbeat_interval": 77})

@@ -21,7 +21,7 @@ ACTOR = Actor(user=None, via=Via.COMMAND)
 
 
 @pytest.fixture(scope="session")
-def one_world():
+def shared_world():
     """Its process is started once; no test sees what another has made."""
     folder = tempfile.mkdtemp(prefix="ep-")  # a socket's path must be short
     with World(Path(folder) / "world") as world:
@@ -36,13 +36,13 @@ def _own_home(settings, tmp_path):
 
 
 @pytest.fixture
-def world(one_world, settings, monkeypatch):
-    one_world.begin_anew()
-    settings.PANEL_MEMORY_SOCKET = one_world.socket
+def world(shared_world, settings, monkeypatch):
+    shared_world.begin_anew()
+    settings.PANEL_MEMORY_SOCKET = shared_world.socket
     settings.PANEL_BOOTSTRAP_SECONDS = 120  # who waits for a deadline sets another
     monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
     wiring._driver.cache_clear()
-    yield one_world
+    yield shared_world
     wiring._driver.cache_clear()
 
 
@@ -115,16 +115,16 @@ def delete():
 
 
 @pytest.fixture(scope="session")
-def all_arranged(one_world):
-    return StateCache(one_world)
+def state_cache(shared_world):
+    return StateCache(shared_world)
 
 
 @pytest.fixture
-def arrange(all_arranged, host, settings):
+def arrange(state_cache, host, settings):
     """Begin with what `make` makes, instead of all that there is."""
 
     def ask(name, make):
-        all_arranged.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
+        state_cache.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
         host.pk = Host.objects.get().pk
         host.refresh_from_db()
         watch.observe_host(host)

@@ -15,7 +15,7 @@ OTHER_CLUSTER_ID = 0xABC
 
 
 @pytest.fixture
-def say_instead(monkeypatch):
+def override_probe(monkeypatch):
     """What is heard at client ports, changed by a function of port and answer."""
     probe = FakeConnection.probe
 
@@ -46,10 +46,10 @@ def test_missing_id_is_stored_at_the_next_health_check(cluster):
     assert Cluster.objects.get().etcd_id == kept
 
 
-def test_foreign_etcd_at_a_member_port_is_reported(cluster, say_instead):
+def test_foreign_etcd_at_a_member_port_is_reported(cluster, override_probe):
     Cluster.objects.update(hands_off=True)
     first, *others = cluster.to_spec().members
-    say_instead(
+    override_probe(
         lambda port, said: (
             replace(said, reachable=True, linearizable=True, cluster_id=7, member_id=8)
             if port == first.client_port
@@ -68,13 +68,13 @@ def test_foreign_etcd_at_a_member_port_is_reported(cluster, say_instead):
 
 
 def test_foreign_process_at_an_exited_members_port_is_reported(
-    cluster, world, say_instead
+    cluster, world, override_probe
 ):
     Cluster.objects.update(hands_off=True)
     first = cluster.to_spec().members[0]
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=1)
     world.crash("a-etcd1", 1)
-    say_instead(
+    override_probe(
         lambda port, said: (
             replace(said, reachable=False, error="deadline exceeded")
             if port == first.client_port
@@ -86,13 +86,13 @@ def test_foreign_process_at_an_exited_members_port_is_reported(
     assert verdict.what.startswith(f"Another program holds port {first.client_port}")
 
 
-def test_name_lookup_timeout_is_not_a_foreign_process(cluster, world, say_instead):
+def test_name_lookup_timeout_is_not_a_foreign_process(cluster, world, override_probe):
     """A panel in a container dials names, which end with their containers."""
     Cluster.objects.update(hands_off=True)
     first = cluster.to_spec().members[0]
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=1)
     world.crash("a-etcd1", 1)
-    say_instead(
+    override_probe(
         lambda port, said: (
             replace(
                 said,
@@ -113,8 +113,8 @@ def with_other_cluster_id(_, said):
     return replace(said, cluster_id=OTHER_CLUSTER_ID) if said.reachable else said
 
 
-def test_manually_restored_cluster_is_healthy_once_accepted(cluster, say_instead):
-    say_instead(with_other_cluster_id)
+def test_manually_restored_cluster_is_healthy_once_accepted(cluster, override_probe):
+    override_probe(with_other_cluster_id)
     page = observe_page(cluster)
     assert (page.verdict.state, page.verdict.code) == ("degraded", "other_id")
     assert page.found_id == "abc"
@@ -138,12 +138,12 @@ def test_unobserved_cluster_id_cannot_be_accepted(cluster):
 
 
 def test_repair_does_not_mistake_a_foreign_etcd_for_its_member(
-    cluster, world, say_instead, finish
+    cluster, world, override_probe, finish
 ):
     first = cluster.to_spec().members[0]
     world.remove("a-etcd1")
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=100)
-    say_instead(
+    override_probe(
         lambda port, said: (
             replace(said, reachable=True, linearizable=True, cluster_id=7, member_id=8)
             if port == first.client_port

@@ -60,18 +60,18 @@ def table():
 
 
 @pytest.fixture
-def asking(arrange, create, create_store, finish, delete):
+def failpoint_helpers(arrange, create, create_store, finish, delete):
     return arrange, create, create_store, finish, delete
 
 
 @pytest.fixture
-def runs_of(world, tmp_path, asking):
-    yield lambda kind: FailpointRuns(kind, world, tmp_path, asking)
+def make_runs(world, tmp_path, failpoint_helpers):
+    yield lambda kind: FailpointRuns(kind, world, tmp_path, failpoint_helpers)
     failpoints._ARMED.clear()
 
 
 @pytest.mark.sampled(rows=["kind", ("mode", "border")])
 @pytest.mark.parametrize(("kind", "mode", "border"), combinations())
-def test_operation_recovers_from_the_fault(kind, mode, border, runs_of):
-    runs_of(kind).go(border, mode)
+def test_operation_recovers_from_the_fault(kind, mode, border, make_runs):
+    make_runs(kind).go(border, mode)
     passed[kind, mode] += 1

@@ -12,18 +12,18 @@ from clusters.engine.lease import Lease
 from clusters.engine.steps.base import StepHandler
 from clusters.models import StepRecord
 from clusters.models.step import StepState
-from tests.engine.test_failpoints import asking, runs_of
+from tests.engine.test_failpoints import failpoint_helpers, make_runs
 
-__all__ = ["asking", "runs_of"]
+__all__ = ["failpoint_helpers", "make_runs"]
 
 KINDS = (StepKind.CREATE_VOLUME, StepKind.CREATE_NETWORK)
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_without_the_fence_a_frozen_worker_acts_after_its_lease(
-    kind, runs_of, monkeypatch
+    kind, make_runs, monkeypatch
 ):
-    runs = runs_of(kind)
+    runs = make_runs(kind)
     runs.go("before_call", "hang")
     monkeypatch.setattr(Lease, "check", lambda self: None)
     with pytest.raises(AssertionError, match="after its lease"):
@@ -31,8 +31,8 @@ def test_without_the_fence_a_frozen_worker_acts_after_its_lease(
 
 
 @pytest.mark.parametrize("kind", [*KINDS, StepKind.SET_RESTART_POLICY])
-def test_recording_before_the_call_loses_the_call(kind, runs_of, monkeypatch):
-    runs = runs_of(kind)
+def test_recording_before_the_call_loses_the_call(kind, make_runs, monkeypatch):
+    runs = make_runs(kind)
     runs.go("before_call", "kill")
     begin = Journal.begin
 
@@ -47,8 +47,8 @@ def test_recording_before_the_call_loses_the_call(kind, runs_of, monkeypatch):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_resuming_without_observing_repeats_the_call(kind, runs_of, monkeypatch):
-    runs = runs_of(kind)
+def test_resuming_without_observing_repeats_the_call(kind, make_runs, monkeypatch):
+    runs = make_runs(kind)
     runs.go("after_call", "kill")
     attempt = execute._attempt
 

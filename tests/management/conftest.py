@@ -14,7 +14,7 @@ from clusters.actions import discovery_tokens
 from clusters.engine import run, token_writing
 from clusters.management import following
 from clusters.models import DiscoveryToken, Operation
-from tests.engine.conftest import host, one_world, world  # noqa: F401 (fixtures)
+from tests.engine.conftest import host, shared_world, world  # noqa: F401 (fixtures)
 
 
 class FakeTerminal(io.StringIO):

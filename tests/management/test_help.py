@@ -9,7 +9,7 @@ from tests.management.test_documentation import COMMANDS, hyphened
 
 
 @pytest.fixture
-def helped(monkeypatch):
+def get_help(monkeypatch):
     """The parser of a command, and its help at a terminal of 80 columns."""
     monkeypatch.setenv("COLUMNS", "80")
 
@@ -23,8 +23,8 @@ def helped(monkeypatch):
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_help_fits_80_columns_and_uses_the_invoked_name(helped, name):
-    _parser, told = helped(name)
+def test_help_fits_80_columns_and_uses_the_invoked_name(get_help, name):
+    _parser, told = get_help(name)
 
     assert told.startswith(f"usage: etcdpanel {hyphened(name)} ")
     assert "manage.py" not in told
@@ -33,8 +33,8 @@ def test_help_fits_80_columns_and_uses_the_invoked_name(helped, name):
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_help_examples_parse(helped, name):
-    parser, told = helped(name)
+def test_help_examples_parse(get_help, name):
+    parser, told = get_help(name)
 
     lines = told.split("Examples:\n")[1].splitlines()
     assert lines
@@ -44,15 +44,15 @@ def test_help_examples_parse(helped, name):
         assert parser.parse_args(shlex.split(words.split(">")[0]))
 
 
-def test_every_option_is_explained(helped):
+def test_every_option_is_explained(get_help):
     for name in COMMANDS:
-        parser, _told = helped(name)
+        parser, _told = get_help(name)
         assert all(action.help for action in parser._actions), name
 
 
-def test_help_follows_the_shell_locale(helped, monkeypatch):
+def test_help_follows_the_shell_locale(get_help, monkeypatch):
     monkeypatch.setenv("LANG", "zh_CN.UTF-8")
-    _parser, told = helped("delete_cluster")
+    _parser, told = get_help("delete_cluster")
 
     assert "集群" in told
 

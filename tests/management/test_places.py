@@ -7,7 +7,7 @@ from clusters.models import Place
 
 
 @pytest.fixture(autouse=True)
-def _nobody_goes_there(monkeypatch):
+def _no_wait_for_sync(monkeypatch):
     monkeypatch.setattr(places, "SYNC_TIMEOUT_SECONDS", 0.0)
 
 

@@ -20,7 +20,7 @@ def file(tmp_path):
 
 
 @pytest.fixture
-def take_in(manage, host, file):
+def run_import(manage, host, file):
     """`import_cluster FILE --name shop --host world` and what the test adds."""
 
     def ask(*more, path=file):
@@ -68,93 +68,93 @@ def test_invalid_format_cluster_or_folder_is_bad_input(manage, create, tmp_path)
     assert done.err.startswith("to: ")
 
 
-def test_import_creates_a_cluster(take_in):
-    done = take_in()
+def test_import_creates_a_cluster(run_import):
+    done = run_import()
     assert (done.code, done.err) == (0, "")
     assert f"operation {Operation.objects.get().pk}" in done.out
     names = Cluster.objects.get().members.values_list("name", flat=True)
     assert list(names) == ["m1", "m2", "m3"]
 
 
-def test_wait_reports_serving_members(take_in, worker):
-    done = take_in("--wait")
+def test_wait_reports_serving_members(run_import, worker):
+    done = run_import("--wait")
     assert (done.code, done.err) == (0, "")
     assert "shop: All members are serving." in done.out
 
 
-def test_file_can_be_read_from_stdin(take_in, monkeypatch):
+def test_file_can_be_read_from_stdin(run_import, monkeypatch):
     monkeypatch.setattr(sys, "stdin", io.StringIO(compose()))
-    assert take_in(path="-").code == 0
+    assert run_import(path="-").code == 0
 
 
-def test_utf16_file_from_powershell_is_accepted(take_in, tmp_path, monkeypatch):
+def test_utf16_file_from_powershell_is_accepted(run_import, tmp_path, monkeypatch):
     path = tmp_path / "windows.yml"
     path.write_bytes(compose().replace("\n", "\r\n").encode("utf-16"))
-    assert take_in("--dry-run", path=str(path)).code == 0
+    assert run_import("--dry-run", path=str(path)).code == 0
     piped = io.TextIOWrapper(io.BytesIO(path.read_bytes()))
     monkeypatch.setattr(sys, "stdin", piped)
-    assert take_in("--dry-run", path="-").code == 0
+    assert run_import("--dry-run", path="-").code == 0
 
 
-def test_adjacent_env_file_is_read_as_compose_does(take_in, tmp_path, caplog):
+def test_adjacent_env_file_is_read_as_compose_does(run_import, tmp_path, caplog):
     caplog.set_level("DEBUG")
     path, other = tmp_path / "some.yml", tmp_path / "other.env"
     path.write_text(secrets.SERVICES)
     other.write_text(secrets.ENV_FILE.replace("3.5.36", "3.6.17"))
-    alone = take_in("--dry-run", path=str(path))
+    alone = run_import("--dry-run", path=str(path))
     assert alone.err.startswith("compose: etcd: image: The variable ETCD_TAG has no")
     (tmp_path / ".env").write_text(secrets.ENV_FILE)
-    found = take_in("--dry-run", path=str(path))
+    found = run_import("--dry-run", path=str(path))
     assert f"Reading variables from {tmp_path / '.env'}." in found.out
     assert "of etcd 3.5.36" in found.out
-    named = take_in("--dry-run", "--env-file", str(other), path=str(path))
+    named = run_import("--dry-run", "--env-file", str(other), path=str(path))
     assert "of etcd 3.6.17" in named.out
-    gone = take_in("--env-file", str(tmp_path / "gone"), path=str(path))
+    gone = run_import("--env-file", str(tmp_path / "gone"), path=str(path))
     assert (gone.code, gone.err[:10]) == (2, "env-file: ")
-    for_programs = take_in("--dry-run", "--json", path=str(path))
+    for_programs = run_import("--dry-run", "--json", path=str(path))
     assert for_programs.json()["plan"]["version"] == "3.5.36"
-    made = take_in(path=str(path))
+    made = run_import(path=str(path))
     assert made.code == 0
     answers = (alone, found, named, gone, for_programs, made)
     shown = "".join(done.out + done.err for done in answers)
     assert secrets.PASSWORD not in shown + secrets.everything_stored() + caplog.text
 
 
-def test_dry_run_prints_the_parsed_settings_and_the_plan(take_in):
-    done = take_in("--dry-run")
+def test_dry_run_prints_the_parsed_settings_and_the_plan(run_import):
+    done = run_import("--dry-run")
     assert (done.code, done.err) == (0, "")
     assert "Understood:" in done.out
     assert "shop: 3 members of etcd 3.5.36, of which 1 can fail." in done.out
-    found = take_in("--dry-run", "--json").json()
+    found = run_import("--dry-run", "--json").json()
     assert found["request"]["name"] == "shop"
     assert found["plan"]["version"] == "3.5.36"
     assert not Cluster.objects.exists()
 
 
-def test_placeholder_token_is_rejected_unless_renewed(take_in, tmp_path):
+def test_placeholder_token_is_rejected_unless_renewed(run_import, tmp_path):
     path = tmp_path / "public.yml"
     path.write_text(compose(PUBLIC))
-    done = take_in(path=str(path))
+    done = run_import(path=str(path))
     assert done.code == 2
     assert done.err.startswith("discovery: ")
-    done = take_in("--dry-run", "--discovery", "renew", path=str(path))
+    done = run_import("--dry-run", "--discovery", "renew", path=str(path))
     assert done.code == 0, done.err
     assert "Members find each other by discovery_public at" in done.out
     assert "Cluster ID (computed once its token exists)" in done.out
 
 
-def test_invalid_or_missing_file_is_bad_input(take_in, tmp_path):
+def test_invalid_or_missing_file_is_bad_input(run_import, tmp_path):
     path = tmp_path / "x.yml"
     path.write_text("hello")
-    done = take_in(path=str(path))
+    done = run_import(path=str(path))
     assert done.code == 2
     assert done.err.startswith("compose: ")
-    done = take_in(path=str(tmp_path / "gone"))
+    done = run_import(path=str(tmp_path / "gone"))
     assert done.err.startswith("file: ")
 
 
-def test_overlong_path_is_a_field_error(take_in, tmp_path):
-    done = take_in(path=str(tmp_path / ("x" * 300) / "compose.yml"))
+def test_overlong_path_is_a_field_error(run_import, tmp_path):
+    done = run_import(path=str(tmp_path / ("x" * 300) / "compose.yml"))
     assert (done.code, done.err[:6]) == (2, "file: ")
 
 

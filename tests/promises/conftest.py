@@ -1,6 +1,6 @@
 """Commands as somebody types them, in the pretended world."""
 
-from tests.engine.conftest import host, one_world, world  # noqa: F401 (fixtures)
+from tests.engine.conftest import host, shared_world, world  # noqa: F401 (fixtures)
 from tests.management.conftest import (  # noqa: F401 (fixtures)
     _in_english,
     create,

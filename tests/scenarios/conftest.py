@@ -35,7 +35,7 @@ def environment() -> dict[str, str]:
 
 
 @pytest.fixture(scope="session")
-def met(tmp_path_factory):
+def discovery_panel(tmp_path_factory):
     """One panel for all tests that need nothing special of it, with every line of etcd
     and all that members may meet by."""
     with start_discovery_panel(tmp_path_factory.mktemp("met")) as met:
@@ -43,20 +43,22 @@ def met(tmp_path_factory):
 
 
 @pytest.fixture
-def name(met):
+def name(discovery_panel):
     """Of a cluster that goes with its test, whatever became of it."""
     chosen = unique("scenario")
     yield chosen
-    status, answer = met.driven.ask("DELETE", f"/clusters/{chosen}/?confirm={chosen}")
+    status, answer = discovery_panel.driven.ask(
+        "DELETE", f"/clusters/{chosen}/?confirm={chosen}"
+    )
     if status == 202:
-        met.driven.succeeded(answer["operation"])
+        discovery_panel.driven.succeeded(answer["operation"])
     remove_containers(chosen)
 
 
 @pytest.fixture
-def embedded(met):
+def embedded(discovery_panel):
     """The panel as `make run` starts it."""
-    return met.driven
+    return discovery_panel.driven
 
 
 @pytest.fixture(scope="module")

@@ -24,31 +24,33 @@ CELLS = [
 @pytest.mark.sampled(rows=[("mode", "wanted"), "host", "line"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("mode", "line", "wanted"), CELLS)
-def test_mode_and_version_form_or_are_rejected(met, mode, line, wanted, host, name):
-    assert _try_create(met, mode, host, line, name) == wanted
+def test_mode_and_version_form_or_are_rejected(
+    discovery_panel, mode, line, wanted, host, name
+):
+    assert _try_create(discovery_panel, mode, host, line, name) == wanted
 
 
-def test_each_unsupported_combination_has_its_own_reason(met):
-    grid = met.driven.get("/discovery/modes/")["results"]
+def test_each_unsupported_combination_has_its_own_reason(discovery_panel):
+    grid = discovery_panel.driven.get("/discovery/modes/")["results"]
     reasons = {cell["reason"] for cell in grid if cell["reason"]}
     assert len(grid) == 20
     assert sum(bool(cell["reason"]) for cell in grid) == len(REJECTED) == len(reasons)
 
 
-def _try_create(met, mode, host, line, name) -> str:
+def _try_create(discovery_panel, mode, host, line, name) -> str:
     """`forms` when three members do, and etcdctl says so too; else the refusal."""
-    body = met.body(mode, host, name, version=version(line))
-    status, answer = met.driven.ask("POST", "/clusters/", body)
+    body = discovery_panel.body(mode, host, name, version=version(line))
+    status, answer = discovery_panel.driven.ask("POST", "/clusters/", body)
     if status != 202:
-        assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
+        assert discovery_panel.driven.ask("GET", f"/clusters/{name}/")[0] == 404
         return answer["errors"]["bootstrap"][0]["code"]
-    progress = met.driven.ended(answer["operation"])
+    progress = discovery_panel.driven.ended(answer["operation"])
     assert progress["state"] == "succeeded", "\n".join(
-        event["message"] for event in met.driven.events(answer["operation"])
+        event["message"] for event in discovery_panel.driven.events(answer["operation"])
     )
-    members = met.driven.members(name)
+    members = discovery_panel.driven.members(name)
     shown = {member["id"]: member["name"] for member in members}
     assert shown == etcdctl(line, members[0]["endpoint"])
     assert len(shown) == 3
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
     return "forms"

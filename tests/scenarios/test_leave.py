@@ -60,29 +60,29 @@ def mode(request):
 
 
 @pytest.fixture
-def page(met, mode, name):
+def page(discovery_panel, mode, name):
     """A cluster with a key in it."""
     long = {"discovery": {"domain": f"{name}.{DOMAIN}"}} if mode == "dns_srv" else {}
-    body = met.body(mode, "docker", name, version=version(LINE), **long)
-    _, made = met.driven.ask("POST", "/clusters/", body)
-    met.driven.succeeded(made["operation"])
-    page = met.driven.get(f"/clusters/{name}/")
+    body = discovery_panel.body(mode, "docker", name, version=version(LINE), **long)
+    _, made = discovery_panel.driven.ask("POST", "/clusters/", body)
+    discovery_panel.driven.succeeded(made["operation"])
+    page = discovery_panel.driven.get(f"/clusters/{name}/")
     etcdctl_until_success(page["endpoints"][0], "put", "written", "before")
     return page
 
 
 @pytest.fixture
-def text(met, name, page):
+def text(discovery_panel, name, page):
     """The file it is exported to."""
-    exported = met.driven.get(f"/clusters/{name}/export/?format=compose")
+    exported = discovery_panel.driven.get(f"/clusters/{name}/export/?format=compose")
     (text,) = exported["files"].values()
     return text
 
 
 @pytest.fixture
-def stopped(met, name, page):
+def stopped(discovery_panel, name, page):
     """The panel watches only, and its containers do not run any more."""
-    met.driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
+    discovery_panel.driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
     client = engine_client()
     for member in page["members"]:
         client.containers.get(f"{name}-{member['name']}").stop(timeout=5)
@@ -91,7 +91,7 @@ def stopped(met, name, page):
 
 @pytest.mark.sampled(one_of=["mode"])
 def test_exported_cluster_keeps_its_data_and_cluster_id(
-    met, name, page, text, stopped, tmp_path
+    discovery_panel, name, page, text, stopped, tmp_path
 ):
     endpoint, file = page["endpoints"][0], tmp_path / "compose.yml"
     file.write_text(text)
@@ -100,7 +100,7 @@ def test_exported_cluster_keeps_its_data_and_cluster_id(
     assert kept["kvs"][0]["value"] == "YmVmb3Jl"  # "before" in base64
     assert cluster_id(endpoint) == page["cluster_id"]
     compose(file, "down")
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
     compose(file, "up", "--detach")
     assert cluster_id(endpoint) == page["cluster_id"]
     assert not etcdctl_until_success(endpoint, "get", "written").get("kvs")
@@ -108,17 +108,21 @@ def test_exported_cluster_keeps_its_data_and_cluster_id(
 
 
 @pytest.mark.sampled(one_of=["mode"])
-def test_exported_file_imports_to_the_same_definition(met, name, mode, page, text):
-    met.driven.succeeded(met.driven.delete(name))
+def test_exported_file_imports_to_the_same_definition(
+    discovery_panel, name, mode, page, text
+):
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
     wanted = {"compose": text, "name": name, "hosts": ["docker"], "discovery": "renew"}
-    _, plan = met.driven.ask("POST", "/clusters/import/?dry_run=true", wanted)
+    _, plan = discovery_panel.driven.ask(
+        "POST", "/clusters/import/?dry_run=true", wanted
+    )
     _assert_same(page, plan["plan"])
-    _, again = met.driven.ask("POST", "/clusters/import/", wanted)
-    met.driven.succeeded(again["operation"])
-    back = met.driven.get(f"/clusters/{name}/")
+    _, again = discovery_panel.driven.ask("POST", "/clusters/import/", wanted)
+    discovery_panel.driven.succeeded(again["operation"])
+    back = discovery_panel.driven.get(f"/clusters/{name}/")
     assert [m["name"] for m in back["members"]] == [m["name"] for m in page["members"]]
     assert (back["bootstrap"], back["version"]) == (mode, page["version"])
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
 def _assert_same(page, plan):

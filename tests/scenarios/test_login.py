@@ -76,10 +76,10 @@ def wait_for_note(driven, name, code, words=""):
 
 
 @pytest.fixture
-def locked(met, host, line, name):
+def locked(discovery_panel, host, line, name):
     """A cluster with keys, which lets nobody in without a login."""
-    driven = met.driven
-    body = met.body("static", host, name, version=version(line))
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     (first, *_) = endpoints(driven, name)
     for number in range(20):

@@ -17,18 +17,24 @@ def containers():
     client.close()
 
 
-def formed(met, name, **wanted):
-    body = met.body("dns_srv", "docker", name, version=version("3.7"), **wanted)
-    status, answer = met.driven.ask("POST", "/clusters/", body)
+def formed(discovery_panel, name, **wanted):
+    body = discovery_panel.body(
+        "dns_srv", "docker", name, version=version("3.7"), **wanted
+    )
+    status, answer = discovery_panel.driven.ask("POST", "/clusters/", body)
     assert status == 202, answer
-    met.driven.succeeded(answer["operation"])
-    return [member["peer_urls"] for member in met.driven.started(name)]
+    discovery_panel.driven.succeeded(answer["operation"])
+    return [member["peer_urls"] for member in discovery_panel.driven.started(name)]
 
 
-def test_restarted_members_do_not_need_the_name_server(met, name, containers):
-    formed(met, name)
+def test_restarted_members_do_not_need_the_name_server(
+    discovery_panel, name, containers
+):
+    formed(discovery_panel, name)
     # Otherwise the panel brings the name server back.
-    status, answer = met.driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
+    status, answer = discovery_panel.driven.ask(
+        "PATCH", f"/clusters/{name}/", {"hands_off": True}
+    )
     assert status == 200, answer
     containers.get(f"{name}-dns").stop(timeout=1)
     for member in ("etcd1", "etcd2"):
@@ -40,12 +46,14 @@ def test_restarted_members_do_not_need_the_name_server(met, name, containers):
 
     until(serves)
     assert containers.get(f"{name}-dns").status == "exited"
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
-def test_longest_domain_is_used_in_peer_urls_but_not_hostnames(met, name, containers):
+def test_longest_domain_is_used_in_peer_urls_but_not_hostnames(
+    discovery_panel, name, containers
+):
     domain = ".".join(["a" * 60, "b" * 60, "c" * (MAX_DOMAIN_LENGTH - 122)])
-    found = formed(met, name, discovery={"domain": domain})
+    found = formed(discovery_panel, name, discovery={"domain": domain})
     assert sorted(found) == [[f"http://etcd{n}.{domain}:2380"] for n in (1, 2, 3)]
     assert containers.get(f"{name}-etcd1").attrs["Config"]["Hostname"] == "etcd1"
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))

@@ -26,7 +26,7 @@ def late(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def met(tmp_path_factory, late):
+def discovery_panel(tmp_path_factory, late):
     folders = [
         _build_delayed_etcd(tmp_path_factory.mktemp(line), line, late) for line in LINES
     ]
@@ -81,18 +81,18 @@ def store(mode):
 
 
 @pytest.fixture
-def place(met, mode, store):
+def place(discovery_panel, mode, store):
     """The store as one that the panel knows, though it did not make it."""
     name = unique("place")
     external = {"name": name, "protocol": mode[-2:], "member_url": store.url}
-    status, answer = met.driven.ask("POST", "/discovery/stores/", external)
+    status, answer = discovery_panel.driven.ask("POST", "/discovery/stores/", external)
     assert status == 201, answer
     return name
 
 
 @pytest.mark.sampled(one_of=["mode"])
 def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
-    met, mode, late, store, place
+    discovery_panel, mode, late, store, place
 ):
     name = unique("lost")
     late.touch()
@@ -101,30 +101,30 @@ def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
         "version": version(MODES[mode][0]),
         "member_names": ["etcd1", "etcd2", SLOW],
     }
-    body = met.body(mode, "local", name, **wanted)
-    _, asked = met.driven.ask("POST", "/clusters/", body)
+    body = discovery_panel.body(mode, "local", name, **wanted)
+    _, asked = discovery_panel.driven.ask("POST", "/clusters/", body)
     assert "operation" in asked, asked
     first = asked["operation"]
-    told = until(lambda: _registered(met, first, 2))["message"]
+    told = until(lambda: _registered(discovery_panel, first, 2))["message"]
     assert told.startswith("2 of 3 registered: etcd")
     assert told.endswith(f"waiting for {SLOW}")
-    until(lambda: count_waiting(_logs(met, name)) == 2)
+    until(lambda: count_waiting(_logs(discovery_panel, name)) == 2)
     store.kill()
-    ended = met.driven.ended(first)
+    ended = discovery_panel.driven.ended(first)
     assert (ended["state"], ended["code"]) == ("failed", "discovery_timeout")
-    assert find_member_processes(met.driven.panel) == []
-    assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
+    assert find_member_processes(discovery_panel.driven.panel) == []
+    assert discovery_panel.driven.ask("GET", f"/clusters/{name}/")[0] == 404
     store.start()
     late.unlink()
-    _, again = met.driven.ask("POST", f"/operations/{first}/retry/")
-    met.driven.succeeded(again["operation"])
-    until(lambda: _states_of_tokens(met, place) == ["burnt", "used"])
-    met.driven.succeeded(met.driven.delete(name))
+    _, again = discovery_panel.driven.ask("POST", f"/operations/{first}/retry/")
+    discovery_panel.driven.succeeded(again["operation"])
+    until(lambda: _states_of_tokens(discovery_panel, place) == ["burnt", "used"])
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
-def _registered(met, operation, count):
+def _registered(discovery_panel, operation, count):
     """The step that waits for members to register, once so many have."""
-    steps = met.driven.operation(operation)["steps"]
+    steps = discovery_panel.driven.operation(operation)["steps"]
     return next(
         (
             step
@@ -136,11 +136,11 @@ def _registered(met, operation, count):
     )
 
 
-def _logs(met, name):
-    files = met.driven.panel.home.path.rglob(f"{name}-*/etcd.log")
+def _logs(discovery_panel, name):
+    files = discovery_panel.driven.panel.home.path.rglob(f"{name}-*/etcd.log")
     return [file.read_text() for file in files]
 
 
-def _states_of_tokens(met, place):
-    tokens = met.driven.get(f"/discovery/tokens/?store={place}")["results"]
+def _states_of_tokens(discovery_panel, place):
+    tokens = discovery_panel.driven.get(f"/discovery/tokens/?store={place}")["results"]
     return sorted(token["state"] for token in tokens)

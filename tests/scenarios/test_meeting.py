@@ -38,45 +38,55 @@ MODES = {
 pytestmark = pytest.mark.siblings
 
 
-def create(met, mode, host, name, **wanted):
-    return met.driven.ask("POST", "/clusters/", met.body(mode, host, name, **wanted))
-
-
-def formed(met, name, answer):
-    progress = met.driven.ended(answer[1]["operation"])
-    assert progress["state"] == "succeeded", "\n".join(
-        event["message"] for event in met.driven.events(progress["id"])
+def create(discovery_panel, mode, host, name, **wanted):
+    return discovery_panel.driven.ask(
+        "POST", "/clusters/", discovery_panel.body(mode, host, name, **wanted)
     )
-    return met.driven.members(name)
+
+
+def formed(discovery_panel, name, answer):
+    progress = discovery_panel.driven.ended(answer[1]["operation"])
+    assert progress["state"] == "succeeded", "\n".join(
+        event["message"] for event in discovery_panel.driven.events(progress["id"])
+    )
+    return discovery_panel.driven.members(name)
 
 
 # The grid has every mode.
 @pytest.mark.sampled(rows=["size"])
 @pytest.mark.parametrize("size", [1, 5])
 @pytest.mark.parametrize("mode", MODES)
-def test_every_mode_forms_clusters_of_every_size(met, mode, size, name):
+def test_every_mode_forms_clusters_of_every_size(discovery_panel, mode, size, name):
     line = MODES[mode]
-    made = create(met, mode, "local", name, size=size, version=version(line))
-    members = formed(met, name, made)
+    made = create(
+        discovery_panel, mode, "local", name, size=size, version=version(line)
+    )
+    members = formed(discovery_panel, name, made)
     assert {m["id"]: m["name"] for m in members} == etcdctl(
         line, members[0]["endpoint"]
     )
     assert len(members) == size
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", ["docker", "local"])
-def test_a_fourth_member_on_a_token_for_three_becomes_a_proxy(met, host, name):
+def test_a_fourth_member_on_a_token_for_three_becomes_a_proxy(
+    discovery_panel, host, name
+):
     wanted = {"extra_members": 1, "version": version("3.5")}
-    formed(met, name, create(met, "discovery_v2", host, name, **wanted))
-    members = met.driven.started(name, "proxy")
+    formed(
+        discovery_panel,
+        name,
+        create(discovery_panel, "discovery_v2", host, name, **wanted),
+    )
+    members = discovery_panel.driven.started(name, "proxy")
     assert len(members) == 4
     assert members[3]["role"] == "proxy"
     until(lambda: len(proxy_targets(members[3]["endpoint"])) == 3)
-    page = until(lambda: healthy(met, name))
+    page = until(lambda: healthy(discovery_panel, name))
     assert len(page["endpoints"]) == 3
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
 def proxy_targets(endpoint):
@@ -87,60 +97,68 @@ def proxy_targets(endpoint):
     return []
 
 
-def healthy(met, name):
-    page = met.driven.get(f"/clusters/{name}/")
+def healthy(discovery_panel, name):
+    page = discovery_panel.driven.get(f"/clusters/{name}/")
     return page if page["verdict"]["state"] == "healthy" else None
 
 
-def _command_lines(met, name):
+def _command_lines(discovery_panel, name):
     """Each member process with its command line."""
-    for process in find_member_processes(met.driven.panel, name):
+    for process in find_member_processes(discovery_panel.driven.panel, name):
         with suppress(psutil.NoSuchProcess):
             yield process, process.cmdline()
 
 
-def test_proxy_is_restarted_automatically(met, name):
+def test_proxy_is_restarted_automatically(discovery_panel, name):
     wanted = {"extra_members": 1, "version": version("3.5")}
-    formed(met, name, create(met, "discovery_public", "local", name, **wanted))
-    (proxy,) = [p for p, line in _command_lines(met, name) if "--proxy=on" in line]
+    formed(
+        discovery_panel,
+        name,
+        create(discovery_panel, "discovery_public", "local", name, **wanted),
+    )
+    (proxy,) = [
+        p for p, line in _command_lines(discovery_panel, name) if "--proxy=on" in line
+    ]
     proxy.kill()
     until(
         lambda: any(
             "--proxy=on" in line and p.pid != proxy.pid
-            for p, line in _command_lines(met, name)
+            for p, line in _command_lines(discovery_panel, name)
         )
     )
-    until(lambda: met.driven.members(name)[3]["status"] == "proxy")
-    until(lambda: not met.driven.get(f"/clusters/{name}/")["operation"])
-    met.driven.succeeded(met.driven.delete(name))
+    until(lambda: discovery_panel.driven.members(name)[3]["status"] == "proxy")
+    until(lambda: not discovery_panel.driven.get(f"/clusters/{name}/")["operation"])
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
-def test_extra_members_are_rejected_without_proxy_support(met, name):
+def test_extra_members_are_rejected_without_proxy_support(discovery_panel, name):
     wanted = {"extra_members": 1, "version": version("3.6")}
-    status, answer = create(met, "discovery_v2", "local", name, **wanted)
+    status, answer = create(discovery_panel, "discovery_v2", "local", name, **wanted)
     assert status == 400, answer
     assert answer["errors"]["extra_members"][0]["code"] == "proxies_gone"
 
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("mode", ["discovery_v2", "discovery_v3"])
-def test_used_token_is_rejected(met, mode, name):
+def test_used_token_is_rejected(discovery_panel, mode, name):
     line, token = MODES[mode], uuid.uuid4().hex
-    store = met.store("local", mode[-2:])
+    store = discovery_panel.store("local", mode[-2:])
     own = {"store": store, "token": token}
     wanted = {"discovery": own, "version": version(line)}
-    formed(met, name, create(met, mode, "local", name, **wanted))
-    again = create(met, mode, "local", f"{name}-b", **wanted)
-    ended = met.driven.ended(again[1]["operation"])
+    formed(
+        discovery_panel, name, create(discovery_panel, mode, "local", name, **wanted)
+    )
+    again = create(discovery_panel, mode, "local", f"{name}-b", **wanted)
+    ended = discovery_panel.driven.ended(again[1]["operation"])
     assert (ended["state"], ended["code"]) == ("rejected", "token_used")
     assert name in ended["explanation"]
-    met.driven.succeeded(met.driven.delete(name))
-    until(lambda: token_state(met, store, token) == ("used", 3))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
+    until(lambda: token_state(discovery_panel, store, token) == ("used", 3))
 
 
-def token_state(met, store, token):
+def token_state(discovery_panel, store, token):
     """The state of a token, and how many registered by it."""
-    tokens = met.driven.get(f"/discovery/tokens/?store={store}")["results"]
+    tokens = discovery_panel.driven.get(f"/discovery/tokens/?store={store}")["results"]
     (row,) = [row for row in tokens if token in row["address"]]
     return row["state"], len(row["registrations"])
 
@@ -154,35 +172,37 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("answer", FAULTS)
-def test_public_service_failure_is_reported_before_any_start(met, answer, name):
+def test_public_service_failure_is_reported_before_any_start(
+    discovery_panel, answer, name
+):
     with fake_service(answer) as service:
         wanted = {"discovery": {"service": service.url}, "version": version("3.5")}
-        made = create(met, "discovery_public", "local", name, **wanted)
-        ended = met.driven.ended(made[1]["operation"])
+        made = create(discovery_panel, "discovery_public", "local", name, **wanted)
+        ended = discovery_panel.driven.ended(made[1]["operation"])
     assert (ended["state"], ended["code"]) == ("rejected", FAULTS[answer])
-    assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
+    assert discovery_panel.driven.ask("GET", f"/clusters/{name}/")[0] == 404
 
 
-def test_wrong_dns_record_is_reported_before_any_start(met, name):
-    body = met.body("dns_srv", "local", name, version=version("3.6"))
+def test_wrong_dns_record_is_reported_before_any_start(discovery_panel, name):
+    body = discovery_panel.body("dns_srv", "local", name, version=version("3.6"))
     domain = body["discovery"]["domain"]
-    last = met.servers.records.pop()
+    last = discovery_panel.servers.records.pop()
     wrong = AddressRecord(name=last.name, address="127.0.0.9")
-    met.servers.records.append(wrong)
-    _, answer = met.driven.ask("POST", "/clusters/", body)
-    ended = met.driven.ended(answer["operation"])
+    discovery_panel.servers.records.append(wrong)
+    _, answer = discovery_panel.driven.ask("POST", "/clusters/", body)
+    ended = discovery_panel.driven.ended(answer["operation"])
     assert (ended["state"], ended["code"]) == ("rejected", "address_wrong")
     assert "127.0.0.9" in ended["explanation"]
-    met.servers.records.remove(wrong)
-    met.servers.records.append(last)
+    discovery_panel.servers.records.remove(wrong)
+    discovery_panel.servers.records.append(last)
     srv = next(
         r
-        for r in met.servers.records
+        for r in discovery_panel.servers.records
         if isinstance(r, SrvRecord) and r.name.endswith(f"tcp.{domain}")
     )
-    met.servers.records.remove(srv)
-    _, answer = met.driven.ask("POST", "/clusters/", body)
-    ended = met.driven.ended(answer["operation"])
+    discovery_panel.servers.records.remove(srv)
+    _, answer = discovery_panel.driven.ask("POST", "/clusters/", body)
+    ended = discovery_panel.driven.ended(answer["operation"])
     assert (ended["state"], ended["code"]) == ("rejected", "srv_missing")
     assert DOMAIN in ended["explanation"]
 
@@ -215,7 +235,7 @@ def put_size(port, path):
 
 
 def test_own_token_works_with_any_prefix_on_an_existing_network(
-    met, name, outer, store
+    discovery_panel, name, outer, store
 ):
     port = free_port()
     body = {
@@ -226,8 +246,8 @@ def test_own_token_works_with_any_prefix_on_an_existing_network(
         "client_port": port,
         "peer_port": free_port(),
     }
-    _, asked = met.driven.ask("POST", "/discovery/stores/", body)
-    met.driven.succeeded(asked["operation"])
+    _, asked = discovery_panel.driven.ask("POST", "/discovery/stores/", body)
+    discovery_panel.driven.succeeded(asked["operation"])
     path = f"/v2/keys/discovery/{uuid.uuid4()}"
     until(lambda: put_size(port, path))
     url = f"http://{store}:2379{path}"
@@ -237,23 +257,23 @@ def test_own_token_works_with_any_prefix_on_an_existing_network(
         "version": version("3.5"),
         "member_names": [f"{name}-{n}" for n in (1, 2, 3)],
     }
-    made = create(met, "discovery_v2", "docker", name, **wanted)
-    members = formed(met, name, made)
-    meeting = met.driven.get(f"/clusters/{name}/")["meeting"]
+    made = create(discovery_panel, "discovery_v2", "docker", name, **wanted)
+    members = formed(discovery_panel, name, made)
+    meeting = discovery_panel.driven.get(f"/clusters/{name}/")["meeting"]
     assert (meeting["url"], meeting["store"]) == (url, store)
     shown = {m["id"]: m["name"] for m in members}
     assert shown == etcdctl("3.5", members[0]["endpoint"])
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
     address = f"/discovery/stores/{store}/"
-    assert met.driven.ask("DELETE", f"{address}?confirm=wrong")[0] == 400
-    _, gone = met.driven.ask("DELETE", f"{address}?confirm={store}")
-    met.driven.succeeded(gone["operation"])
-    assert met.driven.ask("GET", address)[0] == 404
+    assert discovery_panel.driven.ask("DELETE", f"{address}?confirm=wrong")[0] == 400
+    _, gone = discovery_panel.driven.ask("DELETE", f"{address}?confirm={store}")
+    discovery_panel.driven.succeeded(gone["operation"])
+    assert discovery_panel.driven.ask("GET", address)[0] == 404
 
 
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", ["docker", "local"])
-def test_members_authenticate_to_an_external_tls_store(met, host, name):
+def test_members_authenticate_to_an_external_tls_store(discovery_panel, host, name):
     place = unique("secured")
     login = ("panel", SECRET)
     with v3_store(tls=True, client_certs=True, auth=login, listen=gateway()) as store:
@@ -268,18 +288,24 @@ def test_members_authenticate_to_an_external_tls_store(met, host, name):
             "cert": access.cert,
             "key": access.key,
         }
-        status, answer = met.driven.ask("POST", "/discovery/stores/", external)
+        status, answer = discovery_panel.driven.ask(
+            "POST", "/discovery/stores/", external
+        )
         assert status == 201, answer
         assert SECRET not in json.dumps(answer)
         wanted = {"discovery": {"store": place}, "version": version("3.6")}
-        made = create(met, "discovery_v3", host, name, **wanted)
-        assert len(formed(met, name, made)) == 3
-        assert SECRET not in json.dumps(met.driven.events(made[1]["operation"]))
-        met.driven.succeeded(met.driven.delete(name))
-        assert files_with(SECRET, met.driven.panel.home.path) == []
-        until(lambda: has_all(met.driven.get(f"/discovery/stores/{place}/")))
+        made = create(discovery_panel, "discovery_v3", host, name, **wanted)
+        assert len(formed(discovery_panel, name, made)) == 3
+        assert SECRET not in json.dumps(
+            discovery_panel.driven.events(made[1]["operation"])
+        )
+        discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
+        assert files_with(SECRET, discovery_panel.driven.panel.home.path) == []
+        until(
+            lambda: has_all(discovery_panel.driven.get(f"/discovery/stores/{place}/"))
+        )
     address = f"/discovery/stores/{place}/?confirm={place}"
-    assert met.driven.ask("DELETE", address)[0] == 204
+    assert discovery_panel.driven.ask("DELETE", address)[0] == 204
 
 
 def has_all(store):
@@ -311,7 +337,7 @@ def zone():
         yield server, own.gateway
 
 
-def test_containers_discover_through_an_external_zone(met, zone, name):
+def test_containers_discover_through_an_external_zone(discovery_panel, zone, name):
     server, address = zone
     domain = f"{name}.own.test"
     wanted = {
@@ -323,16 +349,16 @@ def test_containers_discover_through_an_external_zone(met, zone, name):
         },
         "version": version("3.6"),
     }
-    body = met.body("dns_srv", "docker", name, **wanted)
-    _, plan = met.driven.ask("POST", "/clusters/?dry_run=true", body)
+    body = discovery_panel.body("dns_srv", "docker", name, **wanted)
+    _, plan = discovery_panel.driven.ask("POST", "/clusters/?dry_run=true", body)
     assert len([line for line in plan["zone_lines"] if " SRV " in line]) == 6
     for line in plan["zone_lines"]:
         server.records.append(_record(line))
-    _, answer = met.driven.ask("POST", "/clusters/", body)
-    members = formed(met, name, (202, answer))
+    _, answer = discovery_panel.driven.ask("POST", "/clusters/", body)
+    members = formed(discovery_panel, name, (202, answer))
     assert [m["id"] for m in members] == [m["id"] for m in plan["members"]]
     assert server.count("SRV", f"_etcd-server-blue._tcp.{domain}") > 1
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
 def _record(line):
@@ -350,9 +376,13 @@ def successful(done):
     return done.output if done.exit_code == 0 else None
 
 
-def test_managed_name_server_also_serves_clients(met, name):
+def test_managed_name_server_also_serves_clients(discovery_panel, name):
     wanted = {"version": version("3.7")}
-    formed(met, name, create(met, "dns_srv", "docker", name, **wanted))
+    formed(
+        discovery_panel,
+        name,
+        create(discovery_panel, "dns_srv", "docker", name, **wanted),
+    )
     client = engine_client()
     domain = f"{name}.test"
     member = client.containers.get(f"{name}-etcd2")
@@ -365,6 +395,6 @@ def test_managed_name_server_also_serves_clients(met, name):
     ]
     said = until(lambda: successful(member.exec_run(command)))
     assert said.decode().count(f".{domain}:2380") == 3
-    met.driven.succeeded(met.driven.delete(name))
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
     assert f"{name}-dns" not in {c.name for c in find_containers(client)}
     client.close()

@@ -21,10 +21,10 @@ pytestmark = pytest.mark.siblings(one_in=2)
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_resize_from_one_to_five_and_back_loses_no_write(
-    met, line, host, name, record_property
+    discovery_panel, line, host, name, record_property
 ):
-    driven, path = met.driven, f"/clusters/{name}"
-    body = met.body("static", host, name, size=1, version=version(line))
+    driven, path = discovery_panel.driven, f"/clusters/{name}"
+    body = discovery_panel.body("static", host, name, size=1, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         for size in (3, 5, 3, 1):
@@ -64,13 +64,15 @@ def _running(driven, name):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_members_stop_start_and_restart_with_other_options(met, line, host, name):
-    driven, members = met.driven, f"/clusters/{name}/members"
+def test_members_stop_start_and_restart_with_other_options(
+    discovery_panel, line, host, name
+):
+    driven, members = discovery_panel.driven, f"/clusters/{name}/members"
     submit_and_wait(
         driven,
         "POST",
         "/clusters/",
-        met.body("static", host, name, version=version(line)),
+        discovery_panel.body("static", host, name, version=version(line)),
     )
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         submit_and_wait(driven, "POST", f"{members}/etcd2/stop/")

@@ -9,11 +9,11 @@ from django.test import Client
 from clusters import actions
 from clusters.engine import run, sweep
 from clusters.models import Cluster, Host, Operation
-from tests.engine.conftest import create, delete, finish, host, one_world, world
+from tests.engine.conftest import create, delete, finish, host, shared_world, world
 from tests.engine.test_cancel import start_in_a_thread
 from tests.up.panels import until
 
-__all__ = ["create", "delete", "finish", "host", "one_world", "world"]
+__all__ = ["create", "delete", "finish", "host", "shared_world", "world"]
 pytestmark = pytest.mark.django_db(transaction=True)
 NOTHING = {"instances": [], "volumes": [], "networks": []}
 DELETE_URL = "/api/v1/clusters/a/?confirm=a"

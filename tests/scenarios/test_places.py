@@ -41,9 +41,11 @@ def another_panel(folder):
     yield from driven_panel(folder, {})
 
 
-def test_a_new_panel_restores_from_the_copies_of_the_old_one(met, name, tmp_path):
-    driven = met.driven
-    body = met.body("static", "local", name, version=version("3.7"), size=1)
+def test_a_new_panel_restores_from_the_copies_of_the_old_one(
+    discovery_panel, name, tmp_path
+):
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", "local", name, version=version("3.7"), size=1)
     submit_and_wait(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
     with s3_server(tmp_path) as url:
         add_destination(driven, url)

@@ -24,9 +24,11 @@ CASES = [(line, mode) for line in LINES for mode in MODES_BY_VERSION[line]]
 @pytest.mark.sampled(rows=["host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("line", "mode"), CASES)
-def test_a_lost_member_is_replaced_and_has_all_keys(met, line, mode, host, name):
-    driven = met.driven
-    body = met.body(mode, host, name, version=version(line))
+def test_a_lost_member_is_replaced_and_has_all_keys(
+    discovery_panel, line, mode, host, name
+):
+    driven = discovery_panel.driven
+    body = discovery_panel.body(mode, host, name, version=version(line))
     status, answer = driven.ask("POST", "/clusters/", body)
     assert status == 202, answer
     driven.succeeded(answer["operation"])

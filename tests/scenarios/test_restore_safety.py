@@ -33,10 +33,10 @@ def put(endpoint, key, value=b"1"):
         return client.put(key, value).header.revision
 
 
-def create(met, host, name, **more):
-    body = met.body("static", host, name, version=version("3.6"), **more)
-    submit_and_wait(met.driven, "POST", "/clusters/", body)
-    return endpoints(met.driven, name)
+def create(discovery_panel, host, name, **more):
+    body = discovery_panel.body("static", host, name, version=version("3.6"), **more)
+    submit_and_wait(discovery_panel.driven, "POST", "/clusters/", body)
+    return endpoints(discovery_panel.driven, name)
 
 
 def snapshots(driven, name):
@@ -76,9 +76,11 @@ def data_dir(driven, name, member):
 
 
 @pytest.mark.parametrize("host", KINDS)
-def test_replaced_data_survives_a_resize_and_a_second_restore(met, host, name):
-    driven = met.driven
-    create(met, host, name)
+def test_replaced_data_survives_a_resize_and_a_second_restore(
+    discovery_panel, host, name
+):
+    driven = discovery_panel.driven
+    create(discovery_panel, host, name)
     path = f"/clusters/{name}/members/etcd2/replace/"
     submit_and_wait(driven, "POST", path, {"accept": ["member_not_lost"]})
     empty, first = snapshot(driven, name), endpoints(driven, name)[0]
@@ -108,9 +110,11 @@ def test_replaced_data_survives_a_resize_and_a_second_restore(met, host, name):
     assert [revision // MARGIN for revision in revisions] == [0, 1, 2, 3, 4]
 
 
-def test_recovery_takes_the_most_advanced_member_with_its_last_write(met, name):
-    driven = met.driven
-    first, *_ = create(met, "local", name)
+def test_recovery_takes_the_most_advanced_member_with_its_last_write(
+    discovery_panel, name
+):
+    driven = discovery_panel.driven
+    first, *_ = create(discovery_panel, "local", name)
     driven.manage("change_cluster", name, "--repair", "off")
     submit_and_wait(driven, "POST", f"/clusters/{name}/members/etcd3/stop/")
     for number in range(50):
@@ -123,9 +127,11 @@ def test_recovery_takes_the_most_advanced_member_with_its_last_write(met, name):
     assert snapshots(driven, name)[0]["member"] == "etcd2"
 
 
-def test_a_running_member_whose_volume_was_deleted_is_saved_before_it_stops(met, name):
-    driven = met.driven
-    *_, last = create(met, "local", name)
+def test_a_running_member_whose_volume_was_deleted_is_saved_before_it_stops(
+    discovery_panel, name
+):
+    driven = discovery_panel.driven
+    *_, last = create(discovery_panel, "local", name)
     put(last, "key-1")
     for member in ("etcd1", "etcd2"):
         lose_process(driven.panel, name, member)
@@ -134,9 +140,9 @@ def test_a_running_member_whose_volume_was_deleted_is_saved_before_it_stops(met,
     assert keys(driven, name) == {b"key-1"}
 
 
-def test_a_damaged_only_member_is_recovered_from_its_snapshot(met, name):
-    driven = met.driven
-    (only,) = create(met, "local", name, size=1)
+def test_a_damaged_only_member_is_recovered_from_its_snapshot(discovery_panel, name):
+    driven = discovery_panel.driven
+    (only,) = create(discovery_panel, "local", name, size=1)
     put(only, "key-1")
     snapshot(driven, name)
     (process,) = find_member_processes(driven.panel, name)
@@ -149,9 +155,13 @@ def test_a_damaged_only_member_is_recovered_from_its_snapshot(met, name):
 
 
 @pytest.mark.parametrize("host", KINDS)
-def test_a_full_cluster_is_recovered_and_its_snapshot_verified(met, host, name):
-    driven = met.driven
-    *_, last = create(met, host, name, options={"quota_backend_bytes": 16 * 1024**2})
+def test_a_full_cluster_is_recovered_and_its_snapshot_verified(
+    discovery_panel, host, name
+):
+    driven = discovery_panel.driven
+    *_, last = create(
+        discovery_panel, host, name, options={"quota_backend_bytes": 16 * 1024**2}
+    )
 
     def is_full():
         request = etcdrpc.PutRequest(key=b"key-big", value=b"x" * 1_000_000)

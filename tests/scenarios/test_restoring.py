@@ -37,10 +37,10 @@ def delete_keys(driven, name):
 
 
 @pytest.fixture
-def kept(met, host, line, name):
+def kept(discovery_panel, host, line, name):
     """A snapshot with keys that are deleted afterwards."""
-    driven = met.driven
-    body = met.body("static", host, name, version=version(line))
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
@@ -56,9 +56,9 @@ def kept(met, host, line, name):
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_deleted_keys_are_restored_and_the_restore_is_undone(
-    met, line, host, name, kept
+    discovery_panel, line, host, name, kept
 ):
-    driven = met.driven
+    driven = discovery_panel.driven
     snapshot, before = kept
     restore = f"/snapshots/{snapshot['id']}/restore/"
 
@@ -92,10 +92,10 @@ def test_deleted_keys_are_restored_and_the_restore_is_undone(
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_recovery_keeps_all_keys_of_the_last_member(
-    met, line, host, name, is_restarted
+    discovery_panel, line, host, name, is_restarted
 ):
-    driven = met.driven
-    body = met.body("static", host, name, version=version(line))
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)

@@ -23,10 +23,10 @@ def rejected(driven, method, path, body=None):
     return f"/operations/{done['id']}/retry/"
 
 
-def failed_delete(met, host, name):
+def failed_delete(discovery_panel, host, name):
     """Delete a cluster for which the panel has no credentials; the path to retry it."""
-    driven = met.driven
-    body = met.body("static", host, name, size=1, version=version("3.6"))
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", host, name, size=1, version=version("3.6"))
     submit_and_wait(driven, "POST", "/clusters/", body)
     (endpoint,) = endpoints(driven, name)
     call_member(endpoint, None, lambda client: client.put("key-1", "x"))
@@ -44,17 +44,17 @@ def snapshots(driven, name):
 
 
 @pytest.mark.parametrize("host", KINDS)
-def test_a_retried_delete_takes_its_final_snapshot(met, host, name):
-    retry = failed_delete(met, host, name)
-    assert set_login(met.driven, name, FIRST)[0] == 200
-    submit_and_wait(met.driven, "POST", retry)
-    (final,) = snapshots(met.driven, name)
+def test_a_retried_delete_takes_its_final_snapshot(discovery_panel, host, name):
+    retry = failed_delete(discovery_panel, host, name)
+    assert set_login(discovery_panel.driven, name, FIRST)[0] == 200
+    submit_and_wait(discovery_panel.driven, "POST", retry)
+    (final,) = snapshots(discovery_panel.driven, name)
     assert (final["reason"], final["expires_at"]) == ("before_delete", None)
     assert (final["keys"], final["is_there"]) == (2, False)
 
 
-def test_delete_can_continue_without_its_snapshot(met, name):
-    retry = failed_delete(met, "local", name)
-    submit_and_wait(met.driven, "POST", f"{retry}?snapshot=false")
-    assert met.driven.ask("GET", f"/clusters/{name}/")[0] == 404
-    assert snapshots(met.driven, name) == []
+def test_delete_can_continue_without_its_snapshot(discovery_panel, name):
+    retry = failed_delete(discovery_panel, "local", name)
+    submit_and_wait(discovery_panel.driven, "POST", f"{retry}?snapshot=false")
+    assert discovery_panel.driven.ask("GET", f"/clusters/{name}/")[0] == 404
+    assert snapshots(discovery_panel.driven, name) == []

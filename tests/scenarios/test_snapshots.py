@@ -29,11 +29,13 @@ def etcdutl(*words):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_downloaded_snapshot_contains_the_written_data(met, line, host, name, tmp_path):
-    driven = met.driven
+def test_downloaded_snapshot_contains_the_written_data(
+    discovery_panel, line, host, name, tmp_path
+):
+    driven = discovery_panel.driven
     folder = driven.panel.home.path / "snapshots"
     others = {*folder.rglob("*.*")}
-    body = met.body("static", host, name, version=version(line))
+    body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
@@ -67,9 +69,9 @@ def test_downloaded_snapshot_contains_the_written_data(met, line, host, name, tm
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_scheduled_snapshot_is_taken_after_an_hour(met, line, host, name):
-    driven = met.driven
-    body = met.body("static", host, name, size=1, version=version(line))
+def test_scheduled_snapshot_is_taken_after_an_hour(discovery_panel, line, host, name):
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", host, name, size=1, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with sqlite3.connect(driven.panel.home.database, timeout=30) as database:
         # Nobody waits for an hour.
@@ -86,9 +88,11 @@ def test_scheduled_snapshot_is_taken_after_an_hour(met, line, host, name):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_altered_value_is_detected_despite_a_valid_checksum(met, line, host, name):
-    driven = met.driven
-    body = met.body("static", host, name, size=1, version=version(line))
+def test_altered_value_is_detected_despite_a_valid_checksum(
+    discovery_panel, line, host, name
+):
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", host, name, size=1, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
     (endpoint,) = endpoints(driven, name)
     address, _, port = endpoint.rpartition(":")

@@ -20,8 +20,8 @@ pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture
-def driven(met):
-    return met.driven
+def driven(discovery_panel):
+    return discovery_panel.driven
 
 
 @pytest.fixture

@@ -23,11 +23,14 @@ PARTIAL_PATHS = (("3.4", "3.5", "3.6", "3.5"), ("3.6", "3.7", "3.6"))
 )
 @pytest.mark.parametrize("host", KINDS)
 def test_upgrade_and_downgrade_through_all_minor_versions(
-    met, host, way, name, record_property
+    discovery_panel, host, way, name, record_property
 ):
-    driven, now = met.driven, version(way[0])
+    driven, now = discovery_panel.driven, version(way[0])
     submit_and_wait(
-        driven, "POST", "/clusters/", met.body("static", host, name, version=now)
+        driven,
+        "POST",
+        "/clusters/",
+        discovery_panel.body("static", host, name, version=now),
     )
     with (
         ContinuousWriter(endpoints(driven, name)).going_on() as writes,
@@ -59,11 +62,14 @@ def change_version_in_browser(browser, driven, name, act, then):
     driven.succeeded(browser.url.split("/")[-2])
 
 
-def test_upgrade_can_be_paused_after_the_first_member(met, name):
+def test_upgrade_can_be_paused_after_the_first_member(discovery_panel, name):
     """It stands still with members of two releases, also while the panel restarts."""
-    driven, old, new = met.driven, version("3.6"), version("3.7")
+    driven, old, new = discovery_panel.driven, version("3.6"), version("3.7")
     submit_and_wait(
-        driven, "POST", "/clusters/", met.body("static", "local", name, version=old)
+        driven,
+        "POST",
+        "/clusters/",
+        discovery_panel.body("static", "local", name, version=old),
     )
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         await_state(driven, name, "healthy")

@@ -30,8 +30,8 @@ def upload(driven, content, query=""):
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
-def test_uploaded_snapshot_is_verified_and_restored(met, line, host, name):
-    driven = met.driven
+def test_uploaded_snapshot_is_verified_and_restored(discovery_panel, line, host, name):
+    driven = discovery_panel.driven
     row = upload(driven, sample(line))
     assert (row["keys"], row["agreement"]) == (KEYS, "uploaded")
 
@@ -78,9 +78,9 @@ def archived_data_directory(line, folder):
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize("line", LINES)
 def test_uploaded_data_directory_is_verified_and_restored(
-    met, line, host, name, tmp_path
+    discovery_panel, line, host, name, tmp_path
 ):
-    driven = met.driven
+    driven = discovery_panel.driven
     archive = archived_data_directory(line, tmp_path)
     row = upload(driven, archive, "?accept=member_database")
 

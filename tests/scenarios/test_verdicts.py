@@ -35,8 +35,8 @@ pytestmark = [pytest.mark.sampled(rows=()), pytest.mark.siblings]
 
 
 @pytest.fixture(scope="session")
-def watched(met):
-    return met.driven
+def watched(discovery_panel):
+    return discovery_panel.driven
 
 
 @pytest.fixture

@@ -15,13 +15,13 @@ MIB = 1024**2
 QUOTA = 16 * MIB
 
 
-def create(met, name, host="local", line="3.6", size=3):
+def create(discovery_panel, name, host="local", line="3.6", size=3):
     options = {"quota_backend_bytes": QUOTA}
-    body = met.body(
+    body = discovery_panel.body(
         "static", host, name, size=size, version=version(line), options=options
     )
-    submit_and_wait(met.driven, "POST", "/clusters/", body)
-    return endpoints(met.driven, name)[0]
+    submit_and_wait(discovery_panel.driven, "POST", "/clusters/", body)
+    return endpoints(discovery_panel.driven, name)[0]
 
 
 def accepts(endpoint, key="key"):
@@ -55,21 +55,24 @@ def next_step(driven, name, offer):
     return until(lambda: (found := act()).get("offer") == offer and found, tell=act)
 
 
-def test_free_space_shrinks_every_member(met, name):
-    endpoint = create(met, name, "docker", "3.7")
+def test_free_space_shrinks_every_member(discovery_panel, name):
+    endpoint = create(discovery_panel, name, "docker", "3.7")
     assert not all(accepts(endpoint) for _ in range(1000))
     assert (
-        "free-space" in blocked(met.driven, f"/clusters/{name}/clear-alarms/")["advice"]
+        "free-space"
+        in blocked(discovery_panel.driven, f"/clusters/{name}/clear-alarms/")["advice"]
     )
 
-    submit_and_wait(met.driven, "POST", f"/clusters/{name}/free-space/", {})
-    assert all(member["db_size"] < 4 * MIB for member in met.driven.started(name))
+    submit_and_wait(discovery_panel.driven, "POST", f"/clusters/{name}/free-space/", {})
+    assert all(
+        member["db_size"] < 4 * MIB for member in discovery_panel.driven.started(name)
+    )
     assert accepts(endpoint)
 
 
-def test_a_database_full_of_current_keys_needs_a_larger_quota(met, name):
-    driven, path = met.driven, f"/clusters/{name}/"
-    endpoint = create(met, name, line="3.5")
+def test_a_database_full_of_current_keys_needs_a_larger_quota(discovery_panel, name):
+    driven, path = discovery_panel.driven, f"/clusters/{name}/"
+    endpoint = create(discovery_panel, name, line="3.5")
     keys = (f"key{number:04}" for number in range(1000))
     for _ in range(10):  # the first rounds may still reclaim free pages
         assert accepts(endpoint, next(keys))
@@ -86,9 +89,9 @@ def test_a_database_full_of_current_keys_needs_a_larger_quota(met, name):
     assert accepts(endpoint)
 
 
-def test_a_corrupt_alarm_stays_until_its_member_is_replaced(met, name):
-    driven, path = met.driven, f"/clusters/{name}"
-    endpoint = create(met, name)
+def test_a_corrupt_alarm_stays_until_its_member_is_replaced(discovery_panel, name):
+    driven, path = discovery_panel.driven, f"/clusters/{name}"
+    endpoint = create(discovery_panel, name)
     activate(endpoint, "CORRUPT", int(driven.members(name)[1]["id"], 16))
 
     assert (
@@ -105,9 +108,9 @@ def test_a_corrupt_alarm_stays_until_its_member_is_replaced(met, name):
     assert accepts(endpoint)
 
 
-def test_a_new_cluster_drops_the_alarms_of_its_snapshot(met, name):
-    driven = met.driven
-    endpoint = create(met, name, size=1)
+def test_a_new_cluster_drops_the_alarms_of_its_snapshot(discovery_panel, name):
+    driven = discovery_panel.driven
+    endpoint = create(discovery_panel, name, size=1)
     for kind in ("NOSPACE", "CORRUPT"):
         activate(endpoint, kind, int(driven.members(name)[0]["id"], 16))
     submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/", {})
@@ -123,9 +126,9 @@ def test_a_new_cluster_drops_the_alarms_of_its_snapshot(met, name):
     assert accepts(endpoints(driven, name)[0])
 
 
-def test_a_stop_right_after_a_failure_is_refused(met, name):
-    driven = met.driven
-    create(met, name)
+def test_a_stop_right_after_a_failure_is_refused(discovery_panel, name):
+    driven = discovery_panel.driven
+    create(discovery_panel, name)
     driven.started(name)
     members = driven.members(name)
     frozen, other = (m["name"] for m in members if not m["is_leader"])

@@ -7,10 +7,10 @@ import sys
 from clusters.drivers.process import ProcessDriver
 from clusters.engine import watch
 from clusters.models import Cluster
-from tests.engine.conftest import create, delete, finish, host, one_world, world
+from tests.engine.conftest import create, delete, finish, host, shared_world, world
 from tests.engine.invariants import check_idle_invariants
 
-__all__ = ["create", "delete", "finish", "host", "one_world", "world"]
+__all__ = ["create", "delete", "finish", "host", "shared_world", "world"]
 
 LABELS = {"io.etcdpanel.installation": "x", "io.etcdpanel.cluster": "c1"}
 # Ends itself at the first file that it would remove.

@@ -75,7 +75,7 @@ class Visitor:
 
 
 @pytest.fixture
-def at_the_look(monkeypatch):
+def freeze_at_check(monkeypatch):
     """From now on it is the moment at which the given thing was seen."""
 
     def stand_still(**subject):

@@ -34,14 +34,14 @@ def test_the_empty_list_explains_and_offers_the_first_cluster(visitor):
     assert link.text == "Create your first cluster"
 
 
-def test_row_shows_state_cause_and_next_step(visitor, docker, at_the_look):
+def test_row_shows_state_cause_and_next_step(visitor, docker, freeze_at_check):
     cluster = builders.cluster_row("demo")
     record_summary(cluster, [STARTED, STARTED, MemberStatus.UNSTARTED], 2)
     for member in cluster.members.all():
         serves = member.name != "etcd3"
         status = STARTED if serves else MemberStatus.UNSTARTED
         Observation.keep(status, {"serves": serves}, member=member)
-    at_the_look(cluster=cluster)
+    freeze_at_check(cluster=cluster)
     line = row(visitor.get("/"), "demo")
     for words in (
         "degraded",

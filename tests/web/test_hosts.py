@@ -11,7 +11,7 @@ def card(visitor, name):
     return next(s for s in sections if s.get("data-key") == name)
 
 
-def test_usable_host_shows_its_details(visitor, at_the_look):
+def test_usable_host_shows_its_details(visitor, freeze_at_check):
     docker = builders.host_row(
         engine="Docker Engine 20.10.24",
         versions=("3.7.4",),
@@ -19,7 +19,7 @@ def test_usable_host_shows_its_details(visitor, at_the_look):
         disk_free=5 * 1024**3,
     )
     builders.cluster_row("demo", host=docker)
-    at_the_look(host=docker)
+    freeze_at_check(host=docker)
     text = card(visitor, "docker").text
     for words in (
         "usable",

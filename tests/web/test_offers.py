@@ -12,7 +12,7 @@ VIEWER_POST_PREFIXES = ("/i18n/", "/theme/", "/accounts/", "/account/")
 
 
 @pytest.fixture
-def looker(ann):
+def viewer(ann):
     set_viewer(ann, viewer=True)
     return Visitor(ann)
 
@@ -37,11 +37,11 @@ def _form_requests(form):
             yield "post", action, {name: sent[name] for name in sent if name}
 
 
-def test_viewer_sees_no_forbidden_controls(looker, addresses):  # noqa: F811
+def test_viewer_sees_no_forbidden_controls(viewer, addresses):  # noqa: F811
     refused = []
     for address in addresses:
-        for method, path, sent in change_requests_on(looker.get(address), address):
-            answer = getattr(looker.client, method)(path or address, sent)
+        for method, path, sent in change_requests_on(viewer.get(address), address):
+            answer = getattr(viewer.client, method)(path or address, sent)
             if answer.status_code == 403:
                 refused.append((address, path, sent.get("intent", "")))
     assert not sorted(refused), "\n".join(map(str, refused))

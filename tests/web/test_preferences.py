@@ -11,14 +11,14 @@ def test_default_theme_follows_the_system(visitor):
     assert theme(visitor.get("/")) == "auto"
 
 
-@pytest.mark.parametrize("chosen", ["light", "dark", "auto"])
-def test_a_theme_is_chosen_from_any_page(visitor, chosen):
+@pytest.mark.parametrize("subnet_site", ["light", "dark", "auto"])
+def test_a_theme_is_chosen_from_any_page(visitor, subnet_site):
     """Of the three buttons, the style sheet shows the one that changes something."""
     form = visitor.get("/hosts/").root.one("form", action="/theme/")
-    assert form.one("button", value=chosen)
-    answer = visitor.post("/theme/", theme=chosen, next="/hosts/")
+    assert form.one("button", value=subnet_site)
+    answer = visitor.post("/theme/", theme=subnet_site, next="/hosts/")
     assert answer.redirect_url == "/hosts/"
-    assert theme(visitor.get("/hosts/")) == chosen
+    assert theme(visitor.get("/hosts/")) == subnet_site
 
 
 def test_invalid_theme_is_ignored(visitor):

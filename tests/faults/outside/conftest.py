@@ -19,15 +19,15 @@ HELD = [f"{step}.before_call" for step in (*STEPS, "remove_volume")]
 
 
 @pytest.fixture(scope="session")
-def borders(tmp_path_factory):
+def hold_points(tmp_path_factory):
     return HoldPoints(tmp_path_factory.mktemp("borders"), *HELD)
 
 
 @pytest.fixture(scope="session")
-def outside(tmp_path_factory, borders):
+def outside(tmp_path_factory, hold_points):
     """The panel; its workers can be held at the borders."""
     home = home_of(tmp_path_factory.mktemp("outside"))
-    panel = Panel(home, free_port(), **environment() | borders.environment)
+    panel = Panel(home, free_port(), **environment() | hold_points.environment)
     try:
         yield PanelClient(panel.start())
     finally:

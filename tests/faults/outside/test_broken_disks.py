@@ -50,11 +50,11 @@ def data_folder(driven, name, host):
 @pytest.mark.fault("F37")
 @pytest.mark.parametrize("host", VERSIONS)
 def test_full_disk_is_reported_and_the_create_is_rolled_back(
-    outside, borders, name, host
+    outside, hold_points, name, host
 ):
     with (
-        borders.held("start_member.before_call") as held,
-        borders.held("remove_volume.before_call") as taking_back,
+        hold_points.held("start_member.before_call") as held,
+        hold_points.held("remove_volume.before_call") as taking_back,
     ):
         wanted = {"version": VERSIONS[host], "size": 1, **ports(1)}
         operation = outside.create(name, host, **wanted)

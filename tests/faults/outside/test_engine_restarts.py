@@ -58,15 +58,15 @@ def engine(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def own_borders(tmp_path_factory):
+def own_hold_points(tmp_path_factory):
     folder = tmp_path_factory.mktemp("borders")
     return HoldPoints(folder, *HELD)
 
 
 @pytest.fixture(scope="module")
-def driven(engine, own_borders, tmp_path_factory):
+def driven(engine, own_hold_points, tmp_path_factory):
     """A panel in the engine's network; so is this thread, and all that it asks."""
-    wanted = environment() | own_borders.environment | {"DOCKER_HOST": engine.url}
+    wanted = environment() | own_hold_points.environment | {"DOCKER_HOST": engine.url}
     home = home_of(tmp_path_factory.mktemp("panel"))
     with parts.network_of(NAME):
         panel = Panel(home, free_port(), **wanted)
@@ -193,10 +193,10 @@ def test_members_return_with_their_engine_without_recreation(
 @pytest.mark.fault("F28")
 @pytest.mark.parametrize("place", HELD)
 def test_create_resumes_when_its_engine_returns(
-    engine, driven, own_borders, name, place, record_property
+    engine, driven, own_hold_points, name, place, record_property
 ):
     size, how = HELD[place]
-    with own_borders.held(place) as held:
+    with own_hold_points.held(place) as held:
         operation = create(driven, name, size)
         held.await_worker()
         # The first may start while others are still made.
@@ -246,10 +246,10 @@ def neighbour(driven):
 
 @pytest.mark.fault("F30")
 def test_frozen_engine_does_not_block_other_hosts(
-    engine, driven, own_borders, healthy, neighbour, record_property
+    engine, driven, own_hold_points, healthy, neighbour, record_property
 ):
     late, before = f"{healthy}-b", container_starts(healthy)
-    with own_borders.held("start_member.before_call") as held:
+    with own_hold_points.held("start_member.before_call") as held:
         operation = create(driven, late, 1)
         held.await_worker()
         with engine.frozen():

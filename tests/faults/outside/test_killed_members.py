@@ -59,7 +59,7 @@ def seconds_until(asks, most):
 @pytest.mark.fault("F46")
 @pytest.mark.parametrize("host", KILLS)
 def test_killed_leader_is_detected_and_restarted(
-    outside, borders, name, host, record_property
+    outside, hold_points, name, host, record_property
 ):
     line, kill = KILLS[host]
     version = parts.etcd_dir(line).name
@@ -70,7 +70,7 @@ def test_killed_leader_is_detected_and_restarted(
     # A process comes back within a second of being missed: nobody starts it before that
     # was seen, and both are watched at once.
     with (
-        borders.held("start_member.before_call"),
+        hold_points.held("start_member.before_call"),
         ThreadPoolExecutor(max_workers=1) as watching,
     ):
         kill(outside, name, leader)

@@ -22,14 +22,14 @@ START = "start_member.before_call"
 
 
 @pytest.fixture
-def own_borders(tmp_path):
+def own_hold_points(tmp_path):
     return HoldPoints(tmp_path, START)
 
 
 @pytest.fixture
-def driven(own_borders, tmp_path):
+def driven(own_hold_points, tmp_path):
     """A panel that gives up soon."""
-    wanted = environment() | own_borders.environment
+    wanted = environment() | own_hold_points.environment
     wanted["ETCDPANEL_BOOTSTRAP_SECONDS"] = "30"
     panel = Panel(home_of(tmp_path), free_port(), **wanted)
     try:
@@ -67,7 +67,7 @@ def token_of(driven, place):
 
 @pytest.mark.fault("F41")
 def test_store_failure_rolls_back_and_a_retry_uses_a_new_token(
-    driven, own_borders, store, place, name
+    driven, own_hold_points, store, place, name
 ):
     wanted = {
         "bootstrap": "discovery_v2",
@@ -75,7 +75,7 @@ def test_store_failure_rolls_back_and_a_retry_uses_a_new_token(
         "version": parts.etcd_dir("3.5").name,
         **ports(3),
     }
-    with own_borders.held(START) as held:
+    with own_hold_points.held(START) as held:
         first = driven.create(name, "docker", **wanted)
         held.await_worker()
         until(lambda: count_waiting(logs_of(name)) == 2)

@@ -73,9 +73,9 @@ def test_existing_foreign_name_is_rejected(outside, name, stranger, kind):
 
 @pytest.mark.fault("F35")
 def test_name_taken_during_create_causes_a_rollback(
-    outside, borders, name, stranger, kind
+    outside, hold_points, name, stranger, kind
 ):
-    with borders.held(FOREIGN_RESOURCES[kind][1]) as held:
+    with hold_points.held(FOREIGN_RESOURCES[kind][1]) as held:
         operation = create(outside, name)
         held.await_worker()
         stranger()
@@ -94,11 +94,11 @@ def taken(port):
 @pytest.mark.fault("F36")
 @pytest.mark.parametrize("host", VERSIONS)
 def test_port_taken_during_create_is_reported_and_retry_works(
-    outside, borders, name, host
+    outside, hold_points, name, host
 ):
     chosen = ports(1)
     (port,) = chosen["client_ports"]
-    with borders.held("start_member.before_call") as held:
+    with hold_points.held("start_member.before_call") as held:
         operation = create(outside, name, host, **chosen)
         held.await_worker()
         with taken(port):
@@ -140,11 +140,11 @@ def images_of(name):
 
 @pytest.mark.fault("F34")
 def test_tag_moved_during_create_does_not_change_the_image(
-    outside, borders, name, moving_tag
+    outside, hold_points, name, moving_tag
 ):
     with engine() as client:
         meant = client.images.get(IMAGE).id
-    with borders.held("create_member.before_call") as held:
+    with hold_points.held("create_member.before_call") as held:
         wanted = {"image": moving_tag.reference, "size": 3}
         operation = create(outside, name, **wanted)
         held.await_worker()
