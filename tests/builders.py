@@ -45,9 +45,9 @@ ALL = (*OLD, "3.6.17", "3.7.4")
 # Asked
 
 
-def request(name="a", **asked):
+def request(name="a", **overrides):
     """A request for three members on the engine `docker`."""
-    return ClusterRequest(**{"name": name, "hosts": ("docker",), **asked})
+    return ClusterRequest(**{"name": name, "hosts": ("docker",), **overrides})
 
 
 def facts(**given):
@@ -57,12 +57,12 @@ def facts(**given):
 
 def host_candidate(name="docker", kind=HostKind.DOCKER, *, leased=None, **given):
     """A host as a draft sees it; `facts=None` is one that nobody looked at yet."""
-    seen = given["facts"] if "facts" in given else facts(**given)
+    host_facts = given["facts"] if "facts" in given else facts(**given)
     return HostCandidate(
         name=name,
         kind=kind,
         image_repository=REPOSITORY,
-        facts=seen,
+        facts=host_facts,
         leased=leased or {},
     )
 
@@ -83,14 +83,14 @@ def unusable_host(name="docker", kind=HostKind.DOCKER):
     )
 
 
-def host_candidates(*all_of_them):
-    return {one.name: one for one in all_of_them or (host_candidate(), process_host())}
+def host_candidates(*candidates):
+    return {one.name: one for one in candidates or (host_candidate(), process_host())}
 
 
-def spec(*hosts, **asked):
+def spec(*hosts, **overrides):
     """The definition of a request, on these hosts (one engine unless said)."""
-    there = host_candidates(*hosts or (host_candidate(),))
-    return build_spec(request(**{"hosts": tuple(there), **asked}), there)
+    candidates = host_candidates(*hosts or (host_candidate(),))
+    return build_spec(request(**{"hosts": tuple(candidates), **overrides}), candidates)
 
 
 # Seen
@@ -259,12 +259,12 @@ def snapshot_row(name="a", *, hours=1, is_proven=True):
     """What an hourly schedule has brought so long ago, restored as a test or not."""
     at = (timezone.now() - timedelta(hours=hours)).strftime("%Y-%m-%dT%H:%M:%SZ")
     numbers = {"seconds": 2, "revision": 1, "keys": 0}
-    proof = {"at": at, "sound": True, "same": True, **numbers}
+    verification = {"at": at, "sound": True, "same": True, **numbers}
     taken = manifest(
         cluster=name,
         cluster_uuid=str(Cluster.objects.get(name=name).pk),
         taken_at=at,
-        proof=proof if is_proven else {},
+        proof=verification if is_proven else {},
     )
     row = Snapshot.of(taken.key, taken)
     row.save()

@@ -23,11 +23,11 @@ CLONE_NEWNET = 0x40000000
 COREDNS = "coredns/coredns:1.15.0"
 
 
-def require(part: Dependency | None, missing: str, cure: str) -> Dependency:
+def require(part: Dependency | None, missing: str, install_command: str) -> Dependency:
     """Answer the part; without it say what is missing and how to get it."""
     if part is not None:
         return part
-    reason = f"{missing}; get it with: {cure}"
+    reason = f"{missing}; get it with: {install_command}"
     if os.environ.get("CI") == "true":
         pytest.fail(reason, pytrace=False)
     pytest.skip(reason, allow_module_level=True)  # a file may need it as a whole
@@ -194,11 +194,11 @@ def _image(name: str, reference: str, part: str) -> str:
 
 
 def _has_image(url: str, reference: str) -> bool:
-    with socket.socket(socket.AF_UNIX) as wire:
-        wire.settimeout(10)
-        wire.connect(urlsplit(url).path)
-        wire.sendall(f"GET /images/{reference}/json HTTP/1.0\r\n\r\n".encode())
-        return wire.recv(4096).split(maxsplit=2)[1] == b"200"
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(10)
+        connection.connect(urlsplit(url).path)
+        connection.sendall(f"GET /images/{reference}/json HTTP/1.0\r\n\r\n".encode())
+        return connection.recv(4096).split(maxsplit=2)[1] == b"200"
 
 
 def _testbed_dir() -> Path:

@@ -25,24 +25,24 @@ def free_port() -> int:
 def free_ports(count: int) -> list[int]:
     """In rising order but for the end of the row, none twice."""
     found: list[int] = []
-    with COUNTER_FILE.open("a+b") as row:
-        fcntl.flock(row, fcntl.LOCK_EX)
-        row.seek(0)
-        turn = int(row.read() or 0)
+    with COUNTER_FILE.open("a+b") as counter_file:
+        fcntl.flock(counter_file, fcntl.LOCK_EX)
+        counter_file.seek(0)
+        counter = int(counter_file.read() or 0)
         while len(found) < count:
-            port = FIRST + turn % (END - FIRST)
-            turn += 1
+            port = FIRST + counter % (END - FIRST)
+            counter += 1
             if _is_free(port):
                 found.append(port)
-        row.truncate(0)
-        row.write(b"%d" % turn)
+        counter_file.truncate(0)
+        counter_file.write(b"%d" % counter)
     return found
 
 
 def _is_free(port: int) -> bool:
-    with socket.socket() as trial:
-        trial.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         with suppress(OSError):
-            trial.bind(("", port))
+            probe.bind(("", port))
             return True
     return False

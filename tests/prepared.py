@@ -68,10 +68,10 @@ def prepared(home: Path) -> Path:
         shutil.copy(made.database, own.database)
         shutil.copy(made.path / TOKEN, own.path)
         shutil.copytree(made.static, own.static, copy_function=os.link)
-        with closing(sqlite3.connect(own.database)) as wire, wire:
+        with closing(sqlite3.connect(own.database)) as database, database:
             # Each panel leaves alone what has another one's mark.
             mark = uuid.uuid4().hex
-            wire.execute("UPDATE clusters_installation SET id = ?", [mark])
+            database.execute("UPDATE clusters_installation SET id = ?", [mark])
     return home
 
 

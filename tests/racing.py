@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from django.db import connection
 
 
-def run_concurrently(count, act):
+def run_concurrently(count, action):
     """What `act(number)` returned or raised, for numbers that start together."""
     barrier = threading.Barrier(count, timeout=60)
 
@@ -14,7 +14,7 @@ def run_concurrently(count, act):
         try:
             connection.ensure_connection()
             barrier.wait()
-            return act(number)
+            return action(number)
         except Exception as error:  # noqa: BLE001 (the test looks at it)
             return error
         finally:

@@ -26,9 +26,9 @@ def s3_server(folder: Path) -> Iterator[str]:
     program = parts.s3_binary()
     ports = dict(zip(_PORTS, free_ports(len(_PORTS)), strict=True))
     access = folder / "access.json"
-    who = {"accessKey": KEY.access_key, "secretKey": KEY.secret_key}
+    credentials = {"accessKey": KEY.access_key, "secretKey": KEY.secret_key}
     rights = ["Admin", "Read", "Write", "List", "Tagging"]
-    identity = {"name": "panel", "credentials": [who], "actions": rights}
+    identity = {"name": "panel", "credentials": [credentials], "actions": rights}
     access.write_text(json.dumps({"identities": [identity]}))
     command = [
         *(str(program), "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1"),
@@ -36,8 +36,8 @@ def s3_server(folder: Path) -> Iterator[str]:
         *("-master.volumeSizeLimitMB=64", "-volume.max=8"),
         *(f"-{name}={port}" for name, port in ports.items()),
     ]
-    with (folder / "said").open("wb") as said:
-        process = subprocess.Popen(command, cwd=folder, stdout=said, stderr=said)
+    with (folder / "said").open("wb") as log:
+        process = subprocess.Popen(command, cwd=folder, stdout=log, stderr=log)
     bucket = f"http://127.0.0.1:{ports['filer.port']}/buckets/{BUCKET}/"
     try:
         until(lambda: _create_bucket(bucket), 60)

@@ -108,13 +108,13 @@ def _few_of_each_file(config: pytest.Config, items: list[pytest.Item]) -> None:
 
     For the bare machine, which only repeats tests that another suite runs.
     """
-    most = int(os.environ.get("ETCDPANEL_TEST_OF_EACH_FILE") or 0)
-    if not most:
+    limit = int(os.environ.get("ETCDPANEL_TEST_OF_EACH_FILE") or 0)
+    if not limit:
         return
     files: defaultdict[str, dict[str, list[Row]]] = defaultdict(dict)
     for item in items:
         files[item.nodeid.partition("::")[0]][item.nodeid] = []
-    taken = {name for tests in files.values() for name in chosen(tests, seed(), most)}
+    taken = {name for tests in files.values() for name in chosen(tests, seed(), limit)}
     config.hook.pytest_deselected(items=[i for i in items if i.nodeid not in taken])
     items[:] = [item for item in items if item.nodeid in taken]
 

@@ -104,8 +104,8 @@ def test_every_bootstrap_mode_has_a_heading_and_a_page_of_its_own(mode):
 
 
 def has_module(package, name):
-    place = ROOT / "clusters" / package / name
-    return place.with_suffix(".py").exists() or (place / "__init__.py").exists()
+    path = ROOT / "clusters" / package / name
+    return path.with_suffix(".py").exists() or (path / "__init__.py").exists()
 
 
 # Templates
@@ -165,8 +165,8 @@ def test_message_arguments_match_their_placeholders():
     for where, template, given in messages():
         parts = string.Formatter().parse(template.value)
         names = {field for _, field, _, _ in parts if field is not None}
-        may_be_unsaid = given & {"count"}
-        assert not given or None in given or names | may_be_unsaid == given, where
+        optional = given & {"count"}
+        assert not given or None in given or names | optional == given, where
 
 
 def test_literal_messages_are_created_only_with_say():

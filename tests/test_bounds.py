@@ -23,54 +23,54 @@ def web(django_db_setup, django_db_blocker):
 
 def post(web, headers, parts):
     """Send until the server has enough; what it says, and how much it took."""
-    wire = http.client.HTTPConnection("127.0.0.1", web.port, timeout=120)
+    connection = http.client.HTTPConnection("127.0.0.1", web.port, timeout=120)
     sent = 0
     try:
-        wire.putrequest("POST", "/api/v1/clusters/")
+        connection.putrequest("POST", "/api/v1/clusters/")
         for name, value in headers.items():
-            wire.putheader(name, value)
-        wire.endheaders()
+            connection.putheader(name, value)
+        connection.endheaders()
         for part in parts:
             try:
-                wire.send(part)
+                connection.send(part)
             except (BrokenPipeError, ConnectionResetError):
                 break
             sent += len(part)
         try:
-            answer = wire.getresponse()
+            answer = connection.getresponse()
         except ConnectionResetError:
             return None, None, sent
         return answer.status, json.loads(answer.read()), sent
     finally:
-        wire.close()
+        connection.close()
 
 
 def test_oversized_content_length_is_rejected_before_reading(web):
-    status, told, _ = post(web, {"Content-Length": str(10 * 1024 * MIB)}, [])
+    status, payload, _ = post(web, {"Content-Length": str(10 * 1024 * MIB)}, [])
 
-    assert (status, told["code"]) == (413, "body_too_large")
+    assert (status, payload["code"]) == (413, "body_too_large")
 
 
 def test_browser_gets_a_plain_text_error(web):
-    wire = http.client.HTTPConnection("127.0.0.1", web.port, timeout=120)
-    said = {"Content-Length": str(2 * MIB), "Accept": "text/html,*/*;q=0.8"}
-    wire.request("POST", "/clusters/import/", headers=said)
-    answer = wire.getresponse()
+    connection = http.client.HTTPConnection("127.0.0.1", web.port, timeout=120)
+    headers = {"Content-Length": str(2 * MIB), "Accept": "text/html,*/*;q=0.8"}
+    connection.request("POST", "/clusters/import/", headers=headers)
+    answer = connection.getresponse()
 
     assert (answer.status, answer.headers["Content-Type"]) == (413, "text/plain")
     assert answer.read() == b"The request body is larger than 1 MiB."
-    wire.close()
+    connection.close()
 
 
 def test_a_body_without_end_is_cut_off(web):
     chunk = b"%x\r\n%s\r\n" % (64 * 1024, b"x" * 64 * 1024)
     disk = psutil.Process(web.process.pid).io_counters().write_bytes
 
-    status, told, _ = post(web, {"Transfer-Encoding": "chunked"}, [chunk] * 2000)
+    status, payload, _ = post(web, {"Transfer-Encoding": "chunked"}, [chunk] * 2000)
 
     # The server may cut the line before its answer was read.
     assert status in (413, None)
-    assert told is None or told["code"] == "body_too_large"
+    assert payload is None or payload["code"] == "body_too_large"
     written = psutil.Process(web.process.pid).io_counters().write_bytes - disk
     assert written < 8 * MIB
 
@@ -78,6 +78,6 @@ def test_a_body_without_end_is_cut_off(web):
 def test_body_within_the_limit_reaches_authentication(web):
     body = b"x" * MIB
 
-    status, told, _ = post(web, {"Content-Length": str(MIB)}, [body])
+    status, payload, _ = post(web, {"Content-Length": str(MIB)}, [body])
 
-    assert (status, told["code"]) == (401, "not_authenticated")
+    assert (status, payload["code"]) == (401, "not_authenticated")

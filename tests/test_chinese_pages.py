@@ -40,12 +40,12 @@ UNTRANSLATED_IN_ADMIN = UNTRANSLATED | {
 }
 
 
-def english_words(page, kept=UNTRANSLATED):
+def english_words(page, allowed=UNTRANSLATED):
     """The words on a page that only somebody who reads English understands."""
     root = parse(page)
     assert root.one("html").get("lang") in {"zh-Hans", "zh-hans"}
     found = (word for text in texts(root) for word in WORD.findall(text))
-    return sorted({word for word in found if word not in kept})
+    return sorted({word for word in found if word not in allowed})
 
 
 def texts(element):
@@ -102,8 +102,8 @@ def demo(create, finish):  # noqa: F811 (the fixtures)
 
 
 def test_language_switch_offers_english(reader):
-    offer = parse(reader.get("/")).one("button", name="language")
-    assert (offer["value"], offer["lang"]) == ("en", "en")
+    button = parse(reader.get("/")).one("button", name="language")
+    assert (button["value"], button["lang"]) == ("en", "en")
 
 
 @pytest.mark.parametrize(
@@ -173,13 +173,13 @@ def test_failure_is_chinese_except_for_the_members_log(
     finish,  # noqa: F811
     world,  # noqa: F811
 ):
-    words = "listen tcp 127.0.0.1:20000: bind: address already in use"
-    world.die_on_start("demo-etcd2", [words])
+    log_line = "listen tcp 127.0.0.1:20000: bind: address already in use"
+    world.die_on_start("demo-etcd2", [log_line])
     failed = finish(create("demo"))
     page = reader.get(f"/operations/{failed.id}/")
     assert english_words(page) == []
     assert "另一个程序正在监听 127.0.0.1:20000" in page
-    assert parse(page).one("div", cls="evidence").text == words
+    assert parse(page).one("div", cls="evidence").text == log_line
     assert english_words(reader.get("/")) == []
 
 

@@ -119,8 +119,8 @@ def test_each_page_links_back_to_the_index(page):
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)
 def test_files_mentioned_in_docs_exist(page):
     for name in FILE.findall(prose(page)):
-        places = (ROOT, ROOT / "clusters", page.parent)
-        assert any((place / name).exists() for place in places), name
+        folders = (ROOT, ROOT / "clusters", page.parent)
+        assert any((folder / name).exists() for folder in folders), name
 
 
 def test_docs_mentioned_in_code_exist():

@@ -68,9 +68,9 @@ def test_minor_version_selects_its_newest_patch(bed: Path) -> None:
 
 
 def test_an_exact_version_means_that_one(bed: Path) -> None:
-    asked = add_etcd(bed, "3.5.1")
+    exact = add_etcd(bed, "3.5.1")
     add_etcd(bed, "3.5.10")
-    assert parts.etcd_dir("3.5.1") == asked
+    assert parts.etcd_dir("3.5.1") == exact
 
 
 def test_stale_address_counts_as_missing(bed: Path) -> None:

@@ -139,11 +139,11 @@ def run(tmp_path, pytestconfig):
 
 
 def test_unchosen_tests_are_deselected_and_the_seed_is_printed(run):
-    numbers, said = run()
+    numbers, output = run()
     assert sum(numbers.values()) == 100 + 50 + 40 + 8 + 4
     assert 20 + 3 + 10 + 2 + 4 <= numbers["passed"] < 25 + 3 + 10 + 4 + 4
-    assert f"{numbers['passed'] - 4} of 198 sampled tests were chosen" in said
-    assert "ETCDPANEL_SEED=7 takes the same" in said
+    assert f"{numbers['passed'] - 4} of 198 sampled tests were chosen" in output
+    assert "ETCDPANEL_SEED=7 takes the same" in output
 
 
 def test_full_run_disables_sampling(run):
@@ -177,8 +177,8 @@ def families(tmp_path, run):
     (tmp_path / "test_families.py").write_text(FAMILIES)
 
     def run_families(**environment):
-        _, said = run("test_families.py", "-vv", **environment)
-        return {name.partition("[")[0] for name in re.findall(r"::(test_\S+)", said)}
+        _, output = run("test_families.py", "-vv", **environment)
+        return {name.partition("[")[0] for name in re.findall(r"::(test_\S+)", output)}
 
     return run_families
 

@@ -63,13 +63,13 @@ def test_failed_test_is_retried_alone_in_a_fresh_home(tmp_path, capfd, monkeypat
     result = run_suite(suite, tmp_path / "once")
     assert (result.is_good, result.code, result.counts["tests"]) == (False, 1, 3)
     retry_quarantined([result], tmp_path)
-    (unsteady,), (failed,) = result.flaky, result.failed
-    assert unsteady.endswith("test_that_fails_so_often[1]")
+    (flaky,), (failed,) = result.flaky, result.failed
+    assert flaky.endswith("test_that_fails_so_often[1]")
     assert failed.endswith("test_that_fails_so_often[2]")
     assert not result.is_good
     homes = (tmp_path / "homes-1").read_text().splitlines()
     assert len(set(homes)) == len(homes) == 3
-    assert f"=== of one, alone: {unsteady}: passed" in capfd.readouterr().out
+    assert f"=== of one, alone: {flaky}: passed" in capfd.readouterr().out
 
 
 def broken(number, **how):
@@ -82,24 +82,24 @@ def broken(number, **how):
 def retried_tests(tmp_path, *results, code=0, **counts):
     """After the second look, in which every test ends like that; how often it was."""
     counts = dict.fromkeys(COUNTED, 0) | {"tests": 1, **counts}
-    looks = []
+    retried = []
 
     def run(suite, home, test):
-        looks.append(test)
+        retried.append(test)
         return Result(suite=suite, code=code, counts=counts)
 
     retry_quarantined(results, tmp_path, run)
-    return looks
+    return retried
 
 
 def test_few_flaky_tests_are_tolerated_and_listed_last(tmp_path):
     results = [broken(1), broken(MAX_FLAKY - 1)]
     assert len(retried_tests(tmp_path, *results)) == 2 * MAX_FLAKY
     assert is_green(results)
-    said = list(lines(results, 1))
-    assert "37 passed, 0 failed, 0 skipped" in said
+    summary = list(lines(results, 1))
+    assert "37 passed, 0 failed, 0 skipped" in summary
     names = [test for result in results for test in result.broken]
-    assert said[-MAX_FLAKY:] == [f"  {name}" for name in names]
+    assert summary[-MAX_FLAKY:] == [f"  {name}" for name in names]
 
 
 def test_too_many_flaky_tests_fail_the_run(tmp_path):

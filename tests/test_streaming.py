@@ -52,11 +52,11 @@ def test_snapshot_is_stored_and_listed(wire):
     headers = wire.login | {"Content-Type": "application/x-www-form-urlencoded"}
     wire.request("POST", f"{PATH}?name=shop", sample(), headers)
     answer = wire.getresponse()
-    told = json.load(answer)
-    assert (answer.status, told["cluster"], told["keys"]) == (201, "shop", KEYS)
+    payload = json.load(answer)
+    assert (answer.status, payload["cluster"], payload["keys"]) == (201, "shop", KEYS)
     wire.request("GET", PATH, headers=wire.login)  # on the same line
-    assert json.load(wire.getresponse())["results"] == [told]
-    assert (SNAPSHOTS.parent / told["path"]).read_bytes() == sample()
+    assert json.load(wire.getresponse())["results"] == [payload]
+    assert (SNAPSHOTS.parent / payload["path"]).read_bytes() == sample()
 
 
 def test_chunked_upload_is_stored(wire):
@@ -68,8 +68,8 @@ def test_chunked_upload_is_stored(wire):
 
 def test_anonymous_upload_is_rejected_before_the_body(web):
     with socket.create_connection(("127.0.0.1", web.port), timeout=60) as line:
-        said = ("Host: 127.0.0.1", f"Content-Length: {MIB}", "Expect: 100-continue")
-        lines = (f"POST {PATH} HTTP/1.1", *said, "", "")
+        headers = ("Host: 127.0.0.1", f"Content-Length: {MIB}", "Expect: 100-continue")
+        lines = (f"POST {PATH} HTTP/1.1", *headers, "", "")
         line.sendall("\r\n".join(lines).encode())
         assert line.recv(4096).startswith(b"HTTP/1.1 401")
 

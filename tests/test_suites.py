@@ -35,10 +35,10 @@ def test_suite_paths_exist(suite):
 
 def test_an_unknown_suite_name_fails_before_anything_runs(capsys):
     assert main(["engine", "brwoser"]) == 2
-    said = capsys.readouterr()
-    assert "Unknown suite: brwoser." in said.err
-    assert "  browser\n" in said.err
-    assert said.out == ""
+    output = capsys.readouterr()
+    assert "Unknown suite: brwoser." in output.err
+    assert "  browser\n" in output.err
+    assert output.out == ""
 
 
 def test_suites_are_selected_by_name_or_by_part_of_it():

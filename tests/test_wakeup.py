@@ -49,12 +49,12 @@ def use(monkeypatch):
 def heard(broker, use):
     """Does this arrive at the broker? (Earlier tests may still be talking.)"""
     use(broker.url)
-    with Redis.from_url(broker.url) as client, client.pubsub() as ear:
-        ear.subscribe(wakeup.CHANNEL)
-        ear.get_message(timeout=TIMEOUT)
+    with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
+        subscription.subscribe(wakeup.CHANNEL)
+        subscription.get_message(timeout=TIMEOUT)
 
         def arrives(expected):
-            while message := ear.get_message(timeout=TIMEOUT):
+            while message := subscription.get_message(timeout=TIMEOUT):
                 if message["data"].decode() == expected:
                     return True
             return False
@@ -131,13 +131,13 @@ def test_a_broker_that_comes_back_is_found_again(use):
     wakeup.notify_new_lines("lost")
     broker.start()
     try:
-        with Redis.from_url(broker.url) as client, client.pubsub() as ear:
-            ear.subscribe(wakeup.CHANNEL)
-            ear.get_message(timeout=TIMEOUT)
+        with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
+            subscription.subscribe(wakeup.CHANNEL)
+            subscription.get_message(timeout=TIMEOUT)
 
             def found():
                 wakeup.notify_new_lines("found")
-                message = ear.get_message(timeout=0.2)
+                message = subscription.get_message(timeout=0.2)
                 return message and message["data"] == b"found"
 
             until(found)
@@ -150,22 +150,22 @@ def test_a_broker_that_restarted_misses_nothing_afterwards(use):
     use(broker.url)
     try:
         for _ in range(2):
-            with Redis.from_url(broker.url) as client, client.pubsub() as ear:
-                ear.subscribe(wakeup.CHANNEL)
-                ear.get_message(timeout=TIMEOUT)
+            with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
+                subscription.subscribe(wakeup.CHANNEL)
+                subscription.get_message(timeout=TIMEOUT)
                 wakeup.notify_new_lines("once")
-                assert ear.get_message(timeout=TIMEOUT)["data"] == b"once"
+                assert subscription.get_message(timeout=TIMEOUT)["data"] == b"once"
             broker.stop()
             broker.start()
     finally:
         broker.stop()
 
 
-def clients(broker, **told):
+def clients(broker, **attributes):
     """Who is connected and fits; others may be leaving just now."""
     with Redis.from_url(broker.url) as client:
         listed = client.client_list()
-    return {each["id"] for each in listed if told.items() <= each.items()}
+    return {each["id"] for each in listed if attributes.items() <= each.items()}
 
 
 def test_many_threads_share_one_connection(heard, broker):
@@ -187,20 +187,20 @@ def test_a_forked_child_announces_by_itself(heard):
     wakeup.notify_new_lines("parent")
     assert heard("parent")
 
-    told, tell = os.pipe()
+    read_end, write_end = os.pipe()
     child = os.fork()
     if child == 0:
-        os.close(tell)
+        os.close(write_end)
         wakeup.notify_new_lines("child")
-        os.read(told, 1)  # until it was heard
+        os.read(read_end, 1)  # until it was heard
         os._exit(0)
     try:
         assert heard("child")
         wakeup.notify_new_lines("parent again")
         assert heard("parent again")
     finally:
-        os.close(tell)
-        os.close(told)
+        os.close(write_end)
+        os.close(read_end)
         ended = os.waitpid(child, 0)[1]
     assert ended == 0
 
@@ -254,8 +254,8 @@ def test_notification_wakes_only_streams_of_its_operation(use, broker):
                 await connected(listener)
                 await drain(one, two, other)
                 wakeup.notify_new_lines("a")
-                rung = await asyncio.gather(one.wait(TIMEOUT), two.wait(TIMEOUT))
-                return [*rung, await other.wait(0.5)]
+                woken = await asyncio.gather(one.wait(TIMEOUT), two.wait(TIMEOUT))
+                return [*woken, await other.wait(0.5)]
 
     assert asyncio.run(listen()) == [True, True, False]
 
@@ -353,8 +353,8 @@ def test_a_broker_that_froze_is_noticed(use, monkeypatch):
                 alive = listener.is_connected
                 await drain(watch)
                 os.kill(broker.process.pid, signal.SIGSTOP)
-                rung = await watch.wait(TIMEOUT)
-                return alive, rung, listener.is_connected
+                woken = await watch.wait(TIMEOUT)
+                return alive, woken, listener.is_connected
 
     try:
         assert asyncio.run(listen()) == (True, True, False)

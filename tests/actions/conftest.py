@@ -11,10 +11,10 @@ from tests.builders import make_actor, request
 def create(docker, ann):
     """Ask for a cluster on the engine; the operation waits for a worker."""
 
-    def ask(name="a", *, key="", previewed="", by=ann, **asked):
-        who = make_actor(by, key=key)
-        wanted = request(name, **asked)
-        return actions.create_cluster(who, wanted, previewed=previewed)
+    def ask(name="a", *, key="", previewed="", by=ann, **overrides):
+        actor = make_actor(by, key=key)
+        wanted = request(name, **overrides)
+        return actions.create_cluster(actor, wanted, previewed=previewed)
 
     return ask
 

@@ -33,11 +33,11 @@ def expect_conflict(ask):
 
 @pytest.mark.parametrize("state", ACTIVE_STATES)
 def test_cancel_only_records_the_request(state, ann):
-    asked = cancel(operation_row(state=state), ann)
-    assert asked.state == state
-    assert asked.cancel_requested_at is not None
-    assert asked.cancel_actor == "ann"
-    (line,) = queries.events_after(asked.pk)
+    cancelled = cancel(operation_row(state=state), ann)
+    assert cancelled.state == state
+    assert cancelled.cancel_requested_at is not None
+    assert cancelled.cancel_actor == "ann"
+    (line,) = queries.events_after(cancelled.pk)
     assert (line.code, line.message) == ("cancel_asked", "ann requested to cancel")
 
 

@@ -81,9 +81,9 @@ def test_a_token_needs_an_active_user(name, django_user_model):
 @pytest.fixture
 def no_broker():
     """Nothing listens at the broker's address."""
-    away = "redis://127.0.0.1:1/0"
+    unreachable_url = "redis://127.0.0.1:1/0"
     before = current_app.conf.broker_url
-    current_app.conf.broker_url = away
+    current_app.conf.broker_url = unreachable_url
     reset_broker_connections()
     yield
     current_app.conf.broker_url = before
@@ -104,8 +104,8 @@ def test_unreachable_broker_does_not_fail_the_request(no_broker, create, caplog)
         actions.start_check(make_actor(), spec())
         assert timezone.now() - began < timedelta(seconds=5)
         for task in ("run_operation", "run_check"):
-            words = f"The broker did not take clusters.tasks.{task}"
-            until(lambda words=words: words in caplog.text)
+            message = f"The broker did not take clusters.tasks.{task}"
+            until(lambda words=message: words in caplog.text)
     assert list(Operation.claimable()) == [operation]
     assert Check.objects.filter(state="queued").exists()
 
@@ -113,16 +113,16 @@ def test_unreachable_broker_does_not_fail_the_request(no_broker, create, caplog)
 @pytest.mark.django_db(transaction=True)
 def test_operation_id_is_enqueued_after_commit(create):
     operation = create("a")
-    rung = []
+    received = []
 
     def hear():
         while len(messages):
             message = messages.get_nowait()
-            rung.append(message.payload[0])
+            received.append(message.payload[0])
             message.ack()
-        return [str(operation.pk)] in rung
+        return [str(operation.pk)] in received
 
-    with current_app.connection_for_read() as wire:
-        messages = wire.SimpleQueue("ops")
+    with current_app.connection_for_read() as broker_connection:
+        messages = broker_connection.SimpleQueue("ops")
         until(hear)
         messages.close()

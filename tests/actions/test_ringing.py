@@ -34,9 +34,9 @@ class FakeCeleryApp:
 @pytest.fixture
 def fake_celery(monkeypatch):
     def hang(error=None):
-        bell = FakeCeleryApp(error)
-        monkeypatch.setattr(ringing, "current_app", bell)
-        return bell
+        app = FakeCeleryApp(error)
+        monkeypatch.setattr(ringing, "current_app", app)
+        return app
 
     return hang
 
@@ -52,28 +52,28 @@ def patient(monkeypatch):
 
 
 def test_healthy_broker_has_the_message_when_enqueue_returns(patient, fake_celery):
-    bell = fake_celery()
+    app = fake_celery()
     ringing._enqueue("watch_store", 7)
-    assert bell.sent_tasks == [("clusters.tasks.watch_store", "7")]
+    assert app.sent_tasks == [("clusters.tasks.watch_store", "7")]
 
 
 def test_dead_broker_does_not_raise(patient, fake_celery):
-    bell = fake_celery(OperationalError("dead"))
+    app = fake_celery(OperationalError("dead"))
     for _ in range(3 * ringing.MAX_SENDER_THREADS):
         ringing._enqueue("watch_store", 7)
-    assert len(bell.sent_tasks) == 3 * ringing.MAX_SENDER_THREADS
+    assert len(app.sent_tasks) == 3 * ringing.MAX_SENDER_THREADS
 
 
 def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, fake_celery):
-    bell = fake_celery()
-    bell.hangs.clear()
+    app = fake_celery()
+    app.hangs.clear()
     began, before = time.monotonic(), threading.active_count()
     for _ in range(20):
         ringing._enqueue("watch_store", 7)
     assert time.monotonic() - began < 5
-    until(lambda: len(bell.sent_tasks) == ringing.MAX_SENDER_THREADS)
+    until(lambda: len(app.sent_tasks) == ringing.MAX_SENDER_THREADS)
     assert threading.active_count() <= before + ringing.MAX_SENDER_THREADS
-    bell.hangs.set()
+    app.hangs.set()
     for _ in range(ringing.MAX_SENDER_THREADS):  # each hand is free again
         assert ringing._sender_slots.acquire(timeout=60)
     for _ in range(ringing.MAX_SENDER_THREADS):
@@ -81,14 +81,16 @@ def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, fake_cele
 
 
 def test_every_task_enqueued_by_name_is_registered(patient, fake_celery, monkeypatch):
-    bell = fake_celery()
+    app = fake_celery()
     monkeypatch.setattr(ringing.wakeup, "notify_new_lines", lambda subject: None)
-    rings = [value for name, value in vars(ringing).items() if name.startswith("ring_")]
-    for ring in rings:
-        ring(*(["7"] if signature(ring).parameters else []))
-    assert len(bell.sent_tasks) == len(rings) > 3
+    enqueuers = [
+        value for name, value in vars(ringing).items() if name.startswith("ring_")
+    ]
+    for enqueuer in enqueuers:
+        enqueuer(*(["7"] if signature(enqueuer).parameters else []))
+    assert len(app.sent_tasks) == len(enqueuers) > 3
     current_app.loader.import_default_modules()
-    assert {name for name, *_ in bell.sent_tasks} <= set(current_app.tasks)
+    assert {name for name, *_ in app.sent_tasks} <= set(current_app.tasks)
 
 
 def test_a_web_process_does_not_load_the_engine(tmp_path):

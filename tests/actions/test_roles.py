@@ -57,9 +57,9 @@ def call_action(name, user):
     first, *others = inspect.signature(action).parameters.values()
     assert first.name == "asker", f"{name} does not say who asks"
     needed = [p for p in others if p.default is p.empty]
-    places = [object() for p in needed if p.kind is not p.KEYWORD_ONLY]
+    positional = [object() for p in needed if p.kind is not p.KEYWORD_ONLY]
     named = {p.name: object() for p in needed if p.kind is p.KEYWORD_ONLY}
-    return action(make_actor(user), *places, **named)
+    return action(make_actor(user), *positional, **named)
 
 
 @pytest.mark.parametrize("name", sorted(set(ACTION_NAMES) - VIEWER_ACTIONS))
@@ -86,8 +86,8 @@ def test_a_viewer_cannot_submit_a_declared_action(action, viewer):
 
 def test_interfaces_import_only_listed_actions_and_helpers():
     """So an action that is not in the list above can not be asked at all."""
-    for door in ("web", "api", "admin"):
-        for path in (ROOT / door).rglob("*.py"):
+    for interface in ("web", "api", "admin"):
+        for path in (ROOT / interface).rglob("*.py"):
             for node in ast.walk(ast.parse(path.read_text())):
                 assert imported_action_names(node) <= {*ACTION_NAMES, *HELPERS}, path
 
@@ -96,8 +96,8 @@ def imported_action_names(node):
     """The names that a line takes from the desk."""
     match node:
         case ast.ImportFrom(module=str(module), names=names):
-            is_desk = module.startswith("clusters.actions")
-            return {each.name for each in names} if is_desk else set()
+            is_actions = module.startswith("clusters.actions")
+            return {each.name for each in names} if is_actions else set()
         case ast.Attribute(value=ast.Name(id="actions"), attr=name):
             return {name}
     return set()

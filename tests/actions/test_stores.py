@@ -21,8 +21,8 @@ pytestmark = pytest.mark.django_db
 def make(docker, ann):
     """Ask for a store that the panel runs."""
 
-    def ask(name="meet", *, key="", **asked):
-        wanted = {"protocol": "v2", "host": "docker", **asked}
+    def ask(name="meet", *, key="", **overrides):
+        wanted = {"protocol": "v2", "host": "docker", **overrides}
         request = StoreRequest(name=name, **wanted)
         return actions.create_managed_store(make_actor(ann, key=key), request)
 
@@ -33,17 +33,17 @@ def make(docker, ann):
 def add(ann):
     """Ask the panel to remember a store that is there already."""
 
-    def ask(name="far", **asked):
-        wanted = {"protocol": "v3", "member_url": "http://s.test:2379", **asked}
+    def ask(name="far", **overrides):
+        wanted = {"protocol": "v3", "member_url": "http://s.test:2379", **overrides}
         request = StoreRequest(name=name, **wanted)
         return actions.add_external_store(make_actor(ann), request)
 
     return ask
 
 
-def problems(ask, *args, **asked):
+def problems(ask, *args, **overrides):
     with pytest.raises(SpecError) as error:
-        ask(*args, **asked)
+        ask(*args, **overrides)
     return [f"{problem.field}: {problem.code}" for problem in error.value.problems]
 
 
@@ -138,7 +138,7 @@ def test_invalid_managed_store_reports_field_errors(make, asked, said):
 
 @pytest.mark.parametrize("name", ["A", "", "new", "a_b", "x" * 41])
 def test_store_name_must_be_a_valid_label(make, name):
-    assert {said.split(":")[0] for said in problems(make, name)} == {"name"}
+    assert {problem.split(":")[0] for problem in problems(make, name)} == {"name"}
 
 
 def test_accepted_warning_allows_the_create(make):
@@ -244,11 +244,11 @@ def test_anonymous_access_can_be_enabled_and_disabled(make, ann):
 
 
 def test_unknown_store_cannot_be_changed_checked_or_deleted(ann):
-    who = make_actor(ann)
+    actor = make_actor(ann)
     for ask in (
-        lambda: actions.change_store(who, "x", anonymous=True),
-        lambda: actions.check_store(who, "x"),
-        lambda: actions.delete_store(who, "x", confirm="x"),
+        lambda: actions.change_store(actor, "x", anonymous=True),
+        lambda: actions.check_store(actor, "x"),
+        lambda: actions.delete_store(actor, "x", confirm="x"),
     ):
         with pytest.raises(NotFoundError) as error:
             ask()
@@ -258,9 +258,9 @@ def test_unknown_store_cannot_be_changed_checked_or_deleted(ann):
 # Let go
 
 
-def bootstrap(make, create, ann, **asked):
+def bootstrap(make, create, ann, **overrides):
     end(make())
-    wanted = {"bootstrap": "discovery_v2", "version": "3.5.36", **asked}
+    wanted = {"bootstrap": "discovery_v2", "version": "3.5.36", **overrides}
     return create("a", **wanted)
 
 

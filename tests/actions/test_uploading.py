@@ -140,9 +140,9 @@ def test_upload_cannot_be_restored_in_place(upload, ann):
 def test_verification_needs_no_cluster_and_can_be_retried(upload, ann, local):
     set_host_versions(local, "3.7.4")
     row = upload(sample())
-    asker = builders.make_actor(ann)
-    tried = actions.verify_snapshot(asker, row.pk)
+    actor = builders.make_actor(ann)
+    tried = actions.verify_snapshot(actor, row.pk)
     assert (tried.cluster, tried.cluster_name) == (None, "uploaded")
     Operation.objects.filter(pk=tried.pk).update(state="failed")
-    again = actions.retry_operation(asker, tried.pk)
+    again = actions.retry_operation(actor, tried.pk)
     assert again.request["spec"] == tried.request["spec"]

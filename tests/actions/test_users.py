@@ -21,8 +21,12 @@ def root(db):
 
 
 def user_request(user, **changes):
-    kept = {"name": user.username, "role": role_of(user), "is_active": user.is_active}
-    return UserRequest(**{**kept, **changes})
+    current = {
+        "name": user.username,
+        "role": role_of(user),
+        "is_active": user.is_active,
+    }
+    return UserRequest(**{**current, **changes})
 
 
 def change(by, user, **changes):

@@ -65,7 +65,7 @@ class Page:
         """What Django's messages say, by level."""
         pattern = r'<li class="(success|error|warning|info)">(.*?)</li>'
         found = re.findall(pattern, self.html, re.DOTALL)
-        return [(level, " ".join(strip_tags(words).split())) for level, words in found]
+        return [(level, " ".join(strip_tags(html).split())) for level, html in found]
 
     def value_of(self, name):
         return re.search(rf'name="{name}" value="([^"]*)"', self.html).group(1)
@@ -84,10 +84,10 @@ def root(db):
 def staff(db):
     """Make staff who may do what the test names."""
 
-    def make(*may, name="sam"):
+    def make(*codenames, name="sam"):
         users = get_user_model().objects
         user = users.create_user(name, password="a long enough one", is_staff=True)
-        for codename in may:
+        for codename in codenames:
             permission = Permission.objects.get(
                 codename=codename, content_type__app_label="clusters"
             )
@@ -102,9 +102,9 @@ def hosts(db):
     Host.objects.all().delete()
     local = Host.objects.create(name="local", kind="process")
     engine = Host.objects.create(name="docker", kind="docker")
-    seen = HostFacts(usable=True, versions=("3.7.4", "3.6.17"))
+    facts = HostFacts(usable=True, versions=("3.7.4", "3.6.17"))
     for host in (local, engine):
-        Observation.keep("usable", seen.as_json(), host=host)
+        Observation.keep("usable", facts.as_json(), host=host)
     return local, engine
 
 

@@ -19,8 +19,8 @@ def test_page_shows_members_and_their_status(root, idle):
     cluster = idle()
     facts = {"id": "ade526d28b1f92f7", "is_leader": True, "version": "3.7.4"}
     Observation.keep("started", facts, member=cluster.members.get(name="etcd1"))
-    verdict = {"what": {"text": "3 of 3 members healthy.", "params": {}}}
-    Observation.keep("healthy", verdict, cluster=cluster)
+    summary = {"what": {"text": "3 of 3 members healthy.", "params": {}}}
+    Observation.keep("healthy", summary, cluster=cluster)
     text = root.get(change_url(cluster)).text
     assert "3 of 3 members healthy." in text
     assert "ade526d28b1f92f7" in text
@@ -60,8 +60,8 @@ def test_resubmitting_after_the_stale_form_error_saves(root, idle):
     cluster = idle()
     actions.set_repair_paused(COMMAND_ACTOR, "a", hands_off=True)
     page = root.post(change_url(cluster), seen_generation=1)
-    seen = page.value_of("seen_generation")
-    assert root.post(change_url(cluster), seen_generation=seen).redirect_url
+    generation = page.value_of("seen_generation")
+    assert root.post(change_url(cluster), seen_generation=generation).redirect_url
     cluster.refresh_from_db()
     assert not cluster.hands_off
 

@@ -153,14 +153,14 @@ def test_unusable_host_shows_the_reason(root, hosts):
 
 
 def test_host_label_shows_whether_etcd_is_available(root, hosts):
-    seen = hosts[0].observation
-    seen.facts |= {"versions": [], "pullable": ["3.7.4"]}
-    seen.save()
+    observation = hosts[0].observation
+    observation.facts |= {"versions": [], "pullable": ["3.7.4"]}
+    observation.save()
     assert "local (process): etcd is downloaded" in root.get(ADD).text
-    seen.facts |= {"pullable": []}
-    seen.save()
+    observation.facts |= {"pullable": []}
+    observation.save()
     assert "local (process): no etcd installed" in root.get(ADD).text
-    seen.delete()
+    observation.delete()
     assert "local (process): not checked yet" in root.get(ADD).text
 
 

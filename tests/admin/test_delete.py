@@ -59,7 +59,7 @@ def test_a_cluster_that_changed_meanwhile_is_not_deleted(root, idle):
     cluster = idle()
     actions.set_repair_paused(COMMAND_ACTOR, "a", hands_off=True)
     page = root.post(delete_url(cluster), **confirmation_data(cluster))
-    assert any("changed since" in words for _, words in page.told)
+    assert any("changed since" in message for _, message in page.told)
     assert page.value_of(f"generation_{cluster.pk}") == "2"
     assert clusters_being_deleted() == []
 
@@ -68,7 +68,7 @@ def test_conflict_names_the_running_operation(root, idle):
     cluster = idle()
     actions.delete_cluster(COMMAND_ACTOR, "a", confirm="a")
     page = root.post(delete_url(cluster), **confirmation_data(cluster))
-    assert any("(command) started delete of a" in words for _, words in page.told)
+    assert any("(command) started delete of a" in message for _, message in page.told)
     assert clusters_being_deleted() == ["a"]
 
 

@@ -28,14 +28,14 @@ def test_operation_page_shows_the_failure_and_all_steps(root, ask):
         message={"text": "It ended at once.", "params": {}},
     )
     page = root.get(change_url(operation))
-    for words in (
+    for expected in (
         "Port 23791 is taken.",
         "Choose another.",
         "start_member etcd1@local",
         "It ended at once.",
         "1 lines",
     ):
-        assert words in page.text
+        assert expected in page.text
     assert "already in use &lt;script&gt;" in page.html
 
 
@@ -136,8 +136,10 @@ def test_rolling_operation_can_be_paused_and_resumed(root, ask):
     operation = ask()
     assert root.act(OPERATIONS, "pause", operation, follow=True).told[0][0] == "error"
     Operation.objects.filter(pk=operation.pk).update(kind="restart")
-    for act, by in (("pause", "root"), ("resume", "")):
-        assert root.act(OPERATIONS, act, operation, follow=True).told[0][0] == "success"
+    for action, by in (("pause", "root"), ("resume", "")):
+        assert (
+            root.act(OPERATIONS, action, operation, follow=True).told[0][0] == "success"
+        )
         operation.refresh_from_db()
         assert operation.pause_actor == by
     page = root.act(OPERATIONS, "take_back", operation, follow=True)

@@ -112,10 +112,19 @@ def test_role_is_set_in_the_user_form(root, ann):
 
 
 def test_new_user_is_an_operator_by_default(root):
-    words = {"password1": PASSWORD, "password2": PASSWORD, "usable_password": "true"}
-    root.post(reverse("admin:auth_user_add"), username="new", **words)
+    password_fields = {
+        "password1": PASSWORD,
+        "password2": PASSWORD,
+        "usable_password": "true",
+    }
+    root.post(reverse("admin:auth_user_add"), username="new", **password_fields)
     assert not is_viewer(User.objects.get(username="new"))
-    root.post(reverse("admin:auth_user_add"), username="eye", only_looks="on", **words)
+    root.post(
+        reverse("admin:auth_user_add"),
+        username="eye",
+        only_looks="on",
+        **password_fields,
+    )
     assert is_viewer(User.objects.get(username="eye"))
     assert "Viewer" in root.get(LIST).text
 

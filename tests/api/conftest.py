@@ -55,9 +55,9 @@ class ApiClient:
         return self.send("POST", path, body, **headers)
 
     def found(self, path):
-        answer = self.get(path)
-        assert answer.status_code == HTTPStatus.OK, answer.content
-        return answer.json()
+        response = self.get(path)
+        assert response.status_code == HTTPStatus.OK, response.content
+        return response.json()
 
 
 def _dashed(headers):
@@ -80,8 +80,8 @@ def host(db):
 
 def usable_host(name, **facts):
     host = Host.objects.create(name=name, kind="process")
-    seen = HostFacts(usable=True, versions=("3.5.36", "3.6.17"), **facts)
-    Observation.keep("usable", seen.as_json(), host=host)
+    observed = HostFacts(usable=True, versions=("3.5.36", "3.6.17"), **facts)
+    Observation.keep("usable", observed.as_json(), host=host)
     return host
 
 
@@ -91,7 +91,7 @@ def create(host, user):
 
     def write(name="a", **wanted):
         request = ClusterRequest(name=name, hosts=("local",), **wanted)
-        asker = actions.Actor(user=user, via=Via.REST)
-        return OperationLog(actions.create_cluster(asker, request))
+        actor = actions.Actor(user=user, via=Via.REST)
+        return OperationLog(actions.create_cluster(actor, request))
 
     return write

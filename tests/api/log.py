@@ -17,10 +17,10 @@ class OperationLog:
         self.id = str(operation.pk)
         self.path = f"/operations/{operation.pk}"
 
-    def write(self, *words):
+    def write(self, *messages):
         """Append lines as the engine does: numbered under the operation's lock."""
         lines = [
-            LogLine(code="said", text=say("{words}", words=each)) for each in words
+            LogLine(code="said", text=say("{words}", words=each)) for each in messages
         ]
         with transaction.atomic():
             rows = Operation.objects.filter(pk=self.operation.pk)

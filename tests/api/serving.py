@@ -79,8 +79,15 @@ class WebServer(ServerProcess):
         self.broker_url = broker_url
 
     def command(self):
-        asked = ("--port", str(self.port), "--lifespan", "off", "--log-level", "error")
-        return [sys.executable, "-m", "uvicorn", "etcdpanel.asgi:application", *asked]
+        options = (
+            "--port",
+            str(self.port),
+            "--lifespan",
+            "off",
+            "--log-level",
+            "error",
+        )
+        return [sys.executable, "-m", "uvicorn", "etcdpanel.asgi:application", *options]
 
     def environment(self):
         return {
@@ -100,8 +107,8 @@ class WebServer(ServerProcess):
             name = str(connection.settings_dict["NAME"])
             return sum(file.path == name for file in process.open_files())
         port = int(connection.settings_dict["PORT"] or 5432)
-        wires = process.net_connections("inet")
-        return sum(bool(wire.raddr) and wire.raddr.port == port for wire in wires)
+        sockets = process.net_connections("inet")
+        return sum(bool(wire.raddr) and wire.raddr.port == port for wire in sockets)
 
     def stream(self, log, token=None, query="", **headers):
         path = f"/api/v1{log.path}/events/{query}"
@@ -111,11 +118,11 @@ class WebServer(ServerProcess):
 
 
 def database_url():
-    told = connection.settings_dict
+    database = connection.settings_dict
     if connection.vendor == "sqlite":
-        return f"sqlite:///{told['NAME']}"
-    login = f"{told['USER']}:{told['PASSWORD']}"
-    return f"postgres://{login}@{told['HOST']}:{told['PORT'] or 5432}/{told['NAME']}"
+        return f"sqlite:///{database['NAME']}"
+    login = f"{database['USER']}:{database['PASSWORD']}"
+    return f"postgres://{login}@{database['HOST']}:{database['PORT'] or 5432}/{database['NAME']}"
 
 
 @dataclass
@@ -135,9 +142,11 @@ class Stream:
         self.wire = http.client.HTTPConnection(
             "127.0.0.1", port, timeout=TIMEOUT_SECONDS
         )
-        asked = {"Accept": "text/event-stream"}
-        asked |= {name.replace("_", "-"): value for name, value in headers.items()}
-        self.wire.request("GET", path, headers=asked)
+        request_headers = {"Accept": "text/event-stream"}
+        request_headers |= {
+            name.replace("_", "-"): value for name, value in headers.items()
+        }
+        self.wire.request("GET", path, headers=request_headers)
         self.answer = self.wire.getresponse()
 
     def __enter__(self):
@@ -167,14 +176,14 @@ class Stream:
                 fields = {}
 
     def lines(self):
-        return [told.number for told in self if told.kind == "line"]
+        return [event.number for event in self if event.kind == "line"]
 
     def until(self, number):
         """Read until a line; the events."""
         read = []
-        for told in self:
-            read.append(told)
-            if told.number == number:
+        for event in self:
+            read.append(event)
+            if event.number == number:
                 break
         return read
 
@@ -183,14 +192,14 @@ def follow(web, log, token, after=0, rest=None):
     """Read a whole stream; with `rest` in parts, each after the last."""
     numbers, ended = [], False
     while not ended:
-        most = rest.randint(1, 40) if rest else None
+        batch_size = rest.randint(1, 40) if rest else None
         with web.stream(log, token, Last_Event_ID=str(after)) as stream:
-            for told in stream:
-                ended = told.kind == "end"
-                if told.kind == "line":
-                    numbers.append(told.number)
-                    after = told.number
-                if most and len(numbers) % most == 0:
+            for event in stream:
+                ended = event.kind == "end"
+                if event.kind == "line":
+                    numbers.append(event.number)
+                    after = event.number
+                if batch_size and len(numbers) % batch_size == 0:
                     break
     return numbers
 

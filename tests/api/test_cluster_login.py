@@ -20,8 +20,8 @@ def worker(transactional_db, docker, monkeypatch):
             assert trial.end("kept")
             Cluster.objects.update(sealed_login=trial.sealed_login)
             return
-        words = quote("No.").as_json()
-        known = {"code": "login_refused", "text": words, "advice": None}
+        message = quote("No.").as_json()
+        known = {"code": "login_refused", "text": message, "advice": None}
         trial.end("refused", {**known, "is_away": False})
 
     monkeypatch.setattr("clusters.actions.logins.enqueue_credentials_test", settle)
@@ -34,8 +34,8 @@ def put(api, **body):
 def test_credentials_can_be_set_read_without_password_and_removed(api):
     none = {"user": "", "reason": "", "cure": ""}
     assert api.found(PATH) == none
-    answer = put(api, user="root", password="hunter2")
-    assert (answer.status_code, answer.json()) == (200, {**none, "user": "root"})
+    response = put(api, user="root", password="hunter2")
+    assert (response.status_code, response.json()) == (200, {**none, "user": "root"})
     assert api.found(PATH)["user"] == "root"
     assert b"hunter2" not in api.get("/clusters/a/").content
     assert b"hunter2" not in api.get("/clusters/a/export/").content
@@ -44,9 +44,9 @@ def test_credentials_can_be_set_read_without_password_and_removed(api):
 
 
 def test_wrong_password_is_a_field_error(api):
-    answer = put(api, user="root", password="wrong")
-    assert answer.status_code == 400
-    (found,) = answer.json()["errors"]["password"]
+    response = put(api, user="root", password="wrong")
+    assert response.status_code == 400
+    (found,) = response.json()["errors"]["password"]
     assert (found["code"], found["can_accept"]) == ("login_refused", False)
     assert not Cluster.objects.get().sealed_login
 
@@ -55,9 +55,9 @@ def test_wrong_password_is_a_field_error(api):
     "body", [{}, {"user": "root"}, {"user": "root", "password": 7}, {"user": ""}]
 )
 def test_malformed_credentials_are_rejected(api, body):
-    answer = put(api, **body)
-    assert answer.status_code == 400
-    assert "password" in answer.json()["errors"]
+    response = put(api, **body)
+    assert response.status_code == 400
+    assert "password" in response.json()["errors"]
 
 
 def test_viewer_cannot_change_credentials(api, user):

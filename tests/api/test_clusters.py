@@ -47,10 +47,10 @@ def test_the_next_page_keeps_the_filter(api, create):
 def test_a_search_is_taken_literally(api, create, search):
     create("a")
 
-    answer = api.get(f"/clusters/?search={search}")
+    response = api.get(f"/clusters/?search={search}")
 
-    assert answer.status_code in (200, 400)
-    assert answer.status_code == 400 or answer.json()["results"] == []
+    assert response.status_code in (200, 400)
+    assert response.status_code == 400 or response.json()["results"] == []
 
 
 def test_state_filter_matches_the_displayed_health_state(api, create):
@@ -84,10 +84,10 @@ def test_state_filter_matches_the_displayed_health_state(api, create):
     "query", ["limit=0", "limit=201", "limit=x", "state=fine", "page=2"]
 )
 def test_invalid_query_is_rejected(api, query):
-    answer = api.get(f"/clusters/?{query}")
+    response = api.get(f"/clusters/?{query}")
 
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [query.split("=")[0]]
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [query.split("=")[0]]
 
 
 def test_detail_includes_the_definition_and_endpoints(api, create):
@@ -145,10 +145,10 @@ def test_legacy_health_summary_has_no_code(api, create):
     create("shop").end()
     record_health("shop", "healthy", what=say("All is well.").as_json())
 
-    verdict = api.found("/clusters/shop/")["verdict"]
+    summary = api.found("/clusters/shop/")["verdict"]
 
-    assert (verdict["what"], verdict["code"]) == ("All is well.", "")
-    assert (verdict["commands"], verdict["notes"]) == ([], [])
+    assert (summary["what"], summary["code"]) == ("All is well.", "")
+    assert (summary["commands"], summary["notes"]) == ([], [])
 
 
 def test_member_ids_are_predicted_until_observed(api, create):
@@ -178,9 +178,9 @@ def test_member_ids_are_predicted_until_observed(api, create):
 @pytest.mark.parametrize("name", ["ghost", "No", "a_b", "%00", "x" * 300, "é"])
 def test_unknown_cluster_is_not_found(api, name):
     for address in (f"/clusters/{name}/", f"/clusters/{name}/members/"):
-        answer = api.get(address)
-        assert answer.status_code == 404
-        assert answer.json()["code"] == "no_such_cluster"
+        response = api.get(address)
+        assert response.status_code == 404
+        assert response.json()["code"] == "no_such_cluster"
 
 
 # Changes
@@ -189,20 +189,24 @@ def test_unknown_cluster_is_not_found(api, name):
 def test_pausing_repair_increments_the_generation(api, create):
     create("shop").end()
 
-    answer = api.send("PATCH", "/clusters/shop/", {"hands_off": True, "generation": 1})
+    response = api.send(
+        "PATCH", "/clusters/shop/", {"hands_off": True, "generation": 1}
+    )
 
-    assert answer.status_code == 200
-    assert (answer.json()["hands_off"], answer.json()["generation"]) == (True, 2)
+    assert response.status_code == 200
+    assert (response.json()["hands_off"], response.json()["generation"]) == (True, 2)
 
 
 def test_stale_generation_is_a_conflict_with_the_difference(api, create):
     create("shop").end()
     api.send("PATCH", "/clusters/shop/", {"hands_off": True})
 
-    answer = api.send("PATCH", "/clusters/shop/", {"hands_off": False, "generation": 1})
+    response = api.send(
+        "PATCH", "/clusters/shop/", {"hands_off": False, "generation": 1}
+    )
 
-    found = answer.json()
-    assert answer.status_code == 409
+    found = response.json()
+    assert response.status_code == 409
     assert found["code"] == "stale_form"
     assert found["difference"]["generation"] == {"yours": 1, "now": 2}
 
@@ -238,55 +242,55 @@ def test_only_the_observed_cluster_id_can_be_accepted(api, create):
 def test_invalid_patch_is_rejected(api, create, body, field):
     create("shop").end()
 
-    answer = api.send("PATCH", "/clusters/shop/", body)
+    response = api.send("PATCH", "/clusters/shop/", body)
 
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [field]
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [field]
     assert Cluster.objects.get().generation == 1
 
 
 def test_delete_returns_202_with_the_operation_location(api, create):
     create("shop").end()
 
-    answer = api.send("DELETE", "/clusters/shop/?confirm=shop&generation=1")
+    response = api.send("DELETE", "/clusters/shop/?confirm=shop&generation=1")
 
     operation = Operation.objects.get(kind="delete")
-    assert answer.status_code == 202
-    assert answer.json() == {
+    assert response.status_code == 202
+    assert response.json() == {
         "operation": str(operation.pk),
         "cluster": "shop",
         "hosts": [],
     }
-    assert answer.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
+    assert response.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
 
 
 @pytest.mark.parametrize("query", ["", "?confirm=", "?confirm=other"])
 def test_delete_requires_the_name_as_confirmation(api, create, query):
     create("shop").end()
 
-    answer = api.send("DELETE", f"/clusters/shop/{query}")
+    response = api.send("DELETE", f"/clusters/shop/{query}")
 
-    assert answer.status_code == 400
-    assert answer.json()["errors"]["confirm"][0]["code"] == "not_confirmed"
+    assert response.status_code == 400
+    assert response.json()["errors"]["confirm"][0]["code"] == "not_confirmed"
     assert not Operation.objects.filter(kind="delete").exists()
 
 
 def test_delete_with_a_stale_generation_is_a_conflict(api, create):
     create("shop").end()
 
-    answer = api.send("DELETE", "/clusters/shop/?confirm=shop&generation=7")
+    response = api.send("DELETE", "/clusters/shop/?confirm=shop&generation=7")
 
-    assert answer.status_code == 409
-    assert answer.json()["code"] == "stale_form"
+    assert response.status_code == 409
+    assert response.json()["code"] == "stale_form"
 
 
 def test_delete_during_create_cancels_the_create(api, create):
     log = create("shop")
 
-    answer = api.send("DELETE", "/clusters/shop/?confirm=shop")
+    response = api.send("DELETE", "/clusters/shop/?confirm=shop")
 
-    assert answer.status_code == 202
-    assert answer.json()["operation"] == log.id
+    assert response.status_code == 202
+    assert response.json()["operation"] == log.id
     assert api.found(f"{log.path}/")["is_cancelling"]
 
 
@@ -314,9 +318,9 @@ def test_space_endpoint_returns_size_and_samples(api, create):
     moment = datetime(2026, 1, 1, tzinfo=UTC)
     SpaceSample.objects.create(cluster=row, every=300, at=moment, size=290, in_use=90)
 
-    told = api.found("/clusters/shop/space/")
+    body = api.found("/clusters/shop/space/")
 
-    assert told == {
+    assert body == {
         **space,
         "free": 200,
         "full_at": None,
@@ -332,6 +336,6 @@ def test_space_endpoint_returns_size_and_samples(api, create):
 def test_space_is_unknown_before_the_first_health_check(api, create):
     create("shop").end()
 
-    told = api.found("/clusters/shop/space/")
+    body = api.found("/clusters/shop/space/")
 
-    assert (told["size"], told["quota"], told["day"]) == (None, None, [])
+    assert (body["size"], body["quota"], body["day"]) == (None, None, [])

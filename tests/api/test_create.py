@@ -14,16 +14,16 @@ BODY = {"name": "shop", "size": 3, "version": "3.6.17", "hosts": ["local"]}
 
 
 def test_create_returns_202_with_the_operation_location(api, host):
-    answer = api.post("/clusters/", BODY | {"bootstrap": "static"})
+    response = api.post("/clusters/", BODY | {"bootstrap": "static"})
 
     operation = Operation.objects.get()
-    assert answer.status_code == 202
-    assert answer.json() == {
+    assert response.status_code == 202
+    assert response.json() == {
         "operation": str(operation.pk),
         "cluster": "shop",
         "hosts": ["local"],
     }
-    assert answer.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
+    assert response.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
     assert (operation.via, operation.actor_name) == ("rest", "ann")
 
 
@@ -73,10 +73,10 @@ def test_location_header_points_to_the_operation(api, host):
 
 
 def test_unknown_fields_are_field_errors(api, host):
-    answer = api.post("/clusters/", BODY | {"sise": 3, "previewed": "x"})
+    response = api.post("/clusters/", BODY | {"sise": 3, "previewed": "x"})
 
-    errors = answer.json()["errors"]
-    assert answer.status_code == 400
+    errors = response.json()["errors"]
+    assert response.status_code == 400
     assert errors.keys() == {"sise", "previewed"}
     assert {each[0]["code"] for each in errors.values()} == {"unknown_field"}
     assert "size" in errors["sise"][0]["message"]
@@ -110,10 +110,10 @@ def test_unknown_fields_are_field_errors(api, host):
 def test_value_of_the_wrong_type_is_rejected_not_coerced(
     api, host, field, value, place
 ):
-    answer = api.post("/clusters/", BODY | {field: value})
+    response = api.post("/clusters/", BODY | {field: value})
 
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [place]
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [place]
     assert not Cluster.objects.exists()
 
 
@@ -139,10 +139,10 @@ def test_value_of_the_wrong_type_is_rejected_not_coerced(
     ],
 )
 def test_invalid_definition_is_a_field_error(api, host, change, field, code):
-    answer = api.post("/clusters/", BODY | change)
+    response = api.post("/clusters/", BODY | change)
 
-    found = answer.json()
-    assert answer.status_code == 400
+    found = response.json()
+    assert response.status_code == 400
     assert found["code"] == code
     assert found["errors"][field][0]["code"] == code
     assert found["errors"][field][0]["message"]
@@ -160,9 +160,9 @@ def test_warning_is_marked_acceptable_and_can_be_accepted(api, host):
 
 
 def test_all_errors_are_reported_together(api, host):
-    answer = api.post("/clusters/", {"name": "Bad_", "size": 9, "hosts": ["x"]})
+    response = api.post("/clusters/", {"name": "Bad_", "size": 9, "hosts": ["x"]})
 
-    found = answer.json()
+    found = response.json()
     assert found["errors"].keys() >= {"name", "size", "hosts"}
     assert found["detail"] == "The request has 3 problems, listed by field."
 
@@ -170,10 +170,10 @@ def test_all_errors_are_reported_together(api, host):
 def test_name_being_created_is_a_conflict(api, host):
     first = api.post("/clusters/", BODY).json()
 
-    answer = api.post("/clusters/", BODY)
+    response = api.post("/clusters/", BODY)
 
-    found = answer.json()
-    assert answer.status_code == 409
+    found = response.json()
+    assert response.status_code == 409
     assert found["code"] == "operation_running"
     assert found["operation"] == first["operation"]
     assert (found["actor"], found["kind"]) == ("ann", "create")
@@ -186,10 +186,10 @@ def test_taken_name_is_a_field_error(api, host):
     api.post("/clusters/", BODY)
     Operation.objects.update(state="succeeded")
 
-    answer = api.post("/clusters/", BODY)
+    response = api.post("/clusters/", BODY)
 
-    assert answer.status_code == 400
-    assert answer.json()["errors"]["name"][0]["code"] == "name_taken"
+    assert response.status_code == 400
+    assert response.json()["errors"]["name"][0]["code"] == "name_taken"
 
 
 def test_unusable_host_is_rejected_with_reason_and_remedy(api, host):
@@ -198,10 +198,10 @@ def test_unusable_host_is_rejected_with_reason_and_remedy(api, host):
     )
     Observation.keep("unusable", facts.as_json(), host=Host.objects.get())
 
-    answer = api.post("/clusters/", BODY)
+    response = api.post("/clusters/", BODY)
 
-    message = answer.json()["errors"]["hosts"][0]["message"]
-    assert answer.status_code == 400
+    message = response.json()["errors"]["hosts"][0]["message"]
+    assert response.status_code == 400
     assert "No etcd." in message
     assert "Install one." in message
 
@@ -211,10 +211,10 @@ def test_unusable_host_is_rejected_with_reason_and_remedy(api, host):
 
 def test_host_is_chosen_automatically_and_reported(api, host):
     plan = api.post("/clusters/?dry_run=true", {"name": "a"}).json()
-    answer = api.post("/clusters/", {"name": "a"})
+    response = api.post("/clusters/", {"name": "a"})
 
-    assert answer.status_code == 202
-    assert answer.json()["hosts"] == ["local"]
+    assert response.status_code == 202
+    assert response.json()["hosts"] == ["local"]
     assert {member["host"] for member in plan["members"]} == {"local"}
 
 
@@ -257,28 +257,28 @@ def test_same_key_and_body_return_the_same_operation(api, host):
 def test_same_key_with_a_different_body_is_rejected(api, host):
     api.post("/clusters/", BODY, Idempotency_Key="k1")
 
-    answer = api.post("/clusters/", BODY | {"name": "other"}, Idempotency_Key="k1")
+    response = api.post("/clusters/", BODY | {"name": "other"}, Idempotency_Key="k1")
 
-    assert answer.status_code == 422
-    assert answer.json()["code"] == "idempotency_key_reused"
+    assert response.status_code == 422
+    assert response.json()["code"] == "idempotency_key_reused"
     assert not Cluster.objects.filter(name="other").exists()
 
 
 @pytest.mark.parametrize("key", ["x" * 201, "caf\u00e9", "a\tb"])
 def test_invalid_idempotency_key_is_rejected(api, host, key):
-    answer = api.post("/clusters/", BODY, Idempotency_Key=key)
+    response = api.post("/clusters/", BODY, Idempotency_Key=key)
 
-    assert answer.status_code == 400
-    assert "Idempotency-Key" in answer.json()["errors"]
+    assert response.status_code == 400
+    assert "Idempotency-Key" in response.json()["errors"]
 
 
 def post_concurrently(token, bodies, **headers):
     """Post each body from a thread of its own; the answers."""
-    answers = []
+    responses = []
 
     def post(body):
         try:
-            answers.append(ApiClient(token).post("/clusters/", body, **headers))
+            responses.append(ApiClient(token).post("/clusters/", body, **headers))
         finally:
             connection.close()
 
@@ -287,27 +287,27 @@ def post_concurrently(token, bodies, **headers):
         thread.start()
     for thread in threads:
         thread.join()
-    return answers
+    return responses
 
 
 @pytest.mark.django_db(transaction=True)
 def test_concurrent_posts_with_one_key_create_one_operation(token):
     usable_host("local")
 
-    answers = post_concurrently(token, [BODY] * 20, Idempotency_Key="k")
+    responses = post_concurrently(token, [BODY] * 20, Idempotency_Key="k")
 
     operation = Operation.objects.get()
-    assert [a.status_code for a in answers] == [202] * 20
-    assert {a.json()["operation"] for a in answers} == {str(operation.pk)}
+    assert [a.status_code for a in responses] == [202] * 20
+    assert {a.json()["operation"] for a in responses} == {str(operation.pk)}
 
 
 @pytest.mark.django_db(transaction=True)
 def test_concurrent_creates_get_distinct_ports(token):
     usable_host("local")
 
-    answers = post_concurrently(token, [BODY | {"name": f"c{n}"} for n in range(20)])
+    responses = post_concurrently(token, [BODY | {"name": f"c{n}"} for n in range(20)])
 
-    assert [a.status_code for a in answers] == [202] * 20
+    assert [a.status_code for a in responses] == [202] * 20
     assert PortLease.objects.count() == 20 * 3 * 2
 
 
@@ -315,10 +315,10 @@ def test_concurrent_creates_get_distinct_ports(token):
 
 
 def test_dry_run_returns_the_plan_and_creates_nothing(api, host):
-    answer = api.post("/clusters/?dry_run=true", BODY | {"cluster_token": "t"})
+    response = api.post("/clusters/?dry_run=true", BODY | {"cluster_token": "t"})
 
-    plan = answer.json()
-    assert answer.status_code == 200
+    plan = response.json()
+    assert response.status_code == 200
     assert not Cluster.objects.exists()
     assert not Operation.objects.exists()
     assert (plan["quorum"], plan["failures_survived"]) == (2, 1)
@@ -370,8 +370,8 @@ def test_plan_includes_the_warning_for_a_risky_release(api, host):
 
 @pytest.mark.parametrize("query", ["dryrun=true", "dry_run=perhaps", "token=x"])
 def test_invalid_query_parameter_creates_nothing(api, host, query):
-    answer = api.post(f"/clusters/?{query}", BODY)
+    response = api.post(f"/clusters/?{query}", BODY)
 
-    assert answer.status_code == 400
-    assert query.split("=")[0] in answer.json()["errors"]
+    assert response.status_code == 400
+    assert query.split("=")[0] in response.json()["errors"]
     assert not Cluster.objects.exists()

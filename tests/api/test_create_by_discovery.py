@@ -13,8 +13,8 @@ BODY = {"name": "shop", "version": "3.5.36", "hosts": ["engine"]}
 @pytest.fixture(autouse=True)
 def engine(db):
     host = Host.objects.create(name="engine", kind="docker")
-    seen = HostFacts(usable=True, versions=("3.5.36", "3.6.17", "3.7.4"))
-    Observation.keep("usable", seen.as_json(), host=host)
+    facts = HostFacts(usable=True, versions=("3.5.36", "3.6.17", "3.7.4"))
+    Observation.keep("usable", facts.as_json(), host=host)
     return host
 
 
@@ -27,27 +27,27 @@ def meet(api):
 
 
 def plan(api, **more):
-    answer = api.post("/clusters/?dry_run=true", BODY | more)
-    assert answer.status_code == 200, answer.content
-    return answer.json()
+    response = api.post("/clusters/?dry_run=true", BODY | more)
+    assert response.status_code == 200, response.content
+    return response.json()
 
 
 def errors(api, **more):
-    answer = api.post("/clusters/", BODY | more)
-    assert answer.status_code == 400, answer.content
+    response = api.post("/clusters/", BODY | more)
+    assert response.status_code == 400, response.content
     assert not Cluster.objects.filter(name="shop").exists()
     return {
         field: [found["code"] for found in each]
-        for field, each in answer.json()["errors"].items()
+        for field, each in response.json()["errors"].items()
     }
 
 
 def test_v2_discovery_with_extra_members_creates_proxies(api, meet):
     body = BODY | {"bootstrap": "discovery_v2", "extra_members": 2}
 
-    answer = api.post("/clusters/", body | {"discovery": {"store": "meet"}})
+    response = api.post("/clusters/", body | {"discovery": {"store": "meet"}})
 
-    assert answer.status_code == 202, answer.content
+    assert response.status_code == 202, response.content
     found = api.found("/clusters/shop/")
     assert [m["role"] for m in found["members"]] == ["voter"] * 3 + ["proxy"] * 2
     assert (found["meeting"]["store"], found["size"]) == ("meet", 3)
@@ -123,11 +123,13 @@ def test_unsupported_mode_is_rejected_with_the_matrix_reason(api):
     for cell in filter(lambda cell: cell["code"], grid):
         wanted = {"bootstrap": cell["mode"], "version": cell["version"]}
 
-        answer = api.post("/clusters/", BODY | wanted)
+        response = api.post("/clusters/", BODY | wanted)
 
-        said = assert_problem(answer, 400, answer.json()["code"])["errors"]["bootstrap"]
-        told = [(found["code"], found["message"]) for found in said]
-        assert told == [(cell["code"], cell["reason"])]
+        field_errors = assert_problem(response, 400, response.json()["code"])["errors"][
+            "bootstrap"
+        ]
+        reported = [(found["code"], found["message"]) for found in field_errors]
+        assert reported == [(cell["code"], cell["reason"])]
 
 
 def test_unknown_bootstrap_mode_is_rejected(api):

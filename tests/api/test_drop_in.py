@@ -64,17 +64,17 @@ def bearer_client(token):
     return Client(headers={"Authorization": f"Bearer {token}"})
 
 
-def assert_plain_text(answer, status):
-    assert answer.status_code == status, answer.content
-    assert answer.headers["Content-Type"] == "text/plain; charset=utf-8"
-    assert answer.headers["X-Request-ID"]
-    return answer.content.decode()
+def assert_plain_text(response, status):
+    assert response.status_code == status, response.content
+    assert response.headers["Content-Type"] == "text/plain; charset=utf-8"
+    assert response.headers["X-Request-ID"]
+    return response.content.decode()
 
 
 def stored_size(url):
     """What members would read in the store."""
-    seen = wiring.registry_of(Store.objects.get()).inspect(url.split("/v2/keys")[1])
-    return seen.size
+    observed = wiring.registry_of(Store.objects.get()).inspect(url.split("/v2/keys")[1])
+    return observed.size
 
 
 @pytest.mark.parametrize("path", ADDRESSES)
@@ -101,9 +101,9 @@ def test_size_defaults_to_three(token, worker, path):
 def test_form_size_overrides_the_query_string(token, worker):
     form = "application/x-www-form-urlencoded"
 
-    answer = bearer_client(token).put("/new?size=3", "size=1", content_type=form)
+    response = bearer_client(token).put("/new?size=3", "size=1", content_type=form)
 
-    assert stored_size(assert_plain_text(answer, 200)) == "1"
+    assert stored_size(assert_plain_text(response, 200)) == "1"
 
 
 def test_each_call_creates_a_new_token(token, worker):
@@ -116,9 +116,9 @@ def test_each_call_creates_a_new_token(token, worker):
     "accept", ["text/html", "application/json", "image/png", "nonsense"]
 )
 def test_response_is_plain_text_for_any_accept_header(token, worker, accept):
-    answer = bearer_client(token).get("/new", headers={"Accept": accept})
+    response = bearer_client(token).get("/new", headers={"Accept": accept})
 
-    assert URL.fullmatch(assert_plain_text(answer, 200))
+    assert URL.fullmatch(assert_plain_text(response, 200))
 
 
 @pytest.mark.parametrize(
@@ -134,25 +134,25 @@ def test_response_is_plain_text_for_any_accept_header(token, worker, accept):
     ],
 )
 def test_invalid_query_returns_a_one_line_error(token, store, query, said):
-    words = assert_plain_text(bearer_client(token).get(f"/new?{query}"), 400)
+    body = assert_plain_text(bearer_client(token).get(f"/new?{query}"), 400)
 
-    assert said in words
-    assert words.count("\n") == 1
+    assert said in body
+    assert body.count("\n") == 1
     assert not DiscoveryToken.objects.exists()
 
 
 def test_json_body_is_rejected(token, store):
-    answer = bearer_client(token).put("/new", "{}", content_type="application/json")
+    response = bearer_client(token).put("/new", "{}", content_type="application/json")
 
-    assert_plain_text(answer, 415)
+    assert_plain_text(response, 415)
 
 
 @pytest.mark.parametrize("method", ["head", "post", "delete", "patch", "options"])
 def test_only_get_and_put_create_tokens(token, store, method):
-    answer = getattr(bearer_client(token), method)("/new")
+    response = getattr(bearer_client(token), method)("/new")
 
-    assert answer.status_code == 405
-    assert answer.headers["Allow"] == "GET, PUT"
+    assert response.status_code == 405
+    assert response.headers["Allow"] == "GET, PUT"
     assert not DiscoveryToken.objects.exists()
 
 
@@ -162,11 +162,11 @@ def test_only_get_and_put_create_tokens(token, store, method):
 @pytest.mark.parametrize("method", ["get", "put"])
 @pytest.mark.parametrize("query", ["", "?size=x", "?store=meet"])
 def test_unauthenticated_request_explains_how_to_authenticate(store, method, query):
-    answer = getattr(Client(), method)(f"/new{query}")
+    response = getattr(Client(), method)(f"/new{query}")
 
-    words = assert_plain_text(answer, 401)
-    assert "Authorization: Bearer TOKEN" in words
-    assert answer.headers["WWW-Authenticate"] == "Bearer"
+    body = assert_plain_text(response, 401)
+    assert "Authorization: Bearer TOKEN" in body
+    assert response.headers["WWW-Authenticate"] == "Bearer"
     assert not DiscoveryToken.objects.exists()
 
 
@@ -218,9 +218,9 @@ def test_a_session_with_its_csrf_token_may_put(worker, user):
     client.get("/")
     secret = client.cookies["csrftoken"].value
 
-    answer = client.put("/new", headers={"X-CSRFToken": secret})
+    response = client.put("/new", headers={"X-CSRFToken": secret})
 
-    assert URL.fullmatch(assert_plain_text(answer, 200))
+    assert URL.fullmatch(assert_plain_text(response, 200))
     assert DiscoveryToken.objects.get().created_by == user
 
 
@@ -261,10 +261,10 @@ def test_host_unusable_by_members_is_rejected(token, store, settings, reached):
 
 
 def test_disallowed_host_is_rejected(token, store):
-    answer = bearer_client(token).get("/new", headers={"Host": "evil.example"})
+    response = bearer_client(token).get("/new", headers={"Host": "evil.example"})
 
-    assert answer.status_code == 400
-    assert answer.content == b"The request is malformed.\n"
+    assert response.status_code == 400
+    assert response.content == b"The request is malformed.\n"
     assert not DiscoveryToken.objects.exists()
 
 
@@ -272,12 +272,12 @@ def test_disallowed_host_is_rejected(token, store):
 
 
 def test_missing_worker_returns_503_with_retry_after(token, store, no_token_wait):
-    answer = bearer_client(token).get("/new")
+    response = bearer_client(token).get("/new")
 
     assert "No token was created: No worker responded in time." in assert_plain_text(
-        answer, 503
+        response, 503
     )
-    assert answer.headers["Retry-After"] == "2"
+    assert response.headers["Retry-After"] == "2"
     # A worker that comes late makes none for which nobody waits.
     assert DiscoveryToken.objects.get().state == "refused"
 
@@ -304,10 +304,10 @@ def test_anonymous_limit_is_ten_per_minute_per_address(anonymous_store, no_token
 
     for number in range(10):
         assert ask(X_Forwarded_For=f"10.0.0.{number}").status_code == 400
-    answer = ask(X_Forwarded_For="10.9.9.9")
+    response = ask(X_Forwarded_For="10.9.9.9")
 
-    assert_plain_text(answer, 429)
-    assert 0 < int(answer.headers["Retry-After"]) <= 60
+    assert_plain_text(response, 429)
+    assert 0 < int(response.headers["Retry-After"]) <= 60
     other = Client(REMOTE_ADDR="10.0.0.7").get("/new?size=9")
     assert other.status_code == 400
 
@@ -326,11 +326,11 @@ def test_user_limit_is_sixty_per_minute(token, store, no_token_wait):
 
 
 def test_json_endpoint_returns_the_full_token(api, worker):
-    answer = api.post("/discovery/tokens/", {"store": "meet", "size": 5})
+    response = api.post("/discovery/tokens/", {"store": "meet", "size": 5})
 
-    assert answer.status_code == 201
-    found = answer.json()
-    assert answer.headers["Location"] == f"/api/v1/discovery/tokens/{found['id']}/"
+    assert response.status_code == 201
+    found = response.json()
+    assert response.headers["Location"] == f"/api/v1/discovery/tokens/{found['id']}/"
     assert URL.fullmatch(found["address"])
     assert (found["mode"], found["size"], found["state"]) == (
         "discovery_v2",
@@ -350,10 +350,10 @@ def test_json_endpoint_uses_the_request_host(api, worker):
 
 
 def test_json_endpoint_returns_503_without_a_worker(api, store, no_token_wait):
-    answer = api.post("/discovery/tokens/", {"store": "meet", "size": 3})
+    response = api.post("/discovery/tokens/", {"store": "meet", "size": 3})
 
-    assert_problem(answer, 503, "token_not_ready")
-    assert answer.headers["Retry-After"] == "2"
+    assert_problem(response, 503, "token_not_ready")
+    assert response.headers["Retry-After"] == "2"
 
 
 def test_json_endpoint_reports_field_errors(api, store):

@@ -22,24 +22,24 @@ PROBLEM_FIELDS = {
 }
 
 
-def assert_problem(answer, status, code):
+def assert_problem(response, status, code):
     """Check the whole shape once; the body."""
-    body = answer.json()
-    assert answer.status_code == status
-    assert answer.headers["Content-Type"] == "application/problem+json"
+    body = response.json()
+    assert response.status_code == status
+    assert response.headers["Content-Type"] == "application/problem+json"
     assert body.keys() >= PROBLEM_FIELDS
     assert (body["status"], body["code"]) == (status, code)
     assert body["type"] == f"urn:etcdpanel:problem:{code}"
     assert body["detail"]
-    assert body["request_id"] == answer.headers["X-Request-ID"]
+    assert body["request_id"] == response.headers["X-Request-ID"]
     return body
 
 
 def test_unauthenticated_request_returns_401(db):
     for path in ("/clusters/", "/schema/", "/nowhere", "/operations/7/"):
-        answer = Client().get(f"/api/v1{path}")
-        assert_problem(answer, 401, "not_authenticated")
-        assert answer.headers["WWW-Authenticate"] == "Bearer"
+        response = Client().get(f"/api/v1{path}")
+        assert_problem(response, 401, "not_authenticated")
+        assert response.headers["WWW-Authenticate"] == "Bearer"
 
 
 @pytest.mark.parametrize("path", ["/nowhere/", "/clusters", "/", "/clusters/a/b/"])
@@ -50,10 +50,10 @@ def test_unknown_url_returns_a_404_problem(api, path):
 
 @pytest.mark.parametrize("method", ["PUT", "DELETE", "OPTIONS", "TRACE"])
 def test_unsupported_method_lists_the_allowed_ones(api, method):
-    answer = api.send(method, "/clusters/")
+    response = api.send(method, "/clusters/")
 
-    assert_problem(answer, 405, "method_not_allowed")
-    assert answer.headers["Allow"] == "GET, HEAD, POST"
+    assert_problem(response, 405, "method_not_allowed")
+    assert response.headers["Allow"] == "GET, HEAD, POST"
 
 
 def test_unsupported_accept_header_returns_406(api):
@@ -63,16 +63,16 @@ def test_unsupported_accept_header_returns_406(api):
 def test_errors_are_json_for_any_accept_header(api):
     path = "/operations/00000000-0000-0000-0000-000000000001/events/"
 
-    answer = api.get(path, Accept="text/event-stream")
+    response = api.get(path, Accept="text/event-stream")
 
-    assert_problem(answer, 404, "no_such_operation")
+    assert_problem(response, 404, "no_such_operation")
 
 
 @pytest.mark.parametrize("kind", ["text/plain", "application/x-www-form-urlencoded"])
 def test_non_json_body_returns_415(api, kind):
-    answer = api.client.post("/api/v1/clusters/", data="name=a", content_type=kind)
+    response = api.client.post("/api/v1/clusters/", data="name=a", content_type=kind)
 
-    assert_problem(answer, 415, "unsupported_media_type")
+    assert_problem(response, 415, "unsupported_media_type")
 
 
 @pytest.mark.parametrize(
@@ -106,24 +106,24 @@ def test_oversized_body_returns_413(api):
 def test_echoed_input_is_truncated(api):
     body = {f"{'x' * 5000}{n}": n for n in range(100)}
 
-    answer = api.post("/clusters/", body)
+    response = api.post("/clusters/", body)
 
-    assert_problem(answer, 400, "invalid")
-    assert len(answer.content) < 20_000
+    assert_problem(response, 400, "invalid")
+    assert len(response.content) < 20_000
 
 
 def test_valid_request_id_is_kept(api):
-    answer = api.get("/clusters/x_/", X_Request_ID="abc-1.2_3")
+    response = api.get("/clusters/x_/", X_Request_ID="abc-1.2_3")
 
-    assert assert_problem(answer, 404, "no_such_cluster")["request_id"] == "abc-1.2_3"
+    assert assert_problem(response, 404, "no_such_cluster")["request_id"] == "abc-1.2_3"
 
 
 @pytest.mark.parametrize("given", ["a b", "x" * 65, "<b>", "é", ""])
 def test_invalid_request_id_is_replaced(api, given):
-    answer = api.get("/clusters/", X_Request_ID=given)
+    response = api.get("/clusters/", X_Request_ID=given)
 
-    assert answer.headers["X-Request-ID"] != given
-    assert len(answer.headers["X-Request-ID"]) == 32
+    assert response.headers["X-Request-ID"] != given
+    assert len(response.headers["X-Request-ID"]) == 32
 
 
 def test_internal_error_reveals_only_the_request_id(api, monkeypatch, caplog):
@@ -132,11 +132,11 @@ def test_internal_error_reveals_only_the_request_id(api, monkeypatch, caplog):
 
     monkeypatch.setattr(queries, "cluster_list", broken)
 
-    answer = api.get("/clusters/")
+    response = api.get("/clusters/")
 
-    found = assert_problem(answer, 500, "internal_error")
-    assert "secret" not in answer.content.decode()
-    assert "Traceback" not in answer.content.decode()
+    found = assert_problem(response, 500, "internal_error")
+    assert "secret" not in response.content.decode()
+    assert "Traceback" not in response.content.decode()
     assert found["request_id"] in caplog.text
     assert "secret" in caplog.text
 
@@ -148,11 +148,11 @@ def test_database_outage_returns_503_with_retry_after(api, monkeypatch, error):
 
     monkeypatch.setattr(queries, "cluster_list", away)
 
-    answer = api.get("/clusters/")
+    response = api.get("/clusters/")
 
-    assert_problem(answer, 503, "database_unavailable")
-    assert answer.headers["Retry-After"] == "2"
-    assert "db.internal" not in answer.content.decode()
+    assert_problem(response, 503, "database_unavailable")
+    assert response.headers["Retry-After"] == "2"
+    assert "db.internal" not in response.content.decode()
 
 
 def test_database_outage_during_token_lookup_returns_503(api, monkeypatch):
@@ -175,11 +175,11 @@ def test_database_outage_during_session_lookup_returns_503(user, monkeypatch):
 
     monkeypatch.setattr(SessionStore, "load", away)
 
-    answer = client.get("/api/v1/clusters/")
+    response = client.get("/api/v1/clusters/")
 
-    assert_problem(answer, 503, "database_unavailable")
-    assert answer.headers["Retry-After"] == "2"
-    assert "db.internal" not in answer.content.decode()
+    assert_problem(response, 503, "database_unavailable")
+    assert response.headers["Retry-After"] == "2"
+    assert "db.internal" not in response.content.decode()
 
 
 def test_disallowed_host_returns_a_400_problem(token):
@@ -194,10 +194,10 @@ def test_too_many_changes_are_throttled(api, host, monkeypatch):
     monkeypatch.setattr(throttles.ChangeThrottle, "THROTTLE_RATES", rates)
     monkeypatch.setattr(throttles.CheckThrottle, "THROTTLE_RATES", rates)
 
-    answers = [api.post("/clusters/", {"name": f"c{n}"}) for n in range(3)]
+    responses = [api.post("/clusters/", {"name": f"c{n}"}) for n in range(3)]
 
-    assert_problem(answers[2], 429, "throttled")
-    assert 0 < int(answers[2].headers["Retry-After"]) <= 60
+    assert_problem(responses[2], 429, "throttled")
+    assert 0 < int(responses[2].headers["Retry-After"]) <= 60
     # Looking is never counted, and plans are counted for themselves.
     assert api.get("/clusters/").status_code == 200
     assert api.post("/clusters/?dry_run=true", {"name": "x"}).status_code == 200
@@ -205,11 +205,11 @@ def test_too_many_changes_are_throttled(api, host, monkeypatch):
 
 
 def test_errors_use_the_requested_language(api, host):
-    answer = api.post(
+    response = api.post(
         "/clusters/",
         {"name": "Bad_", "hosts": ["local"]},
         Accept_Language="zh-hans",
     )
 
-    assert assert_problem(answer, 400, "name_invalid")
-    assert answer.headers["Content-Language"] == "zh-hans"
+    assert assert_problem(response, 400, "name_invalid")
+    assert response.headers["Content-Language"] == "zh-hans"

@@ -47,10 +47,10 @@ def test_bearer_scheme_is_case_insensitive(token, word):
 def test_invalid_authorization_header_is_rejected(token, header):
     client = Client(headers={"Authorization": header.format(token=token)})
 
-    answer = client.get("/api/v1/clusters/")
+    response = client.get("/api/v1/clusters/")
 
-    assert answer.status_code == 401
-    assert answer.headers["Content-Type"] == "application/problem+json"
+    assert response.status_code == 401
+    assert response.headers["Content-Type"] == "application/problem+json"
 
 
 @pytest.mark.parametrize("name", ["token", "access_token", "Authorization", "api_key"])
@@ -119,14 +119,14 @@ def test_cross_origin_request_cannot_use_the_session(user, host):
     client = Client(enforce_csrf_checks=True)
     client.login(username="ann", password=PASSWORD)
 
-    answer = client.post(
+    response = client.post(
         "/api/v1/clusters/",
         BODY,
         content_type="application/json",
         headers={"Origin": "https://evil.example"},
     )
 
-    assert answer.status_code == 403
+    assert response.status_code == 403
     assert not Operation.objects.exists()
 
 
@@ -135,14 +135,14 @@ def test_token_takes_precedence_over_the_session(user, token, host):
     client = Client(enforce_csrf_checks=True)
     client.force_login(other)
 
-    answer = client.post(
+    response = client.post(
         "/api/v1/clusters/",
         BODY,
         content_type="application/json",
         headers={"Authorization": f"Bearer {token}"},
     )
 
-    assert answer.status_code == 202
+    assert response.status_code == 202
     assert Operation.objects.get().actor_name == "ann"
 
 

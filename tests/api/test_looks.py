@@ -20,35 +20,35 @@ def key(log, language="en", after=0):
 
 
 def test_poll_is_shared_with_readers_that_arrived_before_it(log, looks):
-    taken = looks.poll(key(log), None)
-    assert looks.get_since(key(log), taken.began) is taken
-    assert looks.get_since(key(log), taken.began - 1) is taken
+    poll = looks.poll(key(log), None)
+    assert looks.get_since(key(log), poll.began) is poll
+    assert looks.get_since(key(log), poll.began - 1) is poll
 
 
 def test_later_reader_needs_a_new_poll(log, looks):
-    taken = looks.poll(key(log), None)
-    assert looks.get_since(key(log), taken.began + 0.001) is None
+    poll = looks.poll(key(log), None)
+    assert looks.get_since(key(log), poll.began + 0.001) is None
 
 
 def test_polls_are_keyed_by_position_and_language(log, looks):
-    taken = looks.poll(key(log), None)
-    assert looks.get_since(key(log, after=taken.last), taken.began) is None
-    assert looks.get_since(key(log, "zh-hans"), taken.began) is None
+    poll = looks.poll(key(log), None)
+    assert looks.get_since(key(log, after=poll.last), poll.began) is None
+    assert looks.get_since(key(log, "zh-hans"), poll.began) is None
 
 
 def test_poll_returns_nothing_if_the_operation_is_unchanged(log, looks):
-    taken = looks.poll(key(log), None)
-    assert looks.poll(key(log, after=taken.last), taken.mark) is None
+    poll = looks.poll(key(log), None)
+    assert looks.poll(key(log, after=poll.last), poll.mark) is None
     log.write("something new")
-    found = looks.poll(key(log, after=taken.last), taken.mark)
+    found = looks.poll(key(log, after=poll.last), poll.mark)
     assert b"something new" in found.lines
-    assert found.last == taken.last + 1
+    assert found.last == poll.last + 1
 
 
 def test_progress_event_is_serialized_once(log, looks):
-    taken = looks.poll(key(log), None)
-    assert taken.steps.startswith(b"event: progress\ndata: {")
-    assert taken.steps is taken.steps
+    poll = looks.poll(key(log), None)
+    assert poll.steps.startswith(b"event: progress\ndata: {")
+    assert poll.steps is poll.steps
 
 
 def test_old_polls_are_evicted(log, looks):

@@ -13,8 +13,8 @@ def shop(db):
     return builders.record_observations(builders.cluster_row("shop", version="3.6.17"))
 
 
-def codes(answer):
-    errors = answer.json()["errors"]
+def codes(response):
+    errors = response.json()["errors"]
     return {e["code"] for found in errors.values() for e in found}
 
 
@@ -40,8 +40,8 @@ def test_each_change_supports_dry_run_and_idempotency_key(api, shop, path, body,
     assert (plan.status_code, plan.json()["kind"]) == (200, kind)
     assert plan.json()["ledger"]["now"]["voters"] == 3
     assert not Operation.objects.exists()
-    answers = [api.post(path, body, Idempotency_Key="k") for _ in range(2)]
-    assert [answer.status_code for answer in answers] == [202, 202]
+    responses = [api.post(path, body, Idempotency_Key="k") for _ in range(2)]
+    assert [response.status_code for response in responses] == [202, 202]
     assert Operation.objects.get().kind == kind
 
 
@@ -74,9 +74,9 @@ def test_breaking_quorum_requires_accept_and_confirmation(api, host):
     ],
 )
 def test_invalid_size_or_host_is_a_field_error(api, shop, body, field):
-    answer = api.post("/clusters/shop/resize/", body)
-    assert answer.status_code == 400
-    assert field in answer.json()["errors"]
+    response = api.post("/clusters/shop/resize/", body)
+    assert response.status_code == 400
+    assert field in response.json()["errors"]
     assert not Operation.objects.exists()
 
 
@@ -125,6 +125,6 @@ def test_changing_container_settings_starts_a_configure_operation(api, shop, bod
     ],
 )
 def test_invalid_options_change_nothing(api, shop, body, code):
-    answer = api.send("PATCH", "/clusters/shop/", body)
-    assert (answer.status_code, codes(answer)) == (400, {code})
+    response = api.send("PATCH", "/clusters/shop/", body)
+    assert (response.status_code, codes(response)) == (400, {code})
     assert not Operation.objects.exists()

@@ -75,10 +75,10 @@ def test_operations_are_filtered_by_cluster_and_state(api, create):
     ["state=fine", "before=7", f"before={uuid.UUID(int=1)}", "cluster=%00", "x=1"],
 )
 def test_invalid_query_is_rejected(api, query):
-    answer = api.get(f"/operations/?{query}")
+    response = api.get(f"/operations/?{query}")
 
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [query.split("=")[0]]
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [query.split("=")[0]]
 
 
 @pytest.mark.parametrize("tail", ["", "events/", *ACTION_PATHS])
@@ -86,10 +86,10 @@ def test_invalid_query_is_rejected(api, query):
 def test_unknown_operation_is_not_found(api, tail, operation):
     method = "POST" if tail in ACTION_PATHS else "GET"
 
-    answer = api.send(method, f"/operations/{operation}/{tail}")
+    response = api.send(method, f"/operations/{operation}/{tail}")
 
-    assert answer.status_code == 404
-    assert answer.headers["Content-Type"] == "application/problem+json"
+    assert response.status_code == 404
+    assert response.headers["Content-Type"] == "application/problem+json"
 
 
 # Cancel and retry
@@ -98,10 +98,10 @@ def test_unknown_operation_is_not_found(api, tail, operation):
 def test_cancel_is_accepted_and_idempotent(api, create):
     log = create("shop")
 
-    answers = [api.post(f"{log.path}/cancel/") for _ in range(2)]
+    responses = [api.post(f"{log.path}/cancel/") for _ in range(2)]
 
-    assert [a.status_code for a in answers] == [202, 202]
-    assert answers[0].headers["Location"] == f"/api/v1{log.path}/"
+    assert [a.status_code for a in responses] == [202, 202]
+    assert responses[0].headers["Location"] == f"/api/v1{log.path}/"
     found = api.found(f"{log.path}/")
     assert (found["is_cancelling"], found["can_cancel"]) == (True, False)
     codes = [e["code"] for e in api.found(f"{log.path}/events/")["results"]]
@@ -111,21 +111,21 @@ def test_cancel_is_accepted_and_idempotent(api, create):
 def test_finished_operation_cannot_be_cancelled(api, create):
     log = create("shop").end()
 
-    answer = api.post(f"{log.path}/cancel/")
+    response = api.post(f"{log.path}/cancel/")
 
-    assert answer.status_code == 409
-    assert answer.json()["code"] == "operation_over"
+    assert response.status_code == 409
+    assert response.json()["code"] == "operation_over"
 
 
 def test_a_failed_create_is_retried_as_a_new_operation(api, create):
     log = create("shop").end("failed")
     log.operation.cluster.delete()
 
-    answer = api.post(f"{log.path}/retry/")
+    response = api.post(f"{log.path}/retry/")
 
-    assert answer.status_code == 202
-    assert answer.json()["operation"] != log.id
-    assert api.found("/clusters/shop/")["operation"] == answer.json()["operation"]
+    assert response.status_code == 202
+    assert response.json()["operation"] != log.id
+    assert api.found("/clusters/shop/")["operation"] == response.json()["operation"]
 
 
 def test_retry_is_replayed_after_it_has_finished(api, create):
@@ -142,10 +142,10 @@ def test_retry_is_replayed_after_it_has_finished(api, create):
 def test_succeeded_operation_cannot_be_retried(api, create):
     log = create("shop").end()
 
-    answer = api.post(f"{log.path}/retry/")
+    response = api.post(f"{log.path}/retry/")
 
-    assert answer.status_code == 409
-    assert answer.json()["code"] == "nothing_to_retry"
+    assert response.status_code == 409
+    assert response.json()["code"] == "nothing_to_retry"
 
 
 def test_dismiss_is_idempotent_and_only_for_failures(api, create):
@@ -155,10 +155,10 @@ def test_dismiss_is_idempotent_and_only_for_failures(api, create):
     log.end("failed")
     assert api.found(f"{log.path}/")["dismissed_at"] is None
 
-    answers = [api.post(f"{log.path}/dismiss/") for _ in range(2)]
+    responses = [api.post(f"{log.path}/dismiss/") for _ in range(2)]
 
-    assert [answer.status_code for answer in answers] == [200, 200]
-    first, second = (answer.json()["dismissed_at"] for answer in answers)
+    assert [response.status_code for response in responses] == [200, 200]
+    first, second = (response.json()["dismissed_at"] for response in responses)
     assert first == second is not None
 
 
@@ -192,10 +192,10 @@ def test_log_can_start_after_a_line_number(api, create):
 def test_invalid_line_number_is_rejected(api, create, after):
     log = create("shop")
 
-    answer = api.get(f"{log.path}/events/?after={after}")
+    response = api.get(f"{log.path}/events/?after={after}")
 
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == ["after"]
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == ["after"]
 
 
 def test_external_text_is_returned_unchanged(api, create):

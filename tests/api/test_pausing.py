@@ -31,9 +31,9 @@ def pause_after_first_member(log):
 
 def test_pause_and_resume_are_idempotent(api, log):
     for _ in range(2):
-        answer = api.post(f"{log.path}/pause/")
-        assert answer.status_code == 202
-        assert answer.headers["Location"] == f"/api/v1{log.path}/"
+        response = api.post(f"{log.path}/pause/")
+        assert response.status_code == 202
+        assert response.headers["Location"] == f"/api/v1{log.path}/"
     found = api.found(f"{log.path}/")
     assert (found["is_pausing"], found["can_pause"]) == (True, False)
     assert found["paused_at"] is None
@@ -61,28 +61,28 @@ def test_member_can_be_rolled_back_while_paused(api, log):
     api.post(f"{log.path}/pause/")
     pause_after_first_member(log)
     assert api.post(f"{log.path}/take-back/").status_code == 202
-    answer = api.post(f"{log.path}/resume/")
-    assert (answer.status_code, answer.json()["code"]) == (409, "taking_back")
+    response = api.post(f"{log.path}/resume/")
+    assert (response.status_code, response.json()["code"]) == (409, "taking_back")
 
 
 @pytest.mark.parametrize("act", ACTIONS)
 def test_finished_operation_is_rejected(api, log, act):
     log.end()
-    answer = api.post(f"{log.path}/{act}/")
-    assert (answer.status_code, answer.json()["code"]) == (409, "operation_over")
+    response = api.post(f"{log.path}/{act}/")
+    assert (response.status_code, response.json()["code"]) == (409, "operation_over")
 
 
 def test_a_create_cannot_be_paused_and_says_why(api, create):
     log = create("shop")
-    answer = api.post(f"{log.path}/pause/")
-    assert (answer.status_code, answer.json()["code"]) == (409, "cannot_pause")
-    assert "Only rolling operations" in answer.json()["detail"]
+    response = api.post(f"{log.path}/pause/")
+    assert (response.status_code, response.json()["code"]) == (409, "cannot_pause")
+    assert "Only rolling operations" in response.json()["detail"]
     assert not api.found(f"{log.path}/")["can_pause"]
 
 
 def test_conflict_says_who_paused_the_operation(api, log):
     api.post(f"{log.path}/pause/")
     pause_after_first_member(log)
-    answer = api.send("DELETE", "/clusters/shop/?confirm=shop")
-    assert answer.status_code == 409
-    assert "has paused upgrade of shop" in answer.json()["detail"]
+    response = api.send("DELETE", "/clusters/shop/?confirm=shop")
+    assert response.status_code == 409
+    assert "has paused upgrade of shop" in response.json()["detail"]

@@ -41,9 +41,9 @@ def test_changed_engine_can_be_accepted(api):
     usable_host("rack")
     Host.objects.update(engine_id="one")
 
-    answer = api.post("/hosts/rack/accept-engine/")
+    response = api.post("/hosts/rack/accept-engine/")
 
-    assert (answer.status_code, answer.json()["name"]) == (200, "rack")
+    assert (response.status_code, response.json()["name"]) == (200, "rack")
     assert Host.objects.get().engine_id == ""
     assert api.post("/hosts/none/accept-engine/").json()["code"] == "no_such_host"
 
@@ -69,6 +69,6 @@ def test_a_check_expires(api):
     check = Check.objects.create(spec={}, expires_at=past)
 
     for unknown in (check.pk, uuid.uuid4()):
-        answer = api.get(f"/checks/{unknown}/")
-        assert answer.status_code == 404
-        assert answer.json()["code"] == "no_such_check"
+        response = api.get(f"/checks/{unknown}/")
+        assert response.status_code == 404
+        assert response.json()["code"] == "no_such_check"

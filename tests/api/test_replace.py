@@ -16,9 +16,9 @@ def shop(host):
 
 
 def test_dry_run_returns_the_plan_and_changes_nothing(api, shop):
-    answer = api.post(f"{PATH}?dry_run=true")
-    found = answer.json()
-    assert answer.status_code == 200
+    response = api.post(f"{PATH}?dry_run=true")
+    found = response.json()
+    assert response.status_code == 200
     assert (found["is_lost"], found["errors"]) == (True, {})
     assert found["ledger"]["during"] == {
         "voters": 2,
@@ -32,8 +32,8 @@ def test_dry_run_returns_the_plan_and_changes_nothing(api, shop):
 
 
 def test_replace_is_idempotent_per_key(api, shop):
-    answers = [api.post(PATH, {}, Idempotency_Key="k") for _ in range(2)]
-    assert [answer.status_code for answer in answers] == [202, 202]
+    responses = [api.post(PATH, {}, Idempotency_Key="k") for _ in range(2)]
+    assert [response.status_code for response in responses] == [202, 202]
     assert Operation.objects.get().kind == "replace"
 
 
@@ -56,14 +56,14 @@ def test_automation_settings_change_alone_or_together(api, shop):
 
 @pytest.mark.parametrize("minutes", [0, 1441, -1])
 def test_out_of_range_replace_after_is_rejected(api, shop, minutes):
-    answer = api.send("PATCH", "/clusters/shop/", {"replace_after": minutes})
-    assert answer.status_code == 400
-    assert answer.json()["errors"]["replace_after"][0]["code"] == "minutes_invalid"
+    response = api.send("PATCH", "/clusters/shop/", {"replace_after": minutes})
+    assert response.status_code == 400
+    assert response.json()["errors"]["replace_after"][0]["code"] == "minutes_invalid"
     assert Cluster.objects.get().replace_after is None
 
 
 @pytest.mark.parametrize("body", [{}, {"generation": 1}])
 def test_empty_patch_is_rejected(api, shop, body):
-    answer = api.send("PATCH", "/clusters/shop/", body)
-    assert answer.status_code == 400
-    assert answer.json()["errors"]["hands_off"][0]["code"] == "required"
+    response = api.send("PATCH", "/clusters/shop/", body)
+    assert response.status_code == 400
+    assert response.json()["errors"]["hands_off"][0]["code"] == "required"

@@ -26,29 +26,32 @@ def test_secrets_are_write_only(api, offsite):
     found = api.get(f"{DESTINATIONS_PATH}offsite/")
     assert found.json()["address"] == "s3://backups/etcd"
     assert found.json()["usable"] is None
-    for answer in (found, api.get(DESTINATIONS_PATH)):
-        assert "canary" not in answer.content.decode()
-    (place,) = Place.objects.values()
-    assert "canary" not in str(place)
+    for response in (found, api.get(DESTINATIONS_PATH)):
+        assert "canary" not in response.content.decode()
+    (destination,) = Place.objects.values()
+    assert "canary" not in str(destination)
     assert Place.objects.get().secrets.secret_key == "canary-7c1e"
 
 
 def test_invalid_input_is_a_field_error(api, offsite):
-    answer = api.post(DESTINATIONS_PATH, BUCKET)
-    assert (answer.status_code, set(answer.json()["errors"])) == (400, {"name"})
-    answer = api.post(DESTINATIONS_PATH, {"name": "b", "address": "s3://backups"})
-    assert set(answer.json()["errors"]) == {"access_key", "secret_key"}
+    response = api.post(DESTINATIONS_PATH, BUCKET)
+    assert (response.status_code, set(response.json()["errors"])) == (400, {"name"})
+    response = api.post(DESTINATIONS_PATH, {"name": "b", "address": "s3://backups"})
+    assert set(response.json()["errors"]) == {"access_key", "secret_key"}
     assert Place.objects.count() == 1
 
 
 def test_access_key_can_be_replaced(api, offsite):
     Place.objects.update(code="place_refused", failures=5)
-    answer = api.send("PATCH", f"{DESTINATIONS_PATH}offsite/", KEY)
-    assert answer.status_code == 200
-    place = Place.objects.get()
-    assert (place.secrets.access_key, place.secrets.secret_key) == ("id2", "new")
-    assert place.secrets.passphrase == "canary-7c1e"
-    assert place.failures == 0  # it is tried at once
+    response = api.send("PATCH", f"{DESTINATIONS_PATH}offsite/", KEY)
+    assert response.status_code == 200
+    destination = Place.objects.get()
+    assert (destination.secrets.access_key, destination.secrets.secret_key) == (
+        "id2",
+        "new",
+    )
+    assert destination.secrets.passphrase == "canary-7c1e"
+    assert destination.failures == 0  # it is tried at once
 
 
 def test_delete_requires_the_name_as_confirmation(api, offsite):

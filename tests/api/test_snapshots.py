@@ -18,20 +18,20 @@ def home(settings, tmp_path):
 
 def test_taking_a_snapshot_starts_an_operation(api, docker):
     builders.cluster_row("a")
-    answer = api.post("/clusters/a/snapshots/")
-    assert answer.status_code == 202
-    assert Operation.objects.get(pk=answer.json()["operation"]).kind == "snapshot"
+    response = api.post("/clusters/a/snapshots/")
+    assert response.status_code == 202
+    assert Operation.objects.get(pk=response.json()["operation"]).kind == "snapshot"
     assert api.post("/clusters/nobody/snapshots/").status_code == 404
 
 
 def test_snapshots_are_listed_per_cluster_and_globally(api, home, docker):
     cluster = builders.cluster_row("a")
-    mine = store_snapshot(home, cluster_uuid=str(cluster.pk))
+    current = store_snapshot(home, cluster_uuid=str(cluster.pk))
     former = store_snapshot(
         home, cluster_uuid="an-earlier-one-of-that-name", revision=7
     )
     (found,) = api.found("/clusters/a/snapshots/")["results"]
-    assert (found["id"], found["is_there"]) == (str(mine.pk), True)
+    assert (found["id"], found["is_there"]) == (str(current.pk), True)
     everything = api.found("/snapshots/?limit=1")
     assert api.found(everything["next"].removeprefix("/api/v1"))["next"] is None
     assert not api.found(f"/snapshots/{former.pk}/")["is_there"]
@@ -39,11 +39,11 @@ def test_snapshots_are_listed_per_cluster_and_globally(api, home, docker):
 
 def test_download_matches_the_stored_file(api, home):
     row = store_snapshot(home)
-    answer = api.get(f"/snapshots/{row.pk}/file/")
-    assert answer.headers["Content-Length"] == str(row.size)
+    response = api.get(f"/snapshots/{row.pk}/file/")
+    assert response.headers["Content-Length"] == str(row.size)
     name = "a-2026-12-18T14-00-00Z-r1.db"
-    assert answer.headers["Content-Disposition"] == f'attachment; filename="{name}"'
-    content = async_to_sync(read_all)(answer.streaming_content)
+    assert response.headers["Content-Disposition"] == f'attachment; filename="{name}"'
+    content = async_to_sync(read_all)(response.streaming_content)
     assert hashlib.sha256(content).hexdigest() == row.manifest["sha256"]
 
 
@@ -54,22 +54,25 @@ async def read_all(pieces):
 def test_file_on_another_machine_is_not_found(api, home, settings):
     row = store_snapshot(home)
     settings.PANEL_HOME = home / "elsewhere"
-    answer = api.get(f"/snapshots/{row.pk}/file/")
-    assert (answer.status_code, answer.json()["code"]) == (404, "snapshot_elsewhere")
+    response = api.get(f"/snapshots/{row.pk}/file/")
+    assert (response.status_code, response.json()["code"]) == (
+        404,
+        "snapshot_elsewhere",
+    )
 
 
 def test_viewer_cannot_download_a_snapshot(api, home, user):
     row = store_snapshot(home)
     Restriction.objects.create(user=user)
-    answer = api.get(f"/snapshots/{row.pk}/file/")
-    assert (answer.status_code, answer.json()["code"]) == (403, "only_looks")
-    assert "all of a cluster's data" in answer.json()["detail"]
+    response = api.get(f"/snapshots/{row.pk}/file/")
+    assert (response.status_code, response.json()["code"]) == (403, "only_looks")
+    assert "all of a cluster's data" in response.json()["detail"]
 
 
 def test_snapshot_can_be_pinned_and_deleted(api, home):
     row = store_snapshot(home)
-    answer = api.send("PATCH", f"/snapshots/{row.pk}/", {"pinned": True})
-    assert answer.json()["pinned"] is True
+    response = api.send("PATCH", f"/snapshots/{row.pk}/", {"pinned": True})
+    assert response.json()["pinned"] is True
     wrong = api.send("PATCH", f"/snapshots/{row.pk}/", {"pinned": "perhaps"})
     assert wrong.json()["errors"].keys() == {"pinned"}
     assert api.send("DELETE", f"/snapshots/{row.pk}/").status_code == 204

@@ -21,16 +21,16 @@ def external(db):
 
 
 def test_managed_store_starts_an_operation(api, host):
-    answer = api.post(STORES, {**MANAGED, "client_port": 23790, "peer_port": 23800})
+    response = api.post(STORES, {**MANAGED, "client_port": 23790, "peer_port": 23800})
 
-    assert answer.status_code == 202
+    assert response.status_code == 202
     operation = Operation.objects.get()
-    assert answer.json() == {
+    assert response.json() == {
         "operation": str(operation.pk),
         "cluster": "meet",
         "hosts": ["local"],
     }
-    assert answer.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
+    assert response.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
     found = api.found(f"{STORES}meet/")
     assert found["is_managed"]
     assert (found["client_port"], found["peer_port"]) == (23790, 23800)
@@ -55,11 +55,11 @@ def test_same_key_creates_one_store(api, host):
 
 
 def test_external_store_is_saved_immediately(api):
-    answer = api.post(STORES, {**EXTERNAL, "panel_url": "https://127.0.0.1:2379"})
+    response = api.post(STORES, {**EXTERNAL, "panel_url": "https://127.0.0.1:2379"})
 
-    assert answer.status_code == 201
-    assert answer.headers["Location"] == "/api/v1/discovery/stores/ours/"
-    found = answer.json()
+    assert response.status_code == 201
+    assert response.headers["Location"] == "/api/v1/discovery/stores/ours/"
+    found = response.json()
     assert not found["is_managed"]
     assert found["member_url"] == "https://10.0.0.5:2379"
     assert found["panel_url"] == "https://127.0.0.1:2379"
@@ -106,10 +106,10 @@ def test_credentials_without_a_url_are_rejected(api, host):
     ],
 )
 def test_invalid_input_is_a_field_error(api, host, body, field):
-    answer = api.post(STORES, body)
+    response = api.post(STORES, body)
 
-    assert answer.status_code == 400
-    assert set(answer.json()["errors"]) == {field}
+    assert response.status_code == 400
+    assert set(response.json()["errors"]) == {field}
     assert not Store.objects.exists()
 
 
@@ -125,7 +125,7 @@ def test_store_credentials_are_never_returned(api, host):
     secret = {name: f"{CANARY}-{name}" for name in ("user", "password", "ca", "cert")}
     secret["key"] = f"{CANARY}-key"
     wrong = {**EXTERNAL, **secret, "name": "A B", "skip_verify": CANARY}
-    answers = [
+    responses = [
         api.post(STORES, wrong),
         api.post(STORES, {**EXTERNAL, **secret, "skip_verify": True}),
         api.post(STORES, {**EXTERNAL, **secret}),
@@ -139,13 +139,13 @@ def test_store_credentials_are_never_returned(api, host):
         api.send("DELETE", f"{STORES}ours/"),
     ]
 
-    statuses = [answer.status_code for answer in answers]
+    statuses = [answer.status_code for answer in responses]
     assert statuses == [400, 201, 400, 200, 200, 200, 202, 200, 200, 200, 400]
-    for answer in answers:
-        assert CANARY.encode() not in answer.content
-    kept = Store.objects.get()
-    assert kept.access == StoreAccess(**secret, skip_verify=True)
-    assert CANARY not in str(vars(kept))
+    for response in responses:
+        assert CANARY.encode() not in response.content
+    stored = Store.objects.get()
+    assert stored.access == StoreAccess(**secret, skip_verify=True)
+    assert CANARY not in str(vars(stored))
     assert api.found(STORES)["results"][0]["has_login"]
 
 
@@ -161,8 +161,8 @@ def test_store_list_includes_the_health_check_result(api, external):
 
 def test_anonymous_access_can_be_toggled(api, create_managed):
     for wanted in (True, False):
-        answer = api.send("PATCH", f"{STORES}meet/", {"anonymous": wanted})
-        assert answer.json()["anonymous"] is wanted
+        response = api.send("PATCH", f"{STORES}meet/", {"anonymous": wanted})
+        assert response.json()["anonymous"] is wanted
         assert Store.objects.get().anonymous is wanted
 
 
@@ -174,26 +174,26 @@ def create_managed(api, host):
 
 
 def test_health_check_can_be_requested(api, external):
-    answer = api.post(f"{STORES}ours/look/")
+    response = api.post(f"{STORES}ours/look/")
 
-    assert answer.status_code == 202
-    assert answer.json()["name"] == "ours"
+    assert response.status_code == 202
+    assert response.json()["name"] == "ours"
 
 
 def test_deleting_a_managed_store_starts_an_operation(api, create_managed):
     assert_problem(api.send("DELETE", f"{STORES}meet/"), 400, "not_confirmed")
 
-    answer = api.send("DELETE", f"{STORES}meet/?confirm=meet")
+    response = api.send("DELETE", f"{STORES}meet/?confirm=meet")
 
-    assert answer.status_code == 202
-    assert Operation.objects.get(pk=answer.json()["operation"]).kind == "delete"
+    assert response.status_code == 202
+    assert Operation.objects.get(pk=response.json()["operation"]).kind == "delete"
     assert Store.objects.exists()
 
 
 def test_external_store_is_removed_immediately(api, external):
-    answer = api.send("DELETE", f"{STORES}ours/?confirm=ours")
+    response = api.send("DELETE", f"{STORES}ours/?confirm=ours")
 
-    assert (answer.status_code, answer.content) == (204, b"")
+    assert (response.status_code, response.content) == (204, b"")
     assert not Store.objects.exists()
     assert_problem(api.get(f"{STORES}ours/"), 404, "no_such_store")
 
@@ -202,9 +202,9 @@ def test_store_in_use_by_a_bootstrap_cannot_be_deleted(api, create, create_manag
     create("shop")
     Cluster.objects.filter(name="shop").update(ticket={"store": "meet"})
 
-    answer = api.send("DELETE", f"{STORES}meet/?confirm=meet")
+    response = api.send("DELETE", f"{STORES}meet/?confirm=meet")
 
-    found = assert_problem(answer, 409, "store_needed")
+    found = assert_problem(response, 409, "store_needed")
     assert found["clusters"] == ["shop"]
     assert api.found(f"{STORES}meet/")["needed_by"] == ["shop"]
 

@@ -88,9 +88,9 @@ def write_and_announce(log, count, pause):
 def read_to(events, kind):
     """All that comes up to one of a kind."""
     read = []
-    for told in events:
-        read.append(told)
-        if told.kind == kind:
+    for event in events:
+        read.append(event)
+        if event.kind == kind:
             break
     return read
 
@@ -109,14 +109,16 @@ def test_finished_operation_streams_all_lines_and_closes(web, log, token):
     log.operation.cluster.delete()
 
     with web.stream(log, token) as opened:
-        told = list(opened)
+        received = list(opened)
 
     assert opened.answer.headers["Content-Type"] == "text/event-stream"
-    assert [each.number for each in told if each.kind == "line"] == [*range(1, 1202)]
-    assert [each.kind for each in told[-2:]] == ["progress", "end"]
-    assert told[-2].content["cluster_exists"] is False
-    assert told[-1].content == {"state": "succeeded"}
-    assert {each.number for each in told if each.kind != "line"} == {None}
+    assert [each.number for each in received if each.kind == "line"] == [
+        *range(1, 1202)
+    ]
+    assert [each.kind for each in received[-2:]] == ["progress", "end"]
+    assert received[-2].content["cluster_exists"] is False
+    assert received[-1].content == {"state": "succeeded"}
+    assert {each.number for each in received if each.kind != "line"} == {None}
 
 
 class AlwaysAuthorized:
@@ -161,7 +163,7 @@ def test_stream_past_the_last_line_sends_only_the_end(web, log, token):
     log.end()
 
     with web.stream(log, token, Last_Event_ID="99") as opened:
-        assert [told.kind for told in opened] == ["progress", "end"]
+        assert [received.kind for received in opened] == ["progress", "end"]
 
 
 def test_reconnecting_readers_get_each_line_once_and_in_order(
@@ -173,24 +175,24 @@ def test_reconnecting_readers_get_each_line_once_and_in_order(
         for n in range(8)
     ]
 
-    _, *told = in_threads(
+    _, *received = in_threads(
         partial(write_and_announce, log, 150, 0.03),
         *(partial(later, random.random() * 2, read) for read in readers),
     )
 
     last = Operation.objects.get().last_event
     assert last > 150
-    for numbers in told:
+    for numbers in received:
         assert numbers == [*range(1, last + 1)]
 
 
 def test_fifty_readers_get_the_same_lines(web, log, token, broker_notifications):
     readers = [partial(follow, web, log, token) for _ in range(50)]
 
-    _, *told = in_threads(partial(write_and_announce, log, 20, 0.05), *readers)
+    _, *received = in_threads(partial(write_and_announce, log, 20, 0.05), *readers)
 
     last = Operation.objects.get().last_event
-    assert told == [[*range(1, last + 1)]] * 50
+    assert received == [[*range(1, last + 1)]] * 50
 
 
 # At once
@@ -211,10 +213,10 @@ def latencies(web, log, token, count):
                 wakeup.notify_new_lines(log.id)
 
         last = 2 + count
-        _, told = in_threads(write, lambda: opened.until(last))
+        _, received = in_threads(write, lambda: opened.until(last))
     return sorted(
         (each.at - written[each.number]) * 1000
-        for each in told
+        for each in received
         if each.number in written
     )
 
@@ -238,25 +240,25 @@ def test_progress_is_sent_for_step_changes_not_for_lines(
 
     with web.stream(log, token) as opened:
         events = iter(opened)
-        told = read_to(events, "progress")
+        received = read_to(events, "progress")
         log.write("only a line")
         wakeup.notify_new_lines(log.id)
-        told += read_to(events, "line")
+        received += read_to(events, "line")
         log.step(0, state="running")
         wakeup.notify_new_lines(log.id)
-        told += read_to(events, "progress")
+        received += read_to(events, "progress")
         log.end("failed")
         wakeup.notify_new_lines(log.id)
-        told += events
+        received += events
 
-    progress = [each.content for each in told if each.kind == "progress"]
+    progress = [each.content for each in received if each.kind == "progress"]
     assert [p["state"] for p in progress] == ["queued", "queued", "failed"]
     assert [p["steps"][0]["state"] for p in progress] == [
         "queued",
         "running",
         "running",
     ]
-    assert [each.kind for each in told].count("line") == 2
+    assert [each.kind for each in received].count("line") == 2
 
 
 # Without a broker
@@ -265,13 +267,13 @@ def test_progress_is_sent_for_step_changes_not_for_lines(
 def test_all_lines_arrive_without_a_broker(web_without_broker, log, token):
     began = time.monotonic()
 
-    _, told = in_threads(
+    _, received = in_threads(
         partial(write_and_announce, log, 20, 0.1),
         partial(follow, web_without_broker, log, token),
     )
 
     last = Operation.objects.get().last_event
-    assert told == [*range(1, last + 1)]
+    assert received == [*range(1, last + 1)]
     assert time.monotonic() - began < 10
 
 
@@ -286,8 +288,8 @@ def test_broker_restart_loses_no_lines(log, token, monkeypatch):
             broker.stop()
             number = log.write("while it is away")
             wakeup.notify_new_lines(log.id)
-            told = opened.until(number)
-            assert told[-1].number == number
+            received = opened.until(number)
+            assert received[-1].number == number
 
             broker.start()
             eventually(lambda: _arrives_by_notification(opened, log))
@@ -367,7 +369,7 @@ def test_stream_ends_when_access_is_revoked(web, log, user, token, how, end_acce
         rest = list(opened)
 
     assert time.monotonic() - began < 5
-    assert "end" not in [told.kind for told in rest]
+    assert "end" not in [received.kind for received in rest]
 
 
 # What an open stream costs
@@ -428,19 +430,19 @@ def test_idle_stream_sends_a_keepalive_comment(log, monkeypatch):
 
 
 def test_head_request_opens_no_stream(api, log):
-    answer = api.client.head(
+    response = api.client.head(
         f"/api/v1{log.path}/events/", headers={"Accept": "text/event-stream"}
     )
 
-    assert answer.status_code == 200
-    assert answer.headers["Content-Type"] == "text/event-stream"
-    assert answer.headers["X-Accel-Buffering"] == "no"
+    assert response.status_code == 200
+    assert response.headers["Content-Type"] == "text/event-stream"
+    assert response.headers["X-Accel-Buffering"] == "no"
 
 
 def test_too_many_streams_return_429(api, log, monkeypatch):
     monkeypatch.setattr("clusters.api.events.MAX_STREAMS", 0)
 
-    answer = api.get(f"{log.path}/events/", Accept="text/event-stream")
+    response = api.get(f"{log.path}/events/", Accept="text/event-stream")
 
-    assert answer.status_code == 429
-    assert answer.headers["Retry-After"] == "10"
+    assert response.status_code == 429
+    assert response.headers["Retry-After"] == "10"

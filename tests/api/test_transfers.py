@@ -46,8 +46,8 @@ def body(meeting=STATIC, **more):
 @pytest.fixture
 def engine(db):
     host = Host.objects.create(name="engine", kind="docker")
-    seen = HostFacts(usable=True, versions=("3.5.36", "3.6.17"))
-    Observation.keep("usable", seen.as_json(), host=host)
+    facts = HostFacts(usable=True, versions=("3.5.36", "3.6.17"))
+    Observation.keep("usable", facts.as_json(), host=host)
     return host
 
 
@@ -57,13 +57,13 @@ def engine(db):
 def test_compose_export_is_a_download(api, create):
     create("shop")
 
-    answer = api.get("/clusters/shop/export/")
+    response = api.get("/clusters/shop/export/")
 
-    assert answer.status_code == 200
-    assert answer.headers["Content-Type"] == "application/yaml; charset=utf-8"
+    assert response.status_code == 200
+    assert response.headers["Content-Type"] == "application/yaml; charset=utf-8"
     file = 'attachment; filename="compose.yml"'
-    assert answer.headers["Content-Disposition"] == file
-    assert len(yaml.safe_load(answer.content)["services"]) == 3
+    assert response.headers["Content-Disposition"] == file
+    assert len(yaml.safe_load(response.content)["services"]) == 3
 
 
 @pytest.mark.parametrize(
@@ -76,25 +76,25 @@ def test_compose_export_is_a_download(api, create):
 def test_single_file_exports_have_a_filename(api, create, form, media, file):
     create("shop")
 
-    answer = api.get(f"/clusters/shop/export/?format={form}")
+    response = api.get(f"/clusters/shop/export/?format={form}")
 
-    assert answer.headers["Content-Type"] == f"{media}; charset=utf-8"
-    assert f'filename="{file}"' in answer.headers["Content-Disposition"]
-    assert b"etcd1" in answer.content
+    assert response.headers["Content-Type"] == f"{media}; charset=utf-8"
+    assert f'filename="{file}"' in response.headers["Content-Disposition"]
+    assert b"etcd1" in response.content
 
 
 def test_multi_file_export_is_a_reproducible_zip(api, create):
     create("shop")
 
-    answer, again = (api.get("/clusters/shop/export/?format=systemd") for _ in "12")
+    response, again = (api.get("/clusters/shop/export/?format=systemd") for _ in "12")
 
-    assert answer.headers["Content-Type"] == "application/zip"
-    assert 'filename="shop-systemd.zip"' in answer.headers["Content-Disposition"]
-    assert answer.content == again.content
+    assert response.headers["Content-Type"] == "application/zip"
+    assert 'filename="shop-systemd.zip"' in response.headers["Content-Disposition"]
+    assert response.content == again.content
     named = api.get("/clusters/shop/export/?format=systemd", Accept="application/json")
     files = named.json()["files"]
     assert len(files) == 3
-    with zipfile.ZipFile(io.BytesIO(answer.content)) as archive:
+    with zipfile.ZipFile(io.BytesIO(response.content)) as archive:
         packed = {name: archive.read(name).decode() for name in archive.namelist()}
     assert packed == files
 
@@ -102,10 +102,10 @@ def test_multi_file_export_is_a_reproducible_zip(api, create):
 def test_json_export_includes_the_filename(api, create):
     create("shop")
 
-    answer = api.get("/clusters/shop/export/", Accept="application/json")
+    response = api.get("/clusters/shop/export/", Accept="application/json")
 
-    assert answer.json()["format"] == "compose"
-    assert answer.json()["files"].keys() == {"compose.yml"}
+    assert response.json()["format"] == "compose"
+    assert response.json()["files"].keys() == {"compose.yml"}
 
 
 def test_unknown_format_or_cluster_is_rejected(api, create):
@@ -121,12 +121,12 @@ def test_unknown_format_or_cluster_is_rejected(api, create):
 
 
 def test_import_creates_a_cluster(api, engine):
-    answer = api.post("/clusters/import/", body())
+    response = api.post("/clusters/import/", body())
 
-    assert answer.status_code == 202, answer.content
-    assert answer.json()["cluster"] == "shop"
+    assert response.status_code == 202, response.content
+    assert response.json()["cluster"] == "shop"
     operation = Operation.objects.get()
-    assert answer.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
+    assert response.headers["Location"] == f"/api/v1/operations/{operation.pk}/"
     found = api.found("/clusters/shop/")
     assert (found["version"], found["size"]) == ("3.5.36", 3)
     assert [m["name"] for m in found["members"]] == ["m1", "m2", "m3"]
@@ -139,9 +139,9 @@ def test_import_tolerates_text_around_a_pasted_file(api, engine):
     text = compose().replace("  image", "\u00a0\u00a0image").replace("\n", "\r\n")
     pasted = f"The file:\r\n```yaml\r\n\ufeff{text}```\r\n"
 
-    answer = api.post("/clusters/import/", body() | {"compose": pasted})
+    response = api.post("/clusters/import/", body() | {"compose": pasted})
 
-    assert answer.status_code == 202, answer.content
+    assert response.status_code == 202, response.content
 
 
 def test_env_file_supplies_variables_and_is_not_stored(api, engine, caplog):
@@ -174,10 +174,10 @@ def test_import_is_idempotent_per_key(api, engine):
 
 
 def test_dry_run_reports_parsed_settings_and_creates_nothing(api, engine):
-    answer = api.post("/clusters/import/?dry_run=true", body())
+    response = api.post("/clusters/import/?dry_run=true", body())
 
-    found = answer.json()
-    assert answer.status_code == 200, found
+    found = response.json()
+    assert response.status_code == 200, found
     assert not Cluster.objects.exists()
     assert found["problems"] == {}
     assert found["understood"]
@@ -237,10 +237,10 @@ def test_a_used_or_unset_token_can_be_renewed(api, engine):
 
 @pytest.mark.parametrize("text", ["", "services: [", "services: {}", "hello"])
 def test_invalid_compose_file_is_a_field_error(api, engine, text):
-    answer = api.post("/clusters/import/", body() | {"compose": text})
+    response = api.post("/clusters/import/", body() | {"compose": text})
 
-    assert answer.status_code == 400
-    assert answer.json()["errors"].keys() == {"compose"}
+    assert response.status_code == 400
+    assert response.json()["errors"].keys() == {"compose"}
     assert not Cluster.objects.exists()
 
 
@@ -255,10 +255,10 @@ def test_invalid_compose_file_is_a_field_error(api, engine, text):
     ],
 )
 def test_invalid_import_setting_is_a_field_error(api, engine, wrong, field):
-    answer = api.post("/clusters/import/", body() | wrong)
+    response = api.post("/clusters/import/", body() | wrong)
 
-    assert answer.status_code == 400
-    assert field in answer.json()["errors"]
+    assert response.status_code == 400
+    assert field in response.json()["errors"]
     assert not Cluster.objects.exists()
 
 

@@ -15,12 +15,16 @@ def home(settings, tmp_path):
 
 
 def test_upload_returns_the_snapshot(api):
-    answer = api.post("/snapshots/?name=shop", sample())
-    told = answer.json()
-    assert answer.status_code == 201, told
-    assert (told["cluster"], told["keys"], told["revision"]) == ("shop", KEYS, REVISION)
-    assert (told["uploaded"], told["agreement"]) == (True, "uploaded")
-    assert api.found(f"/snapshots/{told['id']}/") == told
+    response = api.post("/snapshots/?name=shop", sample())
+    snapshot = response.json()
+    assert response.status_code == 201, snapshot
+    assert (snapshot["cluster"], snapshot["keys"], snapshot["revision"]) == (
+        "shop",
+        KEYS,
+        REVISION,
+    )
+    assert (snapshot["uploaded"], snapshot["agreement"]) == (True, "uploaded")
+    assert api.found(f"/snapshots/{snapshot['id']}/") == snapshot
 
 
 @pytest.mark.parametrize(
@@ -35,9 +39,9 @@ def test_upload_returns_the_snapshot(api):
     ],
 )
 def test_invalid_upload_is_a_field_error(api, home, path, content, field, code):
-    answer = api.post(path, content)
-    assert answer.status_code == 400
-    (problem,) = answer.json()["errors"][field]
+    response = api.post(path, content)
+    assert response.status_code == 400
+    (problem,) = response.json()["errors"][field]
     assert problem["code"] == code
     assert not Snapshot.objects.exists()
     assert not list(home.rglob("data"))
@@ -45,8 +49,8 @@ def test_invalid_upload_is_a_field_error(api, home, path, content, field, code):
 
 def test_viewer_cannot_upload(api, user):
     Restriction.objects.create(user=user)
-    answer = api.post("/snapshots/", sample())
-    assert (answer.status_code, answer.json()["code"]) == (403, "only_looks")
+    response = api.post("/snapshots/", sample())
+    assert (response.status_code, response.json()["code"]) == (403, "only_looks")
 
 
 def test_restore_as_new_accepts_version_size_ports_and_options(api, docker):

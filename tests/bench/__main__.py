@@ -54,23 +54,23 @@ PAIRS = 11
 
 
 def main() -> int:
-    asked = _arguments()
+    arguments = _arguments()
     outcomes, left_out = [], []
     before = machine.facts()
-    for name in asked.figures:
+    for name in arguments.figures:
         print_error(f"{name} …")
         try:
-            outcomes += FIGURES[name](asked.pairs)
+            outcomes += FIGURES[name](arguments.pairs)
         except (pytest.skip.Exception, pytest.fail.Exception) as missing:
             left_out.append(f"{name}: not run: {missing.msg}")
     facts = {**before, "load": f"{before['load']} → {machine.facts()['load']}"}
     say("\n".join(f"{key:9} {value}" for key, value in facts.items()))
     say(f"\n{table(outcomes)}")
     say("\n".join(left_out))
-    if asked.json:
+    if arguments.json:
         found = [outcome.as_json() for outcome in outcomes]
         kept = {"machine": facts, "figures": found, "left_out": left_out}
-        asked.json.write_text(json.dumps(kept, indent=1) + "\n")
+        arguments.json.write_text(json.dumps(kept, indent=1) + "\n")
     return 1 if any(outcome.verdict == MISSED for outcome in outcomes) else 0
 
 
@@ -82,11 +82,11 @@ def _arguments() -> argparse.Namespace:
         "--pairs", type=int, default=int(os.environ.get("PAIRS") or PAIRS)
     )
     parser.add_argument("--json", type=Path, help="keep every number in this file")
-    asked = parser.parse_args()
-    asked.figures = asked.figures or named or list(FIGURES)
-    if unknown := set(asked.figures) - set(FIGURES):
+    arguments = parser.parse_args()
+    arguments.figures = arguments.figures or named or list(FIGURES)
+    if unknown := set(arguments.figures) - set(FIGURES):
         parser.error(f"no such figure: {' '.join(unknown)}")
-    return asked
+    return arguments
 
 
 if __name__ == "__main__":

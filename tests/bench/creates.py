@@ -17,8 +17,8 @@ REFERENCE = " (reference)"
 class TimedCreates:
     """What is made here is gone again before the next is timed."""
 
-    def __init__(self, door: Door, host: str, version: str) -> None:
-        self.door = door
+    def __init__(self, api: Door, host: str, version: str) -> None:
+        self.door = api
         self.host = host
         self.version = version
 

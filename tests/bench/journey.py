@@ -66,9 +66,9 @@ class TakeoverTimeline:
         }
 
     def _follow(self) -> None:
-        with contextlib.closing(_reader(self.panel)) as wire:
+        with contextlib.closing(_reader(self.panel)) as connection:
             while not self._stop.wait(EVERY):
-                self._look(*(wire.execute(self.query).fetchone() or ("", 0)))
+                self._look(*(connection.execute(self.query).fetchone() or ("", 0)))
 
     def _look(self, owner: str, fence: int) -> None:
         now = time.monotonic()

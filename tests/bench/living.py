@@ -21,9 +21,9 @@ PAUSE, PAUSE_OF_SCRIPT = "pause", "pause (reference)"
 class LiveClusterBenchmark:
     """A panel, and how many writes were answered and lost in all runs."""
 
-    def __init__(self, panel: Panel, door: Door, version: str) -> None:
+    def __init__(self, panel: Panel, api: Door, version: str) -> None:
         self.panel = panel
-        self.door = door
+        self.door = api
         self.version = version
         self.written = self.missing = 0
 
@@ -63,7 +63,7 @@ def overhead_outcome(
 ) -> Outcome:
     """By how many milliseconds the panel took longer than the script."""
     more = sorted((pair.ours - pair.theirs) * 1000 for pair in found)
-    told = pairs.ratios_of(found)
+    ratios = pairs.ratios_of(found)
     return Outcome(
         figure=figure,
         target=target,
@@ -71,11 +71,11 @@ def overhead_outcome(
         median=pairs.quantile(more, 0.5),
         least=more[0],
         most=more[-1],
-        ours=told["ours"],
-        theirs=told["theirs"],
+        ours=ratios["ours"],
+        theirs=ratios["theirs"],
         count=len(found),
         notes=notes,
-        raw=told,
+        raw=ratios,
     )
 
 

@@ -29,14 +29,14 @@ def facts() -> dict[str, str]:
 def _commit() -> str:
     """With a + when files differ from it."""
     root = Path(__file__).resolve().parents[2]
-    asked = subprocess.run(
+    result = subprocess.run(
         ["git", "describe", "--always", "--dirty=+", "--exclude=*"],
         cwd=root,
         capture_output=True,
         text=True,
         check=False,
     )
-    return asked.stdout.strip() or "?"
+    return result.stdout.strip() or "?"
 
 
 def _processor() -> str:

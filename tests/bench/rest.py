@@ -43,8 +43,8 @@ class Door:
         state = self.follow(operation)
         took = time.monotonic() - began
         if state != "succeeded":
-            told = self.rest.get(f"/operations/{operation}/")
-            raise RuntimeError(f"{state}: {told['explanation']}")
+            details = self.rest.get(f"/operations/{operation}/")
+            raise RuntimeError(f"{state}: {details['explanation']}")
         return took, operation
 
     def delete(self, name: str, kind: str = "clusters") -> None:
@@ -64,14 +64,14 @@ class Door:
 
     @contextlib.contextmanager
     def stream(self, operation: str) -> Iterator[http.client.HTTPResponse]:
-        wire = http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT)
         headers = {
             "Authorization": f"Bearer {self.token}",
             "Accept": "text/event-stream",
         }
         try:
             path = f"/api/v1/operations/{operation}/events/"
-            wire.request("GET", path, headers=headers)
-            yield wire.getresponse()
+            connection.request("GET", path, headers=headers)
+            yield connection.getresponse()
         finally:
-            wire.close()
+            connection.close()

@@ -20,12 +20,12 @@ BEGINS = "Initialize and start etcd server"
 MADE = ("create", "start")
 
 
-def journal_faults(door: Door, operation: str) -> Iterator[str]:
+def journal_faults(api: Door, operation: str) -> Iterator[str]:
     """What the operation itself tells of steps left out or done twice."""
-    progress = door.rest.get(f"/operations/{operation}/")
+    progress = api.rest.get(f"/operations/{operation}/")
     if progress["state"] != "succeeded":
         yield f"{progress['state']}: {progress['explanation']}"
-    events = door.rest.results(f"/operations/{operation}/events/")
+    events = api.rest.results(f"/operations/{operation}/events/")
     if [e["number"] for e in events] != list(range(1, len(events) + 1)):
         yield "the numbers of its events have gaps"
     done = Counter(e["step"] for e in events if e["code"] == "step_done")
@@ -41,9 +41,9 @@ class Processes:
 
     def faults(self, name: str, size: int) -> Iterator[str]:
         logs = list(self.folder.glob(f"instances/{name}-*/etcd.log"))
-        lives = [log.read_text().count(BEGINS) for log in logs]
-        if lives != [1] * size:
-            yield f"starts of each member: {lives}"
+        starts = [log.read_text().count(BEGINS) for log in logs]
+        if starts != [1] * size:
+            yield f"starts of each member: {starts}"
         if len(found := self.pids(name)) != size:
             yield f"{len(found)} processes"
 
@@ -82,7 +82,9 @@ class Containers:
             )
             seen = [(e["Actor"]["Attributes"]["name"], e["Action"]) for e in events]
             found = find_containers(client, f"^/{name}-")
-        done = Counter(action for who, action in seen if who.startswith(f"{name}-"))
+        done = Counter(
+            action for container, action in seen if container.startswith(f"{name}-")
+        )
         if done != Counter(dict.fromkeys(MADE, size)) or len(found) != size:
             yield f"{len(found)} containers; the engine did {dict(done)}"
 

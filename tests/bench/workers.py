@@ -58,18 +58,18 @@ class Stage:
     """The panel, its workers, and the places where one of them may be killed."""
 
     def __init__(
-        self, panel: Panel, door: Door, places: Path, second: SecondWorker | None
+        self, panel: Panel, api: Door, trigger_dir: Path, second: SecondWorker | None
     ) -> None:
         self.panel = panel
-        self.door = door
-        self.places = places
+        self.door = api
+        self.places = trigger_dir
         self.second = second
         self.log = panel.home.logs / "worker.log"
         self.restore(before=0)
 
-    def arm(self, place: str) -> Path:
+    def arm(self, failpoint: str) -> Path:
         """The first that passes there takes the file away and is killed."""
-        file = self.places / place
+        file = self.places / failpoint
         file.touch()
         return file
 
@@ -109,11 +109,11 @@ def one_worker(
 ) -> Iterator[Stage]:
     """The one worker of `make run`, on SQLite and the embedded broker."""
     with (
-        scratch("places") as places,
-        running(**settings, **_armed(failpoints, places)) as (panel, door),
+        scratch("places") as trigger_dir,
+        running(**settings, **_armed(failpoints, trigger_dir)) as (panel, api),
     ):
-        door.usable_host(host)
-        yield Stage(panel, door, places, None)
+        api.usable_host(host)
+        yield Stage(panel, api, trigger_dir, None)
 
 
 @contextlib.contextmanager
@@ -122,14 +122,17 @@ def two_workers(
 ) -> Iterator[Stage]:
     """The panel's own and a second one, on PostgreSQL and Redis."""
     with (
-        scratch("places") as places,
+        scratch("places") as trigger_dir,
         external_services() as servers,
-        running(**settings, **servers, **_armed(failpoints, places)) as (panel, door),
+        running(**settings, **servers, **_armed(failpoints, trigger_dir)) as (
+            panel,
+            api,
+        ),
     ):
-        door.usable_host(host)
+        api.usable_host(host)
         second = SecondWorker(panel)
         try:
-            yield Stage(panel, door, places, second)
+            yield Stage(panel, api, trigger_dir, second)
         finally:
             second.end()
 
@@ -138,9 +141,9 @@ def two_workers(
 def external_services() -> Iterator[dict[str, str]]:
     """A database of its own on PostgreSQL, and one that nobody uses on Redis."""
     server, name = parts.postgres_url(), f"bench_{os.getpid()}"
-    with psycopg.connect(server, autocommit=True) as wire:
-        wire.execute(f"DROP DATABASE IF EXISTS {name}")
-        wire.execute(f"CREATE DATABASE {name}")
+    with psycopg.connect(server, autocommit=True) as connection:
+        connection.execute(f"DROP DATABASE IF EXISTS {name}")
+        connection.execute(f"CREATE DATABASE {name}")
     broker = _unused(parts.redis_url())
     try:
         yield {
@@ -148,25 +151,28 @@ def external_services() -> Iterator[dict[str, str]]:
             "ETCDPANEL_REDIS_URL": broker,
         }
     finally:
-        with redis.Redis.from_url(broker) as wire:
-            wire.flushdb()
-        with psycopg.connect(server, autocommit=True) as wire:
-            wire.execute(f"DROP DATABASE {name} WITH (FORCE)")
+        with redis.Redis.from_url(broker) as connection:
+            connection.flushdb()
+        with psycopg.connect(server, autocommit=True) as connection:
+            connection.execute(f"DROP DATABASE {name} WITH (FORCE)")
 
 
 def _unused(url: str) -> str:
     """Workers of two panels on one database would take each other's messages."""
     for number in sample(DATABASES, len(DATABASES)):
         own = urlsplit(url)._replace(path=f"/{number}").geturl()
-        with redis.Redis.from_url(own) as wire:
-            if not wire.dbsize():
+        with redis.Redis.from_url(own) as connection:
+            if not connection.dbsize():
                 return own
     raise RuntimeError(f"every database of {url} is in use")
 
 
-def _armed(failpoints: dict[str, str], places: Path) -> dict[str, str]:
+def _armed(failpoints: dict[str, str], trigger_dir: Path) -> dict[str, str]:
     """`MODE@FILE` breaks when the file is there; it is named like its place."""
-    written = (f"{place}={mode}@{places / place}" for place, mode in failpoints.items())
+    written = (
+        f"{failpoint}={mode}@{trigger_dir / failpoint}"
+        for failpoint, mode in failpoints.items()
+    )
     return {"ETCDPANEL_FAILPOINTS": ";".join(written)}
 
 

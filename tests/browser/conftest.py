@@ -68,13 +68,13 @@ def web(_server, chromium, transactional_db):
 class Tab:
     """One tab of somebody who is logged in, and everything it complained about."""
 
-    def __init__(self, chromium, web, user, **look):
+    def __init__(self, chromium, web, user, **options):
         usual = {"viewport": {"width": 1280, "height": 900}, "locale": "en-US"}
         # Icons that turn would be painted all the time.
-        look = {**usual, "reduced_motion": "reduce", **look}
+        options = {**usual, "reduced_motion": "reduce", **options}
         self.web = web
-        self.has_script = look.get("java_script_enabled", True)
-        self.context = chromium.new_context(**look)
+        self.has_script = options.get("java_script_enabled", True)
+        self.context = chromium.new_context(**options)
         self.context.set_default_timeout(TIMEOUT_MS)
         if user is not None:
             self.context.add_cookies([_session(web, user)])
@@ -124,8 +124,8 @@ def tab_with(chromium, web, ann):
     """More tabs: `tab_with(viewport=…)`, `tab_with(java_script_enabled=False)`."""
     tabs = []
 
-    def open_tab(**look):
-        tabs.append(Tab(chromium, web, ann, **look))
+    def open_tab(**options):
+        tabs.append(Tab(chromium, web, ann, **options))
         return tabs[-1]
 
     yield open_tab

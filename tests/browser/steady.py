@@ -66,11 +66,11 @@ def block_netlink() -> None:
     )
     program = Program(len(rules), (Instruction * len(rules))(*rules))
     libc = ctypes.CDLL(None, use_errno=True)
-    for words in (
+    for arguments in (
         (PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0),
         (PR_SET_SECCOMP, BY_FILTER, ctypes.byref(program), 0, 0),
     ):
-        if libc.prctl(*words) != 0:
+        if libc.prctl(*arguments) != 0:
             number = ctypes.get_errno()
             raise OSError(number, f"prctl: {os.strerror(number)}")
 

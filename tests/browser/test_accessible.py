@@ -97,12 +97,14 @@ def samples(root, docker, tmp_path):
 
 def addresses(route, samples):
     """The route with each sample of what it asks for."""
-    asked = URL_PARAMETER.findall(route)
-    if "object_id" in asked:
+    parameters = URL_PARAMETER.findall(route)
+    if "object_id" in parameters:
         row = _first(route)
         samples = {"object_id": [quote(row.pk)] if row else []}
-    for number in range(max((len(samples[name]) for name in asked), default=1)):
-        values = {name: samples[name][number % len(samples[name])] for name in asked}
+    for number in range(max((len(samples[name]) for name in parameters), default=1)):
+        values = {
+            name: samples[name][number % len(samples[name])] for name in parameters
+        }
         yield "/" + URL_PARAMETER.sub(
             lambda found, now=values: str(now[found[1]]), route
         )
@@ -119,10 +121,10 @@ def pages(user, routes, samples):
     client.force_login(user)
     for route in routes:
         for address in addresses(route, samples):
-            answer = client.get(address, follow=True)
-            assert answer.status_code != HTTPStatus.NOT_FOUND, address
-            if answer.status_code == HTTPStatus.OK and b"<html" in answer.content:
-                found.setdefault(answer.request["PATH_INFO"], address)
+            response = client.get(address, follow=True)
+            assert response.status_code != HTTPStatus.NOT_FOUND, address
+            if response.status_code == HTTPStatus.OK and b"<html" in response.content:
+                found.setdefault(response.request["PATH_INFO"], address)
     return list(found.values())
 
 
@@ -155,11 +157,11 @@ def test_no_page_has_serious_accessibility_violations(
     routes = PAGES + ADMIN
     if is_sampled():  # every fifth page in one look, and others next time
         routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 5 :: 5]
-    judged = [*pages(root, routes, samples), "/nothing/here/"]
-    assert len(judged) > len(routes) / 2
+    urls = [*pages(root, routes, samples), "/nothing/here/"]
+    assert len(urls) > len(routes) / 2
     tab = Tab(chromium, web, root, **look)
     found = {}  # each once, with the first page that has it
-    for address in judged:
+    for address in urls:
         for finding, page in findings(tab, address):
             found.setdefault(finding, page)
     tab.context.close()

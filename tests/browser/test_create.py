@@ -150,8 +150,8 @@ def test_versions_follow_the_chosen_host(page):
 def test_hosts_are_checked_when_typing_stops(page):
     page.fill("#id_name", "orders")
     check = until(lambda: Check.objects.filter(spec__name="orders").first())
-    look = page.locator("#check")
-    expect(look).to_contain_text("Checking the hosts")
+    check_section = page.locator("#check")
+    expect(check_section).to_contain_text("Checking the hosts")
     finding = Finding(
         code="disk_low",
         level=FindingLevel.BLOCK,
@@ -159,51 +159,51 @@ def test_hosts_are_checked_when_typing_stops(page):
         advice=say("Make room."),
     )
     Check.objects.filter(pk=check.pk).update(state="done", lines=[finding.as_json()])
-    expect(look).to_contain_text("The hosts are not ready")
-    expect(look).to_contain_text("Only 3 MB are free. Make room.")
+    expect(check_section).to_contain_text("The hosts are not ready")
+    expect(check_section).to_contain_text("Only 3 MB are free. Make room.")
     known = set(Check.objects.values_list("pk", flat=True))
     page.get_by_role("button", name="Check again").click()
     until(lambda: Check.objects.filter(spec__name="orders").exclude(pk__in=known))
 
 
 def test_host_check_survives_dropped_requests(page):
-    losing = CheckRequestDropper(page)
-    losing.left = 2
+    dropper = CheckRequestDropper(page)
+    dropper.left = 2
     page.fill("#id_name", "orders")
     begun = Check.objects.filter(spec__name="orders")
-    check = until(lambda: losing.goes_on() and begun.first())
-    assert losing.lost == 2
-    look = page.locator("#check")
-    expect(look).to_contain_text("Checking the hosts")
-    losing.left = 2
-    until(lambda: losing.goes_on() and losing.lost == 4)
+    check = until(lambda: dropper.goes_on() and begun.first())
+    assert dropper.lost == 2
+    check_section = page.locator("#check")
+    expect(check_section).to_contain_text("Checking the hosts")
+    dropper.left = 2
+    until(lambda: dropper.goes_on() and dropper.lost == 4)
     Check.objects.filter(pk=check.pk).update(state="done")
-    expect(look).not_to_contain_text("Checking the hosts")
+    expect(check_section).not_to_contain_text("Checking the hosts")
     assert begun.count() == 1
 
 
 def test_half_typed_plan_is_never_checked(paused_page):
     """More is typed before the look, then before the answer; the last one is slow."""
-    page, holding = paused_page, PreviewGate(paused_page)
+    page, gate = paused_page, PreviewGate(paused_page)
     page.fill("#id_name", "ord")
     page.clock.run_for(TYPING_DELAY_MS)
-    holding.let_go()
+    gate.let_go()
     expect(plan(page)).to_contain_text("ord-net")
     page.clock.run_for(CHECK_DELAY_MS - TYPING_DELAY_MS / 2)
     page.fill("#id_name", "orders")
     page.clock.run_for(TYPING_DELAY_MS)
     page.fill("#id_name", "orders-2")
-    holding.let_go()
+    gate.let_go()
     expect(plan(page)).to_contain_text("orders-net")
     page.clock.run_for(TYPING_DELAY_MS)
     page.clock.run_for(CHECK_DELAY_MS)
-    holding.let_go()
+    gate.let_go()
     expect(plan(page)).to_contain_text("orders-2-net")
-    assert holding.looks == 0
+    assert gate.looks == 0
     page.clock.run_for(CHECK_DELAY_MS)
     begun = Check.objects.filter(spec__name="orders-2")
     until(lambda: page.evaluate("true") and begun.exists())
-    assert holding.looks == 1
+    assert gate.looks == 1
 
 
 def test_double_click_creates_one_operation(page):
@@ -227,9 +227,9 @@ def test_changed_plan_is_reported_and_input_is_kept(page, ann):
     expect(plan(page)).to_contain_text("keep-me")
     builders.cluster_row("neighbour", first_port=23_791)
     create(page, "orders")
-    told = page.locator("#refused")
-    expect(told).to_contain_text("The plan has changed")
-    expect(told).to_be_focused()
+    alert = page.locator("#refused")
+    expect(alert).to_contain_text("The plan has changed")
+    expect(alert).to_be_focused()
     expect(page.locator("#id_cluster_token")).to_have_value("keep-me")
     create(page, "orders")
     page.wait_for_url("**/operations/**", wait_until="domcontentloaded")

@@ -166,20 +166,20 @@ def test_members_join_through_a_store_with_a_user_supplied_token(
     delete_resource(tab, "stores", store, "Delete the store")
 
 
-def delete_resource(tab, kind, name, words):
+def delete_resource(tab, kind, name, button_label):
     page = tab.open(f"/{kind}/{name}/delete/")
     page.get_by_label(f"Type {name} to confirm").fill(name)
-    page.get_by_role("button", name=words).click()
+    page.get_by_role("button", name=button_label).click()
     wait_for_success(page, f"Delete {name}")
 
 
 def get_token(page):
     """It asks again where the panel says so: a token is waited for two seconds."""
-    told = page.locator("#fresh").get_by_text("Try again in a moment")
+    retry_notice = page.locator("#fresh").get_by_text("Try again in a moment")
     for _ in range(20):
         with page.expect_navigation(wait_until="domcontentloaded"):
             page.get_by_role("button", name="Get a token").click()
-        if not told.count():
+        if not retry_notice.count():
             break
 
 

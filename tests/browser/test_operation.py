@@ -23,8 +23,8 @@ def numbers(page):
     return [int(line.get_attribute("data-number")) for line in lines]
 
 
-def line(page, words):
-    return page.locator("#log li", has_text=words)
+def line(page, text):
+    return page.locator("#log li", has_text=text)
 
 
 def test_lines_and_steps_update_live(tab, running):
@@ -177,8 +177,8 @@ def test_external_text_is_escaped_in_live_updates(tab, running):
 
 def test_evidence_opens_at_the_last_line_without_the_heading(tab, running):
     heading = say("Port 2379 of 127.0.0.1 is already in use.").as_json()
-    seen = [heading, *(f"line {number} of etcd" for number in range(60))]
-    running.end("failed", explanation=heading, evidence=seen)
+    evidence = [heading, *(f"line {number} of etcd" for number in range(60))]
+    running.end("failed", explanation=heading, evidence=evidence)
     page = tab.open(running.path)
     box = page.locator("div.evidence")
     expect(box).to_be_visible()

@@ -28,24 +28,24 @@ NAMES = (
 pytestmark = pytest.mark.siblings
 
 
-def record_health(cluster, statuses, serving, **said):
+def record_health(cluster, statuses, serving, **overrides):
     """What a worker keeps; it holds for as long as the test takes."""
     spec = cluster.to_spec()
     reports = {
-        name: builders.report(spec, name, db_size=310_000_000, **said)
+        name: builders.report(spec, name, db_size=310_000_000, **overrides)
         for name in ("etcd1", "etcd2", "etcd3")[:serving]
     }
     members, found = (
         builders.member_states(statuses, serving),
         list(find_alarm_issues(spec, reports)),
     )
-    judged = summarize_health(members, found, restarts=False)
-    facts = judged.as_json() | {
-        "brief": build_health_brief(judged, members, found, restarts=False).as_json(),
+    summary = summarize_health(members, found, restarts=False)
+    facts = summary.as_json() | {
+        "brief": build_health_brief(summary, members, found, restarts=False).as_json(),
         "serving": serving,
         "db_size": 310_000_000,
     }
-    Observation.keep(judged.state, facts, cluster=cluster)
+    Observation.keep(summary.state, facts, cluster=cluster)
     later = timezone.now() + timedelta(hours=1)
     Observation.objects.filter(cluster=cluster).update(seen_at=later)
 
@@ -92,11 +92,11 @@ def test_unhealthy_clusters_are_on_top_with_cause_and_next_step(
     for row in worst:
         line = page.locator(f"tr[data-key={row.name}]")
         assert bottom(line) <= screen["height"]
-        for words in (row.cause, row.act):
-            assert words
-            told = line.get_by_text(words, exact=True)
-            expect(told).to_be_visible()
-            assert told.evaluate(FITS_CELL_JS), words
+        for text in (row.cause, row.act):
+            assert text
+            element = line.get_by_text(text, exact=True)
+            expect(element).to_be_visible()
+            assert element.evaluate(FITS_CELL_JS), text
     assert page.evaluate("document.documentElement.scrollWidth") <= screen["width"]
 
 

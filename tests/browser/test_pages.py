@@ -28,9 +28,11 @@ def paths(web, docker):
     cluster = Cluster.objects.get()
     record_degraded(cluster)
     advice = quote("etcdctl --endpoints=" + "127.0.0.1:20000," * 9).as_json()
-    silent = Observation.objects.get(member__name="etcd3")
+    unreachable = Observation.objects.get(member__name="etcd3")
     Observation.keep(
-        silent.status, silent.facts | {"advice": advice}, member=silent.member
+        unreachable.status,
+        unreachable.facts | {"advice": advice},
+        member=unreachable.member,
     )
     failed = builders.operation_row("b" * 40)
     builders.end(failed, "failed", explanation=quote("w" * 200).as_json())

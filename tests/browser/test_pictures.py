@@ -12,9 +12,9 @@ from tests import parts
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def size(picture):
+def size(image):
     """Width and height, as the head of a PNG has them."""
-    content = picture.read_bytes()
+    content = image.read_bytes()
     assert content.startswith(b"\x89PNG\r\n\x1a\n")
     return struct.unpack(">II", content[16:24])
 
@@ -37,6 +37,6 @@ def test_command_produces_the_readme_screenshots(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
     shown = re.findall(r"docs/images/([\w-]+\.png)", (ROOT / "README.md").read_text())
     assert {picture.name for picture in tmp_path.iterdir()} == set(shown)
-    for picture in tmp_path.iterdir():
-        assert size(picture) == size(ROOT / "docs/images" / picture.name)
+    for image in tmp_path.iterdir():
+        assert size(image) == size(ROOT / "docs/images" / image.name)
     assert homes() == before

@@ -43,13 +43,13 @@ def test_name_size_host_and_create_are_on_the_first_screen(
     builders.host_row("local", "process")
     tab = tab_with(viewport=screen, java_script_enabled=has_script)
     page = tab.open("/clusters/new/")
-    asked = [page.locator("#id_name"), button(page)]
+    required = [page.locator("#id_name"), button(page)]
     if has_script:  # without one, a notice stands above them
-        asked += [
+        required += [
             page.get_by_text("7 members"),
             page.locator("#host-choice label").last,
         ]
-    for part in asked:
+    for part in required:
         assert is_in_view(page, part)
     for closed in ("#id_version", "#discovery", "#id_client_ports"):
         expect(page.locator(closed)).to_be_hidden()

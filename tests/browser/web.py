@@ -56,19 +56,19 @@ class WebServer:
         return subprocess.Popen(command, env=self.environment, cwd=ROOT)
 
     def _answers(self) -> bool:
-        wire = HTTPConnection("127.0.0.1", self.port, timeout=60)
+        http_connection = HTTPConnection("127.0.0.1", self.port, timeout=60)
         try:
-            wire.request("GET", "/healthz")
-            return wire.getresponse().status == 200
+            http_connection.request("GET", "/healthz")
+            return http_connection.getresponse().status == 200
         except OSError:
             return False
         finally:
-            wire.close()
+            http_connection.close()
 
 
 def _url(database: dict) -> str:
     if database["ENGINE"].endswith("sqlite3"):
         return f"sqlite:///{database['NAME']}"
     login = f"{quote(database['USER'])}:{quote(database['PASSWORD'])}"
-    place = f"{database['HOST']}:{database['PORT'] or 5432}"
-    return f"postgres://{login}@{place}/{database['NAME']}"
+    address = f"{database['HOST']}:{database['PORT'] or 5432}"
+    return f"postgres://{login}@{address}/{database['NAME']}"

@@ -78,11 +78,15 @@ class ExportedCluster:
         """What it says; asked again when members elect a leader just now."""
         version = ".".join(self.spec.version.split(".")[:2])
         endpoints = ",".join(self.spec.endpoint(m) for m in self.spec.voters)
-        asked = (f"--endpoints={endpoints}", "--command-timeout=10s", *arguments)
+        command_arguments = (
+            f"--endpoints={endpoints}",
+            "--command-timeout=10s",
+            *arguments,
+        )
 
         def answer():
             done = subprocess.run(
-                [etcd_dir(version) / "etcdctl", *asked],
+                [etcd_dir(version) / "etcdctl", *command_arguments],
                 env={**os.environ, "ETCDCTL_API": "3"},
                 capture_output=True,
                 text=True,
@@ -95,8 +99,8 @@ class ExportedCluster:
 
     def identities(self):
         """The cluster's ID and those of its members, as etcd says them."""
-        said = json.loads(self.etcdctl("member", "list", "--write-out=json"))
-        return said["header"]["cluster_id"], {m["ID"] for m in said["members"]}
+        response = json.loads(self.etcdctl("member", "list", "--write-out=json"))
+        return response["header"]["cluster_id"], {m["ID"] for m in response["members"]}
 
     def planned(self):
         spec = self.spec
@@ -136,13 +140,13 @@ class ExportedCluster:
         assert self.identities() == self.planned()
 
 
-def build_spec(world, size=3, **asked):
-    count = size + asked.get("extra_members", 0)
+def build_spec(world, size=3, **overrides):
+    count = size + overrides.get("extra_members", 0)
     ports = free_ports(2 * count)
     return spec(
         name=world.name,
         size=size,
         client_ports=tuple(ports[:count]),
         peer_ports=tuple(ports[count:]),
-        **{"version": "3.6.17", **asked},
+        **{"version": "3.6.17", **overrides},
     )

@@ -17,15 +17,15 @@ def make_issue(code, **more):
     return HealthIssue(code=code, what=say("Something threatens it."), **more)
 
 
-def brief_of_members(members, *concerns, restarts=True):
-    judged = summarize_health(members, concerns, restarts=restarts)
-    short = build_health_brief(judged, members, concerns, restarts=restarts)
+def brief_of_members(members, *issues, restarts=True):
+    summary = summarize_health(members, issues, restarts=restarts)
+    short = build_health_brief(summary, members, issues, restarts=restarts)
     return str(short.cause), str(short.act)
 
 
-def brief_of_statuses(statuses, serving, *concerns, restarts=True):
+def brief_of_statuses(statuses, serving, *issues, restarts=True):
     return brief_of_members(
-        member_states(statuses, serving), *concerns, restarts=restarts
+        member_states(statuses, serving), *issues, restarts=restarts
     )
 
 

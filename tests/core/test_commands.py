@@ -73,10 +73,10 @@ def test_processes_are_plain_etcd_commands():
     ]
 
 
-def by_srv_records(dns, **ticket):
+def by_srv_records(dns, **discovery):
     definition = spec(size=1)
     members = tuple(replace(m, address="10.9.0.11") for m in definition.members)
-    found = DiscoveryConfig(domain="a.test", dns=dns, subnet="10.9.0.0/24", **ticket)
+    found = DiscoveryConfig(domain="a.test", dns=dns, subnet="10.9.0.0/24", **discovery)
     mode = BootstrapMode.DNS_SRV
     return replace(definition, bootstrap=mode, ticket=found, members=members)
 

@@ -67,11 +67,11 @@ def test_grid_has_five_modes_and_four_minor_versions():
 
 
 def test_five_combinations_are_rejected_with_distinct_messages():
-    said = {
+    problems = {
         cell: (found.code, str(found.text)) for cell, found in cells().items() if found
     }
-    assert said == REFUSED
-    assert len({text for _, text in said.values()}) == 5
+    assert problems == REFUSED
+    assert len({text for _, text in problems.values()}) == 5
 
 
 def test_srv_with_tls_works_in_every_version():

@@ -18,9 +18,9 @@ FIRST, SECOND, THIRD = (SPEC.endpoint(member) for member in SPEC.members)
 ALL = f"{SECOND},{THIRD},{FIRST}"
 
 
-def detect(said, spec=SPEC, found_id=0):
+def detect(reported, spec=SPEC, found_id=0):
     return find_health_issues(
-        spec, CheckedReports(reports=said, found_id=found_id), KNOWN
+        spec, CheckedReports(reports=reported, found_id=found_id), KNOWN
     )
 
 
@@ -36,9 +36,11 @@ def test_healthy_cluster_has_no_issues():
 
 
 def test_full_database_issue_includes_repair_commands():
-    said = uniform_reports(db_size=int(15.3 * MIB), quota=16 * MIB, alarms=("NOSPACE",))
-    said["etcd1"] = replace(said["etcd1"], revision=412)
-    (full,) = detect(said)
+    reported = uniform_reports(
+        db_size=int(15.3 * MIB), quota=16 * MIB, alarms=("NOSPACE",)
+    )
+    reported["etcd1"] = replace(reported["etcd1"], revision=412)
+    (full,) = detect(reported)
     assert full.code == "no_space"
     assert str(full.what) == "No writes: the database is full (15.3 of 16 MB)."
     assert full.commands == (
@@ -49,9 +51,9 @@ def test_full_database_issue_includes_repair_commands():
 
 
 def test_alarm_reported_by_one_member_is_detected():
-    said = uniform_reports(db_size=16 * MIB, quota=16 * MIB)
-    said["etcd3"] = replace(said["etcd3"], alarms=("NOSPACE",))
-    assert [one.code for one in detect(said)] == ["no_space"]
+    reported = uniform_reports(db_size=16 * MIB, quota=16 * MIB)
+    reported["etcd3"] = replace(reported["etcd3"], alarms=("NOSPACE",))
+    assert [one.code for one in detect(reported)] == ["no_space"]
 
 
 def test_database_with_free_space_only_needs_disarming():
@@ -75,9 +77,11 @@ def test_database_near_or_over_quota_is_a_warning(size, code, what):
 
 
 def test_quota_comes_from_etcd_then_options_then_default():
-    asked = replace(SPEC, options={"quota_backend_bytes": 16 * MIB})
-    assert detect(uniform_reports(asked, db_size=15 * MIB), asked)
-    assert not detect(uniform_reports(asked, db_size=15 * MIB, quota=64 * MIB), asked)
+    with_quota = replace(SPEC, options={"quota_backend_bytes": 16 * MIB})
+    assert detect(uniform_reports(with_quota, db_size=15 * MIB), with_quota)
+    assert not detect(
+        uniform_reports(with_quota, db_size=15 * MIB, quota=64 * MIB), with_quota
+    )
     assert not detect(uniform_reports(db_size=1600 * MIB))
     (near,) = detect(uniform_reports(db_size=1700 * MIB))
     assert str(near.what) == "The database is nearly full: 1.7 of 2 GB."
@@ -85,9 +89,9 @@ def test_quota_comes_from_etcd_then_options_then_default():
 
 
 def test_fullest_member_is_measured_against_its_own_quota():
-    said = uniform_reports(db_size=15 * MIB, quota=64 * MIB)
-    said["etcd2"] = replace(said["etcd2"], quota=16 * MIB)
-    (near,) = detect(said)
+    reported = uniform_reports(db_size=15 * MIB, quota=64 * MIB)
+    reported["etcd2"] = replace(reported["etcd2"], quota=16 * MIB)
+    (near,) = detect(reported)
     assert "15 of 16 MB" in str(near.what)
 
 
@@ -107,10 +111,10 @@ def test_corruption_without_a_member_id_is_reported():
 
 
 def test_worst_issue_is_first_and_commands_include_the_user():
-    said = uniform_reports(
+    reported = uniform_reports(
         alarms=("NOSPACE", "CORRUPT"), corrupt=(0,), wants_login=True
     )
-    found = detect(said)
+    found = detect(reported)
     assert [one.code for one in found] == ["corrupt", "no_space"]
     assert f"--endpoints={ALL} --user=root " in found[0].commands[0]
 
@@ -147,8 +151,8 @@ def test_revision_regression_is_a_threat():
 # Who answers
 
 
-def classify(said, own=(KNOWN,), running=("etcd1", "etcd2", "etcd3")):
-    return check_cluster_ids(SPEC, own, said, running)
+def classify(reported, own=(KNOWN,), running=("etcd1", "etcd2", "etcd3")):
+    return check_cluster_ids(SPEC, own, reported, running)
 
 
 def foreign_report(name="etcd1", **given):
@@ -157,13 +161,13 @@ def foreign_report(name="etcd1", **given):
 
 def test_report_of_a_foreign_etcd_is_discarded():
     found = classify(reports(SPEC, etcd1=foreign_report()))
-    said = found.reports["etcd1"]
-    assert (said.reachable, said.serves, said.members) == (False, False, ())
-    assert (said.port_holder, found.found_id) == ("etcd", 0)
-    (told_of,) = detect(found.reports)
+    reported = found.reports["etcd1"]
+    assert (reported.reachable, reported.serves, reported.members) == (False, False, ())
+    assert (reported.port_holder, found.found_id) == ("etcd", 0)
+    (issue,) = detect(found.reports)
     port = SPEC.member("etcd1").client_port
-    assert told_of.code == "stranger"
-    assert str(told_of.what) == f"Another etcd answers on port {port}."
+    assert issue.code == "stranger"
+    assert str(issue.what) == f"Another etcd answers on port {port}."
 
 
 def test_lone_foreign_etcd_is_discarded_too():
@@ -183,9 +187,9 @@ def test_new_id_on_all_members_is_a_changed_cluster_id():
     found = classify(moved)
     assert found.found_id == 7
     assert found.reports["etcd1"].serves
-    (told_of,) = detect(found.reports, found_id=found.found_id)
-    assert told_of.code == "other_id"
-    assert "another cluster ID: 7 instead" in str(told_of.what)
+    (issue,) = detect(found.reports, found_id=found.found_id)
+    assert issue.code == "other_id"
+    assert "another cluster ID: 7 instead" in str(issue.what)
     assert not classify(moved, running=()).found_id, "not where the members are down"
     assert not classify(moved | {"etcd3": report(SPEC, "etcd3")}).found_id
     assert not classify(moved, own=(7,)).found_id, "it was accepted"
@@ -204,7 +208,11 @@ def test_with_auth_the_member_id_identifies_the_member():
 
 def test_member_answering_on_two_ports_counts_once():
     found = classify(reports(SPEC, etcd2=report(SPEC, "etcd1")))
-    assert [said.serves for said in found.reports.values()] == [True, False, True]
+    assert [reported.serves for reported in found.reports.values()] == [
+        True,
+        False,
+        True,
+    ]
 
 
 @pytest.mark.parametrize(

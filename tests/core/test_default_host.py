@@ -54,9 +54,9 @@ def test_all_members_go_to_the_default_host():
 
 
 def test_explicit_host_is_kept():
-    asked = request(hosts=("local",))
+    explicit = request(hosts=("local",))
 
-    assert with_default_host(asked, host_candidates()) == asked
+    assert with_default_host(explicit, host_candidates()) == explicit
 
 
 def test_error_lists_why_each_host_is_unusable():
@@ -72,9 +72,9 @@ def test_error_lists_why_each_host_is_unusable():
         "No host is usable, so none was chosen.",
     )
     assert {where for where, _, _ in found} == {"hosts"}
-    said = " ".join(text for _, _, text in found)
-    assert "No engine answers. Start Docker." in said
-    assert "far has not been checked yet." in said
+    messages = " ".join(text for _, _, text in found)
+    assert "No engine answers. Start Docker." in messages
+    assert "far has not been checked yet." in messages
 
 
 def test_error_explains_how_to_add_a_host():

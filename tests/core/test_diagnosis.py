@@ -152,7 +152,7 @@ def test_message_parameters_round_trip_through_json():
 
 
 def test_panic_stack_is_diagnosed_but_not_shown():
-    told = [
+    log = [
         line("info", msg="starting an etcd server"),
         "panic: runtime error: invalid memory address or nil pointer dereference",
         "[signal SIGSEGV: segmentation violation code=0x1 addr=0x0 pc=0xd55457]",
@@ -161,11 +161,11 @@ def test_panic_stack_is_diagnosed_but_not_shown():
         "go.etcd.io/etcd/server/v3/etcdserver.startNode({{0x7ffdd7a82e8f, 0x1}, ...)",
         "\tgo.etcd.io/etcd/server/v3@v3.5.36/etcdserver/raft.go:487 +0x77",
     ]
-    assert without_stacks(told) == tuple(told[:3])
-    assert explain_log(told).code == "discovery_size_invalid"
-    assert explain_log(told).line == told[2]
+    assert without_stacks(log) == tuple(log[:3])
+    assert explain_log(log).code == "discovery_size_invalid"
+    assert explain_log(log).line == log[2]
     again = line("info", msg="starting an etcd server")
-    assert without_stacks([*told, again]) == (*told[:3], again)
+    assert without_stacks([*log, again]) == (*log[:3], again)
 
 
 def test_harmless_warning_counts_only_if_fatal():

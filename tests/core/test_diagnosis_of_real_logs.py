@@ -236,8 +236,8 @@ def test_v3_discovery_store_unreachable(tmp_path):
 @pytest.fixture
 def three(tmp_path):
     with ExitStack() as stack:
-        place = process_host(tmp_path, "3.7")
-        site = Site(place, build_cluster_spec(place, 3), place.open())
+        test_host = process_host(tmp_path, "3.7")
+        site = Site(test_host, build_cluster_spec(test_host, 3), test_host.open())
         stack.callback(site.clear)
         yield site
 

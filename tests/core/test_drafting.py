@@ -13,9 +13,9 @@ def ports(made):
     return [(m.host, m.client_port, m.peer_port) for m in made.members]
 
 
-def refused(asked, *hosts):
+def refused(cluster_request, *hosts):
     with pytest.raises(SpecError) as error:
-        build_spec(asked, host_candidates(*hosts))
+        build_spec(cluster_request, host_candidates(*hosts))
     return [f"{problem.field}: {problem.code}" for problem in error.value.problems]
 
 
@@ -124,8 +124,8 @@ def test_processes_may_run_what_can_be_fetched():
 
 def test_a_dangerous_default_must_be_accepted_too():
     host = process_host(versions=("3.5.1",))
-    asked = request(hosts=("local",))
-    assert refused(asked, host) == ["version: release_corrupting"]
+    cluster_request = request(hosts=("local",))
+    assert refused(cluster_request, host) == ["version: release_corrupting"]
     assert spec(host, accept=("release_corrupting",)).version == "3.5.1"
 
 
@@ -143,8 +143,8 @@ def test_an_unknown_version_of_an_image_is_refused():
 
 def test_options_are_validated_against_the_chosen_version():
     old = process_host(versions=("3.5.36",))
-    asked = request(hosts=("local",), options={"max_learners": 2})
-    assert refused(asked, old) == ["options.max_learners: option_invalid"]
+    cluster_request = request(hosts=("local",), options={"max_learners": 2})
+    assert refused(cluster_request, old) == ["options.max_learners: option_invalid"]
     assert spec(process_host(), options={"max_learners": 2}).version == "3.7.4"
 
 
@@ -199,8 +199,8 @@ leases = st.sets(st.integers(min_value=23791, max_value=24100), max_size=40)
     hosts=st.integers(min_value=1, max_value=3),
 )
 def test_no_port_is_allocated_twice(size, leased, hosts):
-    lent = dict.fromkeys(leased, "other")
-    there = [host_candidate(f"engine-{n}", leased=lent) for n in range(hosts)]
+    leases_by_port = dict.fromkeys(leased, "other")
+    there = [host_candidate(f"engine-{n}", leased=leases_by_port) for n in range(hosts)]
     made = spec(*there, size=size, network="overlay")
     pairs = [
         (member.host, port)

@@ -68,15 +68,17 @@ def reports(spec, extra=(), without=()):
     }
 
 
-def lines(spec, there=None, said=None, *, known_id=0, found_id=0):
+def lines(spec, there=None, reported=None, *, known_id=0, found_id=0):
     there = instances(spec) if there is None else there
-    heard = CheckedReports(
-        reports=reports(spec) if said is None else said, found_id=found_id
+    responses = CheckedReports(
+        reports=reports(spec) if reported is None else reported, found_id=found_id
     )
     known_id = known_id or spec.predicted_cluster_id()
     return [
         str(line)
-        for line in describe_drift(spec, observe_cluster(spec, there), heard, known_id)
+        for line in describe_drift(
+            spec, observe_cluster(spec, there), responses, known_id
+        )
     ]
 
 
@@ -103,9 +105,9 @@ def test_a_container_that_was_taken_off_the_network_is_named(spec):
 
 
 def test_member_added_outside_the_panel_is_reported(spec):
-    stranger = ListedMember(id=0xABC, name="new", peer_urls=(), client_urls=())
-    said = reports(spec, extra=(stranger,))
-    assert lines(spec, said=said) == [
+    unknown_member = ListedMember(id=0xABC, name="new", peer_urls=(), client_urls=())
+    reported = reports(spec, extra=(unknown_member,))
+    assert lines(spec, reported=reported) == [
         (
             "remove new (abc) from etcd's member list: it is not in the cluster's "
             "configuration."
@@ -114,48 +116,48 @@ def test_member_added_outside_the_panel_is_reported(spec):
 
 
 def test_member_removed_outside_the_panel_is_reported(spec):
-    said = reports(spec, without=("etcd2",))
-    assert lines(spec, said=said) == [
+    reported = reports(spec, without=("etcd2",))
+    assert lines(spec, reported=reported) == [
         "add etcd2: it is missing from etcd's member list."
     ]
 
 
 def test_a_member_of_another_version_is_named(spec):
-    said = reports(spec)
-    said["etcd1"] = replace(said["etcd1"], version="3.4.23")
-    assert lines(spec, said=said) == [
+    reported = reports(spec)
+    reported["etcd1"] = replace(reported["etcd1"], version="3.4.23")
+    assert lines(spec, reported=reported) == [
         f"recreate etcd1: it runs etcd 3.4.23, not {spec.version}."
     ]
 
 
 def test_unreachable_members_are_not_drift(spec):
-    silent = MemberReport(endpoint="", reachable=False)
-    assert lines(spec, said=dict.fromkeys(reports(spec), silent)) == []
+    unreachable = MemberReport(endpoint="", reachable=False)
+    assert lines(spec, reported=dict.fromkeys(reports(spec), unreachable)) == []
 
 
 def test_member_list_is_skipped_until_a_new_id_is_accepted(spec):
-    strangers = tuple(
+    unknown_members = tuple(
         ListedMember(id=number, name="x", peer_urls=(), client_urls=())
         for number in range(3)
     )
-    said = reports(spec, extra=strangers, without=("etcd1", "etcd2", "etcd3"))
+    reported = reports(spec, extra=unknown_members, without=("etcd1", "etcd2", "etcd3"))
     known = format(spec.predicted_cluster_id(), "x")
-    assert lines(spec, said=said, found_id=0xABC) == [
+    assert lines(spec, reported=reported, found_id=0xABC) == [
         f"accept the cluster ID abc: all members report it instead of {known}."
     ]
 
 
 def test_restored_members_are_matched_by_peer_url(spec):
-    said = reports(spec)
-    for name, report in said.items():
+    reported = reports(spec)
+    for name, report in reported.items():
         renumbered = [replace(m, id=m.id + 1) for m in report.members]
-        said[name] = replace(report, members=tuple(renumbered))
-    assert len(lines(spec, said=said)) == 6
-    assert lines(spec, said=said, known_id=0xABC) == []
+        reported[name] = replace(report, members=tuple(renumbered))
+    assert len(lines(spec, reported=reported)) == 6
+    assert lines(spec, reported=reported, known_id=0xABC) == []
     fewer = {
         name: replace(report, members=report.members[1:])
-        for name, report in said.items()
+        for name, report in reported.items()
     }
-    assert lines(spec, said=fewer, known_id=0xABC) == [
+    assert lines(spec, reported=fewer, known_id=0xABC) == [
         "add etcd1: it is missing from etcd's member list."
     ]

@@ -43,12 +43,12 @@ def test_process_on_all_addresses_advertises_loopback():
 
 
 def test_option_flags_are_sorted_by_name():
-    asked = {
+    options = {
         "snapshot_count": 1000,
         "pre_vote": False,
         "auto_compaction_retention": "1h",
     }
-    assert flags(spec(options=asked), bootstrap=())[6:] == (
+    assert flags(spec(options=options), bootstrap=())[6:] == (
         "--auto-compaction-retention=1h",
         "--pre-vote=false",
         "--snapshot-count=1000",

@@ -57,8 +57,10 @@ def test_formation_waits_for_an_unnamed_member():
 
 
 def test_formation_waits_if_an_unknown_member_is_listed():
-    stranger = replace(report(SPEC, "etcd1").members[0], id=7, name="stranger")
-    more = report(SPEC, "etcd1", members=(*report(SPEC, "etcd1").members, stranger))
+    unknown_member = replace(report(SPEC, "etcd1").members[0], id=7, name="stranger")
+    more = report(
+        SPEC, "etcd1", members=(*report(SPEC, "etcd1").members, unknown_member)
+    )
     assert isinstance(check_formation(SPEC, reports(SPEC, etcd1=more)), NotYet)
 
 
@@ -69,8 +71,8 @@ def test_no_reports_yet_is_not_a_failure():
 
 
 def test_unexpected_member_id_fails_with_evidence():
-    stranger = report(SPEC, "etcd2", member_id=0xABC, linearizable=False)
-    outcome = check_formation(SPEC, reports(SPEC, etcd2=stranger))
+    unknown_member = report(SPEC, "etcd2", member_id=0xABC, linearizable=False)
+    outcome = check_formation(SPEC, reports(SPEC, etcd2=unknown_member))
     assert isinstance(outcome, Failed)
     assert outcome.code == "identity_mismatch"
     assert str(outcome.why) == (
@@ -111,18 +113,18 @@ def test_formation_waits_for_a_member_without_ids():
     ],
 )
 def test_unresponsive_member_takes_its_status_from_the_host(seen, has_data, status):
-    for said in (None, unreachable_report(SPEC, "etcd1")):
-        assert member_status(seen, has_data=has_data, report=said) == status
+    for member_report in (None, unreachable_report(SPEC, "etcd1")):
+        assert member_status(seen, has_data=has_data, report=member_report) == status
 
 
 @pytest.mark.parametrize("seen", [None, instance(), instance(restarts=9)])
 def test_responding_member_is_started_regardless_of_the_host(seen):
-    said = report(SPEC, "etcd1", linearizable=False)
-    assert member_status(seen, has_data=False, report=said) == STARTED
+    member_report = report(SPEC, "etcd1", linearizable=False)
+    assert member_status(seen, has_data=False, report=member_report) == STARTED
 
 
 def test_a_member_serves_when_it_answers_a_linearizable_read():
-    said = MemberReport(endpoint="x", reachable=True, linearizable=True)
-    assert said.serves
-    assert not replace(said, linearizable=False).serves
-    assert not replace(said, reachable=False).serves
+    member_report = MemberReport(endpoint="x", reachable=True, linearizable=True)
+    assert member_report.serves
+    assert not replace(member_report, linearizable=False).serves
+    assert not replace(member_report, reachable=False).serves

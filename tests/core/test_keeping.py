@@ -41,8 +41,8 @@ RULES = st.builds(
 )
 
 
-def remaining(taken, going):
-    gone = set(going)
+def remaining(taken, expired):
+    gone = set(expired)
     return [one for one in taken if one not in gone]
 
 
@@ -67,12 +67,12 @@ def test_pruning_every_hour_keeps_the_same_coverage():
 
 @given(SETS, RULES)
 def test_the_newest_and_pinned_ones_stay(taken, rule):
-    going = dropped(taken, rule)
-    assert not [one for one in going if one.pinned]
+    expired = dropped(taken, rule)
+    assert not [one for one in expired if one.pinned]
     if taken:
         newest = max(one.at for one in taken)
-        assert newest in {one.at for one in remaining(taken, going)}
-    free = [one for one in remaining(taken, going) if not one.pinned]
+        assert newest in {one.at for one in remaining(taken, expired)}
+    free = [one for one in remaining(taken, expired) if not one.pinned]
     assert len(free) <= max(rule.hourly + rule.daily + rule.weekly, 1)
 
 
@@ -96,12 +96,12 @@ def test_size_cap_deletes_the_oldest_first(several, most):
         for n, taken in enumerate(several)
     }
     everything = [one for taken in clusters.values() for one in taken]
-    going = surplus(clusters, most)
-    rest = remaining(everything, going)
+    expired = surplus(clusters, most)
+    rest = remaining(everything, expired)
     for taken in clusters.values():
-        assert not taken or remaining(taken, going)
+        assert not taken or remaining(taken, expired)
     for taken in clusters.values():
-        lost = [one for one in going if one in taken]
+        lost = [one for one in expired if one in taken]
         assert lost == sorted(taken, key=lambda o: (o.at, o.key))[: len(lost)]
     newest = [max(t, key=lambda o: (o.at, o.key)) for t in clusters.values() if t]
     if keeping.total_size(newest) <= most:
@@ -156,8 +156,8 @@ def test_predicted_expiry_matches_deletion(hours, rule):
     kept = snapshots_every(hours, 300)
     predicted, deleted, now = predict_expiry(kept, rule, hours, NOW), {}, NOW
     while now <= max(predicted.values()):
-        going = dropped(kept, rule, now=now)
-        deleted |= {one.key: now for one in going if one.key in predicted}
+        expired = dropped(kept, rule, now=now)
+        deleted |= {one.key: now for one in expired if one.key in predicted}
         now += hours * HOUR
-        kept = [*remaining(kept, going), Taken(key=str(now), at=now)]
+        kept = [*remaining(kept, expired), Taken(key=str(now), at=now)]
     assert deleted == predicted

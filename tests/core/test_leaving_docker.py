@@ -95,21 +95,21 @@ def export_cluster(request, world, tmp_path):
         return made[-1]
 
     yield leaves
-    for left in made:
-        left.end()
+    for exported in made:
+        exported.end()
 
 
-def settings(left, name):
+def settings(exported, name):
     """All that the engine was told for a container, but for whose it is."""
-    seen = left.world.raw.inspect_container(name)
+    seen = exported.world.raw.inspect_container(name)
     config, host = seen["Config"], seen["HostConfig"]
     mounts = [(m["Type"], m["Name"], m["Destination"]) for m in seen["Mounts"]]
     # Data is a mount or a bind, and Compose has a network of its own.
-    apart = {"Binds", "Mounts", "NetworkMode"}
-    if isinstance(left, Units):  # systemd starts it again, and has it removed
-        apart |= {"RestartPolicy", "AutoRemove"}
+    ignored = {"Binds", "Mounts", "NetworkMode"}
+    if isinstance(exported, Units):  # systemd starts it again, and has it removed
+        ignored |= {"RestartPolicy", "AutoRemove"}
     return {
-        **{key: value or None for key, value in host.items() if key not in apart},
+        **{key: value or None for key, value in host.items() if key not in ignored},
         **{key: config.get(key) for key in ("Hostname", "Env", "User", "WorkingDir")},
         "command": [*(config["Entrypoint"] or ()), *config["Cmd"]],
         "mounts": mounts,
@@ -118,19 +118,19 @@ def settings(left, name):
 
 @pytest.mark.sampled(one_of=["world"])
 def test_exported_containers_match_the_panels_settings(world, export_cluster):
-    left = export_cluster(build_spec(world, size=1))
-    (member,) = left.spec.members
-    left.form(static_bootstrap)
-    name = left.spec.instance(member)
+    exported = export_cluster(build_spec(world, size=1))
+    (member,) = exported.spec.members
+    exported.form(static_bootstrap)
+    name = exported.spec.instance(member)
     world.driver.set_restart_policy(world.driver.find_instance(name).id)
-    own = settings(left, name)
+    own = settings(exported, name)
     assert own["LogConfig"]["Config"] == {"max-size": "10m", "max-file": "3"}
     assert own["PidsLimit"] == 4096
-    left.stop()
-    left.forget()
-    left.start()
-    left.await_health()
-    assert settings(left, left.container(member)) == own
+    exported.stop()
+    exported.forget()
+    exported.start()
+    exported.await_health()
+    assert settings(exported, exported.container(member)) == own
 
 
 @pytest.mark.sampled(rows=())
@@ -143,59 +143,68 @@ def test_members_with_a_long_domain_keep_their_addresses(world, export_cluster):
         replace(member, address=address, aliases=(f"db-{member.name}",))
         for member, address in zip(planned.members, addresses, strict=True)
     )
-    ticket = DiscoveryConfig(domain=DOMAIN, dns="external", subnet=subnet)
+    discovery_config = DiscoveryConfig(domain=DOMAIN, dns="external", subnet=subnet)
     mode = BootstrapMode.DNS_SRV
-    met = replace(planned, members=members, bootstrap=mode, ticket=ticket)
-    assert all(len(met.host_name(member)) > 64 for member in members)
-    left = export_cluster(met)
-    left.form(static_bootstrap)
-    left.etcdctl("put", "before", "leaving")
-    left.stop()
-    left.forget()
-    left.start()
-    left.await_health()
-    assert left.etcdctl("get", "before", "--print-value-only") == "leaving\n"
-    assert left.identities() == left.planned()
+    with_discovery = replace(
+        planned, members=members, bootstrap=mode, ticket=discovery_config
+    )
+    assert all(len(with_discovery.host_name(member)) > 64 for member in members)
+    exported = export_cluster(with_discovery)
+    exported.form(static_bootstrap)
+    exported.etcdctl("put", "before", "leaving")
+    exported.stop()
+    exported.forget()
+    exported.start()
+    exported.await_health()
+    assert exported.etcdctl("get", "before", "--print-value-only") == "leaving\n"
+    assert exported.identities() == exported.planned()
     for member in members:
-        seen = world.raw.inspect_container(left.container(member))
+        seen = world.raw.inspect_container(exported.container(member))
         (network,) = seen["NetworkSettings"]["Networks"].values()
         assert network["IPAddress"] == member.address
-        assert {met.host_name(member), *member.aliases} <= {*network["Aliases"]}
+        assert {with_discovery.host_name(member), *member.aliases} <= {
+            *network["Aliases"]
+        }
 
 
 def test_unit_replaces_the_container_of_a_killed_docker_client(tmp_path):
     with docker_world("old") as world:
-        left = Units(world, tmp_path, build_spec(world, size=1))
+        exported = Units(world, tmp_path, build_spec(world, size=1))
         try:
-            left.start()
-            left.await_health()
-            left.etcdctl("put", "before", "killed")
-            (unit,) = left.units
+            exported.start()
+            exported.await_health()
+            exported.etcdctl("put", "before", "killed")
+            (unit,) = exported.units
             unit.program.kill()
-            name = left.container(left.spec.members[0])
+            name = exported.container(exported.spec.members[0])
             assert world.raw.inspect_container(name)["State"]["Running"]
             unit.start()
-            unit.program.await_answer(left.is_healthy)
-            assert left.etcdctl("get", "before", "--print-value-only") == "killed\n"
+            unit.program.await_answer(exported.is_healthy)
+            assert exported.etcdctl("get", "before", "--print-value-only") == "killed\n"
         finally:
-            left.end()
+            exported.end()
 
 
 def test_processes_bootstrap_as_host_network_containers(tmp_path):
     with docker_world("old") as world:
         ports = free_ports(6)
-        asked = {"client_ports": tuple(ports[:3]), "peer_ports": tuple(ports[3:])}
-        planned = spec(process_host(), name=world.name, version="3.6.17", **asked)
-        left = Compose(world, tmp_path, planned)
-        left.start()
-        left.await_health()
-        assert left.identities() == left.planned()
+        port_settings = {
+            "client_ports": tuple(ports[:3]),
+            "peer_ports": tuple(ports[3:]),
+        }
+        planned = spec(
+            process_host(), name=world.name, version="3.6.17", **port_settings
+        )
+        exported = Compose(world, tmp_path, planned)
+        exported.start()
+        exported.await_health()
+        assert exported.identities() == exported.planned()
 
 
 def test_processes_bootstrap_from_exported_commands(tmp_path):
     ports = free_ports(6)
-    asked = {"client_ports": tuple(ports[:3]), "peer_ports": tuple(ports[3:])}
-    planned = spec(process_host(), version="3.6.17", **asked)
+    port_settings = {"client_ports": tuple(ports[:3]), "peer_ports": tuple(ports[3:])}
+    planned = spec(process_host(), version="3.6.17", **port_settings)
     lines = [line for line in export_commands(planned) if not line.startswith("#")]
     path = f"{etcd_dir('3.6')}:{os.environ['PATH']}"
     started = [

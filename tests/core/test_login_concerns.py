@@ -8,9 +8,9 @@ from tests.builders import member_states
 from tests.core.test_concerns import uniform_reports
 
 
-def auth_issue(*, has_login=False, is_lost=False, **said):
+def auth_issue(*, has_login=False, is_lost=False, **overrides):
     (found,) = find_auth_issues(
-        uniform_reports(**said), has_login=has_login, is_undecryptable=is_lost
+        uniform_reports(**overrides), has_login=has_login, is_undecryptable=is_lost
     )
     assert not found.is_threat
     return found
@@ -27,8 +27,8 @@ def test_cluster_is_healthy_if_the_panel_has_credentials(is_let_in):
     """Nor if a busy member has not answered it yet."""
     found = auth_issue(wants_login=True, has_login=True, is_authenticated=is_let_in)
     assert found.code == "logged_in"
-    judged = summarize_health(member_states(["started"] * 3, 3), (found,))
-    assert (judged.state, judged.code) == ("healthy", "")
+    summary = summarize_health(member_states(["started"] * 3, 3), (found,))
+    assert (summary.state, summary.code) == ("healthy", "")
 
 
 @pytest.mark.parametrize(

@@ -48,15 +48,15 @@ IMAGE = ObservedImage(id="d", reference="coredns:1", pinned="")
 
 
 def drafted(mode, network="", extra=0, size=1, **discovery):
-    places = DiscoveryResources(stores={"meet": STORE, "three": V3})
-    asked = request(
+    stores = DiscoveryResources(stores={"meet": STORE, "three": V3})
+    cluster_request = request(
         bootstrap=mode,
         size=size,
         extra_members=extra,
         network=network,
         discovery=DiscoveryRequest(**discovery),
     )
-    return build_spec(asked, host_candidates(host_candidate()), places)
+    return build_spec(cluster_request, host_candidates(host_candidate()), stores)
 
 
 def lines(plan):
@@ -163,8 +163,8 @@ def test_a_proxy_starts_when_the_cluster_has_formed():
     ]
     started = next(s for s in plan if s.kind == StepKind.START_PROXY)
     assert any("await_health" in need for need in started.needs)
-    parted = next(s for s in plan if s.kind == StepKind.DETACH_STORE)
-    assert any("await_proxy" in need for need in parted.needs)
+    detach_step = next(s for s in plan if s.kind == StepKind.DETACH_STORE)
+    assert any("await_proxy" in need for need in detach_step.needs)
 
 
 @pytest.mark.parametrize(
@@ -205,8 +205,8 @@ def test_removal_includes_the_name_server():
 # Repair
 
 
-def observed_without(*away, dns=None):
-    names = [name for name in ("etcd1", "etcd2") if name not in away]
+def observed_without(*missing, dns=None):
+    names = [name for name in ("etcd1", "etcd2") if name not in missing]
     return observed_cluster(
         observed_host(
             network="a-net",

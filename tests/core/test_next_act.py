@@ -17,9 +17,9 @@ SPACE = "Compact and defragment the database"
 
 def cluster(*statuses, processes=False, **given):
     """Three voters; those that are not named are started and serve."""
-    offer = builders.process_host() if processes else builders.host_candidate()
-    spec = builders.spec(offer)
-    assert spec.in_containers == (offer.kind != HostKind.PROCESS)
+    candidate = builders.process_host() if processes else builders.host_candidate()
+    spec = builders.spec(candidate)
+    assert spec.in_containers == (candidate.kind != HostKind.PROCESS)
     causes = given.pop("causes", {})
     usable = given.pop("usable", True)
     voters = tuple(
@@ -133,13 +133,13 @@ def test_known_cause_has_its_own_command(cause, processes, words, commands):
 
 
 def test_unreachable_host_is_checked_before_its_members():
-    silent = [UNREACHABLE] * 3
-    found = recommend(*silent, usable=False, state="unreachable")
+    unreachable = [UNREACHABLE] * 3
+    found = recommend(*unreachable, usable=False, state="unreachable")
     assert (found.offer, str(found.words)) == (
         ActionKind.HOSTS,
         "Check the host docker",
     )
-    found = recommend(*silent, state="unreachable")
+    found = recommend(*unreachable, state="unreachable")
     assert str(found.words) == "Find out why etcd1 does not serve"
 
 

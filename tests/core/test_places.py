@@ -12,12 +12,12 @@ from clusters.core.places import (
 KEY = {"access_key": "id", "secret_key": "secret"}
 
 
-def problems(name="offsite", address="/mnt/nas", passphrase="", **said):
+def problems(name="offsite", address="/mnt/nas", passphrase="", **fields):
     names = ("access_key", "secret_key")
-    secrets = {n: said.pop(n) for n in names if n in said}
+    secrets = {n: fields.pop(n) for n in names if n in fields}
     request = DestinationRequest(
         name=name,
-        where=DestinationAddress(address=address, **said),
+        where=DestinationAddress(address=address, **fields),
         secrets=DestinationSecrets(passphrase=passphrase, **secrets),
     )
     return {(problem.field, problem.code) for problem in destination_problems(request)}

@@ -362,9 +362,9 @@ def test_voters_on_an_unreachable_host_count_toward_quorum():
     )
     assert [member.host for member in two.members] == ["w1", "w2", "w1"]
     there = observed_host("w1", instances=stopped("etcd1"), volumes=volumes("etcd1"))
-    away = observed_host("w2", facts=facts(usable=False))
+    unreachable = observed_host("w2", facts=facts(usable=False))
     assert "await_member etcd1@w1" in format_plan(
-        plan_repair(two, observed_cluster(there, away))
+        plan_repair(two, observed_cluster(there, unreachable))
     )
 
 

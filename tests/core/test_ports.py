@@ -49,9 +49,9 @@ def test_moved_port_avoids_explicit_ports():
 
 
 def test_moving_ports_changes_nothing_else():
-    asked = request(options={"pre_vote": True})
+    cluster_request = request(options={"pre_vote": True})
     before = spec(options={"pre_vote": True})
-    after = reallocate_ports(before, asked, {"docker": {23791}})
+    after = reallocate_ports(before, cluster_request, {"docker": {23791}})
     assert [m.name for m in after.members] == [m.name for m in before.members]
     assert (after.token, after.options) == (before.token, before.options)
 

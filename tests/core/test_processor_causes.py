@@ -67,6 +67,6 @@ def test_diagnosis_names_the_architecture_and_gives_advice(log, code, words, adv
 
 
 def test_tolerated_unsupported_architecture_is_not_a_failure():
-    said = f"running {SINCE} set".replace("since", '"arm64" since')
-    assert explain_log([said, line("info", "ready to serve")]) is None
+    message = f"running {SINCE} set".replace("since", '"arm64" since')
+    assert explain_log([message, line("info", "ready to serve")]) is None
     assert explain_log([line("info", f"running {SINCE} set", arch="arm64")]) is None

@@ -33,12 +33,12 @@ def make_relocation(*away, hosts=(), spec=None, **given):
     )
 
 
-def target_hosts(question):
-    return [member.host for member in relocate_members(question).members]
+def target_hosts(relocation):
+    return [member.host for member in relocate_members(relocation).members]
 
 
-def codes(question):
-    return [problem.code for problem in relocation_problems(question)]
+def codes(relocation):
+    return [problem.code for problem in relocation_problems(relocation)]
 
 
 def test_members_spread_over_hosts_known_to_work():
@@ -53,13 +53,17 @@ def test_members_spread_over_hosts_known_to_work():
 
 
 def test_ports_are_kept_unless_leased():
-    question = make_relocation("three", hosts=("four",))
-    before = question.spec.member("etcd3")
-    assert relocate_members(question).member("etcd3").client_port == before.client_port
+    relocation = make_relocation("three", hosts=("four",))
+    before = relocation.spec.member("etcd3")
+    assert (
+        relocate_members(relocation).member("etcd3").client_port == before.client_port
+    )
     leased = {before.client_port: "b"}
     taken = builders.host_candidate("four", leased=leased)
-    question = replace(question, candidates={**question.candidates, "four": taken})
-    after = relocate_members(question).member("etcd3")
+    relocation = replace(
+        relocation, candidates={**relocation.candidates, "four": taken}
+    )
+    after = relocate_members(relocation).member("etcd3")
     assert after.client_port != before.client_port
     assert after.client_port not in leased
 
@@ -77,14 +81,14 @@ def test_members_on_a_bridge_network_move_together():
 def test_bind_address_follows_the_target_machine():
     alone = builders.spec(CANDIDATES["one"])
     far = {"two": "10.0.0.2"}
-    question = make_relocation("one", spec=alone, hosts=("two",), machines=far)
-    assert relocate_members(question).bind_address == "10.0.0.2"
-    assert codes(question) == ["published_beyond_loopback"]
+    relocation = make_relocation("one", spec=alone, hosts=("two",), machines=far)
+    assert relocate_members(relocation).bind_address == "10.0.0.2"
+    assert codes(relocation) == ["published_beyond_loopback"]
     before = replace(alone, bind_address="10.0.0.1")
     known = far | {"one": "10.0.0.1"}
-    question = make_relocation("one", spec=before, hosts=("two",), machines=known)
-    assert relocate_members(question).bind_address == "10.0.0.2"
-    assert codes(question) == []
+    relocation = make_relocation("one", spec=before, hosts=("two",), machines=known)
+    assert relocate_members(relocation).bind_address == "10.0.0.2"
+    assert codes(relocation) == []
     back = make_relocation("one", spec=before, hosts=("three",), machines=known)
     assert relocate_members(back).bind_address == "127.0.0.1"
     named = make_relocation("one", spec=alone, hosts=("two",), machines={"two": "db2"})
@@ -93,8 +97,8 @@ def test_bind_address_follows_the_target_machine():
 
 def test_relocation_across_several_machines_is_rejected():
     far = {"four": "10.0.0.4"}
-    question = make_relocation("three", hosts=("four",), machines=far)
-    assert codes(question) == ["several_machines"]
+    relocation = make_relocation("three", hosts=("four",), machines=far)
+    assert codes(relocation) == ["several_machines"]
 
 
 @pytest.mark.parametrize(
@@ -105,21 +109,21 @@ def test_relocation_across_several_machines_is_rejected():
     ],
 )
 def test_members_with_a_fixed_address_cannot_move(change, code):
-    question = make_relocation("two")
-    spec = replace(question.spec, **change)
-    assert codes(replace(question, spec=spec)) == [code]
+    relocation = make_relocation("two")
+    spec = replace(relocation.spec, **change)
+    assert codes(replace(relocation, spec=spec)) == [code]
 
 
 def test_a_proxy_cannot_move():
-    question = make_relocation("two")
-    proxy = replace(question.spec.member("etcd2"), name="etcd4", role=Role.PROXY)
-    spec = replace(question.spec, members=(*question.spec.members, proxy))
-    assert codes(replace(question, spec=spec)) == ["proxy_away"]
+    relocation = make_relocation("two")
+    proxy = replace(relocation.spec.member("etcd2"), name="etcd4", role=Role.PROXY)
+    spec = replace(relocation.spec, members=(*relocation.spec.members, proxy))
+    assert codes(replace(relocation, spec=spec)) == ["proxy_away"]
 
 
 def test_target_host_is_required_if_none_is_known_to_work():
-    question = make_relocation("one", "two", "three")
-    (problem,) = relocation_problems(question)
+    relocation = make_relocation("one", "two", "three")
+    (problem,) = relocation_problems(relocation)
     assert problem.code == "host_missing"
     assert "no other known host has the network overlay" in str(problem.text)
     assert codes(make_relocation("one", "two", "three", hosts=("four",))) == []

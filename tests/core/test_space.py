@@ -55,13 +55,13 @@ def test_without_a_quota_it_is_never_full():
 
 def test_the_database_nearest_to_its_quota_counts():
     definition = builders.spec()
-    said = builders.reports(
+    reports = builders.reports(
         definition,
         etcd1=builders.report(definition, "etcd1", db_size=9 * MB, quota=900 * MB),
         etcd2=builders.report(definition, "etcd2", db_size=8 * MB, quota=10 * MB),
         etcd3=builders.unreachable_report(definition, "etcd3"),
     )
-    space = get_space_usage(definition, said)
+    space = get_space_usage(definition, reports)
     assert space is not None
     assert (space.size, space.quota) == (8 * MB, 10 * MB)
 

@@ -43,11 +43,11 @@ def test_every_change_changes_the_fingerprint():
 
 
 def test_request_round_trips_through_json():
-    asked = request(
+    original = request(
         member_names=("x", "y", "z"), client_ports=(1, 2, 3), accept=("size_even",)
     )
-    kept = through_json(asked.as_json())
-    assert ClusterRequest.from_json(kept) == asked
+    kept = through_json(original.as_json())
+    assert ClusterRequest.from_json(kept) == original
     assert ClusterRequest.from_json({"name": "a"}) == ClusterRequest(name="a")
 
 
@@ -108,12 +108,12 @@ def test_labels_identify_the_owner():
 
 
 def test_ownership_requires_installation_and_cluster_labels():
-    ours = instance(labels=labels("a", member="etcd1", spec="f00"))
-    assert ours.belongs_to("this-panel", "a")
-    assert not ours.belongs_to("this-panel", "b")
-    assert not ours.belongs_to("other-panel", "a")
+    owned = instance(labels=labels("a", member="etcd1", spec="f00"))
+    assert owned.belongs_to("this-panel", "a")
+    assert not owned.belongs_to("this-panel", "b")
+    assert not owned.belongs_to("other-panel", "a")
     assert not instance(labels={}).belongs_to("this-panel", "a")
-    assert (ours.member, ours.spec_hash) == ("etcd1", "f00")
+    assert (owned.member, owned.spec_hash) == ("etcd1", "f00")
 
 
 def test_the_hash_of_settings_does_not_depend_on_their_order():

@@ -55,9 +55,9 @@ def test_missing_text_reads_as_empty():
 
 
 def test_quoted_text_is_sanitized_and_not_formatted():
-    words = quote("level=fatal {not} a\x1b[31m template\nsecond line")
-    assert str(words) == "level=fatal {not} a [31m template second line"
-    assert translate(words) == str(words)
+    quoted = quote("level=fatal {not} a\x1b[31m template\nsecond line")
+    assert str(quoted) == "level=fatal {not} a [31m template second line"
+    assert translate(quoted) == str(quoted)
 
 
 def test_quoted_text_is_truncated():

@@ -75,5 +75,5 @@ def test_member_named_like_the_cluster_gets_no_cluster_steps(plan):
 
 
 def test_progress_message_counts_members(course):
-    told = OPERATIONS["restart"].describe_progress(course(3, 3))
-    assert str(told) == "Restarted members: 1 of 2."
+    message = OPERATIONS["restart"].describe_progress(course(3, 3))
+    assert str(message) == "Restarted members: 1 of 2."

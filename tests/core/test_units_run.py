@@ -64,10 +64,10 @@ def test_systemd_finds_nothing_wrong_with_any_unit(files, place, tmp_path):
 
 
 def test_member_reports_ready_only_once_there_is_a_quorum(files, place, tmp_path):
-    heard = [NotifySocket(tmp_path / f"notify-{n}") for n in range(3)]
+    sockets = [NotifySocket(tmp_path / f"notify-{n}") for n in range(3)]
     units = [
         Unit(file, *place, NOTIFY_SOCKET=str(one.path))
-        for file, one in zip(files, heard, strict=True)
+        for file, one in zip(files, sockets, strict=True)
     ]
     try:
         units[0].start()
@@ -75,13 +75,13 @@ def test_member_reports_ready_only_once_there_is_a_quorum(files, place, tmp_path
         units[0].program.await_answer(
             lambda: "is starting a new election" in units[0].program.output
         )
-        assert not heard[0].look()
+        assert not sockets[0].look()
         units[1].start()
-        await_true(lambda: all([heard[0].look(), heard[1].look()]))
+        await_true(lambda: all([sockets[0].look(), sockets[1].look()]))
         units[2].start()
-        await_true(heard[2].look)
+        await_true(sockets[2].look)
     finally:
         for unit in units:
             unit.stop()
-        for one in heard:
+        for one in sockets:
             one.wire.close()

@@ -30,11 +30,11 @@ AUTH_NOTICE = HealthIssue(
 )
 
 
-def summary_fields(statuses, serving, *concerns, restarts=True):
-    judged = summarize_health(
-        member_states(statuses, serving), concerns, restarts=restarts
+def summary_fields(statuses, serving, *issues, restarts=True):
+    summary = summarize_health(
+        member_states(statuses, serving), issues, restarts=restarts
     )
-    return judged.state, str(judged.what), str(judged.why), str(judged.do)
+    return summary.state, str(summary.what), str(summary.why), str(summary.do)
 
 
 def test_healthy_cluster_reports_its_fault_tolerance():
@@ -86,14 +86,14 @@ def test_no_quorum_lists_each_members_state():
         MemberHealth(name="etcd2", status=UNSTARTED),
         MemberHealth(name="etcd3", status=STARTED, error="no leader"),
     ]
-    judged = summarize_health(members)
-    assert judged.state == "no_quorum"
-    assert str(judged.what) == "No quorum: 0 of 3 members serving, 2 needed."
-    assert str(judged.why) == (
+    summary = summarize_health(members)
+    assert summary.state == "no_quorum"
+    assert str(summary.what) == "No quorum: 0 of 3 members serving, 2 needed."
+    assert str(summary.why) == (
         "3 members are not serving: etcd1 (stopped), etcd2 (stopped), etcd3 (no "
         "leader)."
     )
-    assert str(judged.do) == (
+    assert str(summary.do) == (
         f"Writes are blocked until 2 members serve again. {RESTARTS}"
     )
 
@@ -140,13 +140,13 @@ def test_unchecked_cluster_is_unknown(statuses):
 
 
 def test_threat_comes_first_and_degrades_a_healthy_cluster():
-    judged = summarize_health(member_states([STARTED] * 3, 3), (FULL, AUTH_NOTICE))
-    assert (judged.state, judged.code) == ("degraded", "no_space")
-    assert str(judged.what) == "No writes: the database is full."
-    assert str(judged.why) == "3 of 3 members healthy; survives 1 more failure."
-    assert str(judged.do) == "Make room."
-    assert judged.commands == ("etcdctl defrag",)
-    assert judged.notes == (AUTH_NOTICE,)
+    summary = summarize_health(member_states([STARTED] * 3, 3), (FULL, AUTH_NOTICE))
+    assert (summary.state, summary.code) == ("degraded", "no_space")
+    assert str(summary.what) == "No writes: the database is full."
+    assert str(summary.why) == "3 of 3 members healthy; survives 1 more failure."
+    assert str(summary.do) == "Make room."
+    assert summary.commands == ("etcdctl defrag",)
+    assert summary.notes == (AUTH_NOTICE,)
 
 
 def test_threat_and_down_member_are_both_reported():
@@ -163,15 +163,15 @@ def test_threat_and_down_member_are_both_reported():
 
 def test_lost_quorum_comes_first_but_mentions_a_taken_port():
     taken = [MemberHealth(name="etcd1", status=UNREACHABLE, is_port_taken=True)]
-    judged = summarize_health(taken, (FOREIGN_PROCESS,))
-    assert (judged.state, judged.code) == ("no_quorum", "stranger")
-    assert str(judged.what) == (
+    summary = summarize_health(taken, (FOREIGN_PROCESS,))
+    assert (summary.state, summary.code) == ("no_quorum", "stranger")
+    assert str(summary.what) == (
         "No quorum: the only member is not serving. Port 1 is taken."
     )
-    assert str(judged.why) == "1 member is not serving: etcd1 (its port is in use)."
-    assert str(judged.do) == "Stop it."
-    judged = summarize_health(member_states([UNSTARTED] * 3, 0), (FULL,))
-    assert (judged.state, judged.code, judged.notes) == (
+    assert str(summary.why) == "1 member is not serving: etcd1 (its port is in use)."
+    assert str(summary.do) == "Stop it."
+    summary = summarize_health(member_states([UNSTARTED] * 3, 0), (FULL,))
+    assert (summary.state, summary.code, summary.notes) == (
         "no_quorum",
         "no_space",
         (FULL,),
@@ -179,8 +179,8 @@ def test_lost_quorum_comes_first_but_mentions_a_taken_port():
 
 
 def test_authentication_does_not_degrade_the_cluster():
-    judged = summarize_health(member_states([STARTED] * 3, 3), (AUTH_NOTICE,))
-    assert (judged.state, judged.code, judged.notes) == (
+    summary = summarize_health(member_states([STARTED] * 3, 3), (AUTH_NOTICE,))
+    assert (summary.state, summary.code, summary.notes) == (
         "healthy",
         "auth_on",
         (AUTH_NOTICE,),
@@ -191,10 +191,10 @@ def test_authentication_does_not_degrade_the_cluster():
 def test_a_cluster_serves_exactly_as_long_as_its_majority_does(size, data):
     serving = data.draw(st.integers(min_value=0, max_value=size))
     down = size - serving
-    judged = summarize_health(
+    summary = summarize_health(
         member_states([STARTED] * serving + [LOST] * down, serving)
     )
-    serves = judged.state in {ClusterState.HEALTHY, ClusterState.DEGRADED}
+    serves = summary.state in {ClusterState.HEALTHY, ClusterState.DEGRADED}
     assert serves == (serving > size / 2)
-    assert (judged.state == ClusterState.HEALTHY) == (down == 0)
-    assert bool(judged.do) == bool(judged.why) == (down > 0)
+    assert (summary.state == ClusterState.HEALTHY) == (down == 0)
+    assert bool(summary.do) == bool(summary.why) == (down > 0)

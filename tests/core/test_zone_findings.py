@@ -78,8 +78,8 @@ def test_correct_zone_lists_every_address_and_port():
 
 
 def test_priority_and_weight_make_no_difference():
-    said = observed_zone(("n2.ex.test", 2380, 20), ("n1.ex.test", 2380, 10))
-    assert codes(compare_zone(ZONE, said, SERVER)) == ["pass zone_complete"]
+    observed = observed_zone(("n2.ex.test", 2380, 20), ("n1.ex.test", 2380, 10))
+    assert codes(compare_zone(ZONE, observed, SERVER)) == ["pass zone_complete"]
 
 
 def test_a_missing_record_is_named_with_its_target_and_port():
@@ -113,13 +113,13 @@ def test_without_any_record_each_is_missing():
 
 
 def test_srv_record_for_a_non_member_blocks():
-    said = observed_zone(
+    observed = observed_zone(
         ("n1.ex.test", 2380),
         ("n2.ex.test", 2380),
         ("n9.ex.test", 2380),
         addresses={"n9.ex.test": ("10.213.7.19",)},
     )
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "srv_extra",
             "block",
@@ -134,10 +134,10 @@ def test_srv_record_for_a_non_member_blocks():
 
 
 def test_srv_target_without_an_address_only_warns():
-    said = observed_zone(
+    observed = observed_zone(
         ("n1.ex.test", 2380), ("n2.ex.test", 2380), ("gone.ex.test", 2380)
     )
-    found = compare_zone(ZONE, said, SERVER)
+    found = compare_zone(ZONE, observed, SERVER)
     assert codes(found) == ["pass zone_complete", "warn srv_extra"]
     assert str(found[1].text) == (
         "10.0.0.53: an SRV record _etcd-server._tcp.ex.test points to "
@@ -147,8 +147,8 @@ def test_srv_target_without_an_address_only_warns():
 
 
 def test_wrong_port_is_reported_with_the_expected_one():
-    said = observed_zone(("n1.ex.test", 2380), ("n2.ex.test", 2390))
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    observed = observed_zone(("n1.ex.test", 2380), ("n2.ex.test", 2390))
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "srv_wrong_port",
             "block",
@@ -162,12 +162,12 @@ def test_wrong_port_is_reported_with_the_expected_one():
 
 
 def test_another_name_of_the_same_address_is_a_wrong_target():
-    said = observed_zone(
+    observed = observed_zone(
         ("n1.ex.test", 2380),
         ("box.ex.test", 2380),
         addresses={"box.ex.test": ("10.213.7.12",)},
     )
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "srv_wrong_target",
             "block",
@@ -182,22 +182,22 @@ def test_another_name_of_the_same_address_is_a_wrong_target():
 
 
 def test_additional_name_for_a_member_is_an_extra_record():
-    said = observed_zone(
+    observed = observed_zone(
         ("n1.ex.test", 2380),
         ("n2.ex.test", 2380),
         ("box.ex.test", 2380),
         addresses={"box.ex.test": ("10.213.7.12",)},
     )
-    assert codes(compare_zone(ZONE, said, SERVER)) == ["block srv_extra"]
+    assert codes(compare_zone(ZONE, observed, SERVER)) == ["block srv_extra"]
 
 
 def test_record_for_another_machine_is_missing_and_extra():
-    said = observed_zone(
+    observed = observed_zone(
         ("n1.ex.test", 2380),
         ("n9.ex.test", 2380),
         addresses={"n9.ex.test": ("10.213.7.19",)},
     )
-    assert codes(compare_zone(ZONE, said, SERVER)) == [
+    assert codes(compare_zone(ZONE, observed, SERVER)) == [
         "block srv_missing",
         "block srv_extra",
     ]
@@ -211,21 +211,21 @@ def test_one_wrong_record_is_attributed_to_one_member():
             for name, at in (("a", 23800), ("b", 23801))
         ),
     )
-    said = ObservedZone(
+    observed = ObservedZone(
         srv={PEERS: peers(("box.ex.test", 9))},
         addresses={"box.ex.test": ("127.0.0.1",)},
     )
-    assert codes(compare_zone(alike, said, SERVER))[:2] == [
+    assert codes(compare_zone(alike, observed, SERVER))[:2] == [
         "block srv_wrong_port",
         "block srv_missing",
     ]
 
 
 def test_duplicate_record_blocks():
-    said = observed_zone(
+    observed = observed_zone(
         ("n1.ex.test", 2380), ("n2.ex.test", 2380), ("n2.ex.test", 2380, 10)
     )
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "srv_twice",
             "block",
@@ -239,14 +239,14 @@ def test_duplicate_record_blocks():
 
 
 def test_ssl_records_count_as_extra_members():
-    said = replace(
+    observed = replace(
         CORRECT_ZONE,
         srv={
             **CORRECT_ZONE.srv,
             HTTPS: peers(("n1.ex.test", 2380), ("x", 1), name=HTTPS),
         },
     )
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "srv_https_too",
             "block",
@@ -261,18 +261,18 @@ def test_ssl_records_count_as_extra_members():
 
 
 def test_ssl_records_without_addresses_only_warn():
-    said = replace(
+    observed = replace(
         CORRECT_ZONE, srv={**CORRECT_ZONE.srv, HTTPS: peers(("x", 1), name=HTTPS)}
     )
-    assert codes(compare_zone(ZONE, said, SERVER)) == [
+    assert codes(compare_zone(ZONE, observed, SERVER)) == [
         "pass zone_complete",
         "warn srv_https_too",
     ]
 
 
 def test_missing_address_is_reported_with_the_expected_one():
-    said = replace(CORRECT_ZONE, addresses={"n1.ex.test": ("10.213.7.11",)})
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    observed = replace(CORRECT_ZONE, addresses={"n1.ex.test": ("10.213.7.11",)})
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "address_missing",
             "block",
@@ -294,8 +294,8 @@ def test_missing_address_is_reported_with_the_expected_one():
     ids=["another", "two"],
 )
 def test_wrong_address_is_reported_with_the_expected_one(got, told_as):
-    said = replace(CORRECT_ZONE, addresses={**ADDRESSES, "n2.ex.test": got})
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    observed = replace(CORRECT_ZONE, addresses={**ADDRESSES, "n2.ex.test": got})
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "address_wrong",
             "block",
@@ -310,12 +310,12 @@ def test_wrong_address_is_reported_with_the_expected_one(got, told_as):
 
 
 def test_failed_lookup_is_not_reported_as_missing():
-    said = replace(
+    observed = replace(
         CORRECT_ZONE,
         addresses={"n1.ex.test": ("10.213.7.11",)},
         refused={"n2.ex.test": "SERVFAIL"},
     )
-    assert finding_fields(compare_zone(ZONE, said, SERVER)) == [
+    assert finding_fields(compare_zone(ZONE, observed, SERVER)) == [
         (
             "dns_failed",
             "block",
@@ -326,19 +326,19 @@ def test_failed_lookup_is_not_reported_as_missing():
 
 
 def test_refused_ssl_lookup_is_not_a_fault():
-    said = replace(CORRECT_ZONE, refused={HTTPS: "REFUSED"})
-    assert codes(compare_zone(ZONE, said, SERVER)) == ["pass zone_complete"]
+    observed = replace(CORRECT_ZONE, refused={HTTPS: "REFUSED"})
+    assert codes(compare_zone(ZONE, observed, SERVER)) == ["pass zone_complete"]
 
 
 def test_records_of_clients_are_only_noted():
-    said = replace(
+    observed = replace(
         CORRECT_ZONE,
         srv={
             **CORRECT_ZONE.srv,
             CLIENTS: peers(("n1.ex.test", 2379), ("n9.ex.test", 2379), name=CLIENTS),
         },
     )
-    assert finding_fields(compare_zone(ZONE, said, SERVER))[1:] == [
+    assert finding_fields(compare_zone(ZONE, observed, SERVER))[1:] == [
         (
             "client_srv_missing",
             "note",

@@ -43,7 +43,7 @@ TIMEOUT = 10.0
 
 def zone_of(count, domain="ex.test"):
     _, addresses = allocate_addresses(SUBNET, count)
-    names = [f"n{place}" for place in range(1, count + 1)]
+    names = [f"n{number}" for number in range(1, count + 1)]
     members = [
         ZoneMember(name=name, fqdn=f"{name}.{domain}", address=address)
         for name, address in zip(names, addresses, strict=True)
@@ -269,9 +269,9 @@ def test_one_resolver_serves_many_threads():
     with name_server("ex.test", RECORDS) as server:
         resolver = Resolver((address_of(server),), 10.0)
         with ThreadPoolExecutor(8) as pool:
-            looks = list(pool.map(lambda _: resolver.inspect(ZONE), range(24)))
-    assert all(seen == looks[0] for seen in looks)
-    assert codes(ZONE, looks[0]) == ["pass zone_complete"]
+            results = list(pool.map(lambda _: resolver.inspect(ZONE), range(24)))
+    assert all(seen == results[0] for seen in results)
+    assert codes(ZONE, results[0]) == ["pass zone_complete"]
 
 
 def test_system_name_servers_are_the_default():
@@ -289,31 +289,31 @@ def test_system_name_servers_are_the_default():
 @contextmanager
 def udp_server(reply, port=0):
     """A server over UDP alone that sends what `reply` makes of each message."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as ear:
-        ear.bind((LOOPBACK, port or free_port()))
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
+        listener.bind((LOOPBACK, port or free_port()))
         is_over = threading.Event()
 
         def serve():
             while True:
-                wire, sender = ear.recvfrom(4096)
+                wire, sender = listener.recvfrom(4096)
                 if is_over.is_set():
                     return
-                ear.sendto(reply(wire), sender)
+                listener.sendto(reply(wire), sender)
 
         thread = threading.Thread(target=serve)
         thread.start()
         try:
-            yield f"{LOOPBACK}:{ear.getsockname()[1]}"
+            yield f"{LOOPBACK}:{listener.getsockname()[1]}"
         finally:
             is_over.set()
-            with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as mouth:
-                mouth.sendto(b"", ear.getsockname())
+            with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as waker:
+                waker.sendto(b"", listener.getsockname())
             thread.join(60)
 
 
 def test_invalid_response_is_reported():
-    said = b"HTTP/1.1 400 Bad Request\r\n\r\n"
-    with udp_server(lambda _: said) as server, pytest.raises(Unavailable) as caught:
+    content = b"HTTP/1.1 400 Bad Request\r\n\r\n"
+    with udp_server(lambda _: content) as server, pytest.raises(Unavailable) as caught:
         Resolver((server,), TIMEOUT).inspect(ZONE)
     assert caught.value.code == "dns_failed"
     assert str(caught.value).startswith(
@@ -334,11 +334,11 @@ def test_response_to_another_query_is_rejected():
 
 def test_closed_tcp_connection_is_an_invalid_response():
     def hang_up():
-        connection, _ = ear.accept()
+        connection, _ = listener.accept()
         connection.close()
 
     port = free_port()
-    with socket.create_server((LOOPBACK, port)) as ear:
+    with socket.create_server((LOOPBACK, port)) as listener:
         thread = threading.Thread(target=hang_up)
         thread.start()
         with (
@@ -454,9 +454,9 @@ def coredns(tmp_path, zone, text):
     """The panel's own files, but for the port."""
     port = free_port()
     (tmp_path / "zone").write_text(text)
-    said = corefile(zone.domain, str(tmp_path / "zone"))
+    content = corefile(zone.domain, str(tmp_path / "zone"))
     bound = f":{port} {{\n    bind {LOOPBACK}"
-    (tmp_path / "Corefile").write_text(said.replace(":53 {", bound))
+    (tmp_path / "Corefile").write_text(content.replace(":53 {", bound))
     command = [coredns_binary(), "-conf", tmp_path / "Corefile"]
     program = Program(command, tmp_path / "log")
     program.start()

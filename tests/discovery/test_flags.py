@@ -118,9 +118,9 @@ def test_flags_are_accepted_only_by_supported_versions(flags, lines, line):
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_cluster_forms_with_v2_flags(line):
     with v2_store() as store, manual_cluster(line) as members:
-        ticket = DiscoveryConfig(url=store.discovery_url(store.new_token(2)))
+        discovery_config = DiscoveryConfig(url=store.discovery_url(store.new_token(2)))
         for name in ("hand1", "hand2"):
-            members.start(name, *v2_flags(ticket))
+            members.start(name, *v2_flags(discovery_config))
         members.await_healthy()
 
 
@@ -131,8 +131,8 @@ def test_proxy_stores_no_member_data(line, by_url):
         url = store.discovery_url(store.new_token(1))
         voter = members.start("hand1", *v2_flags(DiscoveryConfig(url=url)))
         members.await_healthy()
-        told = proxy_flags(initial_cluster=f"{voter.name}={voter.peer_url}")
-        extra = members.start("extra", *(proxy_flags(url) if by_url else told))
+        static_flags = proxy_flags(initial_cluster=f"{voter.name}={voter.peer_url}")
+        extra = members.start("extra", *(proxy_flags(url) if by_url else static_flags))
         await_true(
             lambda: (
                 "v2 proxy started listening on client requests" in extra.program.output
@@ -162,19 +162,19 @@ def test_cluster_forms_with_v3_flags(line, asks, tmp_path):
         files = {name: str(tmp_path / f"{name}.pem") for name in FILES}
         for name, text in texts.items():
             (tmp_path / f"{name}.pem").write_text(text)
-        ticket = DiscoveryConfig(
+        discovery_config = DiscoveryConfig(
             token=store.new_token(2), endpoints=(store.member_url,)
         )
         for name in ("hand1", "hand2"):
-            members.start(name, *v3_flags(ticket, store.access, files))
+            members.start(name, *v3_flags(discovery_config, store.access, files))
         members.await_healthy()
 
 
 def test_cluster_forms_with_tls_verification_skipped(tmp_path):
     with v3_store("3.6", tls=True) as store, manual_cluster("3.6") as members:
-        ticket = DiscoveryConfig(
+        discovery_config = DiscoveryConfig(
             token=store.new_token(1), endpoints=(store.member_url,)
         )
         access = StoreAccess(skip_verify=True)
-        members.start("hand1", *v3_flags(ticket, access, {}))
+        members.start("hand1", *v3_flags(discovery_config, access, {}))
         members.await_healthy()

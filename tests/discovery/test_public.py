@@ -44,11 +44,11 @@ def path_of(url):
     return parse_url(url).path
 
 
-def error_of(ask):
-    with pytest.raises(BackendError) as refusal:
-        ask()
-    assert "private store" in str(refusal.value.advice)
-    return refusal.value
+def error_of(call):
+    with pytest.raises(BackendError) as error:
+        call()
+    assert "private store" in str(error.value.advice)
+    return error.value
 
 
 def test_tokens_live_for_twelve_hours():
@@ -120,10 +120,10 @@ def test_service_is_unavailable_if_its_store_is_down():
     ):
         path = path_of(panel.create_token(3))
         store.kill()
-        for ask in (panel.probe, lambda: panel.create_token(3)):
-            refusal = error_of(ask)
-            assert isinstance(refusal, Unavailable)
-            assert refusal.code == "service_unavailable"
+        for call in (panel.probe, lambda: panel.create_token(3)):
+            error = error_of(call)
+            assert isinstance(error, Unavailable)
+            assert error.code == "service_unavailable"
         # Debian's server panics here, and closes the connection.
         assert error_of(lambda: panel.inspect(path)).code == "service_unreachable"
 
@@ -146,12 +146,12 @@ def test_service_is_unavailable_if_its_store_is_down():
 def test_each_bad_response_has_its_own_code(kind, code):
     timeout = 3 if kind == FakeResponse.SILENT else TIMEOUT
     with fake_service(kind) as service, PublicService(service.url, timeout) as panel:
-        refusal = error_of(lambda: panel.create_token(3))
-        assert refusal.code == code
-        assert service.url in str(refusal)
+        error = error_of(lambda: panel.create_token(3))
+        assert error.code == code
+        assert service.url in str(error)
         assert len(service.asked) == 1
         unavailable = code in {"service_unavailable", "service_unreachable"}
-        assert isinstance(refusal, Unavailable) is unavailable
+        assert isinstance(error, Unavailable) is unavailable
 
 
 @pytest.mark.parametrize(
@@ -189,9 +189,9 @@ def test_malformed_or_foreign_token_url_is_rejected(body, code):
             upper=TOKEN.upper(),
         )
         server.handle = replies_with(http_response(text))
-        refusal = error_of(lambda: panel.create_token(3))
-    assert refusal.code == code
-    assert str(refusal).isprintable()
+        error = error_of(lambda: panel.create_token(3))
+    assert error.code == code
+    assert str(error).isprintable()
 
 
 def test_trailing_newline_after_a_token_is_accepted():
@@ -227,8 +227,8 @@ def test_http_status_determines_the_error_code(reply, code):
         raw_server(replies_with(reply)) as server,
         PublicService(server.url, TIMEOUT) as panel,
     ):
-        for ask in (panel.probe, lambda: panel.create_token(3)):
-            assert error_of(ask).code == code
+        for call in (panel.probe, lambda: panel.create_token(3)):
+            assert error_of(call).code == code
 
 
 def test_bad_health_response_is_rejected():
@@ -245,8 +245,8 @@ def test_html_is_not_quoted_in_errors():
         raw_server(replies_with(page)) as server,
         PublicService(server.url, TIMEOUT) as panel,
     ):
-        for ask in (panel.probe, lambda: panel.create_token(3)):
-            assert "script" not in str(error_of(ask))
+        for call in (panel.probe, lambda: panel.create_token(3)):
+            assert "script" not in str(error_of(call))
 
 
 def test_400_from_a_healthy_service_means_token_expired():
@@ -274,8 +274,8 @@ def test_outage_is_not_mistaken_for_expiry():
         fake_service(FakeResponse.UNAVAILABLE) as service,
         PublicService(service.url, TIMEOUT) as panel,
     ):
-        refusal = error_of(lambda: panel.inspect(f"/{TOKEN}"))
-    assert refusal.code == "service_unavailable"
+        error = error_of(lambda: panel.inspect(f"/{TOKEN}"))
+    assert error.code == "service_unavailable"
 
 
 @pytest.mark.parametrize(
@@ -303,8 +303,8 @@ def test_a_service_below_a_path_gives_tokens_below_it():
 def test_closed_port_is_reported():
     url = f"http://127.0.0.1:{free_port()}"
     with PublicService(url) as panel:
-        refusal = error_of(panel.probe)
-    assert (refusal.code, "no program is listening" in str(refusal)) == (
+        error = error_of(panel.probe)
+    assert (error.code, "no program is listening" in str(error)) == (
         "service_unreachable",
         True,
     )
@@ -321,5 +321,5 @@ def test_an_endless_page_costs_a_bounded_read():
 
 @pytest.mark.parametrize("address", ["ftp://x", "http://0", "", "http://u@x", "x\n"])
 def test_invalid_address_is_rejected_before_connecting(address):
-    refusal = error_of(lambda: PublicService(address))
-    assert refusal.code == "service_address_invalid"
+    error = error_of(lambda: PublicService(address))
+    assert error.code == "service_address_invalid"

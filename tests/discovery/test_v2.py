@@ -63,30 +63,30 @@ def test_the_same_size_may_be_written_again(store, panel):
 
 def test_another_size_is_never_overwritten(store, panel):
     panel.write_size(path_of("kept"), 3)
-    with pytest.raises(BackendError) as refusal:
+    with pytest.raises(BackendError) as failure:
         panel.write_size(path_of("kept"), 5)
-    assert refusal.value.code == "token_has_other_size"
-    assert "3 instead of 5" in str(refusal.value)
+    assert failure.value.code == "token_has_other_size"
+    assert "3 instead of 5" in str(failure.value)
     assert store.size("kept") == "3"
 
 
 def test_only_one_concurrent_size_write_wins(store, panel):
-    ends = []
+    outcomes = []
 
     def write(size):
         try:
             panel.write_size(path_of("race"), size)
         except BackendError as error:
-            ends.append(error.code)
+            outcomes.append(error.code)
         else:
-            ends.append("written")
+            outcomes.append("written")
 
     threads = [threading.Thread(target=write, args=(n,)) for n in range(1, 9)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    assert sorted(ends) == ["token_has_other_size"] * 7 + ["written"]
+    assert sorted(outcomes) == ["token_has_other_size"] * 7 + ["written"]
 
 
 @pytest.mark.parametrize("size", ["0", "abc", "-1", " "])
@@ -192,16 +192,16 @@ def test_many_threads_use_one_store(store, panel):
 @pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
 def test_etcd_without_v2_api_is_reported_with_its_version(line):
     with v3_store(line) as store, V2Store(store.url, TIMEOUT) as panel:
-        for ask in (panel.probe, lambda: panel.inspect(path_of("t"))):
-            with pytest.raises(BackendError) as refusal:
-                ask()
-            assert refusal.value.code == "store_without_v2"
-            assert "--enable-v2" in str(refusal.value.advice)
+        for call in (panel.probe, lambda: panel.inspect(path_of("t"))):
+            with pytest.raises(BackendError) as failure:
+                call()
+            assert failure.value.code == "store_without_v2"
+            assert "--enable-v2" in str(failure.value.advice)
         with pytest.raises(BackendError, match=store.version):
             panel.probe()
-        with pytest.raises(BackendError) as refusal:
+        with pytest.raises(BackendError) as failure:
             panel.write_size(path_of("t"), 3)
-        assert refusal.value.code == "store_without_v2"
+        assert failure.value.code == "store_without_v2"
 
 
 def test_client_reconnects_after_a_store_restart():
@@ -210,9 +210,9 @@ def test_client_reconnects_after_a_store_restart():
         store.kill()
         with pytest.raises(
             Unavailable, match="no program is listening there"
-        ) as silence:
+        ) as outage:
             panel.inspect(path_of("lasting"))
-        assert silence.value.code == "store_unreachable"
+        assert outage.value.code == "store_unreachable"
         store.start()
         assert panel.inspect(path_of("lasting")) == ObservedToken(size="3")
 
@@ -232,10 +232,10 @@ def test_a_frozen_store_is_unavailable():
 
 def test_closed_port_is_reported_with_advice():
     url = f"http://127.0.0.1:{free_port()}"
-    with V2Store(url) as panel, pytest.raises(Unavailable) as silence:
+    with V2Store(url) as panel, pytest.raises(Unavailable) as outage:
         panel.probe()
-    assert url in str(silence.value)
-    assert silence.value.advice
+    assert url in str(outage.value)
+    assert outage.value.advice
 
 
 @pytest.mark.parametrize(
@@ -256,10 +256,10 @@ def test_non_etcd_server_is_reported(reply):
         raw_server(replies_with(reply)) as server,
         V2Store(server.url, TIMEOUT) as panel,
     ):
-        with pytest.raises(BackendError) as refusal:
+        with pytest.raises(BackendError) as failure:
             panel.probe()
-        assert refusal.value.code == "not_a_store"
-        assert "welcome" not in str(refusal.value)
+        assert failure.value.code == "not_a_store"
+        assert "welcome" not in str(failure.value)
     assert len(server.asked) == 1
 
 
@@ -296,10 +296,10 @@ def test_store_that_requires_authentication_is_an_error():
     with (
         raw_server(replies_with(reply)) as server,
         V2Store(server.url, TIMEOUT) as panel,
-        pytest.raises(BackendError, match="user authentication") as refusal,
+        pytest.raises(BackendError, match="user authentication") as failure,
     ):
         panel.write_size(path_of("t"), 3)
-    assert refusal.value.code == "store_refused"
+    assert failure.value.code == "store_refused"
 
 
 def test_connection_is_reused():
@@ -315,10 +315,10 @@ def test_connection_is_reused():
 
 def test_unresponsive_store_times_out():
     with raw_server(never_replies) as server, V2Store(server.url, timeout=0.2) as panel:
-        with pytest.raises(Unavailable) as silence:
+        with pytest.raises(Unavailable) as outage:
             panel.probe()
         server.is_over.set()
-    assert silence.value.code == "store_unreachable"
+    assert outage.value.code == "store_unreachable"
 
 
 @pytest.mark.parametrize(
@@ -343,9 +343,9 @@ def test_unsafe_path_is_never_requested(path):
         raw_server(replies_with(UNKNOWN)) as server,
         V2Store(server.url, TIMEOUT) as panel,
     ):
-        for ask in (panel.inspect, panel.delete_token):
+        for call in (panel.inspect, panel.delete_token):
             with pytest.raises(ValueError, match="not the path"):
-                ask(path)
+                call(path)
     assert server.asked == []
 
 
@@ -362,6 +362,6 @@ def test_invalid_member_id_is_never_requested(member_id):
 
 @pytest.mark.parametrize("url", ["http://127.1:2379", "file:///etc/passwd", "", "x"])
 def test_invalid_address_is_rejected_before_connecting(url):
-    with pytest.raises(BackendError) as refusal:
+    with pytest.raises(BackendError) as failure:
         V2Store(url)
-    assert refusal.value.code == "store_address_invalid"
+    assert failure.value.code == "store_address_invalid"

@@ -67,14 +67,14 @@ def panel(store):
 
 def error_of(store, access=None, url=""):
     with V3Store((url or store.url,), access or store.access, TIMEOUT) as panel:
-        with pytest.raises(BackendError) as refusal:
+        with pytest.raises(BackendError) as failure:
             panel.probe()
         with pytest.raises(BackendError) as again:
             panel.inspect("t")
-    assert again.value.code == refusal.value.code
-    assert (url or store.url) in str(refusal.value)
-    assert refusal.value.advice
-    return refusal.value
+    assert again.value.code == failure.value.code
+    assert (url or store.url) in str(failure.value)
+    assert failure.value.advice
+    return failure.value
 
 
 def test_probe_reports_the_version_and_leaves_no_keys(store, panel):
@@ -96,29 +96,29 @@ def test_written_size_is_stored(store, panel):
 
 def test_another_size_is_never_overwritten(store, panel):
     token = store.new_token(3)
-    with pytest.raises(BackendError, match="3 instead of 5") as refusal:
+    with pytest.raises(BackendError, match="3 instead of 5") as failure:
         panel.write_size(token, 5)
-    assert refusal.value.code == "token_has_other_size"
+    assert failure.value.code == "token_has_other_size"
     assert store.size(token) == "3"
 
 
 def test_only_one_concurrent_size_write_wins(store, panel):
-    ends = []
+    outcomes = []
 
     def write(size):
         try:
             panel.write_size("race", size)
         except BackendError as error:
-            ends.append(error.code)
+            outcomes.append(error.code)
         else:
-            ends.append("written")
+            outcomes.append("written")
 
     threads = [threading.Thread(target=write, args=(n,)) for n in range(1, 9)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    assert sorted(ends) == ["token_has_other_size"] * 7 + ["written"]
+    assert sorted(outcomes) == ["token_has_other_size"] * 7 + ["written"]
 
 
 @pytest.mark.parametrize("size", ["0", "abc", "-1", ""])
@@ -259,28 +259,28 @@ def test_probe_succeeds_if_the_version_is_admin_only(locked, monkeypatch):
     monkeypatch.setattr(V3Store, "_get_version", refuse)
     with V3Store((locked.url,), locked.access, TIMEOUT) as panel:
         assert panel.probe() == ObservedStore()
-    refusal = error_of(locked, StoreAccess(user="poor", password="poor"))
-    assert refusal.code == "store_permission"
+    failure = error_of(locked, StoreAccess(user="poor", password="poor"))
+    assert failure.code == "store_permission"
 
 
 def test_wrong_password_is_reported(locked):
-    refusal = error_of(locked, replace(locked.access, password="wrong"))
-    assert refusal.code == "store_login_refused"
-    assert "wrong" not in str(refusal)
+    failure = error_of(locked, replace(locked.access, password="wrong"))
+    assert failure.code == "store_login_refused"
+    assert "wrong" not in str(failure)
 
 
 def test_missing_credentials_are_reported(locked):
-    refusal = error_of(locked, StoreAccess())
-    assert (refusal.code, "requires a user name" in str(refusal)) == (
+    failure = error_of(locked, StoreAccess())
+    assert (failure.code, "requires a user name" in str(failure)) == (
         "store_login_refused",
         True,
     )
 
 
 def test_permission_error_names_the_required_rights(locked):
-    refusal = error_of(locked, StoreAccess(user="poor", password="poor"))
-    assert refusal.code == "store_permission"
-    assert f"readwrite {REGISTRY}" in str(refusal.advice)
+    failure = error_of(locked, StoreAccess(user="poor", password="poor"))
+    assert failure.code == "store_permission"
+    assert f"readwrite {REGISTRY}" in str(failure.advice)
 
 
 def test_read_only_user_fails_the_probe(locked):
@@ -292,9 +292,9 @@ def test_read_only_user_fails_the_probe(locked):
     access = StoreAccess(user="reader", password="reader")
     with V3Store((locked.url,), access, TIMEOUT) as panel:
         assert panel.inspect("t") is None
-        with pytest.raises(BackendError) as refusal:
+        with pytest.raises(BackendError) as failure:
             panel.probe()
-        assert refusal.value.code == "store_permission"
+        assert failure.value.code == "store_permission"
 
 
 def test_store_without_auth_accepts_any_credentials(store):
@@ -313,9 +313,9 @@ def test_tls_store_works_with_its_ca_or_skip_verify(line):
 
 
 def test_system_roots_are_used_without_a_ca(secure, monkeypatch):
-    refusal = error_of(secure, StoreAccess())
-    assert refusal.code == "store_certificate"
-    assert "issuer" in str(refusal)
+    failure = error_of(secure, StoreAccess())
+    assert failure.code == "store_certificate"
+    assert "issuer" in str(failure)
     monkeypatch.setenv("SSL_CERT_FILE", str(secure.certificates.ca))
     with V3Store((secure.url,), timeout=TIMEOUT) as panel:
         assert panel.probe().version == secure.version
@@ -323,17 +323,17 @@ def test_system_roots_are_used_without_a_ca(secure, monkeypatch):
 
 def test_wrong_ca_is_rejected(secure, tmp_path):
     other = make_certificates(tmp_path, "127.0.0.1")
-    refusal = error_of(secure, StoreAccess(ca=other.ca.read_text()))
-    assert refusal.code == "store_certificate"
+    failure = error_of(secure, StoreAccess(ca=other.ca.read_text()))
+    assert failure.code == "store_certificate"
 
 
 def test_certificate_for_another_name_is_rejected():
     with v3_store("3.6", tls=True) as store:
         # etcd reads its certificate anew for each connection.
         made = make_certificates(store.certificates.folder, "other.example")
-        refusal = error_of(store, StoreAccess(ca=made.ca.read_text()))
-        assert refusal.code == "store_certificate"
-        assert "is not valid for this address" in str(refusal)
+        failure = error_of(store, StoreAccess(ca=made.ca.read_text()))
+        assert failure.code == "store_certificate"
+        assert "is not valid for this address" in str(failure)
         with V3Store((store.url,), StoreAccess(skip_verify=True), TIMEOUT) as panel:
             assert panel.probe().version == store.version
 
@@ -344,42 +344,42 @@ def test_store_that_requires_client_certificates(mutual):
     skipping = replace(mutual.access, ca="", skip_verify=True)
     with V3Store((mutual.url,), skipping, TIMEOUT) as panel:
         assert panel.inspect("t") == ObservedToken(size="3")
-    refusal = error_of(mutual, replace(mutual.access, cert="", key=""))
-    assert refusal.code == "store_certificate"
-    assert "require a client certificate" in str(refusal)
+    failure = error_of(mutual, replace(mutual.access, cert="", key=""))
+    assert failure.code == "store_certificate"
+    assert "require a client certificate" in str(failure)
 
 
 @pytest.mark.parametrize("name", ["ca", "cert", "key"])
 def test_invalid_pem_is_reported_without_its_content(mutual, name):
-    refusal = error_of(mutual, replace(mutual.access, **{name: "garbage"}))
-    assert refusal.code == "store_certificate"
-    assert "garbage" not in str(refusal)
+    failure = error_of(mutual, replace(mutual.access, **{name: "garbage"}))
+    assert failure.code == "store_certificate"
+    assert "garbage" not in str(failure)
 
 
 def test_certificate_without_key_is_rejected_before_connecting():
-    with pytest.raises(BackendError) as refusal:
+    with pytest.raises(BackendError) as failure:
         V3Store(("https://127.0.0.1:1",), StoreAccess(cert="x"))
-    assert refusal.value.code == "store_certificate"
+    assert failure.value.code == "store_certificate"
 
 
 def test_http_url_for_an_https_store_gets_a_hint(secure):
     url = secure.url.replace("https", "http")
-    refusal = error_of(secure, url=url)
-    assert isinstance(refusal, Unavailable)
-    assert "https" in str(refusal.advice)
+    failure = error_of(secure, url=url)
+    assert isinstance(failure, Unavailable)
+    assert "https" in str(failure.advice)
 
 
 @pytest.mark.parametrize("access", [StoreAccess(), StoreAccess(skip_verify=True)])
 def test_https_url_for_an_http_store_gets_a_hint(store, access):
-    refusal = error_of(store, access, store.url.replace("http", "https"))
-    assert isinstance(refusal, Unavailable)
-    assert "https" in str(refusal.advice)
+    failure = error_of(store, access, store.url.replace("http", "https"))
+    assert isinstance(failure, Unavailable)
+    assert "https" in str(failure.advice)
 
 
 def is_connection_refused(panel):
-    with pytest.raises(Unavailable) as silence:
+    with pytest.raises(Unavailable) as outage:
         panel.inspect("lasting")
-    return "no program is listening" in str(silence.value)
+    return "no program is listening" in str(outage.value)
 
 
 def test_a_store_that_was_started_again_answers_at_once():
@@ -389,9 +389,9 @@ def test_a_store_that_was_started_again_answers_at_once():
         # A look that comes before gRPC has seen the end of the connection says so.
         await_true(lambda: is_connection_refused(panel))
         for _ in range(20):
-            with pytest.raises(Unavailable, match="no program is listening") as silence:
+            with pytest.raises(Unavailable, match="no program is listening") as outage:
                 panel.inspect("lasting")
-        assert silence.value.code == "store_unreachable"
+        assert outage.value.code == "store_unreachable"
         store.start()
         assert panel.inspect("lasting") == ObservedToken(size="3")
 
@@ -415,10 +415,10 @@ def test_a_web_server_is_no_store(status):
     with (
         raw_server(replies_with(reply)) as server,
         V3Store((server.url,), timeout=TIMEOUT) as panel,
-        pytest.raises(BackendError) as refusal,
+        pytest.raises(BackendError) as failure,
     ):
         panel.probe()
-    assert refusal.value.code == "not_a_store"
+    assert failure.value.code == "not_a_store"
 
 
 def test_unresponsive_store_is_unavailable():
@@ -426,19 +426,19 @@ def test_unresponsive_store_is_unavailable():
         raw_server(never_replies) as server,
         V3Store((server.url,), timeout=0.3) as panel,
     ):
-        with pytest.raises(Unavailable) as silence:
+        with pytest.raises(Unavailable) as outage:
             panel.probe()
         server.is_over.set()
-    assert silence.value.code == "store_unreachable"
+    assert outage.value.code == "store_unreachable"
 
 
 @pytest.mark.parametrize(
     "token", ["", "a/b", "../x", ".", "a b", "a\n", "é", "a" * 256]
 )
 def test_unsafe_token_is_never_requested(store, panel, token):
-    for ask in (panel.inspect, panel.delete_token):
+    for call in (panel.inspect, panel.delete_token):
         with pytest.raises(ValueError, match="not a token"):
-            ask(token)
+            call(token)
 
 
 @pytest.mark.parametrize("member_id", ["", "..", "a/b", "xyz", "1" * 17])
@@ -449,6 +449,6 @@ def test_invalid_member_id_is_never_requested(panel, member_id):
 
 @pytest.mark.parametrize("endpoints", [(), ("",), ("http://a", "http://127.1")])
 def test_invalid_address_is_rejected_before_connecting(endpoints):
-    with pytest.raises(BackendError) as refusal:
+    with pytest.raises(BackendError) as failure:
         V3Store(endpoints)
-    assert refusal.value.code == "store_address_invalid"
+    assert failure.value.code == "store_address_invalid"

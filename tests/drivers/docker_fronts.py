@@ -116,14 +116,16 @@ def tcp_proxy(engine: str) -> Iterator[str]:
 
 
 @contextmanager
-def tls_proxy(folder: Path, engine: str, *, asks: bool = True) -> Iterator[str]:
+def tls_proxy(
+    folder: Path, engine: str, *, requires_client_cert: bool = True
+) -> Iterator[str]:
     """tcp://HOST:PORT with TLS; the client's certificates are in `folder`, and are
-    needed when the engine `asks` for them."""
+    needed when the engine `requires_client_cert` for them."""
     make_certificates(folder)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(folder / "server.pem", folder / "server-key.pem")
     context.load_verify_locations(folder / "ca.pem")
-    context.verify_mode = ssl.CERT_REQUIRED if asks else ssl.CERT_NONE
+    context.verify_mode = ssl.CERT_REQUIRED if requires_client_cert else ssl.CERT_NONE
     port = free_port()
     plain = socket.create_server(("127.0.0.1", port))
     front = EngineProxy(context.wrap_socket(plain, server_side=True), engine)

@@ -158,8 +158,8 @@ class _Handler(BaseHTTPRequestHandler):
             self.server.closing.wait(60)
             return None
         if self.server.mode in ERRORS:
-            status, code, words = ERRORS[self.server.mode]
-            body = _json({"errors": [{"code": code, "message": words}]})
+            status, code, message = ERRORS[self.server.mode]
+            body = _json({"errors": [{"code": code, "message": message}]})
             return self._answer(status, body, "application/json")
         if "/manifests/" in self.path:
             return self._answer(200, self.server.manifest, MANIFEST)

@@ -52,10 +52,10 @@ class Mirror:
 
     def add(self, version: str, archive: bytes, suffix: str = SUFFIX) -> None:
         name = f"etcd-v{version}-{suffix}"
-        place = f"/download/v{version}"
+        directory = f"/download/v{version}"
         line = f"{hashlib.sha256(archive).hexdigest()}  {name}\n"
-        self.files[f"{place}/{name}"] = archive
-        self.files[f"{place}/SHA256SUMS"] = f"{'0' * 64}  other\n{line}".encode()
+        self.files[f"{directory}/{name}"] = archive
+        self.files[f"{directory}/SHA256SUMS"] = f"{'0' * 64}  other\n{line}".encode()
 
     def __enter__(self) -> Self:
         self._thread.start()

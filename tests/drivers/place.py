@@ -224,10 +224,10 @@ def address_in(site, number):
 def free_subnet(driver):
     taken = [ip_network(subnet) for subnet in driver.subnets()]
     numbers = iter(lambda: secrets.randbelow(256), None)
-    offers = (f"10.{197 + n % 8}.{n}.0/24" for n in numbers)
+    candidates = (f"10.{197 + n % 8}.{n}.0/24" for n in numbers)
     return next(
         subnet
-        for subnet in offers
+        for subnet in candidates
         if not any(ip_network(subnet).overlaps(other) for other in taken)
     )
 
@@ -255,18 +255,18 @@ def put(endpoint: str) -> int:
 def put_by_etcdctl(endpoint: str) -> int:
     """The same by a process of its own, where this one can not reach the member."""
     etcdctl = parts.etcd_dir("3.6") / "etcdctl"
-    asked = [f"--endpoints={endpoint}", f"--command-timeout={WRITE_SECONDS:.0f}s"]
-    command = [etcdctl, *asked, "-w=json", "put", "greeting", "hi"]
+    options = [f"--endpoints={endpoint}", f"--command-timeout={WRITE_SECONDS:.0f}s"]
+    command = [etcdctl, *options, "-w=json", "put", "greeting", "hi"]
     answer = subprocess.run(command, stdout=subprocess.PIPE, check=True)
     return json.loads(answer.stdout)["header"]["revision"]
 
 
 def until(
-    look: Callable[[], Any], holds: Callable[[Any], bool], seconds: float = 60.0
+    poll: Callable[[], Any], condition: Callable[[Any], bool], seconds: float = 60.0
 ) -> Any:
     """Look again until it holds; answers what was seen then."""
     ends = monotonic() + seconds
-    while not holds(seen := look()):
+    while not condition(seen := poll()):
         assert monotonic() < ends, seen
         Event().wait(0.02)
     return seen

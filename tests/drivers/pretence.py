@@ -113,8 +113,8 @@ class Dispatcher:
         with self.lock:
             try:
                 answer = self._do(verb, target, args)
-            except FakeEngineError as no:
-                self._note(call, no.code)
+            except FakeEngineError as error:
+                self._note(call, error.code)
                 raise
             self._note(call, "done")
         if self._fault("drop", verb, target):
@@ -141,21 +141,21 @@ class Dispatcher:
     def pull(self, reference: str) -> Iterator[dict[str, Any]]:
         """Yield the progress of a pull; the image is there after the last layer."""
         self.ask("pull_image", [reference])
-        offer = self.offers.get(reference)
-        if offer is None or offer.code:
-            code = offer.code if offer else "image_not_found"
+        behavior = self.offers.get(reference)
+        if behavior is None or behavior.code:
+            code = behavior.code if behavior else "image_not_found"
             raise FakeEngineError(code, f"pull of {reference} is refused")
         for step in range(1, PULL_STEPS + 1):
-            if offer.stall and step > PULL_STEPS // 2:
+            if behavior.stall and step > PULL_STEPS // 2:
                 self.wait(STALL_SECONDS)
-            self.wait(offer.seconds / PULL_STEPS)
+            self.wait(behavior.seconds / PULL_STEPS)
             if self.stopped:
                 raise FakeEngineError("engine_unreachable", "connection reset")
             yield {
                 "current": step * 1000,
                 "total": PULL_STEPS * 1000,
-                "layers_done": offer.layers * step // PULL_STEPS,
-                "layers": offer.layers,
+                "layers_done": behavior.layers * step // PULL_STEPS,
+                "layers": behavior.layers,
                 "status": f"Pulling from {reference}",
             }
         with self.lock:

@@ -11,9 +11,9 @@ from tests.drivers.pretended_things import Instance, Volume
 class Control:
     """The hand of the tests: faults, crashes, strangers, and what happened."""
 
-    def __init__(self, pretence: Dispatcher) -> None:
-        self.pretence = pretence
-        self.engine = pretence.engine
+    def __init__(self, dispatcher: Dispatcher) -> None:
+        self.pretence = dispatcher
+        self.engine = dispatcher.engine
 
     def add_fault(
         self, kind: str, verb: str, target: str, times: int, value: Any
@@ -107,7 +107,7 @@ class Control:
             self.engine.volumes[name] = Volume(name, labels)
 
     def add_instance(self, name: str, network: str, labels: dict[str, str]) -> None:
-        stranger = Instance(
+        foreign = Instance(
             id=secrets.token_hex(32),
             name=name,
             member="",
@@ -116,7 +116,7 @@ class Control:
             state="running",
         )
         with self.pretence.lock:
-            self.engine.instances[name] = stranger
+            self.engine.instances[name] = foreign
 
     def remove(self, name: str) -> None:
         with self.pretence.lock:
@@ -158,8 +158,8 @@ class Control:
             token = self.engine.registry.token(path)
             for name in names:
                 url = f"http://{name}:2380"
-                stranger = as_hex(member_id([url], path))
-                token.registered[stranger] = (name, [url])
+                unknown_id = as_hex(member_id([url], path))
+                token.registered[unknown_id] = (name, [url])
 
     def serve_zone(self, server: str, lines: list[str]) -> None:
         self.engine.zones[server] = lines

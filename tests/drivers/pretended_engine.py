@@ -108,15 +108,15 @@ class Engine(VersionLayer):
         instance = self.at(endpoint)
         if instance is None:
             is_bound = self._listening(endpoint) is not None
-            why = "deadline exceeded" if is_bound else "connection refused"
-            said = {"reachable": False, "error": why}
+            cause = "deadline exceeded" if is_bound else "connection refused"
+            status = {"reachable": False, "error": cause}
         else:
             running = self.running()
             mark_formed(running, self.form_seconds, monotonic())
             data = self.volumes[instance.volume].data
             self.agree(data)
-            said = report(instance, data, running, self.volumes)
-        return {"endpoint": endpoint, **said}
+            status = report(instance, data, running, self.volumes)
+        return {"endpoint": endpoint, **status}
 
     def probe_proxy(self, endpoint: str, timeout: float) -> bool | None:
         instance = self._listening(endpoint)
@@ -199,8 +199,8 @@ class Engine(VersionLayer):
         held = self.ports | self._published()
         for address, port in instance.ports.values():
             if port in held:
-                words = f"{address}:{port}: port is already allocated"
-                raise FakeEngineError("port_in_use", words)
+                message = f"{address}:{port}: port is already allocated"
+                raise FakeEngineError("port_in_use", message)
         self.check_address(instance)
         self.run(instance)
 
@@ -231,9 +231,9 @@ class Engine(VersionLayer):
         instance.has_registered = instance.is_proxy = False
         if instance.udp is not None:
             return
-        why = self._cause_of_death(instance)
-        if why is not None:
-            self.end(instance, why["lines"], why["exit_code"])
+        cause = self._cause_of_death(instance)
+        if cause is not None:
+            self.end(instance, cause["lines"], cause["exit_code"])
             return
         instance.lines.append('{"level":"info","msg":"starting an etcd server"}')
         instance.is_proxy = parse_flags(instance.flags).get("proxy") == "on"
@@ -255,8 +255,8 @@ class Engine(VersionLayer):
         volume = self.volumes[instance.volume]
         if volume.data is not None and volume.data.is_removed:
             return {"lines": [fatal(REMOVED)], "exit_code": 0}
-        if volume.data is not None and (why := self.too_old(instance, volume.data)):
-            return {"lines": [fatal(why)], "exit_code": 1}
+        if volume.data is not None and (cause := self.too_old(instance, volume.data)):
+            return {"lines": [fatal(cause)], "exit_code": 1}
         if volume.data is not None or uses_discovery(instance.flags):
             return None
         error = self._begin(instance, volume)

@@ -55,8 +55,8 @@ class DiscoveryLayer(ServiceLayer):
         self._check_store()
         found = self.registry.token(path)
         if found is not None and found.size not in {None, size}:
-            words = f"the token has the size {found.size}"
-            raise FakeEngineError("token_has_other_size", words)
+            message = f"the token has the size {found.size}"
+            raise FakeEngineError("token_has_other_size", message)
         self.registry.write_size(path, size)
 
     def registry_forget(self, path: str) -> None:
@@ -117,19 +117,23 @@ class DiscoveryLayer(ServiceLayer):
     def _by_registry(self, instance: Instance, given: dict[str, str]) -> None:
         token = given.get("discovery") or given["discovery-token"]
         urls = given.get("initial-advertise-peer-urls", "").split(",")
-        mine = as_hex(member_id(urls, token))
+        own_id = as_hex(member_id(urls, token))
         found = self.registry.token(token) or Token()
-        why = _registration_error(found, mine, given, instance)
-        if why == "discovery: cluster is full" and _falls_back(given, instance.version):
+        reason = _registration_error(found, own_id, given, instance)
+        if reason == "discovery: cluster is full" and _falls_back(
+            given, instance.version
+        ):
             instance.is_proxy = True
             _log(instance, "discovery cluster is full, falling back to proxy")
-        elif why is not None:
-            told = _DUPLICATE_LINES if "duplicate id" in why else _TOKEN_USED_LINES
-            lines = [json.dumps({"level": "warn", "msg": msg}) for msg in told]
-            error = f"failed to join discovery cluster ({why})"
+        elif reason is not None:
+            warnings = (
+                _DUPLICATE_LINES if "duplicate id" in reason else _TOKEN_USED_LINES
+            )
+            lines = [json.dumps({"level": "warn", "msg": msg}) for msg in warnings]
+            error = f"failed to join discovery cluster ({reason})"
             self.end(instance, [*lines, fatal(error)])
         elif instance.name not in self.registry.held:
-            found.registered.setdefault(mine, (given["name"], urls))
+            found.registered.setdefault(own_id, (given["name"], urls))
             instance.has_registered = True
             self._form(instance, given, found, token)
 
@@ -154,14 +158,14 @@ class DiscoveryLayer(ServiceLayer):
         end = f"-{service}" if service else ""
         answers = [self.records_at(server) for server in instance.name_servers]
         lines = next((lines for lines in answers if lines is not None), [])
-        asked = f"_etcd-server{end}._tcp.{domain}."
-        found = [line.split() for line in lines if line.startswith(f"{asked} ")]
+        srv_name = f"_etcd-server{end}._tcp.{domain}."
+        found = [line.split() for line in lines if line.startswith(f"{srv_name} ")]
         initial = {
             str(number): [f"http://{fields[-1].rstrip('.')}:{fields[-2]}"]
             for number, fields in enumerate(found)
         }
         if not initial:
-            error = f"error querying DNS SRV records for _etcd-server lookup {asked}"
+            error = f"error querying DNS SRV records for _etcd-server lookup {srv_name}"
             self.end(instance, [fatal(f"error setting up initial cluster: {error}")])
             return
         own = given.get("initial-advertise-peer-urls", "").split(",")
@@ -176,7 +180,7 @@ class DiscoveryLayer(ServiceLayer):
 
 
 def _registration_error(
-    found: Token, mine: str, given: dict[str, str], instance: Instance
+    found: Token, own_id: str, given: dict[str, str], instance: Instance
 ) -> str | None:
     """In etcd's own words; v2 and v3 do not say the same."""
     is_v2, others = "discovery" in given, found.registered
@@ -184,7 +188,7 @@ def _registration_error(
         return "100: Key not found" if is_v2 else "discovery: size key not found"
     if not found.size.isdecimal() or int(found.size) < 1:
         return "discovery: size key is bad"
-    if mine in others:
+    if own_id in others:
         again = is_v2 and not instance.has_registered
         return "discovery: found duplicate id" if again else None
     if len(others) >= int(found.size):

@@ -71,8 +71,8 @@ def fatal(error: str) -> str:
 def already_bootstrapped(data: Data, others: list[Data]) -> str | None:
     """A member that lost its data may not come back as if nothing had been."""
     known = any(d.cluster_id == data.cluster_id and d.formed for d in others)
-    words = f"member {data.member_id:x} has already been bootstrapped"
-    return words if known else None
+    message = f"member {data.member_id:x} has already been bootstrapped"
+    return message if known else None
 
 
 def mark_formed(running: list[tuple[Instance, Data]], since: float, now: float) -> None:
@@ -109,7 +109,7 @@ def report(
     peers = peers_of(instance, data, running)
     has_quorum = len(peers) >= quorum(data.voters)
     is_learner = data.member_id in data.learners
-    why = "rpc not supported for learner" if is_learner else "no leader"
+    error = "rpc not supported for learner" if is_learner else "no leader"
     revision = max(known.revision for _, known in peers)
     if has_quorum:
         data.revision = revision
@@ -117,7 +117,7 @@ def report(
         "reachable": True,
         "linearizable": has_quorum and not is_learner,
         "is_learner": is_learner,
-        "error": "" if has_quorum and not is_learner else why,
+        "error": "" if has_quorum and not is_learner else error,
         "member_id": data.member_id,
         "cluster_id": data.cluster_id,
         "wants_login": bool(data.users),

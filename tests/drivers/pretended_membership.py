@@ -30,8 +30,8 @@ class MembershipLayer(DiscoveryLayer):
         if [url] in data.initial.values():
             raise FakeEngineError("members_changing", "Peer URLs already exists")
         if data.learners:
-            words = "too many learner members in cluster"
-            raise FakeEngineError("members_changing", words)
+            message = "too many learner members in cluster"
+            raise FakeEngineError("members_changing", message)
         if len(self._voting(data)) < len(data.initial):
             raise FakeEngineError("members_unavailable", "unhealthy cluster")
         new = member_id([url], secrets.token_hex(8))
@@ -54,11 +54,11 @@ class MembershipLayer(DiscoveryLayer):
         data = self._asked(endpoint)
         _name(data, identity)
         if identity not in data.learners:
-            words = "can only promote a learner member"
-            raise FakeEngineError("members_changing", words)
+            message = "can only promote a learner member"
+            raise FakeEngineError("members_changing", message)
         if identity not in {one.member_id for _, one in self.running()}:
-            words = "can only promote a learner member which is in sync with leader"
-            raise FakeEngineError("members_changing", words)
+            message = "can only promote a learner member which is in sync with leader"
+            raise FakeEngineError("members_changing", message)
         for one in self._all_data(data):
             one.learners.discard(identity)
 
@@ -72,8 +72,8 @@ class MembershipLayer(DiscoveryLayer):
     def member_compact(self, revision: int, endpoint: str) -> None:
         data = self._asked(endpoint)
         if revision <= data.compacted:
-            words = "required revision has been compacted"
-            raise FakeEngineError("compacted", words)
+            message = "required revision has been compacted"
+            raise FakeEngineError("compacted", message)
         for one in self._all_data(data):
             one.compacted = revision
 
@@ -114,14 +114,14 @@ class MembershipLayer(DiscoveryLayer):
         """Give a member that was added its data; otherwise etcd's words why not."""
         given = parse_flags(instance.flags)
         urls = given["initial-advertise-peer-urls"].split(",")
-        told = given["initial-cluster"].split(",")
-        if told == [f"{instance.member}={urls[0]}"]:
+        initial_cluster = given["initial-cluster"].split(",")
+        if initial_cluster == [f"{instance.member}={urls[0]}"]:
             return NO_CLUSTER_INFO
         for other, data in self.running():
             is_reached = other.network == instance.network and data.formed
             if not is_reached or urls not in data.initial.values():
                 continue
-            if len(told) != len(data.initial):
+            if len(initial_cluster) != len(data.initial):
                 return "member count is unequal"
             name = next(n for n, known in data.initial.items() if known == urls)
             identity = data.ids[name]
@@ -177,8 +177,8 @@ class MembershipLayer(DiscoveryLayer):
 
     def _all_data(self, data: Data) -> list[Data]:
         """What every member knows, also one that learns it when it starts again."""
-        kept = [v.data for v in self.volumes.values() if v.data is not None]
-        return [one for one in kept if one.cluster_id == data.cluster_id]
+        stored = [v.data for v in self.volumes.values() if v.data is not None]
+        return [one for one in stored if one.cluster_id == data.cluster_id]
 
 
 def _name(data: Data, identity: int) -> str:

@@ -106,8 +106,8 @@ class NetworkLayer:
         if network not in instance.networks:
             instance.others[network] = list(aliases)
         elif missing := set(aliases) - set(instance.names_on(network)):
-            words = f"{instance.name} is on {network}, but not as {sorted(missing)}"
-            raise FakeEngineError("alias_missing", words)
+            message = f"{instance.name} is on {network}, but not as {sorted(missing)}"
+            raise FakeEngineError("alias_missing", message)
 
     def disconnect_instance(self, instance_id: str, network: str) -> None:
         instance = self.by_id(instance_id)
@@ -135,13 +135,15 @@ class NetworkLayer:
         if name not in self.networks:
             raise FakeEngineError("network_missing", f"network {name} not found")
 
-    def check_image_and_network(self, asked: dict[str, Any]) -> None:
+    def check_image_and_network(self, config: dict[str, Any]) -> None:
         """The image and the network of what is to be made."""
-        self.check_network(asked["network"])
+        self.check_network(config["network"])
         seen = [self.find_image(reference) for reference in self.images]
         known = {s[key] for s in seen if s for key in ("id", "reference", "pinned")}
-        if asked["image"] not in known:
-            raise FakeEngineError("image_not_found", f"no such image: {asked['image']}")
+        if config["image"] not in known:
+            raise FakeEngineError(
+                "image_not_found", f"no such image: {config['image']}"
+            )
 
     def check_address(self, instance: Instance) -> None:
         """A fixed address can be had on a network whose subnet was chosen, once."""
@@ -151,8 +153,8 @@ class NetworkLayer:
         subnet = ipaddress.ip_network(network.subnet)
         is_inside = ipaddress.ip_address(instance.address) in subnet
         if not (network.is_chosen and is_inside):
-            words = f"no configured subnet contains IP address {instance.address}"
-            raise FakeEngineError("address_not_on_network", words)
+            message = f"no configured subnet contains IP address {instance.address}"
+            raise FakeEngineError("address_not_on_network", message)
         for other in self.instances.values():
             same = other.network == network.name and other.address == instance.address
             if same and other is not instance and other.state == "running":
@@ -161,8 +163,8 @@ class NetworkLayer:
     def address_on(self, network: str, instance: Instance) -> str:
         if network == instance.network and instance.address:
             return instance.address
-        place = list(self.instances).index(instance.name) + 128
-        return str(ipaddress.ip_network(self.networks[network].subnet)[place])
+        index = list(self.instances).index(instance.name) + 128
+        return str(ipaddress.ip_network(self.networks[network].subnet)[index])
 
     def _checked(self, subnet: str) -> str:
         try:

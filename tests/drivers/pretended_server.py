@@ -52,20 +52,20 @@ class Handler(socketserver.StreamRequestHandler):
         line = self.rfile.readline()
         if not line:
             return
-        asked = json.loads(line)
+        call = json.loads(line)
         # The caller may have been killed while it waited: what is done stays done.
         with suppress(LostResponseError, BrokenPipeError, ConnectionResetError):
             try:
-                self._answer({"ok": self._reply(asked)})
-            except FakeEngineError as no:
-                self._answer({"no": str(no), "code": no.code})
+                self._answer({"ok": self._reply(call)})
+            except FakeEngineError as error:
+                self._answer({"no": str(error), "code": error.code})
 
-    def _reply(self, asked: dict[str, Any]) -> Any:
-        verb, args = asked["verb"], asked["args"]
+    def _reply(self, call: dict[str, Any]) -> Any:
+        verb, args = call["verb"], call["args"]
         if verb in {"begin_anew", "keep", "put_back"}:
             getattr(self.server, verb)(*args)
             return None
-        if asked.get("control"):
+        if call.get("control"):
             return getattr(self.server.control, verb)(*args)
         if verb == "pull_image":
             for progress in self.server.pretence.pull(*args):

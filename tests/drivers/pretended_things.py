@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 class FakeEngineError(Exception):
     """The engine says no."""
 
-    def __init__(self, code: str, words: str) -> None:
+    def __init__(self, code: str, message: str) -> None:
         self.code = code
-        super().__init__(words)
+        super().__init__(message)
 
 
 @dataclass

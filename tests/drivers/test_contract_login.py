@@ -55,30 +55,30 @@ def test_verification_uses_the_credentials_in_the_snapshot(
     with file.open("wb") as opened:
         opened.writelines(etcd.snapshots(member.name).copy(never))
     live = etcd.snapshots(member.name).hashed(locked)
-    asked = build_restore_request(
+    request = build_restore_request(
         site, file, f"{site.spec.name}-trial", STANDALONE_FLAGS
     )
-    told = site.driver.try_snapshot(replace(asked, login=ROOT), locked, never)
-    assert (told.authentication, told.keys) == (True, 1)
-    assert told.hash_kv == live.hash_kv
-    for login, code, words in (
+    state = site.driver.try_snapshot(replace(request, login=ROOT), locked, never)
+    assert (state.authentication, state.keys) == (True, 1)
+    assert state.hash_kv == live.hash_kv
+    for login, code, message in (
         (None, "login_needed", "the panel has no etcd credentials"),
         (WRONG, "login_refused", "the users and passwords from when it was taken"),
     ):
         with pytest.raises(BackendError) as refusal:
-            site.driver.try_snapshot(replace(asked, login=login), locked, never)
+            site.driver.try_snapshot(replace(request, login=login), locked, never)
         assert refusal.value.code == code
-        assert words in str(refusal.value)
+        assert message in str(refusal.value)
 
 
 def test_offline_snapshot_needs_no_credentials(site, member, locked, tmp_path):
     site.driver.stop_instance(site.id_of(member))
-    asked = OfflineSnapshotSpec(
+    request = OfflineSnapshotSpec(
         volume=site.spec.volume(member),
         labels=site.labels,
         version=site.spec.version,
         image=site.place.image,
     )
-    with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
+    with site.driver.rescued(request, tmp_path / "scratch", never) as rescued:
         contents = read_contents(rescued.database)
     assert (contents.authentication, contents.keys) == (True, 1)

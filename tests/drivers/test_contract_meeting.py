@@ -29,9 +29,9 @@ def other(site):
     site.driver.remove_network(site.driver.find_network(name).id)
 
 
-def get_error_code(verb, *args):
+def get_error_code(method, *args):
     with pytest.raises(BackendError) as refusal:
-        verb(*args)
+        method(*args)
     assert str(refusal.value.text)
     return refusal.value.code
 
@@ -161,8 +161,8 @@ def test_reconnecting_with_other_aliases_is_rejected(site, member, other):
         return
     known = site.make(member)
     site.driver.connect_instance(other, known, ("store",))
-    verb = site.driver.connect_instance
-    assert get_error_code(verb, other, known, ("another",)) == "alias_missing"
+    method = site.driver.connect_instance
+    assert get_error_code(method, other, known, ("another",)) == "alias_missing"
     assert site.driver.names_on_network(other)["store"] == site.spec.instance(member)
 
 

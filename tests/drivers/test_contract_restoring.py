@@ -63,8 +63,8 @@ def test_member_starts_from_a_restored_volume(site, member, copied):
     site.remove(member)
     spec = replace(site.spec, token="again")
     volume = f"{site.spec.volume(member)}-r2"
-    asked = build_restore_request(site, file, volume, restore_flags(site, member))
-    site.driver.restore_volume(asked, ignore, never)
+    request = build_restore_request(site, file, volume, restore_flags(site, member))
+    site.driver.restore_volume(request, ignore, never)
     assert site.driver.find_volume(volume).labels == site.labels
     flags = member_flags(
         spec,
@@ -87,9 +87,9 @@ def test_damaged_snapshot_fails_and_leaves_no_usable_volume(site, member, copied
     content[0] ^= 1
     file.write_bytes(content)
     volume = f"{site.spec.volume(member)}-r2"
-    asked = build_restore_request(site, file, volume, restore_flags(site, member))
+    request = build_restore_request(site, file, volume, restore_flags(site, member))
     with pytest.raises(BackendError) as refusal:
-        site.driver.restore_volume(asked, ignore, never)
+        site.driver.restore_volume(request, ignore, never)
     assert refusal.value.code == "restore_failed"
     seen = site.driver.find_volume(volume)
     assert seen is None or not seen.holds_data
@@ -102,12 +102,12 @@ def test_verification_reports_contents_and_cleans_up(site, member, copied):
     live = site.etcd.snapshots(member.name)
     hashed, keys = live.hashed(revision), live.keys(revision)
     volume = f"{site.spec.name}-trial"
-    asked = build_restore_request(site, file, volume, STANDALONE_FLAGS)
-    told = site.driver.try_snapshot(asked, revision, never)
-    assert told.revision == revision
-    assert told.keys == keys
-    assert told.hash_kv == hashed.hash_kv
-    assert told.compact_revision == max(hashed.compact_revision, 0)
+    request = build_restore_request(site, file, volume, STANDALONE_FLAGS)
+    state = site.driver.try_snapshot(request, revision, never)
+    assert state.revision == revision
+    assert state.keys == keys
+    assert state.hash_kv == hashed.hash_kv
+    assert state.compact_revision == max(hashed.compact_revision, 0)
     assert site.driver.find_volume(volume) is None
     if site.place.kind == HostKind.PROCESS:
         assert not any(site.place.folder.glob("trial*"))
@@ -122,19 +122,19 @@ def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):
     revision = site.place.write(site.endpoint(survivor))
     for member in spec.members:
         site.driver.remove_instance(site.id_of(member))  # kills it
-    asked = OfflineSnapshotSpec(
+    request = OfflineSnapshotSpec(
         volume=spec.volume(survivor),
         labels=site.labels,
         version=spec.version,
         image=site.place.image,
     )
-    position = site.driver.wal_position(asked)
+    position = site.driver.wal_position(request)
     assert position.term > 1
-    with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
+    with site.driver.rescued(request, tmp_path / "scratch", never) as rescued:
         assert (
             rescued.contents or read_contents(rescued.database)
         ).revision == revision
-    assert site.driver.wal_position(asked) == position
+    assert site.driver.wal_position(request) == position
     volumes = site.driver.find_volumes(INSTALLATION)
     mine = [seen for seen in volumes if seen.belongs_to(INSTALLATION, spec.name)]
     assert {seen.name for seen in mine} == {spec.volume(m) for m in spec.members}
@@ -145,7 +145,7 @@ def test_recreating_a_member_cleans_up_an_interrupted_copy(
 ):
     site.driver.remove_instance(site.id_of(member))
     spec, volume = site.spec, site.spec.volume(member)
-    asked = OfflineSnapshotSpec(
+    request = OfflineSnapshotSpec(
         volume=volume, labels=site.labels, version=spec.version, image=site.place.image
     )
     with monkeypatch.context() as killed:
@@ -153,7 +153,7 @@ def test_recreating_a_member_cleans_up_an_interrupted_copy(
         killed.setattr(
             "clusters.drivers.process.restoring.remove_temporary_member", ignore
         )
-        with site.driver.rescued(asked, tmp_path / "scratch", never) as rescued:
+        with site.driver.rescued(request, tmp_path / "scratch", never) as rescued:
             assert rescued.database.exists()
     bootstrap = start_flags(spec, member, formed=True)
     flags = member_flags(spec, member, site.driver.data_dir(volume), bootstrap)

@@ -28,13 +28,13 @@ def world(request):
         yield world
 
 
-def translate_error(words):
-    return translate_api_error(docker.errors.APIError("500", explanation=words))
+def translate_error(message):
+    return translate_api_error(docker.errors.APIError("500", explanation=message))
 
 
-def get_error(verb, *args):
+def get_error(method, *args):
     with pytest.raises(BackendError) as caught:
-        verb(*args)
+        method(*args)
     return caught.value
 
 
@@ -86,8 +86,8 @@ def test_port_errors_name_the_host_port(engine, words):
     ],
 )
 def test_ipv6_address_is_parsed_in_every_format(words, address):
-    said = str(translate_error(f"{STARTING}{words}").text)
-    assert said == f"Port 23790 of {address} is already in use."
+    text = str(translate_error(f"{STARTING}{words}").text)
+    assert text == f"Port 23790 of {address} is already in use."
 
 
 @pytest.mark.parametrize("kind", ["TCP", "tcp"])

@@ -143,9 +143,9 @@ def test_registry_responses_are_cached(patient):
         repository = registry.reference.rpartition(":")[0]
         driver = DockerDriver(world.url, repository=repository, answer_seconds=TIMEOUT)
         assert driver.facts().pullable == ()
-        asked = len(registry.asked)
+        request_count = len(registry.asked)
         assert driver.facts().pullable == ()
-        assert len(registry.asked) == asked > 0
+        assert len(registry.asked) == request_count > 0
         driver.close()
 
 
@@ -169,8 +169,8 @@ def test_path_that_is_not_a_socket_is_reported(tmp_path):
 
 def test_tls_only_engine_is_reported():
     """A server in Go answers so when it is asked without TLS."""
-    words = b"Client sent an HTTP request to an HTTPS server.\n"
-    reply = http_response(words, "400 Bad Request", "text/plain")
+    message = b"Client sent an HTTP request to an HTTPS server.\n"
+    reply = http_response(message, "400 Bad Request", "text/plain")
     with raw_server(replies_with(reply)) as server:
         facts = get_unusable_facts(server.url.replace("http://", "tcp://"))
     assert facts.code == "docker_tls_failed"

@@ -46,9 +46,9 @@ def test_different_engine_is_reported_and_not_used():
         assert (facts.usable, facts.code) == (False, "engine_changed")
         assert "is not the same as before" in str(facts.reason)
         assert "The panel changes nothing there." in str(facts.cure)
-        for verb in (driver.find_volume, driver.remove_volume, driver.find_instance):
+        for method in (driver.find_volume, driver.remove_volume, driver.find_instance):
             with pytest.raises(Unavailable) as refused:
-                verb("etcdpanel-none")
+                method("etcdpanel-none")
             assert refused.value.code == "engine_changed"
 
 

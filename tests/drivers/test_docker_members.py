@@ -36,9 +36,9 @@ def fetch_json(launch, path, question=None):
             threading.Event().wait(0.05)
 
 
-def get_error(verb, *args):
+def get_error(method, *args):
     with pytest.raises(BackendError) as caught:
-        verb(*args)
+        method(*args)
     return caught.value
 
 

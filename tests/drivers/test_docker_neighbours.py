@@ -32,9 +32,9 @@ def another_driver(world):
         driver.close()
 
 
-def get_error(verb, *args):
+def get_error(method, *args):
     with pytest.raises(BackendError) as caught:
-        verb(*args)
+        method(*args)
     return caught.value
 
 
@@ -138,14 +138,14 @@ def test_published_and_bound_ports_are_busy(world):
     launch = world.launch()
     world.run(launch)
     free, bound = free_ports(2)
-    asked = (launch.client_port, launch.peer_port, free, bound)
+    ports = (launch.client_port, launch.peer_port, free, bound)
     with socket.create_server(("127.0.0.1", bound)):
-        busy = world.driver.busy_ports("127.0.0.1", asked)
-        everywhere = world.driver.busy_ports("0.0.0.0", asked)
+        busy = world.driver.busy_ports("127.0.0.1", ports)
+        everywhere = world.driver.busy_ports("0.0.0.0", ports)
     assert busy[launch.client_port] == f"container {launch.name}"
     assert busy[launch.peer_port] == f"container {launch.name}"
     assert "pid" in busy[bound]
-    assert set(busy) == set(everywhere) == {*asked} - {free}
+    assert set(busy) == set(everywhere) == {*ports} - {free}
 
 
 def test_stopped_container_holds_no_port(world):

@@ -50,13 +50,13 @@ def get_pull_error(world, reference):
 
 
 def test_pull_reports_progress_and_pins_the_digest(world, tmp_path):
-    told = []
+    reports = []
     with real_registry(tmp_path) as registry:
         reference = publish_image(world, registry)
         assert world.driver.find_image(reference) is None
-        world.driver.pull_image(reference, told.append, never)
-    assert told[-1]["layers"] == told[-1]["layers_done"] >= 1, told
-    assert told[-1]["current"] == told[-1]["total"]
+        world.driver.pull_image(reference, reports.append, never)
+    assert reports[-1]["layers"] == reports[-1]["layers_done"] >= 1, reports
+    assert reports[-1]["current"] == reports[-1]["total"]
     image = world.driver.find_image(reference)
     repository = reference.rpartition(":")[0]
     assert image.pinned.startswith(f"{repository}@sha256:")
@@ -64,11 +64,11 @@ def test_pull_reports_progress_and_pins_the_digest(world, tmp_path):
 
 
 def test_progress_is_reported_during_the_download(world):
-    told = []
+    reports = []
     with failing_registry("slow") as registry:
 
         def note(progress):
-            told.append(progress)
+            reports.append(progress)
             if progress["current"]:
                 registry.go_on.set()
 
@@ -76,12 +76,12 @@ def test_progress_is_reported_during_the_download(world):
         began = time.monotonic()
         world.driver.pull_image(registry.reference, note, never)
         took = time.monotonic() - began
-    currents = [progress["current"] for progress in told]
-    assert 1 < len(told) <= 2 + took / pull._TICK_SECONDS
+    currents = [progress["current"] for progress in reports]
+    assert 1 < len(reports) <= 2 + took / pull._TICK_SECONDS
     assert currents == sorted(currents)
     assert 0 < next(filter(None, currents)) < currents[-1]
-    assert currents[-1] == told[-1]["total"] > 3_000_000
-    assert told[-1]["layers_done"] == told[-1]["layers"] == 1
+    assert currents[-1] == reports[-1]["total"] > 3_000_000
+    assert reports[-1]["layers_done"] == reports[-1]["layers"] == 1
 
 
 def test_a_member_runs_from_the_pinned_image(world, tmp_path):
@@ -106,18 +106,18 @@ def test_pulling_by_digest_gets_the_same_image(world, tmp_path):
 
 
 def test_stalled_layer_aborts_the_pull(hasty):
-    told = []
+    reports = []
     with failing_registry("stalling") as registry:
         warm_up(hasty)
         began = time.monotonic()
         with pytest.raises(BackendError) as caught:
-            hasty.driver.pull_image(registry.reference, told.append, never)
+            hasty.driver.pull_image(registry.reference, reports.append, never)
         took = time.monotonic() - began
     assert caught.value.code == "pull_stalled"
     assert registry.reference in str(caught.value.text)
     assert STALL_SECONDS < took < STALL_SECONDS + 4.0
-    assert 0 < told[-1]["current"] < told[-1]["total"]
-    assert told[-1]["layers_done"] == 0
+    assert 0 < reports[-1]["current"] < reports[-1]["total"]
+    assert reports[-1]["layers_done"] == 0
 
 
 def test_unresponsive_registry_counts_as_a_stall(hasty):

@@ -35,8 +35,8 @@ def launch(**changes):
 
 def test_limits_and_custom_labels_are_sent_only_if_set():
     plain = recipe.build_member_body(launch())
-    asked = {"memory": "2g", "cpus": "0.5", "own_labels": {"team": "payments"}}
-    made = recipe.build_member_body(launch(**asked))
+    overrides = {"memory": "2g", "cpus": "0.5", "own_labels": {"team": "payments"}}
+    made = recipe.build_member_body(launch(**overrides))
     assert made["Labels"] == {"team": "payments", **LABELS}
     limits = {"Memory": 2 * 1024**3, "NanoCpus": 500_000_000}
     assert made["HostConfig"] == plain["HostConfig"] | limits

@@ -94,7 +94,7 @@ def test_certificate_of_another_ca_is_rejected(world, tmp_path):
 def test_engine_without_client_auth_needs_only_the_ca(world, home, tmp_path):
     folder = tmp_path / "made"
     folder.mkdir()
-    with tls_proxy(folder, world.url, asks=False) as address:
+    with tls_proxy(folder, world.url, requires_client_cert=False) as address:
         use_tls_context(home, address, folder, "ca.pem")
         assert get_facts("").usable
         keep_certificates(folder, "ca.pem")

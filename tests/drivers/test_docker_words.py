@@ -10,8 +10,8 @@ from clusters.drivers.docker.registry import translate_pull_error
 REFERENCE = "quay.io/coreos/etcd:v3.6.17"
 
 
-def translate_error(words):
-    return translate_api_error(docker.errors.APIError("500", explanation=words))
+def translate_error(message):
+    return translate_api_error(docker.errors.APIError("500", explanation=message))
 
 
 NETWORKING = "driver failed programming external connectivity on endpoint demo (522): "

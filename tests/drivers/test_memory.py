@@ -115,9 +115,9 @@ def test_responses_can_be_delayed(driver, world):
 def test_stopped_engine_is_unreachable_and_keeps_its_state(site, world):
     site.make_network()
     world.stop_engine()
-    with pytest.raises(Unavailable) as silence:
+    with pytest.raises(Unavailable) as outage:
         site.driver.find_network(site.spec.network_name)
-    assert silence.value.code == "engine_unreachable"
+    assert outage.value.code == "engine_unreachable"
     facts = site.driver.facts()
     assert (facts.usable, facts.code) == (False, "engine_unreachable")
     world.start_engine()
@@ -136,11 +136,11 @@ def test_missing_socket_counts_as_an_unreachable_engine(tmp_path):
 
 def test_pull_reports_progress_and_adds_the_image(driver, world):
     world.offer_image(ABSENT, layers=4)
-    told = []
-    driver.pull_image(ABSENT, told.append, lambda: False)
-    assert told[-1]["layers_done"] == told[-1]["layers"] == 4
-    assert [line["current"] for line in told] == sorted(
-        line["current"] for line in told
+    reports = []
+    driver.pull_image(ABSENT, reports.append, lambda: False)
+    assert reports[-1]["layers_done"] == reports[-1]["layers"] == 4
+    assert [line["current"] for line in reports] == sorted(
+        line["current"] for line in reports
     )
     assert driver.find_image(ABSENT).pinned.startswith("quay.io/coreos/etcd@sha256:")
 

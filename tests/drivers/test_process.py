@@ -79,9 +79,9 @@ def starter(process_site):
     workers = []
 
     def make(instance_id, script=STARTER):
-        place = [process_site.driver._root, process_site.driver._extra_dirs[0]]
+        paths = [process_site.driver._root, process_site.driver._extra_dirs[0]]
         worker = subprocess.Popen(
-            [sys.executable, "-c", script, *place, instance_id],
+            [sys.executable, "-c", script, *paths, instance_id],
             cwd=REPO,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -235,16 +235,16 @@ def test_foreign_process_with_a_reused_pid_is_left_alone(running, member):
     record = json.loads((folder / "pid.json").read_text())
     os.kill(record["pid"], signal.SIGKILL)
     running.await_exit(member)
-    with subprocess.Popen(["sleep", "60"]) as stranger:
+    with subprocess.Popen(["sleep", "60"]) as foreign:
         # In the first moment after a fork there is no command line to be told by.
-        until(psutil.Process(stranger.pid).cmdline, bool)
-        record["pid"] = stranger.pid
+        until(psutil.Process(foreign.pid).cmdline, bool)
+        record["pid"] = foreign.pid
         (folder / "pid.json").write_text(json.dumps(record))
         seen = running.driver.find_instance(running.spec.instance(member))
         assert seen.state == RunState.EXITED
         running.remove(member)
-        assert stranger.poll() is None
-        stranger.kill()
+        assert foreign.poll() is None
+        foreign.kill()
 
 
 def test_clock_change_does_not_hide_a_member(running, member):
@@ -330,8 +330,8 @@ def test_start_fails_with_advice_if_etcd_was_uninstalled(process_site, member):
 
 def test_open_file_limit_is_raised_for_members(tmp_path):
     """An older etcd does not raise its soft limit by itself."""
-    place = process_host(tmp_path, "3.5.1")
-    site = Site(place, build_cluster_spec(place, 1), place.open())
+    paths = process_host(tmp_path, "3.5.1")
+    site = Site(paths, build_cluster_spec(paths, 1), paths.open())
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(soft, 1024), hard))
     try:
@@ -345,8 +345,8 @@ def test_open_file_limit_is_raised_for_members(tmp_path):
 
 @pytest.mark.parametrize("line", ["3.4", "3.5.1", "3.6"])
 def test_every_etcd_version_starts_and_serves(tmp_path, line):
-    place = process_host(tmp_path, line)
-    site = Site(place, build_cluster_spec(place, 1), place.open())
+    paths = process_host(tmp_path, line)
+    site = Site(paths, build_cluster_spec(paths, 1), paths.open())
     try:
         report = site.build()["etcd1"]
         assert report.version == parts.etcd_dir(line).name

@@ -70,14 +70,14 @@ def test_other_programs_named_etcd_are_skipped(bare):
 
 
 def test_version_of_a_replaced_binary_is_read_again(bare):
-    place = bare / "bin"
-    place.mkdir()
+    bin_dir = bare / "bin"
+    bin_dir.mkdir()
     old, new = parts.etcd_dir("3.5"), parts.etcd_dir("3.6")
-    (place / "etcd").symlink_to(old / "etcd")
-    driver = host(bare, place)
+    (bin_dir / "etcd").symlink_to(old / "etcd")
+    driver = host(bare, bin_dir)
     assert driver.facts().versions == (old.name,)
-    (place / "etcd").unlink()
-    (place / "etcd").symlink_to(new / "etcd")
+    (bin_dir / "etcd").unlink()
+    (bin_dir / "etcd").symlink_to(new / "etcd")
     assert driver.facts().versions == (new.name,)
 
 

@@ -40,9 +40,9 @@ def written(process_site, member):
 @pytest.fixture
 def elsewhere(process_site, tmp_path):
     """The same cluster, as a panel sees it whose home is at another place."""
-    place = process_host(tmp_path / "moved", NEWEST)
-    place.folder.parent.mkdir()
-    site = Site(place, process_site.spec, place.open())
+    host = process_host(tmp_path / "moved", NEWEST)
+    host.folder.parent.mkdir()
+    site = Site(host, process_site.spec, host.open())
     yield site
     site.clear()
 
@@ -102,15 +102,15 @@ def test_new_panel_at_the_old_path_does_not_block_members(
     kill(process_site, member)
     shutil.move(process_site.place.folder, elsewhere.place.folder)
     spec = build_cluster_spec(process_site.place, 1)
-    newcomer = Site(
+    new_site = Site(
         process_site.place, spec, process_site.place.open(), "another-installation"
     )
-    newcomer.build()
+    new_site.build()
     try:
         elsewhere.start(member)
         assert revision_of(elsewhere, member) == written
     finally:
-        newcomer.clear()
+        new_site.clear()
 
 
 def test_moved_home_works_if_the_old_path_is_unreadable(

@@ -75,17 +75,17 @@ def list_releases(home):
 def test_a_release_is_fetched_and_then_found(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
-    driver, told = host(bare, mirror.url), []
+    driver, reports = host(bare, mirror.url), []
     assert driver.find_image(version) is None
 
-    driver.pull_image(version, told.append, never)
+    driver.pull_image(version, reports.append, never)
 
     assert list_releases(bare) == [version]
     assert list_release_files(bare, version) == ["etcd", "etcdctl"]
-    place = bare / "releases" / version / "etcd"
-    assert driver.find_image(version).pinned == str(place)
+    location = bare / "releases" / version / "etcd"
+    assert driver.find_image(version).pinned == str(location)
     assert driver.facts().versions == (version,)
-    assert told[-1]["current"] == told[-1]["total"] == len(archive)
+    assert reports[-1]["current"] == reports[-1]["total"] == len(archive)
 
 
 def list_release_files(home, version):
@@ -134,9 +134,9 @@ def test_download_succeeds_after_a_worker_was_killed(bare, mirror, real):
 def test_redirects_are_followed(bare, mirror, real):
     version, archive = real
     mirror.add(version, archive)
-    place = f"/download/v{version}/etcd-v{version}-{SUFFIX}"
-    mirror.files["/elsewhere"] = mirror.files.pop(place)
-    mirror.moved[place] = "/elsewhere"
+    location = f"/download/v{version}/etcd-v{version}-{SUFFIX}"
+    mirror.files["/elsewhere"] = mirror.files.pop(location)
+    mirror.moved[location] = "/elsewhere"
     host(bare, mirror.url).pull_image(version, lambda _: None, never)
     assert list_releases(bare) == [version]
 

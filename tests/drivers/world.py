@@ -237,11 +237,11 @@ class World:
         return self._send_control("labels")
 
     def _send_control(self, verb: str, *args: Any) -> Any:
-        with socket.socket(socket.AF_UNIX) as wire:
-            wire.connect(self.socket)
-            question = {"verb": verb, "args": args, "control": True}
-            wire.sendall(json.dumps(question).encode() + b"\n")
-            with wire.makefile() as answers:
+        with socket.socket(socket.AF_UNIX) as conn:
+            conn.connect(self.socket)
+            command = {"verb": verb, "args": args, "control": True}
+            conn.sendall(json.dumps(command).encode() + b"\n")
+            with conn.makefile() as answers:
                 answer = json.loads(answers.readline())
         if "no" in answer:
             raise AssertionError(f"{verb}: {answer['no']}")

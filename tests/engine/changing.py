@@ -9,14 +9,14 @@ from clusters.queries import ChangeRequest
 from tests.engine.conftest import ACTOR
 
 
-def get_rejection_codes(kind, member="", *, accept=(), confirm="", **wish):
+def get_rejection_codes(kind, member="", *, accept=(), confirm="", **change_request):
     """The codes by which the door says no, with nothing written."""
     rows = Operation.objects.count(), Member.objects.count()
-    wanted = ChangeRequest(kind=kind, member=member, **wish)
-    with pytest.raises(SpecError) as no:
+    wanted = ChangeRequest(kind=kind, member=member, **change_request)
+    with pytest.raises(SpecError) as error:
         actions.change_members(ACTOR, "a", wanted, accept=accept, confirm=confirm)
     assert (Operation.objects.count(), Member.objects.count()) == rows
-    return [problem.code for problem in no.value.problems]
+    return [problem.code for problem in error.value.problems]
 
 
 def assert_healthy(size):

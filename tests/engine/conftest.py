@@ -159,11 +159,11 @@ def cluster(form):
 def change(finish):
     """Ask for a change and see it through; `done.state` says how it ended."""
 
-    def ask(kind, member="", *, accept=(), confirm="", **wish):
+    def ask(kind, member="", *, accept=(), confirm="", **change_request):
         operation = actions.change_members(
             ACTOR,
             "a",
-            ChangeRequest(kind=kind, member=member, **wish),
+            ChangeRequest(kind=kind, member=member, **change_request),
             accept=accept,
             confirm=confirm or member,
         )

@@ -188,8 +188,8 @@ def run_in_child(work):
     """Start a forked process, as a worker's pool does; its pid."""
     pid = os.fork()
     if pid == 0:
-        for wire in connections.all(initialized_only=True):
-            wire.connection = None  # the parent's: neither used nor closed
+        for conn in connections.all(initialized_only=True):
+            conn.connection = None  # the parent's: neither used nor closed
         try:
             work()
         finally:
@@ -204,9 +204,9 @@ def wait_for_status(pid):
 class FailpointRuns:
     """All that the runs of one test share: a world, a database, and strangers in it."""
 
-    def __init__(self, kind, world, folder, asking):
+    def __init__(self, kind, world, folder, helpers):
         self.kind, self.world, self.folder = kind, world, folder
-        self.arrange, self.create, self.create_store, self.finish, self.delete = asking
+        self.arrange, self.create, self.create_store, self.finish, self.delete = helpers
         self.course = get_scenario_key(kind)
         if self.course not in BASELINES:
             BASELINES[self.course] = self._learn()
@@ -348,12 +348,19 @@ class FailpointRuns:
             self.world.raise_alarm(f"{name}-etcd1", third)
             return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
         if wanted == "configure":
-            wish = ChangeRequest(kind=wanted, options={"snapshot_count": 5000})
-            return actions.change_members(ACTOR, name, wish)
+            change_request = ChangeRequest(
+                kind=wanted, options={"snapshot_count": 5000}
+            )
+            return actions.change_members(ACTOR, name, change_request)
         if wanted in {"upgrade", "downgrade"}:
             return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
-        wish, accept = ChangeRequest(kind=wanted, member="etcd3"), ["size_even"]
-        return actions.change_members(ACTOR, name, wish, accept=accept, confirm="etcd3")
+        change_request, accept = (
+            ChangeRequest(kind=wanted, member="etcd3"),
+            ["size_even"],
+        )
+        return actions.change_members(
+            ACTOR, name, change_request, accept=accept, confirm="etcd3"
+        )
 
     def _how(self, name):
         if self.kind in REGISTRY_STEPS:
@@ -574,11 +581,11 @@ def assert_log_complete(operation):
 
 
 def assert_ports_allocated_once():
-    lent = sorted(PortLease.objects.values_list("host", "port", "member"))
+    allocated = sorted(PortLease.objects.values_list("host", "port", "member"))
     rows = Member.objects.values_list("host", "pk", "client_port", "peer_port")
     wanted = sorted((host, port, pk) for host, pk, *ports in rows for port in ports)
-    assert lent == wanted
-    assert len({(host, port) for host, port, _ in lent}) == len(lent)
+    assert allocated == wanted
+    assert len({(host, port) for host, port, _ in allocated}) == len(allocated)
 
 
 def _open_fifo(fifo, pid):
@@ -609,10 +616,10 @@ def _freeze(pid):
 
 
 def _is_database_unlocked():
-    wire = connection.copy()
+    conn = connection.copy()
     try:
-        with wire.cursor() as cursor:
-            if wire.vendor == "sqlite":
+        with conn.cursor() as cursor:
+            if conn.vendor == "sqlite":
                 cursor.execute("PRAGMA busy_timeout=0")
                 cursor.execute("BEGIN IMMEDIATE")
                 cursor.execute("ROLLBACK")
@@ -624,5 +631,5 @@ def _is_database_unlocked():
     except OperationalError:
         return False
     finally:
-        wire.close()
+        conn.close()
     return True

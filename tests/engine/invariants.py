@@ -73,7 +73,7 @@ def consistent_read() -> Iterator[None]:
 @consistent_read()
 def assert_ports_allocated_once():
     """To the member that is to listen there, and to nobody when it has gone."""
-    lent = list(PortLease.objects.values_list("host", "port", "member"))
+    allocated = list(PortLease.objects.values_list("host", "port", "member"))
     wanted = [
         (host, port, pk)
         for pk, host, *ports in Member.objects.values_list(
@@ -81,8 +81,8 @@ def assert_ports_allocated_once():
         )
         for port in ports
     ]
-    assert sorted(lent) == sorted(wanted)
-    assert len({(host, port) for host, port, _ in lent}) == len(lent)
+    assert sorted(allocated) == sorted(wanted)
+    assert len({(host, port) for host, port, _ in allocated}) == len(allocated)
 
 
 @consistent_read()
@@ -93,19 +93,19 @@ def assert_logs_complete():
     for pk, number, code in rows.values_list("operation", "number", "code"):
         lines.setdefault(pk, []).append((number, code))
     for operation in Operation.objects.all():
-        told = lines.get(operation.pk, [])
-        assert [number for number, _ in told] == list(range(1, len(told) + 1))
-        assert operation.last_event == len(told), (
+        events = lines.get(operation.pk, [])
+        assert [number for number, _ in events] == list(range(1, len(events) + 1))
+        assert operation.last_event == len(events), (
             operation,
             operation.last_event,
-            told,
+            events,
         )
-        ends = [code for _, code in told if code.startswith(FINAL_EVENT_PREFIX)]
+        ends = [code for _, code in events if code.startswith(FINAL_EVENT_PREFIX)]
         expected = (
             [f"{FINAL_EVENT_PREFIX}{operation.state}"] if operation.is_over else []
         )
-        assert ends == expected, (operation, told)
-        assert not ends or told[-1][1] == ends[0], (operation, told)
+        assert ends == expected, (operation, events)
+        assert not ends or events[-1][1] == ends[0], (operation, events)
 
 
 def assert_no_repeated_calls(world):
@@ -161,11 +161,11 @@ def assert_no_unrequested_data_loss(before, world, by_hand):
         removals = StepRecord.objects.filter(
             kind__in=("remove_volume", "remove_old_data"), started_at__isnull=False
         ).select_related("operation")
-        asked = [
+        requested = [
             step
             for step in removals
             if (step.operation.kind in {"delete", "clean_up"} or step.rollback)
             and volume.startswith(step.operation.cluster_name)
         ]
-        assert asked, volume
+        assert requested, volume
     return now

@@ -13,7 +13,7 @@ def other(host):
     return Host.objects.create(name=f"{host.name}-2", kind=host.kind)
 
 
-def break_check(monkeypatch, verb, first, error):
+def break_check(monkeypatch, function_name, first, error):
     """What fails at one; answers the names of the others that were looked at."""
     seen = []
 
@@ -22,7 +22,7 @@ def break_check(monkeypatch, verb, first, error):
             raise error
         seen.append(row.name)
 
-    monkeypatch.setattr(watch, verb, look)
+    monkeypatch.setattr(watch, function_name, look)
     return seen
 
 

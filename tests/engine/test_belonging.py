@@ -40,20 +40,22 @@ def test_id_of_a_new_cluster_is_stored(cluster):
 
 
 def test_missing_id_is_stored_at_the_next_health_check(cluster):
-    kept = cluster.etcd_id
+    stored_id = cluster.etcd_id
     Cluster.objects.update(etcd_id="")
     observe_page(Cluster.objects.get())
-    assert Cluster.objects.get().etcd_id == kept
+    assert Cluster.objects.get().etcd_id == stored_id
 
 
 def test_foreign_etcd_at_a_member_port_is_reported(cluster, override_probe):
     Cluster.objects.update(hands_off=True)
     first, *others = cluster.to_spec().members
     override_probe(
-        lambda port, said: (
-            replace(said, reachable=True, linearizable=True, cluster_id=7, member_id=8)
+        lambda port, report: (
+            replace(
+                report, reachable=True, linearizable=True, cluster_id=7, member_id=8
+            )
             if port == first.client_port
-            else said
+            else report
         )
     )
     page = observe_page(cluster)
@@ -75,10 +77,10 @@ def test_foreign_process_at_an_exited_members_port_is_reported(
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=1)
     world.crash("a-etcd1", 1)
     override_probe(
-        lambda port, said: (
-            replace(said, reachable=False, error="deadline exceeded")
+        lambda port, report: (
+            replace(report, reachable=False, error="deadline exceeded")
             if port == first.client_port
-            else said
+            else report
         )
     )
     verdict = observe_page(cluster).verdict
@@ -93,15 +95,15 @@ def test_name_lookup_timeout_is_not_a_foreign_process(cluster, world, override_p
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=1)
     world.crash("a-etcd1", 1)
     override_probe(
-        lambda port, said: (
+        lambda port, report: (
             replace(
-                said,
+                report,
                 endpoint="a-etcd1:2379",
                 reachable=False,
                 error="deadline exceeded",
             )
             if port == first.client_port
-            else said
+            else report
         )
     )
     page = observe_page(cluster)
@@ -109,8 +111,8 @@ def test_name_lookup_timeout_is_not_a_foreign_process(cluster, world, override_p
     assert page.members[0].cause != "stranger"
 
 
-def with_other_cluster_id(_, said):
-    return replace(said, cluster_id=OTHER_CLUSTER_ID) if said.reachable else said
+def with_other_cluster_id(_, report):
+    return replace(report, cluster_id=OTHER_CLUSTER_ID) if report.reachable else report
 
 
 def test_manually_restored_cluster_is_healthy_once_accepted(cluster, override_probe):
@@ -144,10 +146,12 @@ def test_repair_does_not_mistake_a_foreign_etcd_for_its_member(
     world.remove("a-etcd1")
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=100)
     override_probe(
-        lambda port, said: (
-            replace(said, reachable=True, linearizable=True, cluster_id=7, member_id=8)
+        lambda port, report: (
+            replace(
+                report, reachable=True, linearizable=True, cluster_id=7, member_id=8
+            )
             if port == first.client_port
-            else said
+            else report
         )
     )
     assert sweep.check_clusters() == 1

@@ -71,8 +71,8 @@ def test_disk_full_during_defragmentation_advises_a_restart(
     cluster, change, monkeypatch
 ):
     def fail(_self):
-        words = quote("write db.tmp.1: no space left on device")
-        raise BackendError(words, code="maintenance_refused")
+        message = quote("write db.tmp.1: no space left on device")
+        raise BackendError(message, code="maintenance_refused")
 
     monkeypatch.setattr(PretendedMaintenance, "defragment", fail)
     done = change("defragment")

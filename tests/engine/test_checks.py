@@ -81,8 +81,8 @@ def test_downloadable_binary_is_only_a_note(db, settings):
     assert checking.run_check(begun.pk)
     view = queries.check_view(begun.pk)
     assert not view.blocked
-    told = find_line(view, "binary_absent")
-    assert told.text == "etcd 3.7.99 is not on fetching; it will be fetched."
+    result = find_line(view, "binary_absent")
+    assert result.text == "etcd 3.7.99 is not on fetching; it will be fetched."
 
 
 def test_check_runs_only_once(check, host):
@@ -136,11 +136,11 @@ def test_clock_offset_warning_states_the_seconds(check, world, host, ahead, side
     world.set_clock(ahead)
     watch.observe_host(host)
     view = check()
-    said = find_line(view, "clock_differs")
-    assert said.level == "warn"
-    assert f"is {abs(round(ahead, 1))} s {side} this panel's" in said.text
-    assert said.data == {"seconds": round(ahead, 1), "limit": 2.0}
-    assert "NTP" in said.advice
+    result = find_line(view, "clock_differs")
+    assert result.level == "warn"
+    assert f"is {abs(round(ahead, 1))} s {side} this panel's" in result.text
+    assert result.data == {"seconds": round(ahead, 1), "limit": 2.0}
+    assert "NTP" in result.advice
     assert not view.blocked
 
 
@@ -172,11 +172,13 @@ def test_accepted_warning_does_not_block_the_create(create, finish, world, host)
 def test_data_of_an_earlier_cluster_of_this_name_blocks(check, world):
     world.add_volume("a-etcd2-data", panel_labels())
     view = check()
-    said = find_line(view, "data_left")
-    assert said.level == "block"
-    assert "the volume a-etcd2-data contains data of an earlier cluster a" in said.text
-    assert "docker volume rm a-etcd2-data" in said.advice
-    assert said.data == {"volume": "a-etcd2-data", "member": "etcd2"}
+    result = find_line(view, "data_left")
+    assert result.level == "block"
+    assert (
+        "the volume a-etcd2-data contains data of an earlier cluster a" in result.text
+    )
+    assert "docker volume rm a-etcd2-data" in result.advice
+    assert result.data == {"volume": "a-etcd2-data", "member": "etcd2"}
     assert [other.code for other in view.lines].count("data_left") == 1
 
 
@@ -221,11 +223,11 @@ def dns_srv_request(**discovery):
 def test_explicit_subnet_that_overlaps_blocks(check, world):
     world.add_network("theirs", subnet="10.90.0.0/16")
     view = check(**dns_srv_request(subnet="10.90.7.0/24"))
-    said = find_line(view, "subnet_taken")
-    assert (said.level, view.blocked) == ("block", True)
+    result = find_line(view, "subnet_taken")
+    assert (result.level, view.blocked) == ("block", True)
     assert (
         "another network uses 10.90.0.0/16, which overlaps with 10.90.7.0/24"
-        in said.text
+        in result.text
     )
 
 
@@ -237,12 +239,12 @@ def test_a_create_on_a_subnet_that_is_taken_touches_nothing(create, finish, worl
 
 
 def test_automatic_subnet_is_changed_if_taken(check, create, finish, world):
-    asked = dns_srv_request()
-    plan = queries.preview_cluster(ClusterRequest(name="a", hosts=("world",), **asked))
+    fields = dns_srv_request()
+    plan = queries.preview_cluster(ClusterRequest(name="a", hosts=("world",), **fields))
     world.add_network("theirs", subnet=plan.spec.ticket.subnet)
-    view = check(**asked)
+    view = check(**fields)
     assert levels(view)["subnet_taken"] == "note"
-    assert finish(create(**asked)).state == "succeeded"
+    assert finish(create(**fields)).state == "succeeded"
 
 
 def test_chosen_subnet_and_name_server_are_reported(check):
@@ -255,14 +257,14 @@ def test_chosen_subnet_and_name_server_are_reported(check):
 
 def test_addresses_outside_an_existing_network_block(check, world):
     world.add_network("etcd-net", subnet="10.90.7.0/24")
-    asked = dns_srv_request(
+    fields = dns_srv_request(
         dns="external", addresses=("10.90.7.11", "10.90.7.12", "10.91.0.1")
     )
-    view = check(network="etcd-net", **asked)
-    said = find_line(view, "address_outside")
-    assert said.level == "block"
-    assert "etcd3 has the address 10.91.0.1" in said.text
-    assert "10.90.7.0/24" in said.text
+    view = check(network="etcd-net", **fields)
+    result = find_line(view, "address_outside")
+    assert result.level == "block"
+    assert "etcd3 has the address 10.91.0.1" in result.text
+    assert "10.90.7.0/24" in result.text
 
 
 # Stores and tokens
@@ -330,9 +332,9 @@ def test_token_recorded_as_used_blocks(check, create_store, columns, words):
     DiscoveryToken.objects.create(
         mode="discovery_v2", store=store, size=3, address=TOKEN, **columns
     )
-    said = find_line(check(**OWN_TOKEN_REQUEST), "token_used")
-    assert said.level == "block"
-    assert words in said.text
+    result = find_line(check(**OWN_TOKEN_REQUEST), "token_used")
+    assert result.level == "block"
+    assert words in result.text
 
 
 def test_externally_used_token_lists_its_registered_members(check, create_store, world):
@@ -341,20 +343,20 @@ def test_externally_used_token_lists_its_registered_members(check, create_store,
     DiscoveryToken.objects.create(
         mode="discovery_v2", store=store, size=3, address=TOKEN, state="used"
     )
-    words = "Members already registered with this token: x, y."
-    assert find_line(check(**OWN_TOKEN_REQUEST), "token_used").text == words
+    message = "Members already registered with this token: x, y."
+    assert find_line(check(**OWN_TOKEN_REQUEST), "token_used").text == message
 
 
 def test_store_name_unknown_on_the_member_network_blocks(check):
     view = check(**OWN_TOKEN_REQUEST)
-    said = find_line(view, "store_name_unknown")
-    assert said.level == "block"
-    assert "On the network a-net, nothing is named meet" in said.text
+    result = find_line(view, "store_name_unknown")
+    assert result.level == "block"
+    assert "On the network a-net, nothing is named meet" in result.text
 
 
 def test_missing_zone_lists_the_records_to_add(check, world):
     world.serve_zone("10.0.0.53", [])
-    asked = dns_srv_request(dns="external", name_servers=("10.0.0.53",))
-    view = check(**asked)
+    fields = dns_srv_request(dns="external", name_servers=("10.0.0.53",))
+    view = check(**fields)
     assert view.blocked
     assert "_etcd-server._tcp.ex.test" in find_line(view, "zone_lines").text

@@ -30,8 +30,8 @@ def test_members_are_recreated_in_turn_with_their_data(cluster, change, world):
     change("lead", "etcd1")
     before, hashes = len(world.calls()), get_spec_hashes(world)
     revision = world.write(queries.cluster_page("a").endpoints[0])
-    wish = {**LIMITS, "labels": {"team": "payments"}}
-    assert change("configure", container=wish).state == "succeeded"
+    change_request = {**LIMITS, "labels": {"team": "payments"}}
+    assert change("configure", container=change_request).state == "succeeded"
     assert_healthy(3)
     assert current_settings() == ("", "2g", "0.5", {"team": "payments"})
     assert get_recreated(world, before) == ["a-etcd2", "a-etcd3", "a-etcd1"]
@@ -65,8 +65,8 @@ def test_failed_member_rolls_back_the_whole_change(cluster, change, world):
     first = get_spec_hashes(world)["a-etcd1"]
     world.offer_image(MIRROR)
     world.die_on_start("a-etcd3", ["killed"])
-    wish = {"memory": "64m", "image": MIRROR}
-    assert change("configure", container=wish).state == "failed"
+    change_request = {"memory": "64m", "image": MIRROR}
+    assert change("configure", container=change_request).state == "failed"
     assert_healthy(3)
     assert current_settings() == ("", "", "", {})
     assert get_spec_hashes(world)["a-etcd1"] == first, "nobody had come to it"

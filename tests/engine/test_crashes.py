@@ -17,9 +17,9 @@ from tests.engine.conftest import ACTOR
 from tests.engine.failpoint_runs import DNS_IMAGE, IMAGES, run_in_child, wait_for_status
 
 
-def advance_with_failpoint(operation, place, mode):
+def advance_with_failpoint(operation, failpoint, mode):
     def work():
-        failpoints._ARMED[place] = mode
+        failpoints._ARMED[failpoint] = mode
         run.advance_operation(operation.pk)
 
     return wait_for_status(run_in_child(work))
@@ -87,9 +87,9 @@ def test_database_outage_in_the_final_check_is_tolerated(create, finish, monkeyp
 
 
 def test_engine_outage_during_planning_is_tolerated(create, finish, monkeypatch):
-    away = Unavailable(say("away"), code="host_unreachable")
+    error = Unavailable(say("away"), code="host_unreachable")
     busy_ports = MemoryDriver.busy_ports
-    answers = iter([away])
+    answers = iter([error])
 
     def ask(*args):
         for error in answers:
@@ -106,16 +106,16 @@ def test_engine_outage_at_a_timeout_is_not_an_internal_error(
 ):
     settings.PANEL_BOOTSTRAP_SECONDS = 1
     world.form_after(600)
-    asked = []
+    requested = []
 
     def log_tail(driver, name, lines):
-        asked.append(name)
+        requested.append(name)
         raise Unavailable(say("away"), code="host_unreachable")
 
     monkeypatch.setattr(MemoryDriver, "log_tail", log_tail)
     progress = finish(create())
     assert (progress.state, progress.code) == ("failed", "quorum_timeout")
-    assert asked
+    assert requested
 
 
 def test_retry_keeps_the_addresses_of_the_existing_network(

@@ -40,11 +40,11 @@ def restart_empty(world):
 
 
 def test_data_reset_is_reported_until_accepted(written, world):
-    kept = written.etcd_id
+    stored_id = written.etcd_id
     restart_empty(world)
-    verdict = get_health(written)
-    assert (verdict.state, verdict.code) == ("degraded", "data_anew")
-    assert "from revision 4 " in verdict.what
+    health = get_health(written)
+    assert (health.state, health.code) == ("degraded", "data_anew")
+    assert "from revision 4 " in health.what
     for _ in range(9):  # soon it is beyond what was lost
         world.write(endpoint(written))
     assert get_health(written).code == "data_anew"
@@ -54,7 +54,7 @@ def test_data_reset_is_reported_until_accepted(written, world):
         actions.accept_cluster_id(ACTOR, "a", cluster_id="def")
     assert queries.cluster_page("a").went_back
     for _ in range(2):  # twice is once
-        assert actions.accept_cluster_id(ACTOR, "a").etcd_id == kept
+        assert actions.accept_cluster_id(ACTOR, "a").etcd_id == stored_id
         assert not queries.cluster_page("a").went_back
     assert get_health(written).state == "healthy"
     restart_empty(world)
@@ -69,8 +69,8 @@ def test_lagging_member_is_not_a_data_reset(create, finish, world, monkeypatch):
     probe, first = FakeConnection.probe, endpoint(cluster)
 
     def behind(etcd, member, timeout):
-        said = probe(etcd, member, timeout)
-        return replace(said, revision=1) if said.endpoint == first else said
+        report = probe(etcd, member, timeout)
+        return replace(report, revision=1) if report.endpoint == first else report
 
     monkeypatch.setattr(FakeConnection, "probe", behind)
     assert get_health(cluster).state == "healthy"
@@ -96,8 +96,8 @@ def test_revision_of_an_unaccepted_cluster_id_is_ignored(written, monkeypatch):
     probe = FakeConnection.probe
 
     def moved(etcd, member, timeout):
-        said = probe(etcd, member, timeout)
-        return replace(said, cluster_id=0xABC, revision=9000)
+        report = probe(etcd, member, timeout)
+        return replace(report, cluster_id=0xABC, revision=9000)
 
     monkeypatch.setattr(FakeConnection, "probe", moved)
     assert get_health(written).code == "other_id"

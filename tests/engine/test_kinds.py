@@ -57,18 +57,18 @@ def test_every_kind_has_rules():
 
 
 def test_new_kind_needs_only_rules_a_planner_and_a_handler(cluster, finish, greet):
-    asked = Operation.open_for(cluster, "greet", {}, via="command")
-    done = finish(asked)
+    operation = Operation.open_for(cluster, "greet", {}, via="command")
+    done = finish(operation)
     assert (done.state, done.explanation) == ("succeeded", "All members were greeted.")
     assert sorted(greet.greeted) == ["etcd1", "etcd2", "etcd3"]
     assert next(step.message for step in done.steps) == "etcd1 said hello"
 
 
 def test_rules_of_a_new_kind_apply(cluster, greet):
-    asked = Operation.open_for(cluster, "greet", {}, via="command")
-    assert queries.operation_progress(asked.pk).can_cancel
+    operation = Operation.open_for(cluster, "greet", {}, via="command")
+    assert queries.operation_progress(operation.pk).can_cancel
     assert queries.cluster_page("a").verdict.state == "healthy"
-    cancelled = actions.cancel_operation(ACTOR, asked.pk)
+    cancelled = actions.cancel_operation(ACTOR, operation.pk)
     assert cancelled.cancel_requested_at
 
 
@@ -78,6 +78,6 @@ def test_steps_run_in_plan_order(cluster, finish, greet, monkeypatch):
 
     rules = replace(OPERATIONS["greet"], planner=plan_round)
     monkeypatch.setitem(OPERATIONS, "greet", rules)
-    asked = Operation.open_for(cluster, "greet", {}, via="command")
-    assert finish(asked).state == "succeeded"
+    operation = Operation.open_for(cluster, "greet", {}, via="command")
+    assert finish(operation).state == "succeeded"
     assert greet.greeted == ["etcd1", "etcd2", "etcd3"] * 2

@@ -33,9 +33,9 @@ def dns_srv_spec():
         replace(member, address=f"10.213.0.{number}")
         for number, member in enumerate(definition.members, start=11)
     )
-    ticket = DiscoveryConfig(domain="a.test", name_servers=("10.213.0.2",))
+    discovery_config = DiscoveryConfig(domain="a.test", name_servers=("10.213.0.2",))
     mode = BootstrapMode.DNS_SRV
-    return replace(definition, members=members, bootstrap=mode, ticket=ticket)
+    return replace(definition, members=members, bootstrap=mode, ticket=discovery_config)
 
 
 def test_hashes_of_existing_members_are_stable():

@@ -113,10 +113,10 @@ def test_reused_pid_is_not_the_owner():
 def test_sweep_enqueues_a_waiting_operation_once(create, monkeypatch):
     monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(minutes=5))
     operation = create()
-    rung = []
-    assert sweep.enqueue_due_operations(rung.append) == 1
-    assert sweep.enqueue_due_operations(rung.append) == 0
-    assert rung == [operation.pk]
+    enqueued = []
+    assert sweep.enqueue_due_operations(enqueued.append) == 1
+    assert sweep.enqueue_due_operations(enqueued.append) == 0
+    assert enqueued == [operation.pk]
 
 
 def test_overdue_host_checks_are_detected(host):

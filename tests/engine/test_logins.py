@@ -69,9 +69,9 @@ def test_snapshots_are_taken_and_verified_with_credentials(locked, finish, place
     )
     assert queries.cluster_page("a").verdict.wants_login
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
-    card = next(place.rglob("*.json")).read_text()
-    assert json.loads(card)["authentication"] is True
-    assert "hunter2" not in card
+    manifest_text = next(place.rglob("*.json")).read_text()
+    assert json.loads(manifest_text)["authentication"] is True
+    assert "hunter2" not in manifest_text
     row = Snapshot.objects.get()
     assert finish(actions.verify_snapshot(ACTOR, row.pk)).state == "succeeded"
 
@@ -110,13 +110,13 @@ def test_nothing_is_stored_without_a_worker(locked, monkeypatch):
 
 
 def test_a_lost_message_is_found_by_the_sweep(locked):
-    trial = LoginTrial.objects.create(
+    credential_test = LoginTrial.objects.create(
         cluster=locked,
         sealed_login=encrypt_login(EtcdLogin(user="root", password="hunter2")),
     )
     assert logins.get_pending_credential_tests() == []
     LoginTrial.objects.update(created_at=Now() - timedelta(seconds=5))
-    assert logins.get_pending_credential_tests() == [trial.pk]
+    assert logins.get_pending_credential_tests() == [credential_test.pk]
     reconcile(lambda: False)
     assert queries.cluster_credentials("a").user == "root"
     LoginTrial.objects.update(created_at=Now() - timedelta(hours=1), state="asked")

@@ -103,9 +103,9 @@ def test_a_resize_that_is_cancelled_half_way_ends_at_an_odd_size(
 
     original = runner.StepRunner._record
 
-    def record(self, told, lines):
-        original(self, told, lines)
-        if any(r.kind == "await_member" and r.target == "etcd4" for r in told):
+    def record(self, records, lines):
+        original(self, records, lines)
+        if any(r.kind == "await_member" and r.target == "etcd4" for r in records):
             actions.cancel_operation(ACTOR, operation.pk)
 
     monkeypatch.setattr(runner.StepRunner, "_record", record)

@@ -60,8 +60,8 @@ def test_new_operation_runs_with_a_new_step_kind(
 
     assert finish(create()).state == "succeeded"
     cluster = Cluster.objects.get()
-    asked = {"actor_name": ACTOR.name, "via": ACTOR.via}
-    operation = Operation.open_for(cluster, "wake", {}, **asked)
+    actor_fields = {"actor_name": ACTOR.name, "via": ACTOR.via}
+    operation = Operation.open_for(cluster, "wake", {}, **actor_fields)
     busy = queries.cluster_page("a")
     assert busy.next_act.words == "Watch it wake up"
     done = finish(operation)

@@ -61,7 +61,7 @@ def ask(cluster, finish):
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     snapshot = Snapshot.objects.get().pk
 
-    def wish(kind, **wanted):
+    def change_request(kind, **wanted):
         wished = ChangeRequest(kind=kind, **wanted)
         accept = ["single_member"]
         return actions.change_members(ACTOR, "a", wished, confirm="a", accept=accept)
@@ -71,9 +71,9 @@ def ask(cluster, finish):
         "replace": lambda: actions.replace_member(
             ACTOR, "a", "etcd2", accept=["member_not_lost"]
         ),
-        "grow": lambda: wish("resize", size=5),
-        "shrink": lambda: wish("resize", size=1),
-        "configure": lambda: wish("configure", options=OPTIONS),
+        "grow": lambda: change_request("resize", size=5),
+        "shrink": lambda: change_request("resize", size=1),
+        "configure": lambda: change_request("configure", options=OPTIONS),
         "delete": lambda: actions.delete_cluster(ACTOR, "a", confirm="a"),
     }
     return lambda name: requests[name]()

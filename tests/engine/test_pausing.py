@@ -43,11 +43,11 @@ def begin(arrange, create, finish, world):
 
     arrange("etcd1 leads", make)
 
-    def ask(kind="upgrade", *, pauses=False, **wish):
+    def ask(kind="upgrade", *, pauses=False, **change_request):
         observe_cluster()
-        asked = wish or DEFAULT_CHANGES.get(kind, {})
+        fields = change_request or DEFAULT_CHANGES.get(kind, {})
         return actions.change_members(
-            ACTOR, "a", ChangeRequest(kind=kind, pause_on_failure=pauses, **asked)
+            ACTOR, "a", ChangeRequest(kind=kind, pause_on_failure=pauses, **fields)
         )
 
     return ask
@@ -94,9 +94,13 @@ def member_versions():
 def test_operation_pauses_before_the_next_member_and_resumes(begin, pause_at):
     operation = begin()
     pause_at("stop_member etcd2")
-    held = run_until_paused(operation)
-    assert (held.state, held.paused_by, held.deadline) == ("running", "(command)", None)
-    assert held.how_far == "Members on the new version: 1 of 3."
+    paused = run_until_paused(operation)
+    assert (paused.state, paused.paused_by, paused.deadline) == (
+        "running",
+        "(command)",
+        None,
+    )
+    assert paused.how_far == "Members on the new version: 1 of 3."
     assert member_versions() == [OLD, NEW, OLD]
     assert_healthy(3)
     actions.resume_operation(ACTOR, operation.pk)
@@ -107,8 +111,8 @@ def test_operation_pauses_before_the_next_member_and_resumes(begin, pause_at):
 def test_paused_operation_is_not_claimed_and_does_not_expire(begin):
     operation = begin()
     actions.pause_operation(ACTOR, operation.pk)
-    held = run_until_paused(operation)
-    assert held.how_far == "Members on the new version: 0 of 3."
+    paused = run_until_paused(operation)
+    assert paused.how_far == "Members on the new version: 0 of 3."
     long_ago = Now() - timedelta(days=9)
     Operation.objects.filter(pk=operation.pk).update(
         next_run_at=long_ago, started_at=long_ago, paused_at=long_ago
@@ -185,11 +189,11 @@ def test_a_restart_is_cancelled_between_two_members(begin, monkeypatch):
 def test_failed_member_pauses_the_operation(begin, world):
     operation = begin(pauses=True)
     world.die_on_start("a-etcd3", ["it died"])
-    held = run_until_paused(operation)
-    assert (held.state, held.code) == ("running", "member_exited")
-    assert "etcd3" in held.explanation
-    assert (held.paused_by, held.latest_member) == ("etcdpanel", "etcd3")
-    assert held.how_far == "Members on the new version: 1 of 3."
+    paused = run_until_paused(operation)
+    assert (paused.state, paused.code) == ("running", "member_exited")
+    assert "etcd3" in paused.explanation
+    assert (paused.paused_by, paused.latest_member) == ("etcdpanel", "etcd3")
+    assert paused.how_far == "Members on the new version: 1 of 3."
     actions.resume_operation(ACTOR, operation.pk)
     done = run_until_paused(operation)
     assert (done.state, done.code, done.evidence) == ("succeeded", "", ())
@@ -203,10 +207,10 @@ def test_failed_member_is_rolled_back_alone_and_retried(begin, world, kind):
     world.die_on_start("a-etcd3", ["it died"])
     assert run_until_paused(operation).code == "member_exited"
     actions.roll_back_member(ACTOR, operation.pk)
-    held = run_until_paused(operation)
-    assert (held.state, held.paused_by) == ("running", "(command)")
-    assert held.advice == "etcd3 was rolled back to its previous state."
-    assert not any(step.rollback for step in held.steps)
+    paused = run_until_paused(operation)
+    assert (paused.state, paused.paused_by) == ("running", "(command)")
+    assert paused.advice == "etcd3 was rolled back to its previous state."
+    assert not any(step.rollback for step in paused.steps)
     assert_healthy(3)
     if kind == "upgrade":
         assert member_versions() == [OLD, NEW, OLD]
@@ -247,8 +251,8 @@ def test_failed_member_rollback_pauses_again(begin, world):
     world.die_on_start("a-etcd3", ["it died"], times=2)
     run_until_paused(operation)
     actions.roll_back_member(ACTOR, operation.pk)
-    held = run_until_paused(operation)
-    assert (held.code, held.latest_member) == ("roll_back_failed", "etcd3")
+    paused = run_until_paused(operation)
+    assert (paused.code, paused.latest_member) == ("roll_back_failed", "etcd3")
     actions.resume_operation(ACTOR, operation.pk)
     assert run_until_paused(operation).state == "succeeded"
     assert_healthy(3)

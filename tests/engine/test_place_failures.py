@@ -70,8 +70,8 @@ def test_unexpected_error_is_shown_and_the_backoff_grows(nas, home, monkeypatch)
     store_snapshot(home)
     for _ in range(3):
         force_sync()
-        place = Place.objects.get()
-        pauses.append((place.next_try_at - place.looked_at).seconds // 30)
+        destination = Place.objects.get()
+        pauses.append((destination.next_try_at - destination.looked_at).seconds // 30)
     assert (pauses, usable_meanwhile) == ([1, 2, 4], [True, False, False])
     assert "surprise" in queries.destination_row("nas").reason
 
@@ -199,8 +199,8 @@ def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
             ACTOR, DestinationRequest(name="s3", where=where, secrets=KEY)
         )
         sync_destinations()
-    place = Place.objects.get()
-    assert (place.code, place.rejects_checksums) == ("", True)
+    destination = Place.objects.get()
+    assert (destination.code, destination.rejects_checksums) == ("", True)
     assert PlaceCopy.objects.exclude(compared_at=None).count() == 2
 
 

@@ -56,8 +56,10 @@ def sync_destinations():
     """What the scheduler and a worker do."""
     wiring.get_snapshot_catalog().maintain()
     while due := places.get_due_destinations():
-        for place in due:
-            places.sync_destination(place, wiring.get_snapshot_catalog(), lambda: False)
+        for destination in due:
+            places.sync_destination(
+                destination, wiring.get_snapshot_catalog(), lambda: False
+            )
         wiring.get_snapshot_catalog().maintain()
 
 
@@ -98,10 +100,10 @@ def test_copy_is_restored_after_the_panel_disk_is_lost(take, add, home, finish):
     assert refused.value.code == "snapshot_away"
 
     operation = actions.restore_as_new(ACTOR, found.id, "b")
-    why = wiring.get_snapshot_catalog().request_download(
+    reason = wiring.get_snapshot_catalog().request_download(
         Snapshot.objects.get().key
     )  # as its step does
-    assert str(why) == "The snapshot is being copied to the panel's disk."
+    assert str(reason) == "The snapshot is being copied to the panel's disk."
     sync_destinations()
     assert finish(operation).state == "succeeded"
     assert row().is_here
@@ -131,9 +133,9 @@ def test_unmounted_disk_is_reported_and_loses_nothing(take, add):
     folder.mkdir()
     Place.objects.update(listed_at=None)
     sync_destinations()
-    place = queries.destination_row("nas")
-    assert (place.usable, place.code) == (False, "place_empty")
-    assert place.copies == 1
+    destination = queries.destination_row("nas")
+    assert (destination.usable, destination.code) == (False, "place_empty")
+    assert destination.copies == 1
     assert list(folder.iterdir()) == []
 
 
@@ -142,15 +144,19 @@ def test_corrupt_copy_is_deleted_and_made_again(take, add, monkeypatch):
     monkeypatch.setattr(SnapshotDestination, "read_chunks", lambda *_: iter([b"other"]))
     take()
     sync_destinations()
-    place = queries.destination_row("nas")
-    assert (place.code, place.copies, place.waiting) == ("copy_altered", 0, 1)
+    destination = queries.destination_row("nas")
+    assert (destination.code, destination.copies, destination.waiting) == (
+        "copy_altered",
+        0,
+        1,
+    )
     assert files(folder) == set()
 
     monkeypatch.setattr(SnapshotDestination, "read_chunks", whole)
     Place.objects.update(next_try_at=timezone.now())
     sync_destinations()
-    place = queries.destination_row("nas")
-    assert (place.usable, place.copies) == (True, 1)
+    destination = queries.destination_row("nas")
+    assert (destination.usable, destination.copies) == (True, 1)
 
 
 def test_size_cap_removes_only_the_local_file(take, add, settings, cluster):
@@ -184,10 +190,12 @@ def test_failing_destination_does_not_block_the_others(take, add):
 def test_only_one_worker_syncs_a_destination(take, add):
     add()
     take()
-    place = Place.objects.get()
+    destination = Place.objects.get()
     Place.objects.update(owner="somebody", busy_until=timezone.now() + places.LEASE)
     assert places.get_due_destinations() == ()
-    places.sync_destination(place.pk, wiring.get_snapshot_catalog(), lambda: False)
+    places.sync_destination(
+        destination.pk, wiring.get_snapshot_catalog(), lambda: False
+    )
     assert queries.destination_row("nas").copies == 0
 
 

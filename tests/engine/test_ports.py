@@ -34,13 +34,13 @@ def test_create_and_worker_do_not_deadlock(create, settling, caplog):
     """The create holds the host and wants a port; the worker holds the port."""
     create("b", size=1)
     wanted = Member.objects.get(cluster__name="a").client_port
-    stranger = Member.objects.get(cluster__name="b")
+    other_member = Member.objects.get(cluster__name="b")
     with transaction.atomic():
         host = Host.objects.select_for_update().get()
         settling.start()
         settling.join(0.5)
         with pytest.raises(IntegrityError), transaction.atomic():
-            PortLease.objects.create(host=host, port=wanted, member=stranger)
+            PortLease.objects.create(host=host, port=wanted, member=other_member)
     settling.join(60)
     assert not settling.is_alive()
     assert PortLease.objects.get(port=wanted).member.cluster.name == "a"

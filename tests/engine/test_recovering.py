@@ -58,8 +58,8 @@ def away(cluster, world, other, finish):
 
 
 def recover(finish, accept=("from_snapshot",), **how):
-    asked = actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept, **how)
-    done = finish(asked)
+    operation = actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept, **how)
+    done = finish(operation)
     assert done.state == "succeeded", done
     return done
 
@@ -80,8 +80,8 @@ def test_cluster_on_a_lost_host_is_recovered_on_another(away, finish):
     now = Cluster.objects.get()
     assert {member.host.name for member in now.members.all()} == {"other"}
     assert now.etcd_id != before.etcd_id
-    lent = PortLease.objects.values_list("host__name", flat=True)
-    assert sorted(lent) == ["other"] * 6
+    allocated = PortLease.objects.values_list("host__name", flat=True)
+    assert sorted(allocated) == ["other"] * 6
     report = queries.recovery_report("a")
     assert report.away == ("world",)
     assert len(report.left) == 3
@@ -131,8 +131,10 @@ def test_failed_recovery_leaves_nothing_on_the_new_host(away, other_world, finis
     before = other_world.things()
     for name in ("a-etcd2", "a-etcd3"):
         other_world.die_on_start(name, ["panic: no"], times=1)
-    asked = actions.recover_cluster(ACTOR, "a", confirm="a", accept=("from_snapshot",))
-    assert finish(asked).state == "failed"
+    operation = actions.recover_cluster(
+        ACTOR, "a", confirm="a", accept=("from_snapshot",)
+    )
+    assert finish(operation).state == "failed"
     assert other_world.things()["instances"] == before["instances"]
     assert other_world.things()["volumes"] == before["volumes"]
     assert other_world.things()["networks"] == before["networks"]
@@ -190,9 +192,9 @@ def spread(world, tmp_path, transactional_db, finish):
     """Three members on three hosts, each a door of its own to one world. A machine that
     goes away takes its door and its member along."""
     for name in (*HOSTS, "four"):
-        door = tmp_path / name
-        door.symlink_to(world.socket)
-        host = Host.objects.create(name=name, kind="memory", address=str(door))
+        socket_link = tmp_path / name
+        socket_link.symlink_to(world.socket)
+        host = Host.objects.create(name=name, kind="memory", address=str(socket_link))
         watch.observe_host(host)
     world.add_network("overlay")
     request = ClusterRequest(name="a", hosts=HOSTS, network="overlay")
@@ -202,12 +204,12 @@ def spread(world, tmp_path, transactional_db, finish):
     return tmp_path
 
 
-def lose_machines(world, doors, *names):
+def lose_machines(world, socket_folder, *names):
     for name in names:
         member = f"a-etcd{HOSTS.index(name) + 1}"
         world.remove(member)
         world.remove(f"{member}-data")
-        (doors / name).unlink()
+        (socket_folder / name).unlink()
     sweep.check_hosts()
     sweep.check_clusters()
 
@@ -248,8 +250,8 @@ def test_user_can_choose_the_new_hosts(spread, world, finish):
 def test_host_without_the_member_network_is_rejected(spread, world, other, finish):
     lose_machines(world, spread, "two", "three")
     before = world.things()
-    asked = actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("other",))
-    done = finish(asked)
+    operation = actions.recover_cluster(ACTOR, "a", confirm="a", hosts=("other",))
+    done = finish(operation)
     assert (done.state, done.code) == ("rejected", "network_absent")
     assert world.things() == before
     assert not Snapshot.objects.exists()

@@ -132,14 +132,14 @@ def test_quorum_is_evaluated_from_member_reports(cluster, world):
     Cluster.objects.update(hands_off=True)
     world.remove("a-etcd1")
     sweep.check_clusters()
-    verdict = queries.cluster_page("a").verdict
-    assert verdict.state == "degraded"
-    assert verdict.what == "2 of 3 members healthy; survives 0 more failures."
+    health = queries.cluster_page("a").verdict
+    assert health.state == "degraded"
+    assert health.what == "2 of 3 members healthy; survives 0 more failures."
     world.remove("a-etcd2")
     sweep.check_clusters()
-    verdict = queries.cluster_page("a").verdict
-    assert verdict.state == "no_quorum"
-    assert "0 of 3 members serving, 2 needed" in verdict.what
+    health = queries.cluster_page("a").verdict
+    assert health.state == "no_quorum"
+    assert "0 of 3 members serving, 2 needed" in health.what
 
 
 # Clusters that met in other ways

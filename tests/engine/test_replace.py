@@ -76,9 +76,9 @@ def test_a_second_replacement_gets_a_volume_of_its_own(cluster, world, finish):
 # What stands against it
 
 
-def get_rejection_codes(member="etcd2", **asked):
+def get_rejection_codes(member="etcd2", **options):
     with pytest.raises(SpecError) as refused:
-        actions.replace_member(ACTOR, "a", member, **asked)
+        actions.replace_member(ACTOR, "a", member, **options)
     assert not Operation.objects.filter(kind="replace").exists()
     return [problem.code for problem in refused.value.problems]
 

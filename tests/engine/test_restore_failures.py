@@ -64,8 +64,8 @@ def fail(monkeypatch):
 
 @pytest.fixture
 def _etcd1_ahead(monkeypatch):
-    def position(_, asked):
-        return Position(2, 11 if "etcd1" in asked.volume else 10)
+    def position(_, request):
+        return Position(2, 11 if "etcd1" in request.volume else 10)
 
     monkeypatch.setattr(MemoryDriver, "wal_position", position)
 

@@ -49,10 +49,10 @@ def bumps(monkeypatch):
     """The `--bump-revision` of each restored volume; fake members ignore it."""
     seen, original = [], MemoryDriver.restore_volume
 
-    def record(driver, asked, *rest):
-        flags = dict(flag.partition("=")[::2] for flag in asked.flags)
+    def record(driver, request, *rest):
+        flags = dict(flag.partition("=")[::2] for flag in request.flags)
         seen.append(int(flags.get("--bump-revision", 0)))
-        original(driver, asked, *rest)
+        original(driver, request, *rest)
 
     monkeypatch.setattr(MemoryDriver, "restore_volume", record)
     return seen

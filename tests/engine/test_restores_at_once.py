@@ -22,14 +22,14 @@ __all__ = ["place", "taken"]
 
 @pytest.fixture
 def restore(taken):
-    def ask(asker=ACTOR):
-        return actions.restore_in_place(asker, taken.pk, confirm="a")
+    def ask(actor=ACTOR):
+        return actions.restore_in_place(actor, taken.pk, confirm="a")
 
     return ask
 
 
-def undo(asker=ACTOR):
-    return actions.undo_restore(asker, "a", confirm="a")
+def undo(actor=ACTOR):
+    return actions.undo_restore(actor, "a", confirm="a")
 
 
 def get_conflict_message(ask):
@@ -53,14 +53,14 @@ def test_second_concurrent_restore_is_rejected(restore, finish):
 
 def test_restore_preempts_only_automatic_snapshots(restore, finish):
     """What a person began is not cut off; what the panel did gives way."""
-    mine = actions.take_snapshot(ACTOR, "a")
+    manual_snapshot = actions.take_snapshot(ACTOR, "a")
     assert get_conflict_message(restore).startswith(
         "(command) started snapshot of a at "
     )
-    Operation.objects.filter(pk=mine.pk).update(via=Via.PANEL)
+    Operation.objects.filter(pk=manual_snapshot.pk).update(via=Via.PANEL)
     assert finish(restore()).state == "succeeded"
-    mine.refresh_from_db()
-    assert mine.state == "cancelled"
+    manual_snapshot.refresh_from_db()
+    assert manual_snapshot.state == "cancelled"
 
 
 def test_second_undo_conflicts_at_first_then_redoes_the_restore(restore, world, finish):
@@ -88,8 +88,8 @@ def test_recovery_is_idempotent_with_a_key(cluster, world, finish):
     lose_members(world, "etcd1", "etcd2")
     script = Actor(user=None, via=Via.REST, key="once")
 
-    def recover(asker):
-        return actions.recover_cluster(asker, "a", confirm="a")
+    def recover(actor):
+        return actions.recover_cluster(actor, "a", confirm="a")
 
     first = recover(script)
     assert recover(script) == first

@@ -40,7 +40,7 @@ def get_revision(name):
     sweep.check_clusters()
     spec = Cluster.objects.get(name=name).to_spec()
     reports = probe_members(spec, wiring.build_backends(spec))
-    assert all(said.serves for said in reports.values()), reports
+    assert all(report.serves for report in reports.values()), reports
     return reports["etcd1"].revision
 
 
@@ -53,10 +53,10 @@ def test_verification_result_is_recorded(taken, finish, place):
     assert done.state == "succeeded", done
     taken.refresh_from_db()
     assert taken.proven_at is not None
-    card = json.loads(next(place.rglob("*.json")).read_text())
-    assert card["proof"]["sound"]
-    assert card["proof"]["same"]
-    assert card["proof"]["revision"] == taken.revision
+    stored_manifest = json.loads(next(place.rglob("*.json")).read_text())
+    assert stored_manifest["proof"]["sound"]
+    assert stored_manifest["proof"]["same"]
+    assert stored_manifest["proof"]["revision"] == taken.revision
 
 
 def test_uploaded_snapshot_is_verified_without_a_cluster(taken, world, finish):
@@ -76,8 +76,10 @@ def test_verification_detects_altered_data(taken, world, finish, place):
     """Its checksum is right: only the members tell."""
     wiring.get_snapshot_catalog().folder.change(taken.key, proof={})
     manifest = next(place.rglob("*.json"))
-    card = json.loads(manifest.read_text())
-    manifest.write_text(json.dumps(card | {"hash_kv": card["hash_kv"] + 1}))
+    stored_manifest = json.loads(manifest.read_text())
+    manifest.write_text(
+        json.dumps(stored_manifest | {"hash_kv": stored_manifest["hash_kv"] + 1})
+    )
     done = finish(actions.verify_snapshot(ACTOR, taken.pk))
     assert (done.state, done.code) == ("failed", "snapshot_differs")
     assert (
@@ -190,9 +192,9 @@ def test_recovery_keeps_all_data_of_the_last_member(
     assert done.state == "succeeded", done
     assert get_revision("a") == before
     assert queries.cluster_page("a").verdict.state == "healthy"
-    (kept,) = Snapshot.objects.filter(deleted_at=None)
-    assert Cluster.objects.get().snapshot == kept.key
-    assert not kept.manifest["has_quorum"]
+    (snapshot,) = Snapshot.objects.filter(deleted_at=None)
+    assert Cluster.objects.get().snapshot == snapshot.key
+    assert not snapshot.manifest["has_quorum"]
 
 
 def test_a_cluster_with_a_quorum_is_not_recovered(cluster, world):

@@ -43,11 +43,11 @@ def keep_only_the_newest():
 
 
 def after_retention(cap=1 << 40):
-    shelf = wiring.get_snapshot_catalog()
-    shelf.max_bytes = cap
-    shelf.maintain()
+    catalog = wiring.get_snapshot_catalog()
+    catalog.max_bytes = cap
+    catalog.maintain()
     rows = set(Snapshot.objects.all())
-    assert {row.key for row in rows} == shelf.folder.keys()
+    assert {row.key for row in rows} == catalog.folder.keys()
     return rows
 
 
@@ -75,10 +75,10 @@ def test_an_unknown_reason_counts_as_manual(stored, reason):
 
 
 def test_snapshots_of_one_second_and_revision_are_all_kept_in_order(db, home):
-    first, shelf = store_snapshot(home), wiring.get_snapshot_catalog()
-    data = [shelf.folder.data(first.key).read_bytes()]
+    first, catalog = store_snapshot(home), wiring.get_snapshot_catalog()
+    data = [catalog.folder.data(first.key).read_bytes()]
     for keys in (1, 2):
-        shelf.save(manifest(keys=keys), data, lambda: None)
+        catalog.save(manifest(keys=keys), data, lambda: None)
     assert len(after_retention()) == 3
     assert [row.keys for row in queries.snapshot_list()[0]] == [2, 1, 0]
 

@@ -31,10 +31,12 @@ def cluster(form, settings, tmp_path):
 def request(kind):
     if kind == "delete":
         return actions.delete_cluster(ACTOR, "a", confirm="a", snapshot=True)
-    wish = ChangeRequest(kind=kind, **CHANGE_FIELDS[kind])
-    plan = member_change("a", wish)
+    change_request = ChangeRequest(kind=kind, **CHANGE_FIELDS[kind])
+    plan = member_change("a", change_request)
     accept = [problem.code for problem in plan.problems]
-    return actions.change_members(ACTOR, "a", wish, accept=accept, confirm=plan.word)
+    return actions.change_members(
+        ACTOR, "a", change_request, accept=accept, confirm=plan.word
+    )
 
 
 @pytest.mark.parametrize("kind", KINDS)

@@ -131,11 +131,11 @@ def test_stricter_retention_warns_before_deleting(old, home):
 def test_oldest_snapshots_are_deleted_at_the_size_cap(old, home):
     for hours in range(5):
         keep(home, b"x" * 968, cluster_uuid=str(old.pk), taken_at=stamp(hours * HOUR))
-    shelf = wiring.get_snapshot_catalog()
-    shelf.max_bytes = 3100
-    shelf.maintain()
+    catalog = wiring.get_snapshot_catalog()
+    catalog.max_bytes = 3100
+    catalog.maintain()
     assert queries.snapshot_total().size == 3000
-    assert shelf.available_bytes("a") == 3100
+    assert catalog.available_bytes("a") == 3100
 
 
 def test_permanent_snapshots_can_fill_the_size_cap(old, home, settings, finish):

@@ -37,9 +37,12 @@ def test_slow_members_are_probed_again(kind, finish, monkeypatch, settings, tmp_
 
 @pytest.mark.usefixtures("cluster")
 def test_one_slow_member_does_not_stop_a_removal(finish, monkeypatch):
-    wish, probe = ChangeRequest(kind="remove", member="etcd3"), FakeConnection.probe
+    change_request, probe = (
+        ChangeRequest(kind="remove", member="etcd3"),
+        FakeConnection.probe,
+    )
     operation = actions.change_members(
-        ACTOR, "a", wish, accept=["size_even"], confirm="etcd3"
+        ACTOR, "a", change_request, accept=["size_even"], confirm="etcd3"
     )
     spec = Cluster.objects.get().to_spec()
     missed = []

@@ -36,9 +36,9 @@ def files(place):
 def test_snapshot_has_a_self_contained_manifest(take, place):
     done = take()
     assert (done.state, done.explanation) == ("succeeded", "The snapshot is complete.")
-    data, card = files(place)
+    data, manifest_file = files(place)
     written = (place / data).read_bytes()
-    manifest = json.loads((place / card).read_text())
+    manifest = json.loads((place / manifest_file).read_text())
     cluster = Cluster.objects.get()
     assert manifest["cluster"] == "a"
     assert Path(data).parent.name == manifest["cluster_uuid"] == str(cluster.pk)
@@ -155,12 +155,12 @@ def test_manual_snapshot_is_not_preempted(cluster, place):
 
 def test_partial_files_are_deleted_or_completed(place, take):
     take()
-    data, card = sorted(place.rglob("*.*"))
-    card.rename(card.with_name(f"{card.name}.part"))
+    data, manifest_file = sorted(place.rglob("*.*"))
+    manifest_file.rename(manifest_file.with_name(f"{manifest_file.name}.part"))
     (place / "gone").mkdir()
     (place / "gone" / "half.db.part").write_bytes(b"half")
     wiring.get_snapshot_catalog().maintain()
-    assert files(place) == [str(p.relative_to(place)) for p in (data, card)]
+    assert files(place) == [str(p.relative_to(place)) for p in (data, manifest_file)]
     assert Snapshot.objects.count() == 1
 
 

@@ -197,18 +197,20 @@ class PanelMachine(RuleBasedStateMachine):
     def change_all(self, name, kind, left):
         """One after the other; whoever does not come back may be left to a person."""
         options = {"snapshot_count": 5000 + left} if kind == "configure" else {}
-        wish = ChangeRequest(kind=kind, options=options, pause_on_failure=left % 2 == 1)
-        self._change(name, wish)
+        change_request = ChangeRequest(
+            kind=kind, options=options, pause_on_failure=left % 2 == 1
+        )
+        self._change(name, change_request)
 
     @rule(name=CLUSTERS, size=st.sampled_from([1, 3, 5]))
     def resize(self, name, size):
         self._change(name, ChangeRequest(kind="resize", size=size))
 
-    def _change(self, name, wish, confirm=""):
+    def _change(self, name, change_request, confirm=""):
         accept = ["size_even"]
         self._ask(
             lambda: actions.change_members(
-                ACTOR, name, wish, accept=accept, confirm=confirm
+                ACTOR, name, change_request, accept=accept, confirm=confirm
             )
         )
 

@@ -69,8 +69,8 @@ def test_unreachable_store_is_unusable_with_a_reason(world):
 
 
 def test_unreadable_store_does_not_block_the_others(store, settings):
-    sealed = Store(name="far", protocol="v3", member_url="http://s.test:2379")
-    sealed.seal_access(StoreAccess(user="u", password="p")).save()
+    encrypted = Store(name="far", protocol="v3", member_url="http://s.test:2379")
+    encrypted.seal_access(StoreAccess(user="u", password="p")).save()
     settings.SECRET_KEY = "another key, long enough to be one" * 2
     watch_stores.observe_stores()
     assert check_store("far").code == "secret_key_lost"

@@ -92,8 +92,8 @@ def test_a_downgrade_that_fails_leaves_the_newer_release(begin, change, world):
 def test_no_rollback_once_the_cluster_version_has_changed(begin, finish, monkeypatch):
     """The last one serves, and only then does somebody cancel."""
     begin()
-    wish = ChangeRequest(kind="upgrade", version=NEW)
-    operation = actions.change_members(ACTOR, "a", wish)
+    change_request = ChangeRequest(kind="upgrade", version=NEW)
+    operation = actions.change_members(ACTOR, "a", change_request)
     judge = releases.CommitVersion.evaluate
 
     def cancelled_first(self, job, seen):

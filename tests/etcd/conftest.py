@@ -13,8 +13,10 @@ def site_with(tmp_path):
     with ExitStack() as stack:
 
         def make(line, size):
-            place = process_host(tmp_path, line)
-            site = Site(place, build_cluster_spec(place, size), place.open())
+            test_host = process_host(tmp_path, line)
+            site = Site(
+                test_host, build_cluster_spec(test_host, size), test_host.open()
+            )
             stack.callback(site.clear)
             return site
 

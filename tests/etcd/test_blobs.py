@@ -11,11 +11,11 @@ from clusters.etcd.compat import etcdrpc
 @pytest.mark.parametrize("remaining", [0, 1, 300 * 10**6])
 def test_blob_matches_the_stubs(blob, remaining):
     header = etcdrpc.ResponseHeader(cluster_id=2**63, revision=5)
-    said = etcdrpc.SnapshotResponse(
+    serialized = etcdrpc.SnapshotResponse(
         header=header, remaining_bytes=remaining, blob=blob
     ).SerializeToString()
     later = b"\x22\x053.7.0"  # a field that the stub does not know
-    assert extract_blob(said) == extract_blob(said + later) == blob
+    assert extract_blob(serialized) == extract_blob(serialized + later) == blob
 
 
 @pytest.mark.parametrize("message", [b"\x1a\x05abc", b"\x1a", b"\x1d1234", b"\xff\xff"])

@@ -42,11 +42,11 @@ def test_grpc_is_not_imported_before_the_first_probe():
 
 
 def test_nothing_else_imports_etcd3_grpc_or_its_stubs():
-    strangers = []
+    importers = []
     for path in sorted((REPO / "clusters").rglob("*.py")):
         lines = [line.split() for line in path.read_text().splitlines()]
         imports = [words for words in lines if words[:1] in (["import"], ["from"])]
         roots = {words[1].partition(".")[0] for words in imports if len(words) > 1}
         if roots & {"etcd3", "grpc", "aetcd"}:
-            strangers.append(path.relative_to(REPO).as_posix())
-    assert strangers == ["clusters/etcd/compat.py"]
+            importers.append(path.relative_to(REPO).as_posix())
+    assert importers == ["clusters/etcd/compat.py"]

@@ -48,14 +48,18 @@ def test_all_calls_work_with_credentials(site_with, line):
     site = site_with(line, 1)
     endpoint = start_with_auth(site)
 
-    said = probe(endpoint, TIMEOUT, ROOT)
-    assert (said.serves, said.wants_login, said.is_authenticated) == (True, True, True)
-    assert said.cluster_id
-    assert [member.name for member in said.members] == ["etcd1"]
+    report = probe(endpoint, TIMEOUT, ROOT)
+    assert (report.serves, report.wants_login, report.is_authenticated) == (
+        True,
+        True,
+        True,
+    )
+    assert report.cluster_id
+    assert [member.name for member in report.members] == ["etcd1"]
 
     calls = EtcdSnapshots(endpoint, ROOT)
-    assert calls.hashed(said.revision).hash_kv
-    assert calls.keys(said.revision) == 1
+    assert calls.hashed(report.revision).hash_kv
+    assert calls.keys(report.revision) == 1
     *pieces, trailer = calls.copy(lambda: False)
     assert hashlib.sha256(b"".join(pieces)).digest() == trailer
     assert accepts_writes(endpoint, ROOT)
@@ -66,23 +70,27 @@ def test_all_calls_work_with_credentials(site_with, line):
     listed.add_learner("http://127.0.0.1:9")
     (new,) = [member.id for member in listed.listed() if member.is_learner]
     listed.remove(new)
-    listed.disarm(said.member_id)
+    listed.disarm(report.member_id)
 
     space = EtcdMaintenance(endpoint, ROOT)
-    space.compact(said.revision)
+    space.compact(report.revision)
     space.defragment()
     assert space.alarms() == frozenset()
-    space.disarm(Alarm(NOSPACE, said.member_id))
+    space.disarm(Alarm(NOSPACE, report.member_id))
     space.test_write()
 
 
 @pytest.mark.parametrize("line", LINES)
 def test_wrong_password_is_reported_and_member_stays_healthy(site_with, line):
     endpoint = start_with_auth(site_with(line, 1))
-    said = probe(endpoint, TIMEOUT, WRONG)
-    assert (said.serves, said.wants_login, said.is_authenticated) == (True, True, False)
-    assert said.is_login_refused
-    for ask in (
+    report = probe(endpoint, TIMEOUT, WRONG)
+    assert (report.serves, report.wants_login, report.is_authenticated) == (
+        True,
+        True,
+        False,
+    )
+    assert report.is_login_refused
+    for call in (
         lambda: EtcdSnapshots(endpoint, WRONG).hashed(0),
         lambda: list(EtcdSnapshots(endpoint, WRONG).copy(lambda: False)),
         lambda: (
@@ -91,10 +99,10 @@ def test_wrong_password_is_reported_and_member_stays_healthy(site_with, line):
         lambda: EtcdMaintenance(endpoint, WRONG).defragment(),
         lambda: EtcdMembership(endpoint, WRONG).add_learner("http://127.0.0.1:9"),
     ):
-        with pytest.raises(BackendError) as refusal:
-            ask()
-        assert refusal.value.code == "login_refused"
-        assert "set-credentials" in str(refusal.value.advice)
+        with pytest.raises(BackendError) as error:
+            call()
+        assert error.value.code == "login_refused"
+        assert "set-credentials" in str(error.value.advice)
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
@@ -116,10 +124,10 @@ def test_only_credentials_with_full_rights_are_accepted(site_with, line):
     assert auth_error_code(endpoint, ROOT) == "member_down"
 
 
-def auth_error_code(endpoint, login):
-    with pytest.raises(BackendError) as refusal:
-        try_login(endpoint, login, 5.0)
-    return refusal.value.code
+def auth_error_code(endpoint, credentials):
+    with pytest.raises(BackendError) as error:
+        try_login(endpoint, credentials, 5.0)
+    return error.value.code
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
@@ -141,8 +149,8 @@ def test_token_from_before_a_restore_is_replaced(site_with, line, monkeypatch):
     assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
     ((key, token),) = entrance._tokens.items()
     entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
-    said = probe(endpoint, 4.0, ROOT)
-    assert (said.serves, said.is_authenticated) == (True, True)
+    report = probe(endpoint, 4.0, ROOT)
+    assert (report.serves, report.is_authenticated) == (True, True)
 
     monkeypatch.setattr(entrance, "_CACHED_TOKEN_READ_SECONDS", 0.5)
     entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
@@ -158,18 +166,18 @@ def test_without_quorum_only_a_cached_token_works(site_with, line):
     assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
     for member in site.spec.members[1:]:
         site.remove(member)
-    said = without_leader(endpoint)
-    assert (said.reachable, said.is_authenticated) == (True, True)
+    report = without_leader(endpoint)
+    assert (report.reachable, report.is_authenticated) == (True, True)
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
     entrance._tokens.clear()
-    said = without_leader(endpoint)
-    assert (said.reachable, said.is_authenticated) == (True, False)
-    assert (said.wants_login, said.is_login_refused) == (True, False)
+    report = without_leader(endpoint)
+    assert (report.reachable, report.is_authenticated) == (True, False)
+    assert (report.wants_login, report.is_login_refused) == (True, False)
 
 
 def without_leader(endpoint):
     return until(
-        lambda: probe(endpoint, 1.0, ROOT), lambda said: said.error == "no leader"
+        lambda: probe(endpoint, 1.0, ROOT), lambda report: report.error == "no leader"
     )
 
 

@@ -19,10 +19,10 @@ def start_responder(server, after=0.0):
     def answer():
         threading.Event().wait(after)
         while True:
-            wire, _ = server.accept()
-            with wire, suppress(OSError):
-                wire.recv(4096)
-                wire.sendall(ANSWER)
+            connection, _ = server.accept()
+            with connection, suppress(OSError):
+                connection.recv(4096)
+                connection.sendall(ANSWER)
 
     def serve():
         with suppress(OSError):  # the test is over
@@ -81,8 +81,8 @@ def test_closed_connection_is_retried():
     with listening() as server:
 
         def hang_up_first():
-            wire, _ = server.accept()
-            wire.close()
+            connection, _ = server.accept()
+            connection.close()
             start_responder(server)
 
         threading.Thread(target=hang_up_first, daemon=True).start()

@@ -22,8 +22,12 @@ def formed(request):
     """Three members that met in a store, the store, and the URL of their token."""
     with v2_store() as store:
         url = store.discovery_url(store.new_token(3))
-        meet = (f"--discovery={url}", "--discovery-fallback=exit", "--enable-v2")
-        with started_manual_cluster(request.param, *meet) as hand:
+        discovery_flags = (
+            f"--discovery={url}",
+            "--discovery-fallback=exit",
+            "--enable-v2",
+        )
+        with started_manual_cluster(request.param, *discovery_flags) as hand:
             yield hand, store, url
 
 
@@ -38,8 +42,8 @@ def endpoint_of(member):
 
 
 def request_json(member, path, method="GET", body=None):
-    asked = urllib.request.Request(member.client_url + path, body, method=method)
-    with urllib.request.urlopen(asked, timeout=5) as answer:
+    http_request = urllib.request.Request(member.client_url + path, body, method=method)
+    with urllib.request.urlopen(http_request, timeout=5) as answer:
         return json.load(answer)
 
 
@@ -105,9 +109,9 @@ def test_proxy_is_detected_while_its_members_are_down(formed):
     def fails():
         try:
             request_json(proxy, "/health")
-        except urllib.error.HTTPError as refusal:
-            with refusal:
-                return refusal.code in {502, 503}
+        except urllib.error.HTTPError as error:
+            with error:
+                return error.code in {502, 503}
 
     await_true(fails)
 

@@ -42,9 +42,11 @@ def put(endpoint, key, value):
         client.close()
 
 
-def etcdutl(*words):
+def etcdutl(*arguments):
     tool = parts.etcd_dir("3.7") / "etcdutl"
-    done = subprocess.run([tool, *words], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [tool, *arguments], capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stderr
     return done.stdout
 
@@ -60,8 +62,8 @@ def test_saved_snapshot_restores_with_the_same_hash(site_with, line, tmp_path):
     file = str(folder.data(taken.key))
     etcdutl("snapshot", "restore", file, "--data-dir", str(restored))
     database = str(restored / "member/snap/db")
-    told = json.loads(etcdutl("hashkv", database, "--rev", "6", "-w", "json"))
-    assert told["hash"] == hashed.hash_kv
+    hash_output = json.loads(etcdutl("hashkv", database, "--rev", "6", "-w", "json"))
+    assert hash_output["hash"] == hashed.hash_kv
     status = json.loads(etcdutl("snapshot", "status", file, "-w", "json"))
     assert (status["revision"], status["totalSize"] > 0) == (6, True)
 
@@ -81,11 +83,11 @@ def test_stalled_member_times_out(site_with, tmp_path):
         yield from pieces
 
     try:
-        with pytest.raises(Unavailable) as refusal:
+        with pytest.raises(Unavailable) as error:
             folder.save(manifest(), until_silent(), lambda: None)
     finally:
         os.kill(pid, signal.SIGCONT)
-    assert refusal.value.code == "member_silent"
+    assert error.value.code == "member_silent"
     assert not list((tmp_path / "kept").rglob("*.*"))
 
 
@@ -101,9 +103,9 @@ def test_member_killed_midway_leaves_no_files(site_with, tmp_path):
         os.kill(pid_of(site, site.spec.members[0]), signal.SIGKILL)
         yield from pieces
 
-    with pytest.raises(Unavailable) as refusal:
+    with pytest.raises(Unavailable) as error:
         SnapshotFolder(tmp_path / "kept").save(manifest(), until_killed(), lambda: None)
-    assert refusal.value.code == "member_down"
+    assert error.value.code == "member_down"
     assert not list((tmp_path / "kept").rglob("*.*"))
 
 
@@ -131,9 +133,9 @@ def test_full_disk_is_reported_and_leaves_no_files(site_with, tmp_path, monkeypa
     endpoint = start_seeded_member(site_with("3.7", 1))
     pieces = EtcdSnapshots(endpoint).copy(lambda: False)
     monkeypatch.setattr("os.fsync", raise_disk_full)
-    with pytest.raises(BackendError) as refusal:
+    with pytest.raises(BackendError) as error:
         SnapshotFolder(tmp_path / "kept").save(manifest(), pieces, lambda: None)
-    assert refusal.value.code == "disk_full"
+    assert error.value.code == "disk_full"
     assert not list((tmp_path / "kept").rglob("*.*"))
 
 
@@ -145,16 +147,20 @@ def raise_disk_full(_):
 def test_missing_credentials_are_reported(site_with, line):
     endpoint = start_seeded_member(site_with(line, 1))
     tool = parts.etcd_dir(line) / "etcdctl"
-    for words in ("user add root:secret", "user grant-role root root", "auth enable"):
+    for arguments in (
+        "user add root:secret",
+        "user grant-role root root",
+        "auth enable",
+    ):
         subprocess.run(
-            [tool, f"--endpoints={endpoint}", *words.split()],
+            [tool, f"--endpoints={endpoint}", *arguments.split()],
             env={"ETCDCTL_API": "3"},
             check=True,
             capture_output=True,
         )
-    with pytest.raises(BackendError) as refusal:
+    with pytest.raises(BackendError) as error:
         list(EtcdSnapshots(endpoint).copy(lambda: False))
-    assert refusal.value.code == "login_needed"
+    assert error.value.code == "login_needed"
 
 
 MEASURED = """

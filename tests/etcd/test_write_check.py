@@ -91,8 +91,8 @@ def test_missing_credentials_never_hide_an_alarm(site_with, line):
     activate(endpoint, NOSPACE, FORMER_MEMBER)
     enable_auth(site.spec.members[0])
 
-    for login in (WRONG, None):
-        outcome = verify(site, login)
+    for credentials in (WRONG, None):
+        outcome = verify(site, credentials)
         # Older releases let anybody disarm an alarm.
         if EtcdMaintenance(endpoint, ROOT).alarms():
             assert outcome.code == "writes_blocked"

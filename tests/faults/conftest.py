@@ -15,10 +15,10 @@ def pytest_configure(config):
 def pytest_runtest_makereport(item, call):
     report = yield
     if report.when == "call" and (marker := item.get_closest_marker("fault")):
-        told = ", ".join(f"{k} {v}" for k, v in report.user_properties)
+        properties = ", ".join(f"{k} {v}" for k, v in report.user_properties)
         line = f"{report.outcome:7} {report.duration:5.1f} s  {item.name}"
         for name in marker.args:
-            passed[name].append(f"{line}  {told}".rstrip())
+            passed[name].append(f"{line}  {properties}".rstrip())
     return report
 
 

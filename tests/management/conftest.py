@@ -34,11 +34,11 @@ def _in_english(monkeypatch):
 def manage(db):
     """Run a command: its exit code, what it printed, and what it complained of."""
 
-    def run_command(*words, on=io.StringIO):
+    def run_command(*arguments, on=io.StringIO):
         out, err = on(), io.StringIO()
         code = 0
         try:
-            call_command(*words, stdout=out, stderr=err)
+            call_command(*arguments, stdout=out, stderr=err)
         except SystemExit as ended:
             code = int(ended.code)
         text = out.getvalue()

@@ -28,9 +28,9 @@ def test_command_prints_the_queued_operation(create):
 
 
 def test_json_output_has_the_operation_and_cluster(create):
-    answer = create("--json").json()
+    result = create("--json").json()
     operation = Operation.objects.get()
-    assert answer == {
+    assert result == {
         "operation": str(operation.pk),
         "cluster": "a",
         "kind": "create",
@@ -40,7 +40,7 @@ def test_json_output_has_the_operation_and_cluster(create):
 
 
 def test_every_argument_reaches_the_definition(create):
-    words = (
+    arguments = (
         "--size 3 --version 3.6.17 --bootstrap static --token etcd-cluster "
         "--member-name x --member-name y --member-name z --client-port 23001 "
         "--client-port 23002 --client-port 23003 --peer-port 23011 --peer-port 23012 "
@@ -49,7 +49,7 @@ def test_every_argument_reaches_the_definition(create):
         "--option heartbeat-interval=50 --option pre_vote=false "
         "--option=--auto-compaction-retention=1h"
     )
-    assert create(*words.split()).code == 0
+    assert create(*arguments.split()).code == 0
     cluster = Cluster.objects.get()
     assert (cluster.version, cluster.token) == ("3.6.17", "etcd-cluster")
     assert (cluster.image, cluster.network) == ("mirror.example/etcd:v3.6.17", "office")
@@ -79,13 +79,13 @@ def test_numeric_options_accept_several_notations(create, written):
 
 def test_every_discovery_argument_reaches_the_request():
     command = load_command_class("clusters", "create_cluster")
-    words = (
+    arguments = (
         "a --extra-members 2 --store meet --discovery-url u --discovery-token t"
         " --service s --domain d --service-name n --dns external --subnet 10.9.0.0/24"
         " --name-server 10.0.0.1 --name-server 10.0.0.2 --address 10.9.0.2"
     )
     given = command.create_parser("manage.py", "create_cluster").parse_args(
-        words.split()
+        arguments.split()
     )
     request = parse_cluster_request(given)
     assert request.extra_members == 2
@@ -104,8 +104,8 @@ def test_every_discovery_argument_reaches_the_request():
 
 
 def test_dns_plan_shows_the_domain_and_zone_records(create):
-    words = "--bootstrap dns_srv --domain etcd.example --dry-run"
-    done = create(*words.split())
+    arguments = "--bootstrap dns_srv --domain etcd.example --dry-run"
+    done = create(*arguments.split())
     assert (done.code, done.err) == (0, "")
     assert "Members find each other by dns_srv at etcd.example." in done.out
     assert "_etcd-server._tcp.etcd.example." in done.out
@@ -136,9 +136,9 @@ def test_each_problem_is_a_line_and_nothing_is_written(create):
 
 def test_json_errors_are_grouped_by_field(create):
     done = create("--size", "4", "--json")
-    answer = done.json()
-    assert (done.code, done.err, answer["code"]) == (2, "", "size_even")
-    assert answer["errors"]["size"][0]["can_accept"]
+    result = done.json()
+    assert (done.code, done.err, result["code"]) == (2, "", "size_even")
+    assert result["errors"]["size"][0]["can_accept"]
 
 
 @pytest.mark.parametrize("option", ["heartbeat-interval", ""])
@@ -190,10 +190,10 @@ def test_manage_py_never_prompts(host, monkeypatch, capsys):
     """Scripts of an earlier version, started at a terminal, would wait for ever."""
     monkeypatch.setattr(sys, "stdin", FakeTerminal("y\n"))
     command = load_command_class("clusters", "create_cluster")
-    words = ["create_cluster", "a", "--host", "world", "--size", "4"]
+    arguments = ["create_cluster", "a", "--host", "world", "--size", "4"]
 
     with pytest.raises(SystemExit) as ended:
-        command.run_from_argv(["manage.py", *words])
+        command.run_from_argv(["manage.py", *arguments])
 
     assert ended.value.code == 2
     assert "To accept it: --accept size_even" in capsys.readouterr().err
@@ -206,8 +206,8 @@ def test_conflict_reports_the_running_operation(create):
     assert done.code == 3
     assert "(command) started create of a" in done.err
     assert "Wait for that operation to finish, or cancel it." in done.err
-    answer = create("--json").json()
-    assert (answer["code"], answer["operation"]) == (
+    result = create("--json").json()
+    assert (result["code"], result["operation"]) == (
         "operation_running",
         str(operation.pk),
     )
@@ -265,11 +265,11 @@ def test_terminal_progress_redraws_one_line(create, late_worker, world):
 
 def test_wait_with_json_prints_one_result(create, worker):
     done = create("--wait", "--json")
-    answer = done.json()
-    assert (done.code, answer["state"], answer["kind"]) == (0, "succeeded", "create")
-    assert answer["operation"] == answer["id"] == str(Operation.objects.get().pk)
-    assert {step["state"] for step in answer["steps"]} == {"succeeded"}
-    assert [member["status"] for member in answer["members"]] == ["started"] * 3
+    result = done.json()
+    assert (done.code, result["state"], result["kind"]) == (0, "succeeded", "create")
+    assert result["operation"] == result["id"] == str(Operation.objects.get().pk)
+    assert {step["state"] for step in result["steps"]} == {"succeeded"}
+    assert [member["status"] for member in result["members"]] == ["started"] * 3
 
 
 def test_failure_prints_the_reason_and_advice(create, worker, world):
@@ -301,8 +301,8 @@ def test_timeout_leaves_the_operation_running(create):
     assert "Not finished after 0.3 s; it is queued." in done.err
     assert "manage.py show_cluster a" in done.err
     assert Operation.objects.get().state == "queued"
-    answer = create("--wait", "--timeout", "0.3", "--json", name="b")
-    assert (answer.code, answer.json()["timed_out"]) == (4, True)
+    result = create("--wait", "--timeout", "0.3", "--json", name="b")
+    assert (result.code, result.json()["timed_out"]) == (4, True)
 
 
 @pytest.mark.parametrize(
@@ -374,8 +374,8 @@ def test_language_follows_the_shell_locale(monkeypatch, shell, language):
 
 
 def test_json_output_is_always_valid_json(create):
-    for words in ([], ["--size", "4"], ["--dry-run"], ["--host", "nowhere"]):
-        json.loads(create("--json", *words).out)
+    for arguments in ([], ["--size", "4"], ["--dry-run"], ["--host", "nowhere"]):
+        json.loads(create("--json", *arguments).out)
 
 
 # Without a host

@@ -24,37 +24,37 @@ def get_help(monkeypatch):
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_help_fits_80_columns_and_uses_the_invoked_name(get_help, name):
-    _parser, told = get_help(name)
+    _parser, help_text = get_help(name)
 
-    assert told.startswith(f"usage: etcdpanel {hyphened(name)} ")
-    assert "manage.py" not in told
-    assert "_" not in told.split("options:")[0].replace("dry_run", "")
-    assert max(map(len, told.splitlines())) <= 80
+    assert help_text.startswith(f"usage: etcdpanel {hyphened(name)} ")
+    assert "manage.py" not in help_text
+    assert "_" not in help_text.split("options:")[0].replace("dry_run", "")
+    assert max(map(len, help_text.splitlines())) <= 80
 
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_help_examples_parse(get_help, name):
-    parser, told = get_help(name)
+    parser, help_text = get_help(name)
 
-    lines = told.split("Examples:\n")[1].splitlines()
+    lines = help_text.split("Examples:\n")[1].splitlines()
     assert lines
     for line in lines:
-        called, words = line[: len(parser.prog) + 2], line[len(parser.prog) + 2 :]
+        called, arguments = line[: len(parser.prog) + 2], line[len(parser.prog) + 2 :]
         assert called == f"  {parser.prog}"
-        assert parser.parse_args(shlex.split(words.split(">")[0]))
+        assert parser.parse_args(shlex.split(arguments.split(">")[0]))
 
 
 def test_every_option_is_explained(get_help):
     for name in COMMANDS:
-        parser, _told = get_help(name)
+        parser, _help_text = get_help(name)
         assert all(action.help for action in parser._actions), name
 
 
 def test_help_follows_the_shell_locale(get_help, monkeypatch):
     monkeypatch.setenv("LANG", "zh_CN.UTF-8")
-    _parser, told = get_help("delete_cluster")
+    _parser, help_text = get_help("delete_cluster")
 
-    assert "集群" in told
+    assert "集群" in help_text
 
 
 @pytest.mark.parametrize(

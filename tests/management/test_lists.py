@@ -39,8 +39,11 @@ def test_json_output_lists_clusters_in_the_same_order(manage, three):
 
 
 def test_clusters_can_be_filtered_by_state(manage, three):
-    words = ("--state", "healthy", "--state", "degraded", "--json")
-    assert [row["name"] for row in manage("list_clusters", *words).json()] == ["b", "a"]
+    arguments = ("--state", "healthy", "--state", "degraded", "--json")
+    assert [row["name"] for row in manage("list_clusters", *arguments).json()] == [
+        "b",
+        "a",
+    ]
     assert (
         "No cluster is in this state."
         in manage("list_clusters", "--state", "unreachable").out
@@ -134,8 +137,8 @@ def test_operations_can_be_filtered_by_cluster_and_state(manage, create):
     create(name="b")
     Operation.objects.filter(cluster_name="a").update(state="failed")
 
-    def found(*words):
-        rows = manage("list_operations", *words, "--json").json()
+    def found(*arguments):
+        rows = manage("list_operations", *arguments, "--json").json()
         return [row["cluster"] for row in rows]
 
     assert found() == ["b", "a"]

@@ -47,8 +47,8 @@ def test_each_command_supports_dry_run_and_starts_an_operation(
 
 def test_empty_value_unsets_a_setting(manage, cluster):
     type(cluster).objects.update(memory="2g", cpus="1", labels={"a": "b", "c": "d"})
-    words = ["set_options", "a", "--memory=", "--label", "a="]
-    assert manage(*words).code == 0
+    arguments = ["set_options", "a", "--memory=", "--label", "a="]
+    assert manage(*arguments).code == 0
     changes = Operation.objects.get().request["container"]
     assert changes == {"memory": None, "labels": {"a": None}}
 
@@ -60,10 +60,10 @@ def test_a_stopped_member_is_started(manage, cluster):
 
 
 def test_removal_is_confirmed_with_a_flag(manage, cluster):
-    words = ["remove_member", "a", "etcd3", "--accept", "size_even"]
-    refused = manage(*words)
+    arguments = ["remove_member", "a", "etcd3", "--accept", "size_even"]
+    refused = manage(*arguments)
     assert (refused.code, refused.err) == (2, "confirm: Type etcd3 to confirm.\n")
-    assert manage(*words, "--confirm", "etcd3").code == 0
+    assert manage(*arguments, "--confirm", "etcd3").code == 0
 
 
 def test_a_removal_is_confirmed_at_a_terminal(manage, cluster, monkeypatch):

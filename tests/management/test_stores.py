@@ -21,8 +21,8 @@ def meet(manage, host):
     """`create_store meet --host world` and what the test adds."""
 
     def ask(*more, **how):
-        words = ("create_store", "meet", "--host", "world", "--version", "3.5.36")
-        return manage(*words, *more, **how)
+        arguments = ("create_store", "meet", "--host", "world", "--version", "3.5.36")
+        return manage(*arguments, *more, **how)
 
     return ask
 
@@ -61,10 +61,10 @@ def test_wait_prints_the_store_in_a_table(meet, worker):
 
 
 def test_wait_with_json_includes_the_store(meet, worker):
-    answer = meet("--wait", "--json").json()
-    assert answer["state"] == "succeeded"
-    assert answer["store"]["name"] == "meet"
-    assert answer["store"]["is_managed"]
+    result = meet("--wait", "--json").json()
+    assert result["state"] == "succeeded"
+    assert result["store"]["name"] == "meet"
+    assert result["store"]["is_managed"]
 
 
 def test_each_error_line_names_its_option(manage, host):
@@ -87,7 +87,7 @@ def test_secrets_come_from_files_and_are_never_printed(manage, db, tmp_path):
         path = tmp_path / name
         path.write_text(f"{CANARY}-{name}\n")
         files += [f"--{name}-file", str(path)]
-    words = (
+    arguments = (
         "--protocol",
         "v3",
         "--member-url",
@@ -96,7 +96,7 @@ def test_secrets_come_from_files_and_are_never_printed(manage, db, tmp_path):
         "panel",
         *files,
     )
-    done = manage("create_store", "ours", *words, "--json")
+    done = manage("create_store", "ours", *arguments, "--json")
     assert (done.code, done.json()["has_login"]) == (0, True)
     assert CANARY not in done.out + done.err + manage("list_stores", "--json").out
     assert Store.objects.get().access == StoreAccess(
@@ -110,8 +110,8 @@ def test_secrets_come_from_files_and_are_never_printed(manage, db, tmp_path):
 
 def test_password_can_be_read_from_stdin(manage, db, monkeypatch):
     monkeypatch.setattr(sys, "stdin", io.StringIO("secret\n"))
-    words = ("--protocol", "v3", "--member-url", EXTERNAL_URL, "--user", "panel")
-    manage("create_store", "ours", *words, "--password-file", "-")
+    arguments = ("--protocol", "v3", "--member-url", EXTERNAL_URL, "--user", "panel")
+    manage("create_store", "ours", *arguments, "--password-file", "-")
     assert Store.objects.get().access.password == "secret"
 
 

@@ -24,8 +24,8 @@ def run_import(manage, host, file):
     """`import_cluster FILE --name shop --host world` and what the test adds."""
 
     def ask(*more, path=file):
-        words = ("import_cluster", path, "--name", "shop", "--host", "world")
-        return manage(*words, *more)
+        arguments = ("import_cluster", path, "--name", "shop", "--host", "world")
+        return manage(*arguments, *more)
 
     return ask
 

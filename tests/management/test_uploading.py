@@ -25,8 +25,8 @@ def test_file_is_imported_and_shown(manage, tmp_path):
     assert line.split()[0] == str(row.pk)[:8]
     assert line.split()[3:6] == ["shop", str(REVISION), str(KEYS)]
     assert line.endswith("uploaded")
-    told = manage("upload_snapshot", str(file), "--name", "other", "--json").json()
-    assert (told["cluster"], told["uploaded"]) == ("other", True)
+    snapshot = manage("upload_snapshot", str(file), "--name", "other", "--json").json()
+    assert (snapshot["cluster"], snapshot["uploaded"]) == ("other", True)
 
 
 def test_file_can_be_read_from_stdin(manage, monkeypatch):

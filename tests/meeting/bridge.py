@@ -59,11 +59,11 @@ class Bridge:
     def etcdctl(self, container: str, *arguments: str) -> tuple[int, str]:
         """Its exit code and what it said, run inside the container."""
         command = ["/usr/local/bin/etcdctl", *arguments]
-        asked = self.client.exec_create(
+        exec_id = self.client.exec_create(
             container, command, environment={"ETCDCTL_API": "3"}
         )["Id"]
-        said = self.client.exec_start(asked).decode(errors="replace")
-        return self.client.exec_inspect(asked)["ExitCode"], said
+        output = self.client.exec_start(exec_id).decode(errors="replace")
+        return self.client.exec_inspect(exec_id)["ExitCode"], output
 
     def clear(self) -> None:
         """Remove its containers. Before their name server goes: the engine waits some
@@ -101,8 +101,8 @@ def _make_network(client: docker.APIClient) -> Bridge:
         pool = {"Subnet": f"{prefix}.0/24", "Gateway": f"{prefix}.1"}
         try:
             client.create_network(name, "bridge", ipam={"Config": [pool]})
-        except docker.errors.APIError as refusal:
-            if "overlaps" not in str(refusal):
+        except docker.errors.APIError as error:
+            if "overlaps" not in str(error):
                 raise
             continue
         return Bridge(

@@ -98,8 +98,8 @@ class ManualCluster:
     def _is_healthy(self, member: ManualMember) -> bool:
         for other in self.members:
             assert other.program.exit_code is None, other.program.output[-2000:]
-        asked = ("--command-timeout=5s", "endpoint", "health")
-        done = self._run_etcdctl(member.client_url, *asked)
+        arguments = ("--command-timeout=5s", "endpoint", "health")
+        done = self._run_etcdctl(member.client_url, *arguments)
         return done.returncode == 0
 
     def etcdctl(self, *arguments: str) -> str:

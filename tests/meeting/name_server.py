@@ -62,13 +62,13 @@ class NameServer:
     def count(self, kind: str, name: str) -> int:
         return sum(asked[:2] == (kind, name) for asked in self.asked)
 
-    def reply(self, wire: bytes, way: str) -> bytes | None:
+    def reply(self, wire: bytes, transport: str) -> bytes | None:
         """The answer to one message; None: nothing is sent."""
         query = dns.message.from_wire(wire)
         question = query.question[0]
         name = question.name.to_text(omit_final_dot=True).lower()
         kind = dns.rdatatype.to_text(question.rdtype)
-        self.asked.append((kind, name, way))
+        self.asked.append((kind, name, transport))
         if self.behavior == ServerBehavior.SILENT:
             return None
         answer = dns.message.make_response(query)
@@ -76,7 +76,7 @@ class NameServer:
             answer.set_rcode(RCODES[self.behavior])
         else:
             self._fill(answer, name, kind)
-        return self._wire(answer, query, way)
+        return self._wire(answer, query, transport)
 
     def _fill(self, answer: dns.message.Message, name: str, kind: str) -> None:
         if name != self.domain and not name.endswith(f".{self.domain}"):
@@ -106,14 +106,14 @@ class NameServer:
         )
 
     def _wire(
-        self, answer: dns.message.Message, query: dns.message.Message, way: str
+        self, answer: dns.message.Message, query: dns.message.Message, transport: str
     ) -> bytes:
-        if way == "tcp":
+        if transport == "tcp":
             return answer.to_wire(max_size=LARGEST)
-        room = max(query.payload, PLAIN_UDP)
+        max_size = max(query.payload, PLAIN_UDP)
         try:
             if self.behavior != ServerBehavior.TRUNCATED:
-                return answer.to_wire(max_size=room)
+                return answer.to_wire(max_size=max_size)
         except dns.exception.TooBig:
             pass
         short = dns.message.make_response(query)
@@ -137,8 +137,8 @@ def name_server(
         records=list(records),
     )
     with ExitStack() as stack:
-        for place in ((LOOPBACK, server.port), *((also,) if also else ())):
-            stack.enter_context(_listening(server, place))
+        for address in ((LOOPBACK, server.port), *((also,) if also else ())):
+            stack.enter_context(_listening(server, address))
         yield server
 
 
@@ -193,8 +193,8 @@ class _OverTcp(socketserver.StreamRequestHandler):
 
 
 @contextmanager
-def _listening(server: NameServer, place: tuple[str, int]) -> Iterator[None]:
-    with _Udp(place, _OverUdp) as udp, _Tcp(place, _OverTcp) as tcp:
+def _listening(server: NameServer, address: tuple[str, int]) -> Iterator[None]:
+    with _Udp(address, _OverUdp) as udp, _Tcp(address, _OverTcp) as tcp:
         threads = []
         for one in (udp, tcp):
             one.name_server = server

@@ -29,10 +29,10 @@ def clean_environment() -> dict[str, str]:
     }
 
 
-def await_true(asks: Callable[[], Answer], seconds: float = TIMEOUT) -> Answer:
+def await_true(condition: Callable[[], Answer], seconds: float = TIMEOUT) -> Answer:
     """The first true answer; fails when time is over."""
     ends_at = time.monotonic() + seconds
-    while not (answer := asks()):
+    while not (answer := condition()):
         assert time.monotonic() < ends_at, "it did not happen in time"
         NEVER.wait(0.03)
     return answer
@@ -88,11 +88,11 @@ class Program:
         os.kill(self.pid, signal.SIGCONT)
 
     def await_answer(
-        self, asks: Callable[[], Answer], seconds: float = TIMEOUT
+        self, condition: Callable[[], Answer], seconds: float = TIMEOUT
     ) -> Answer:
         """The first true answer; fails when the program ends or time is over."""
         ends_at = time.monotonic() + seconds
-        while not (answer := asks()):
+        while not (answer := condition()):
             assert self.exit_code is None, self._words()
             assert time.monotonic() < ends_at, self._words()
             NEVER.wait(0.03)

@@ -49,8 +49,8 @@ def _try_enter_namespace(namespace: int) -> bool:
     which is a moment after they were joined."""
     try:
         _call("setns", namespace, CLONE_NEWNS)
-    except OSError as refusal:
-        if refusal.errno != errno.EINVAL:
+    except OSError as error:
+        if error.errno != errno.EINVAL:
             raise
         return False
     return True

@@ -82,8 +82,8 @@ class Store(Server):
             return self.keys(key).get(key)
         try:
             return self._ask_v2(key, "GET")["node"]["value"]
-        except urllib.error.HTTPError as refusal:
-            refusal.close()
+        except urllib.error.HTTPError as error:
+            error.close()
             return None
 
     def registrations(self, token: str) -> dict[str, str]:
@@ -94,8 +94,8 @@ class Store(Server):
             return {key.removeprefix(prefix): value for key, value in found.items()}
         try:
             nodes = self._ask_v2(f"{REGISTRY}/{token}", "GET")["node"].get("nodes", ())
-        except urllib.error.HTTPError as refusal:
-            refusal.close()
+        except urllib.error.HTTPError as error:
+            error.close()
             return {}
         return {node["key"].rpartition("/")[2]: node["value"] for node in nodes}
 
@@ -129,10 +129,10 @@ class Store(Server):
 
     def _ask_v2(self, key: str, method: str, **form: str) -> dict:
         body = urlencode(form).encode() if form else None
-        asked = urllib.request.Request(
+        request = urllib.request.Request(
             f"{self.url}{V2_KEYS}{key}", data=body, method=method
         )
-        with self._opener().open(asked, timeout=TIMEOUT) as answer:
+        with self._opener().open(request, timeout=TIMEOUT) as answer:
             return json.load(answer)
 
     def _is_healthy(self) -> bool:
@@ -183,7 +183,7 @@ def v3_store(
             folder, StoreProtocol.V3, line, listen=listen, host=host, scheme=scheme
         )
         if scheme == "https":
-            _enable_tls(store, host or listen, asks_clients=client_certs)
+            _enable_tls(store, host or listen, requires_client_cert=client_certs)
         with _running(store):
             if auth:
                 _enable_auth(store, *auth)
@@ -243,7 +243,7 @@ def _new_store(
     )
 
 
-def _enable_tls(store: Store, host: str, *, asks_clients: bool) -> None:
+def _enable_tls(store: Store, host: str, *, requires_client_cert: bool) -> None:
     hosts = {LOOPBACK, "localhost", host}
     made = make_certificates(store.folder / "tls", *sorted(hosts))
     store.certificates = made
@@ -252,7 +252,7 @@ def _enable_tls(store: Store, host: str, *, asks_clients: bool) -> None:
         f"--key-file={made.key('server')}",
     ]
     store.access = StoreAccess(ca=made.ca.read_text())
-    if asks_clients:
+    if requires_client_cert:
         store.program.command += ["--client-cert-auth", f"--trusted-ca-file={made.ca}"]
         store.access = StoreAccess(
             ca=made.ca.read_text(),

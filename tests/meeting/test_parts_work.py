@@ -148,10 +148,10 @@ def test_manual_member_is_killed_and_its_data_removed():
 def test_fake_service_fails_as_configured():
     with fake_service() as service:
         address = f"{service.url}/new?size=3"
-        with pytest.raises(urllib.error.HTTPError) as refusal:
+        with pytest.raises(urllib.error.HTTPError) as error:
             urllib.request.urlopen(address, timeout=60)
-        refusal.value.close()
-        assert refusal.value.code == 503
+        error.value.close()
+        assert error.value.code == 503
         service.answer = FakeResponse.SILENT
         with pytest.raises(OSError, match="timed out"):
             urllib.request.urlopen(address, timeout=0.3)
@@ -236,12 +236,12 @@ def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server
     with bridge(which) as network:
         records = zone(network.address)
         if server == "own":
-            place = network.gateway
-            running = name_server(DOMAIN, records, also=(place, 53))
+            dns_address = network.gateway
+            running = name_server(DOMAIN, records, also=(dns_address, 53))
         else:
-            place = network.address(53)
+            dns_address = network.address(53)
             running = dnsmasq_container(
-                which, network.name, place, records, domain=DOMAIN
+                which, network.name, dns_address, records, domain=DOMAIN
             )
         with running as name_servers:
             for number in (1, 2, 3):
@@ -250,7 +250,7 @@ def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server
                     f"n{number}.{DOMAIN}",
                     f"--discovery-srv={DOMAIN}",
                     address=network.address(10 + number),
-                    dns=place,
+                    dns=dns_address,
                 )
             network.await_healthy()
             await_true(lambda: count_started(network) == 3)

@@ -97,10 +97,10 @@ def test_step_record_round_trips():
         needs=("check_host docker@docker",),
     )
     StepRecord.of(operation_row(), 3, planned, rollback=True).save()
-    kept = StepRecord.objects.get()
-    assert kept.to_step() == planned
-    assert str(kept) == "start_member etcd1@docker"
-    assert (kept.seq, kept.rollback, kept.state, kept.attempts) == (
+    stored = StepRecord.objects.get()
+    assert stored.to_step() == planned
+    assert str(stored) == "start_member etcd1@docker"
+    assert (stored.seq, stored.rollback, stored.state, stored.attempts) == (
         3,
         True,
         "queued",

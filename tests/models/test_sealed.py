@@ -46,10 +46,10 @@ def test_a_dump_of_the_database_holds_no_secret(store, capsys):
     call_command("dumpdata", "clusters.store")
     with connection.cursor() as cursor:
         cursor.execute("SELECT * FROM clusters_store")
-        kept = capsys.readouterr().out + repr(cursor.fetchall())
-    assert "s.test" in kept
+        dump = capsys.readouterr().out + repr(cursor.fetchall())
+    assert "s.test" in dump
     for secret in ("hunter2", "CA-TEXT", "CERT-TEXT", "KEY-TEXT"):
-        assert secret not in kept
+        assert secret not in dump
 
 
 def test_fallback_key_still_decrypts(store, settings):

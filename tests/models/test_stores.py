@@ -18,13 +18,13 @@ def get_integrity_error(write):
 
 
 def store(name="far", **columns):
-    asked = {"protocol": "v3", "member_url": URL, **columns}
-    return Store.objects.create(name=name, **asked)
+    fields = {"protocol": "v3", "member_url": URL, **columns}
+    return Store.objects.create(name=name, **fields)
 
 
 def token(address="a", **columns):
-    asked = {"mode": "discovery_v2", "place": "meet", "size": 3, **columns}
-    return DiscoveryToken.objects.create(address=address, **asked)
+    fields = {"mode": "discovery_v2", "place": "meet", "size": 3, **columns}
+    return DiscoveryToken.objects.create(address=address, **fields)
 
 
 @pytest.mark.parametrize("name", ["", "A", "1a", "-a", "a-", "a_b", "a.b", "a\n", "é"])
@@ -37,8 +37,8 @@ def test_a_store_has_a_cluster_or_an_address_and_never_both(docker):
     both = {"cluster": cluster, "member_url": URL}
     neither = {"cluster": None, "member_url": ""}
     for columns in (both, neither):
-        said = get_integrity_error(lambda columns=columns: store("meet", **columns))
-        assert "store_is_managed_or_has_an_address" in said
+        message = get_integrity_error(lambda columns=columns: store("meet", **columns))
+        assert "store_is_managed_or_has_an_address" in message
     assert store("meet", cluster=cluster, member_url="").is_managed
     assert not store("far").is_managed
 
@@ -52,10 +52,10 @@ def test_store_name_and_cluster_are_unique(docker):
 
 def test_store_is_deleted_with_its_cluster_but_tokens_stay(docker):
     cluster = cluster_row("meet", members=1)
-    kept = token(store=store("meet", cluster=cluster, member_url=""))
+    stored_token = token(store=store("meet", cluster=cluster, member_url=""))
     cluster.delete()
-    kept.refresh_from_db()
-    assert (kept.store, Store.objects.count()) == (None, 0)
+    stored_token.refresh_from_db()
+    assert (stored_token.store, Store.objects.count()) == (None, 0)
 
 
 def test_token_address_is_unique_unless_empty():

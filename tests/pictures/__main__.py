@@ -22,9 +22,9 @@ def main() -> None:
         use_home(home)
         from tests.pictures.camera import take_screenshots
 
-        for picture in take_screenshots(Path(home), Path(chromium), folder):
-            size = picture.stat().st_size / 1000
-            sys.stdout.write(f"{picture}  {size:.0f} kB\n")
+        for screenshot in take_screenshots(Path(home), Path(chromium), folder):
+            size = screenshot.stat().st_size / 1000
+            sys.stdout.write(f"{screenshot}  {size:.0f} kB\n")
 
 
 def use_home(home: str) -> None:

@@ -63,8 +63,8 @@ def take_screenshots(home: Path, chromium: Path, folder: Path) -> Iterator[Path]
 
 def _open(page: Page, address: str) -> Page:
     scene.refresh()
-    answer = page.goto(address)
-    if answer is None or not answer.ok:
+    response = page.goto(address)
+    if response is None or not response.ok:
         raise RuntimeError(f"no picture of an error: {address}")
     page.wait_for_selector("html.scripted")
     if address.endswith("/new/"):

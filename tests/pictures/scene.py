@@ -43,16 +43,16 @@ CLUSTERS = (
 def fill() -> None:
     """Write hosts and clusters into the empty database."""
     hosts = {name: builders.host_row(name) for name in ("docker", "rack-2")}
-    for number, shown in enumerate(CLUSTERS):
+    for number, sample in enumerate(CLUSTERS):
         cluster = builders.cluster_row(
-            shown.name,
-            host=hosts[shown.host],
-            members=shown.size,
+            sample.name,
+            host=hosts[sample.host],
+            members=sample.size,
             first_port=23_800 + 100 * number,
-            version=shown.version,
+            version=sample.version,
         )
         _add_history(cluster)
-        _observe(cluster, shown)
+        _observe(cluster, sample)
 
 
 def refresh() -> None:
@@ -70,8 +70,8 @@ def complete_check(name: str) -> bool:
     found = [
         Finding(code="ok", level=FindingLevel.PASS, text=t).as_json() for t in lines
     ]
-    asked = Check.objects.filter(spec__name=name).exclude(state="done")
-    return bool(asked.update(state="done", lines=found))
+    pending = Check.objects.filter(spec__name=name).exclude(state="done")
+    return bool(pending.update(state="done", lines=found))
 
 
 def _add_history(cluster) -> None:
@@ -85,13 +85,13 @@ def _add_history(cluster) -> None:
     builders.snapshot_row(cluster.name, hours=0.4)
 
 
-def _observe(cluster, shown) -> None:
+def _observe(cluster, sample) -> None:
     definition = cluster.to_spec()
     members = []
     for number, member in enumerate(cluster.members.order_by("ordinal")):
-        serves = number < shown.serving
-        status = MemberStatus.STARTED if serves else shown.rest
-        has_quorum = shown.serving > shown.size // 2
+        serves = number < sample.serving
+        status = MemberStatus.STARTED if serves else sample.rest
+        has_quorum = sample.serving > sample.size // 2
         facts = builders.member_facts(
             definition,
             member.name,
@@ -107,7 +107,7 @@ def _observe(cluster, shown) -> None:
         member.observation.since = timezone.now() - age
         member.observation.save()
         members.append(MemberHealth(name=member.name, status=status, serves=serves))
-    judged = summarize_health(members)
+    summary = summarize_health(members)
     space = {"size": 420 * MB, "in_use": 310 * MB, "quota": 2 * 1024**3}
-    facts = judged.as_json() | {"serving": shown.serving, "space": space}
-    Observation.keep(judged.state, facts, cluster=cluster)
+    facts = summary.as_json() | {"serving": sample.serving, "space": space}
+    Observation.keep(summary.state, facts, cluster=cluster)

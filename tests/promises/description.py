@@ -17,17 +17,17 @@ BOUNDS: Bounds = (
 )
 
 
-def find_breaking_changes(then: Schema, now: Schema) -> list[str]:
+def find_breaking_changes(old_schema: Schema, new_schema: Schema) -> list[str]:
     """A line for each thing that was promised then and is not kept now."""
-    comparison = _Comparison(then, now)
+    comparison = _Comparison(old_schema, new_schema)
     return [*comparison.shapes(), *comparison.paths()]
 
 
 class _Comparison:
     """Two descriptions side by side, each with shapes that its calls share."""
 
-    def __init__(self, then: Schema, now: Schema) -> None:
-        self.then, self.now = then, now
+    def __init__(self, old_schema: Schema, new_schema: Schema) -> None:
+        self.then, self.now = old_schema, new_schema
 
     def shapes(self) -> Iterator[str]:
         """Generated clients have classes of these names."""
@@ -50,21 +50,28 @@ class _Comparison:
                     if login not in today.get("security", ()):
                         yield f"{where}: login by {', '.join(login) or 'nobody'} gone"
 
-    def _parameters(self, where: str, then: Schema, now: Schema) -> Iterator[str]:
-        before, today = _parameters(then), _parameters(now)
-        for place, parameter in today.items():
-            was_needed = before.get(place, {}).get("required", False)
+    def _parameters(
+        self, where: str, old_schema: Schema, new_schema: Schema
+    ) -> Iterator[str]:
+        before, today = _parameters(old_schema), _parameters(new_schema)
+        for parameter_key, parameter in today.items():
+            was_needed = before.get(parameter_key, {}).get("required", False)
             if parameter.get("required", False) and not was_needed:
-                yield f"{where} {place}: needed now"
-        for place, parameter in before.items():
-            if place not in today:
-                yield f"{where} {place}: gone"
+                yield f"{where} {parameter_key}: needed now"
+        for parameter_key, parameter in before.items():
+            if parameter_key not in today:
+                yield f"{where} {parameter_key}: gone"
             else:
-                schemas = parameter["schema"], today[place]["schema"]
-                yield from self.taken(f"{where} {place}", *schemas)
+                schemas = parameter["schema"], today[parameter_key]["schema"]
+                yield from self.taken(f"{where} {parameter_key}", *schemas)
 
-    def _body(self, where: str, then: Schema, now: Schema) -> Iterator[str]:
-        before, today = then.get("requestBody", {}), now.get("requestBody", {})
+    def _body(
+        self, where: str, old_schema: Schema, new_schema: Schema
+    ) -> Iterator[str]:
+        before, today = (
+            old_schema.get("requestBody", {}),
+            new_schema.get("requestBody", {}),
+        )
         if today.get("required", False) and not before.get("required", False):
             yield f"{where} body: needed now"
         for form, content in before.get("content", {}).items():
@@ -74,12 +81,14 @@ class _Comparison:
                 schemas = content["schema"], today["content"][form]["schema"]
                 yield from self.taken(f"{where} body", *schemas)
 
-    def _answers(self, where: str, then: Schema, now: Schema) -> Iterator[str]:
-        for status, answer in then["responses"].items():
-            if status not in now["responses"]:
+    def _answers(
+        self, where: str, old_schema: Schema, new_schema: Schema
+    ) -> Iterator[str]:
+        for status, answer in old_schema["responses"].items():
+            if status not in new_schema["responses"]:
                 yield f"{where} {status}: gone"
                 continue
-            today = now["responses"][status].get("content", {})
+            today = new_schema["responses"][status].get("content", {})
             for form, content in answer.get("content", {}).items():
                 if form not in today:
                     yield f"{where} {status} as {form}: gone"
@@ -87,9 +96,11 @@ class _Comparison:
                     schemas = content["schema"], today[form]["schema"]
                     yield from self.given(f"{where} {status}", *schemas)
 
-    def taken(self, where: str, then: Schema, now: Schema) -> Iterator[str]:
+    def taken(
+        self, where: str, old_schema: Schema, new_schema: Schema
+    ) -> Iterator[str]:
         """What a program sends: everything that was right then is right now."""
-        before, today = _by_type(self.then, then), _by_type(self.now, now)
+        before, today = _by_type(self.then, old_schema), _by_type(self.now, new_schema)
         for kind, old in before.items():
             new = today.get(kind) or today.get("anything")
             new = new or (today.get("number") if kind == "integer" else None)
@@ -101,9 +112,11 @@ class _Comparison:
                 yield f"{where}.{name}: needed now"
             yield from self._inside(where, old, new, self.taken)
 
-    def given(self, where: str, then: Schema, now: Schema) -> Iterator[str]:
+    def given(
+        self, where: str, old_schema: Schema, new_schema: Schema
+    ) -> Iterator[str]:
         """What a program reads: it comes, and in no form that did not come then."""
-        before, today = _by_type(self.then, then), _by_type(self.now, now)
+        before, today = _by_type(self.then, old_schema), _by_type(self.now, new_schema)
         for kind in sorted(today.keys() - before.keys()):
             if "anything" not in before:
                 yield f"{where}: may be {kind} now"

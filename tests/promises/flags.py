@@ -29,9 +29,10 @@ def _arguments(name: str) -> Spec:
         if action.help != argparse.SUPPRESS
         and not DJANGO.intersection(action.option_strings)
     ]
-    places = [action for action in own if not action.option_strings]
+    positionals = [action for action in own if not action.option_strings]
     found = {
-        f"place {at}": _describe_action(action) for at, action in enumerate(places, 1)
+        f"place {at}": _describe_action(action)
+        for at, action in enumerate(positionals, 1)
     }
     for action in own:
         found |= {flag: _describe_action(action) for flag in action.option_strings}
@@ -51,35 +52,35 @@ def _describe_action(action: argparse.Action) -> Spec:
     }
 
 
-def find_breaking_changes(then: Spec, now: Spec) -> list[str]:
+def find_breaking_changes(old: Spec, new: Spec) -> list[str]:
     """A line for each thing that a script misses now."""
     lost = []
-    for name, arguments in then.items():
-        if name not in now:
+    for name, arguments in old.items():
+        if name not in new:
             lost.append(f"{name}: gone")
             continue
-        for flag, today in now[name].items():
+        for flag, today in new[name].items():
             if flag not in arguments and today["required"]:
                 lost.append(f"{name} {flag}: needed now")
         for flag, before in arguments.items():
-            if flag in now[name]:
-                changes = _changes(before, now[name][flag])
+            if flag in new[name]:
+                changes = _changes(before, new[name][flag])
                 lost += [f"{name} {flag}: {change}" for change in changes]
             else:
                 lost.append(f"{name} {flag}: gone")
     return lost
 
 
-def _changes(then: Spec, now: Spec) -> list[str]:
+def _changes(old: Spec, new: Spec) -> list[str]:
     """What reads the same words in another way, or no longer."""
     found = [
-        f"{key} {now[key]}, was {then[key]}"
+        f"{key} {new[key]}, was {old[key]}"
         for key in ("action", "dest", "nargs", "type", "default")
-        if then[key] != now[key]
+        if old[key] != new[key]
     ]
-    if now["required"] and not then["required"]:
+    if new["required"] and not old["required"]:
         found.append("needed now")
-    if then["choices"] is None and now["choices"] is not None:
-        found.append(f"only {now['choices']}, was any")
-    lost = {*(then["choices"] or ())} - {*(now["choices"] or then["choices"] or ())}
+    if old["choices"] is None and new["choices"] is not None:
+        found.append(f"only {new['choices']}, was any")
+    lost = {*(old["choices"] or ())} - {*(new["choices"] or old["choices"] or ())}
     return found + [f"choice {choice} gone" for choice in sorted(lost)]

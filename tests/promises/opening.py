@@ -50,9 +50,9 @@ def _remove() -> None:
 def _date_restore_today(database: Path) -> None:
     """A restore can be undone for 7 days, and the recording is used for longer."""
     now = f'"since": "{datetime.now(UTC).isoformat()}"'
-    with closing(sqlite3.connect(database)) as wire, wire:
-        wire.create_function("today", 1, lambda v: re.sub('"since": "[^"]+"', now, v))
-        wire.execute(
+    with closing(sqlite3.connect(database)) as conn, conn:
+        conn.create_function("today", 1, lambda v: re.sub('"since": "[^"]+"', now, v))
+        conn.execute(
             "UPDATE clusters_cluster"
             " SET old_data = today(old_data), earlier = today(earlier)"
             " WHERE old_data != '[]'"
@@ -61,10 +61,10 @@ def _date_restore_today(database: Path) -> None:
 
 def get_fresh_state(panel: TokenClient, name: str) -> str:
     """The state of a cluster by a new health check, not by a stored one."""
-    asked = datetime.now(UTC).isoformat()
+    requested_at = datetime.now(UTC).isoformat()
 
     def fresh():
         page = panel.get(f"/clusters/{name}/")
-        return page if (page["seen_at"] or "") > asked else None
+        return page if (page["seen_at"] or "") > requested_at else None
 
-    return until(fresh, rarest=1)["verdict"]["state"]
+    return until(fresh, max_interval=1)["verdict"]["state"]

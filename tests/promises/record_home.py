@@ -51,14 +51,20 @@ def main(name: str) -> None:
             driven = PanelClient(panel.start())
             _fill(driven)
             backups = _back_up(driven)
-            told = describe_home(driven) | {"api_token": driven.token, "keys": KEYS}
-            told |= {"backups": backups, "recorded_at": datetime.now(UTC).isoformat()}
+            recording = describe_home(driven) | {
+                "api_token": driven.token,
+                "keys": KEYS,
+            }
+            recording |= {
+                "backups": backups,
+                "recorded_at": datetime.now(UTC).isoformat(),
+            }
         finally:
             panel.command("stop")
             panel.end()
             stop_members(panel, signal.SIGTERM)
         _remove_token_expiry(panel.home.database)
-        write_recording(f"home-{name}.json", told)
+        write_recording(f"home-{name}.json", recording)
         _pack(name)
         shutil.rmtree(RECORDED_PATH)
 
@@ -73,8 +79,8 @@ def _fill(driven: PanelClient) -> None:
     made = _change(driven, "POST", "/discovery/stores/", store | ports)
     driven.succeeded(made["operation"])
     until(lambda: driven.get("/discovery/stores/meet/")["usable"])
-    met = {"bootstrap": "discovery_v2", "discovery": {"store": "meet"}}
-    driven.succeeded(_create(driven, "met", 1, FIRST_PORT + 10, **met))
+    discovery_fields = {"bootstrap": "discovery_v2", "discovery": {"store": "meet"}}
+    driven.succeeded(_create(driven, "met", 1, FIRST_PORT + 10, **discovery_fields))
     _change(driven, "POST", "/discovery/tokens/", {"store": "meet", "size": 3})
     # History: what was deleted, what failed, what was cancelled.
     driven.succeeded(_create(driven, "gone", 1, FIRST_PORT + 12))
@@ -95,8 +101,12 @@ def _fill(driven: PanelClient) -> None:
 
 def _back_up(driven: PanelClient) -> dict[str, Any]:
     DESTINATION.mkdir()
-    place = {"name": "offsite", "address": str(DESTINATION), "passphrase": PASSPHRASE}
-    _change(driven, "POST", "/places/", place)
+    destination = {
+        "name": "offsite",
+        "address": str(DESTINATION),
+        "passphrase": PASSPHRASE,
+    }
+    _change(driven, "POST", "/places/", destination)
     _with_authentication(driven)
     restore = _resized_and_restored(driven)
     until(lambda: all(row["places"] for row in snapshots(driven).values()))
@@ -142,8 +152,8 @@ def _resized_and_restored(driven: PanelClient) -> dict[str, Any]:
 
 def _scheduled_snapshot(driven: PanelClient, name: str) -> str:
     """The first one is due when the cluster is an hour old."""
-    with closing(sqlite3.connect(driven.panel.home.database)) as wire, wire:
-        wire.execute(
+    with closing(sqlite3.connect(driven.panel.home.database)) as conn, conn:
+        conn.execute(
             "UPDATE clusters_cluster SET created_at = datetime(created_at, '-1 hour')"
             " WHERE name = ?",
             [name],
@@ -185,8 +195,8 @@ def _change(driven: PanelClient, method: str, path: str, body: Any) -> Any:
 
 def _remove_token_expiry(database: Any) -> None:
     """Tokens are good for a year at most, and the promise for longer."""
-    with closing(sqlite3.connect(database)) as wire, wire:
-        wire.execute("UPDATE clusters_apitoken SET expiry = NULL")
+    with closing(sqlite3.connect(database)) as conn, conn:
+        conn.execute("UPDATE clusters_apitoken SET expiry = NULL")
 
 
 def _pack(name: str) -> None:

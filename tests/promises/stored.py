@@ -14,9 +14,9 @@ def read_recording(name: str) -> Any:
     return json.loads((RECORDINGS_DIR / name).read_text(encoding="utf-8"))
 
 
-def write_recording(name: str, what: Any) -> None:
+def write_recording(name: str, content: Any) -> None:
     RECORDINGS_DIR.mkdir(exist_ok=True)
-    text = json.dumps(what, indent=1, ensure_ascii=False)
+    text = json.dumps(content, indent=1, ensure_ascii=False)
     (RECORDINGS_DIR / name).write_text(text + "\n", encoding="utf-8")
 
 

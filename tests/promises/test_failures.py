@@ -29,9 +29,9 @@ def database(tmp_path):
 
 
 def migrate(database):
-    kept = {k: v for k, v in os.environ.items() if not k.startswith("ETCDPANEL_")}
+    inherited = {k: v for k, v in os.environ.items() if not k.startswith("ETCDPANEL_")}
     home = {**OFFLINE, "ETCDPANEL_HOME": str(database.parent)}
-    environment = {**kept, **home, "DJANGO_SETTINGS_MODULE": "etcdpanel.settings"}
+    environment = {**inherited, **home, "DJANGO_SETTINGS_MODULE": "etcdpanel.settings"}
     subprocess.run(
         [sys.executable, "manage.py", "migrate", "--verbosity=0"],
         env=environment,
@@ -67,7 +67,7 @@ def test_failure_that_was_no_longer_shown_is_dismissed(database):
     newer = [
         tuple((dict(zip(columns, row, strict=True)) | one).values()) for one in changes
     ]
-    places = ", ".join("?" * len(columns))
-    run(database, f"INSERT INTO clusters_operation VALUES ({places})", newer)
+    placeholders = ", ".join("?" * len(columns))
+    run(database, f"INSERT INTO clusters_operation VALUES ({placeholders})", newer)
     migrate(database)
     assert run(database, FAILED) == [("late", 0)]

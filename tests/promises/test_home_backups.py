@@ -41,7 +41,7 @@ def operate(driven, name, path, body=None):
         answers.append(driven.ask("POST", f"/clusters/{name}/{path}/", body))
         return answers[-1][0] != 409
 
-    until(is_free, tell=lambda: answers[-1], rarest=2)
+    until(is_free, tell=lambda: answers[-1], max_interval=2)
     status, answer = answers[-1]
     assert status == 202, answer
     driven.succeeded(answer["operation"])
@@ -58,8 +58,8 @@ def download(driven, pk):
 
 def orders(driven):
     endpoints = ",".join(driven.get("/clusters/orders/")["endpoints"])
-    words = ("--command-timeout=50s", "get", "--prefix", "--keys-only", "/orders/")
-    return etcdctl(endpoints, *words).split()
+    arguments = ("--command-timeout=50s", "get", "--prefix", "--keys-only", "/orders/")
+    return etcdctl(endpoints, *arguments).split()
 
 
 def test_stored_snapshots_outlive_a_new_one(driven, backups):
@@ -69,7 +69,7 @@ def test_stored_snapshots_outlive_a_new_one(driven, backups):
     until(
         lambda: driven.get(f"/snapshots/{new}/")["places"] == ["offsite"],
         tell=lambda: driven.get("/places/offsite/"),
-        rarest=2,
+        max_interval=2,
     )
 
     assert backups["snapshots"].items() <= snapshots(driven).items()

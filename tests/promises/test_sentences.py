@@ -18,10 +18,10 @@ HOMES = sorted(RECORDINGS_DIR.glob("home-*.tar.xz"))
 @pytest.fixture(scope="module", params=HOMES, ids=lambda path: path.name.split(".")[0])
 def sentences(request, tmp_path_factory):
     """Each sentence of a home's database, whatever table keeps it."""
-    place = tmp_path_factory.mktemp("home")
+    folder = tmp_path_factory.mktemp("home")
     with tarfile.open(request.param) as packed:
-        packed.extract("var/panel.sqlite3", place, **SAFE_EXTRACT)
-    database = sqlite3.connect(place / "var/panel.sqlite3")
+        packed.extract("var/panel.sqlite3", folder, **SAFE_EXTRACT)
+    database = sqlite3.connect(folder / "var/panel.sqlite3")
     tables = database.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
     cells = [
         cell
@@ -56,7 +56,10 @@ def test_every_stored_message_is_in_the_catalog(sentences):
 
 def test_stored_messages_are_translated_to_chinese(sentences):
     with translation.override("zh-hans"):
-        shown = {old: translate_stored(kept) for old, kept in sentences.items()}
+        shown = {
+            old: translate_stored(message_json)
+            for old, message_json in sentences.items()
+        }
     has_words = {
         old for old in sentences if re.search("[a-z]{3}", strip_placeholders(old))
     }

@@ -18,12 +18,16 @@ def observe():
         for row in cluster.members.all():
             serves = row.ordinal < serving
             facts = member_facts(definition, row.name, is_leader=row.name == leader)
-            silent = {"why": {"text": "{words}", "params": {"words": "refused"}}}
+            unreachable_facts = {
+                "why": {"text": "{words}", "params": {"words": "refused"}}
+            }
             statuses.append("started" if serves else status)
-            Observation.keep(statuses[-1], facts if serves else silent, member=row)
-        judged = summarize_health(member_states(statuses, serving))
-        facts = judged.as_json() | {"serving": serving}
-        Observation.keep(judged.state, facts, cluster=cluster)
+            Observation.keep(
+                statuses[-1], facts if serves else unreachable_facts, member=row
+            )
+        summary = summarize_health(member_states(statuses, serving))
+        facts = summary.as_json() | {"serving": serving}
+        Observation.keep(summary.state, facts, cluster=cluster)
         return cluster
 
     return look

@@ -12,8 +12,8 @@ from tests.builders import cluster_row, end, host_row, operation_row
 pytestmark = pytest.mark.django_db
 
 
-def names(**asked):
-    rows, after = queries.cluster_list(**asked)
+def names(**filters):
+    rows, after = queries.cluster_list(**filters)
     return [row.name for row in rows], after
 
 
@@ -87,13 +87,13 @@ def test_stale_observation_is_unknown_with_the_last_state(five, observe):
     observe("b", serving=2)
     long_ago = timezone.now() - 2 * STALE_AFTER
     Observation.objects.filter(cluster__name="a").update(seen_at=long_ago)
-    verdict = queries.cluster_row("a").verdict
-    assert (verdict.state, verdict.what) == (
+    summary = queries.cluster_row("a").verdict
+    assert (summary.state, summary.what) == (
         "unknown",
         "Last checked more than 60 s ago.",
     )
-    assert verdict.why.startswith("Last known state: 3 of 3 members healthy")
-    assert verdict.do == "Check that the panel's worker is running."
+    assert summary.why.startswith("Last known state: 3 of 3 members healthy")
+    assert summary.do == "Check that the panel's worker is running."
     assert names(state="healthy")[0] == []
     assert "a" in names(state="unknown")[0]
     assert "b" not in names(state="unknown")[0]
@@ -229,10 +229,10 @@ def test_members_show_observed_values_after_a_check(docker, observe):
 def test_observed_values_override_the_definition(docker, observe):
     cluster = cluster_row()
     observe()
-    seen = cluster.members.first().observation
-    seen.facts["peer_urls"] = ["http://elsewhere:1"]
-    seen.facts["role"] = "learner"
-    seen.save()
+    observation = cluster.members.first().observation
+    observation.facts["peer_urls"] = ["http://elsewhere:1"]
+    observation.facts["role"] = "learner"
+    observation.save()
     first = members()["etcd1"]
     assert (first.peer_urls, first.role) == (("http://elsewhere:1",), "learner")
 

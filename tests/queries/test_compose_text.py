@@ -234,5 +234,5 @@ def test_curly_quotes_are_literal_outside_etcd_settings():
     ],
 )
 def test_curly_quotes_in_etcd_settings_are_rejected(old, new, place):
-    said = read_error(ETCD.replace(old, new, 1))
-    assert said.startswith(f"compose_not_yaml: Line {place}: YAML does not treat")
+    message = read_error(ETCD.replace(old, new, 1))
+    assert message.startswith(f"compose_not_yaml: Line {place}: YAML does not treat")

@@ -31,9 +31,9 @@ def test_existing_network_is_named():
 
 
 def test_dns_srv_members_use_their_zone_names():
-    ticket = DiscoveryConfig(domain="example.test", dns="external")
-    met = replace(spec(), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
-    assert container_access(met).urls[0] == "http://etcd1.example.test:2379"
+    discovery_config = DiscoveryConfig(domain="example.test", dns="external")
+    dns_spec = replace(spec(), bootstrap=BootstrapMode.DNS_SRV, ticket=discovery_config)
+    assert container_access(dns_spec).urls[0] == "http://etcd1.example.test:2379"
 
 
 @pytest.mark.parametrize(

@@ -42,8 +42,8 @@ def test_image_comes_from_the_host_repository():
 
 def test_external_dns_export_keeps_the_subnet():
     """Its addresses need the subnet that the panel's network has."""
-    ticket = {"domain": "a.test", "dns": "external", "subnet": "10.9.0.0/24"}
-    cluster_row("demo", bootstrap="dns_srv", ticket=ticket)
+    discovery_config = {"domain": "a.test", "dns": "external", "subnet": "10.9.0.0/24"}
+    cluster_row("demo", bootstrap="dns_srv", ticket=discovery_config)
     text = export_cluster("demo", "compose").text
     assert "#   docker network rm demo-net; docker compose up -d\n" in text
     assert yaml.safe_load(text)["networks"] == {
@@ -91,8 +91,10 @@ def test_zone_without_a_domain_has_client_records(cluster):
 
 
 def test_zone_of_a_dns_cluster_has_its_discovery_records():
-    ticket = {"domain": "a.test", "dns": "external"}
-    cluster = cluster_row("demo", version="3.7.4", bootstrap="dns_srv", ticket=ticket)
+    discovery_config = {"domain": "a.test", "dns": "external"}
+    cluster = cluster_row(
+        "demo", version="3.7.4", bootstrap="dns_srv", ticket=discovery_config
+    )
     for number, member in enumerate(cluster.members.all(), start=1):
         member.address = f"10.9.0.{number}"
         member.save()

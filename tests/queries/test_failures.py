@@ -18,8 +18,8 @@ def finished_operation(name, state, minutes=0, **columns):
     return end(operation, state, finished_at=at)
 
 
-def clusters_with_failures(**asked):
-    return [row.cluster for row in queries.open_failures(**asked).rows]
+def clusters_with_failures(**filters):
+    return [row.cluster for row in queries.open_failures(**filters).rows]
 
 
 @pytest.mark.parametrize("state", ["failed", "rejected", "needs_operator", "errored"])

@@ -22,8 +22,10 @@ def host():
     return host_row()
 
 
-def read(name, **asked):
-    return read_import(text(name), **{"name": "demo", "hosts": ("docker",), **asked})
+def read(name, **overrides):
+    return read_import(
+        text(name), **{"name": "demo", "hosts": ("docker",), **overrides}
+    )
 
 
 def test_preview_shows_the_resulting_request():
@@ -40,8 +42,10 @@ def test_preview_shows_the_resulting_request():
 
 
 def test_imported_request_has_the_usual_plan():
-    asked = replace(read("static-official").request, accept=("release_corrupting",))
-    assert preview_cluster(asked).cluster_id == "8f2a2ec5c0087dcb"
+    cluster_request = replace(
+        read("static-official").request, accept=("release_corrupting",)
+    )
+    assert preview_cluster(cluster_request).cluster_id == "8f2a2ec5c0087dcb"
 
 
 def test_invalid_yaml_is_a_compose_field_error():
@@ -89,8 +93,11 @@ def test_an_export_is_imported_as_the_same_definition():
     shown = export_cluster("demo", "compose")
     view = read_import(shown.text, name="copy", hosts=("docker",))
     assert view.problems == ()
-    asked, made = view.request, cluster.to_spec()
-    assert asked.client_ports == tuple(m.client_port for m in made.members)
-    assert asked.peer_ports == tuple(m.peer_port for m in made.members)
-    assert (asked.cluster_token, asked.version) == ("demo", "3.6.17")
-    assert asked.options == {"snapshot_count": 5000}
+    cluster_request, made = view.request, cluster.to_spec()
+    assert cluster_request.client_ports == tuple(m.client_port for m in made.members)
+    assert cluster_request.peer_ports == tuple(m.peer_port for m in made.members)
+    assert (cluster_request.cluster_token, cluster_request.version) == (
+        "demo",
+        "3.6.17",
+    )
+    assert cluster_request.options == {"snapshot_count": 5000}

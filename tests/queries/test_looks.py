@@ -80,7 +80,9 @@ def test_candidates_include_ports_leased_on_the_same_machine(docker, local):
     host_row("far-again", address="tcp://10.0.0.2:2376")
     host_row("socket", address="unix:///run/user/1000/docker.sock")
     cluster_row("a", members=1, first_port=20_000)
-    found = {name: dict(offer.leased) for name, offer in host_candidates().items()}
+    found = {
+        name: dict(candidate.leased) for name, candidate in host_candidates().items()
+    }
     here = {20_000: "a", 20_010: "a"}
     assert found == {
         "docker": here,
@@ -95,7 +97,10 @@ def test_candidates_include_the_image_repository(db):
     host_row("seen", "docker")
     host_row("named", "docker", image_repository="127.0.0.1:5000/etcd")
     host_row("unseen", "docker", looked_at=False)
-    found = {name: offer.image_repository for name, offer in host_candidates().items()}
+    found = {
+        name: candidate.image_repository
+        for name, candidate in host_candidates().items()
+    }
     assert found == {
         "seen": "quay.io/coreos/etcd",
         "named": "127.0.0.1:5000/etcd",

@@ -12,7 +12,7 @@ from tests import builders
 STARTED, UNSTARTED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 
 
-def record_health(cluster, *statuses, concerns=(), **more):
+def record_health(cluster, *statuses, issues=(), **more):
     """Its members as a worker keeps them, with the verdict of them."""
     for member, status in zip(
         cluster.members.order_by("ordinal"), statuses, strict=True
@@ -20,9 +20,9 @@ def record_health(cluster, *statuses, concerns=(), **more):
         facts = {"serves": status == STARTED, "started_at": "2026-01-01T00:00:00Z"}
         Observation.keep(status.value, facts, member=member)
     serving = statuses.count(STARTED)
-    judged = summarize_health(builders.member_states(statuses, serving), concerns)
-    facts = judged.as_json() | {"serving": serving, **more}
-    Observation.keep(judged.state.value, facts, cluster=cluster)
+    summary = summarize_health(builders.member_states(statuses, serving), issues)
+    facts = summary.as_json() | {"serving": serving, **more}
+    Observation.keep(summary.state.value, facts, cluster=cluster)
     return cluster
 
 
@@ -92,11 +92,9 @@ def test_cancelled_delete_is_retried_only_if_it_changed_something(docker):
 
 
 def test_revision_rollback_recommends_accepting_the_data(docker):
-    anew = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
+    issue = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
     fell = RevisionWatermark(revision=9, fell_to=2).as_facts()
-    record_health(
-        created_cluster(), STARTED, STARTED, STARTED, concerns=(anew,), **fell
-    )
+    record_health(created_cluster(), STARTED, STARTED, STARTED, issues=(issue,), **fell)
     assert recommended_action().offer == "accept"
 
 

@@ -34,8 +34,8 @@ def with_steps(operation, *states, rollback=False):
     return operation
 
 
-def ids(**asked):
-    rows, before = queries.operation_list(**asked)
+def ids(**filters):
+    rows, before = queries.operation_list(**filters)
     return [row.id for row in rows], before
 
 
@@ -205,8 +205,8 @@ def log():
     return operation
 
 
-def numbers(operation, *asked):
-    return [line.number for line in queries.events_after(operation.pk, *asked)]
+def numbers(operation, *arguments):
+    return [line.number for line in queries.events_after(operation.pk, *arguments)]
 
 
 def test_the_log_is_read_in_order_from_any_number(log):

@@ -15,14 +15,14 @@ from tests.builders import cluster_row, host_row, operation_row, snapshot_row
 pytestmark = pytest.mark.django_db
 
 
-def names(**asked):
-    return [row.name for row in queries.overview(**asked).rows]
+def names(**filters):
+    return [row.name for row in queries.overview(**filters).rows]
 
 
 def update_facts(name, **changes):
-    seen = Observation.objects.get(cluster__name=name)
-    seen.facts |= changes
-    seen.save()
+    observation = Observation.objects.get(cluster__name=name)
+    observation.facts |= changes
+    observation.save()
 
 
 @pytest.fixture

@@ -8,9 +8,9 @@ from tests.builders import cluster_row, end, host_row, make_actor, request
 pytestmark = pytest.mark.django_db
 
 
-def codes(asked):
+def codes(cluster_request):
     with pytest.raises(SpecError) as error:
-        queries.preview_cluster(asked)
+        queries.preview_cluster(cluster_request)
     return [f"{problem.field}: {problem.code}" for problem in error.value.problems]
 
 
@@ -76,9 +76,11 @@ def test_plan_includes_the_release_advisories(docker):
 
 
 def test_created_cluster_matches_the_preview(docker, ann):
-    asked = request(size=5, options={"pre_vote": False}, network="theirs")
-    shown = queries.preview_cluster(asked)
-    made = actions.create_cluster(make_actor(ann), asked, previewed=shown.fingerprint)
+    cluster_request = request(size=5, options={"pre_vote": False}, network="theirs")
+    shown = queries.preview_cluster(cluster_request)
+    made = actions.create_cluster(
+        make_actor(ann), cluster_request, previewed=shown.fingerprint
+    )
     assert made.cluster.to_spec().fingerprint() == shown.fingerprint
 
 
@@ -120,9 +122,9 @@ def test_a_taken_name_is_free_again_when_its_cluster_is_gone(docker, ann):
 
 
 def test_warnings_are_listed_whether_accepted_or_not(docker):
-    asked = {"size": 4, "bind_address": "0.0.0.0", "version": "3.5.1"}
+    overrides = {"size": 4, "bind_address": "0.0.0.0", "version": "3.5.1"}
     for accept in ((), ("size_even",)):
-        found = queries.request_warnings(request(**asked, accept=accept))
+        found = queries.request_warnings(request(**overrides, accept=accept))
         assert sorted(problem.code for problem in found) == [
             "published_beyond_loopback",
             "release_corrupting",

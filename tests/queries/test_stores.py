@@ -18,8 +18,8 @@ URL = "http://meet:2379/v2/keys/_etcd/registry/"
 
 
 def external(name="far", **columns):
-    asked = {"protocol": "v3", "member_url": "https://s.test:2379", **columns}
-    return Store.objects.create(name=name, **asked)
+    fields = {"protocol": "v3", "member_url": "https://s.test:2379", **columns}
+    return Store.objects.create(name=name, **fields)
 
 
 @pytest.fixture
@@ -37,7 +37,7 @@ def managed(docker):
 
 def token(store, number=0, **columns):
     key = f"{number:032x}"
-    asked = {
+    fields = {
         "mode": "discovery_v2",
         "store": store,
         "place": store.name if store else "http://public.test",
@@ -45,7 +45,7 @@ def token(store, number=0, **columns):
         "address": f"{URL}{key}",
         **columns,
     }
-    return DiscoveryToken.objects.create(**asked)
+    return DiscoveryToken.objects.create(**fields)
 
 
 # Stores
@@ -186,8 +186,10 @@ def test_tokens_are_filtered_by_store(managed):
 
 
 def test_token_lists_its_registrations(managed):
-    kept = [{"member_id": "ab", "name": "etcd1", "peer_urls": ["http://e1:2380"]}]
-    row = token_row(token(managed, registrations=kept).pk)
+    registrations = [
+        {"member_id": "ab", "name": "etcd1", "peer_urls": ["http://e1:2380"]}
+    ]
+    row = token_row(token(managed, registrations=registrations).pk)
     assert (row.store, row.place, row.size) == ("meet", "meet", 3)
     (registered,) = row.registrations
     assert (registered.member_id, registered.name) == ("ab", "etcd1")

@@ -19,8 +19,8 @@ DEPENDENCY_PREFIXES = (
 def bare_environment(folder: Path) -> dict[str, str]:
     """Answer all variables that a process has there; the folder is to last as long."""
     programs, home, bed = (folder / name for name in ("bin", "home", "testbed"))
-    for place in (programs, home, bed):
-        place.mkdir(parents=True)
+    for directory in (programs, home, bed):
+        directory.mkdir(parents=True)
     for program in _programs():
         (programs / program.name).symlink_to(program)
     return {

@@ -63,26 +63,26 @@ def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:
         return Result(suite=suite, code=0, counts=counts, left_out=Counter([reason]))
     folder.mkdir(parents=True)
     began = time.monotonic()
-    said = folder / "said"
+    output_file = folder / "said"
     command, environment = _command(suite, folder, tests), _environment(suite, folder)
     environment["ETCDPANEL_TEST_SAMPLE"] = "" if tests else "yes"
-    code, busy = _run(command, environment, said)
+    code, busy = _run(command, environment, output_file)
     result = Result(suite=suite, code=code, busy=busy, seconds=time.monotonic() - began)
     _read_report(result, folder / "report.xml")
     failed = folder / "cache/v/cache/lastfailed"
     result.broken = tuple(json.loads(failed.read_text())) if failed.exists() else ()
-    verdict = "passed" if result.is_good else "FAILED"
+    status = "passed" if result.is_good else "FAILED"
     title = f"{suite.name}{', alone: ' if tests else ''}{' '.join(tests)}"
-    print(f"\n=== {title}: {verdict} in {result.seconds:.0f} s")
-    print(said.read_text(errors="replace"), flush=True)
+    print(f"\n=== {title}: {status} in {result.seconds:.0f} s")
+    print(output_file.read_text(errors="replace"), flush=True)
     return result
 
 
 def _run(
-    command: list[str], environment: dict[str, str], said: Path
+    command: list[str], environment: dict[str, str], output_file: Path
 ) -> tuple[int, float]:
     """Answer the exit code and the seconds of processor that it took."""
-    with said.open("wb") as out:
+    with output_file.open("wb") as out:
         process = subprocess.Popen(
             command, cwd=ROOT, env=environment, stdout=out, stderr=subprocess.STDOUT
         )

@@ -26,7 +26,9 @@ def retry_quarantined(
     for number, (result, test) in enumerate(broken):
         if not is_quarantined(test):
             continue
-        homes = [folder / f"alone-{number}-{look}" for look in range(REQUIRED_PASSES)]
+        homes = [
+            folder / f"alone-{number}-{attempt}" for attempt in range(REQUIRED_PASSES)
+        ]
         if all(_passes(run(result.suite, home, test)) for home in homes):
             result.flaky.append(test)
 

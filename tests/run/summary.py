@@ -11,8 +11,8 @@ INSTALL_HINT = "; get it with: "
 
 def is_green(results: list[Result]) -> bool:
     """Whether every suite is good, and no more tests are unsteady than a run bears."""
-    unsteady = sum(len(result.flaky) for result in results)
-    return all(result.is_good for result in results) and unsteady <= MAX_FLAKY
+    flaky = sum(len(result.flaky) for result in results)
+    return all(result.is_good for result in results) and flaky <= MAX_FLAKY
 
 
 def lines(results: list[Result], seconds: float) -> Iterator[str]:
@@ -42,27 +42,27 @@ def _totals(results: list[Result]) -> str:
 
 def _left_out(title: str, reasons: Counter[str]) -> Iterator[str]:
     """By the command that gets what is missing: one has many reasons."""
-    cures: Counter[str] = Counter()
+    commands: Counter[str] = Counter()
     for reason, number in reasons.items():
-        cures[reason.partition(INSTALL_HINT)[2] or reason] += number
-    if cures:
-        yield f"\n{title} {cures.total()} tests were left out; what gets them:"
-    for cure, number in cures.most_common():
-        yield f"  {number:5}  {cure}"
+        commands[reason.partition(INSTALL_HINT)[2] or reason] += number
+    if commands:
+        yield f"\n{title} {commands.total()} tests were left out; what gets them:"
+    for command, number in commands.most_common():
+        yield f"  {number:5}  {command}"
 
 
 def _broken(results: list[Result]) -> Iterator[str]:
     failed = [test for result in results for test in result.failed]
-    unsteady = [test for result in results for test in result.flaky]
+    flaky = [test for result in results for test in result.flaky]
     if failed:
         yield f"\n{len(failed)} failed:"
         yield from (f"  {test}" for test in failed)
-    if unsteady:
-        verdict = (
-            "borne" if len(unsteady) <= MAX_FLAKY else f"more than {MAX_FLAKY}: FAILED"
+    if flaky:
+        status = (
+            "borne" if len(flaky) <= MAX_FLAKY else f"more than {MAX_FLAKY}: FAILED"
         )
         yield (
-            f"\n{len(unsteady)} unsteady, failed beside others and passed {REQUIRED_PASSES} times"
-            f" alone ({verdict}):"
+            f"\n{len(flaky)} unsteady, failed beside others and passed {REQUIRED_PASSES} times"
+            f" alone ({status}):"
         )
-        yield from (f"  {test}" for test in unsteady)
+        yield from (f"  {test}" for test in flaky)

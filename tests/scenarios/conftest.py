@@ -66,8 +66,8 @@ def production(tmp_path_factory):
     """The same code on PostgreSQL and a real Redis."""
     server = parts.postgres_url()
     name = f"scenarios_{os.getpid()}"
-    with psycopg.connect(server, autocommit=True) as wire:
-        wire.execute(f"CREATE DATABASE {name}")
+    with psycopg.connect(server, autocommit=True) as connection:
+        connection.execute(f"CREATE DATABASE {name}")
     broker = _own_broker()
     outside = {
         "ETCDPANEL_DATABASE_URL": f"{server.rpartition('/')[0]}/{name}",
@@ -77,8 +77,8 @@ def production(tmp_path_factory):
         yield from driven_panel(tmp_path_factory.mktemp("production"), outside)
     finally:
         _empty(broker)
-        with psycopg.connect(server, autocommit=True) as wire:
-            wire.execute(f"DROP DATABASE {name} WITH (FORCE)")
+        with psycopg.connect(server, autocommit=True) as connection:
+            connection.execute(f"DROP DATABASE {name} WITH (FORCE)")
 
 
 def _own_broker() -> str:
@@ -90,8 +90,8 @@ def _own_broker() -> str:
 
 
 def _empty(broker: str) -> None:
-    with redis.Redis.from_url(broker) as wire:
-        wire.flushdb()
+    with redis.Redis.from_url(broker) as connection:
+        connection.flushdb()
 
 
 def driven_panel(folder, outside):

@@ -45,14 +45,14 @@ class Containers:
 
     def left(self, panel: Panel) -> list[str]:
         kinds = ("containers", "networks", "volumes")
-        return [thing.name for kind in kinds for thing in self._mine(panel, kind)]
+        return [resource.name for kind in kinds for resource in self._mine(panel, kind)]
 
     def clear(self, panel: Panel) -> None:
         for container in self._mine(panel, "containers"):
             container.remove(force=True, v=True)
         for kind in ("networks", "volumes"):
-            for thing in self._mine(panel, kind):
-                thing.remove()
+            for resource in self._mine(panel, kind):
+                resource.remove()
 
     def _mine(self, panel: Panel, kind: str) -> list:
         installation = _installation(panel)
@@ -125,8 +125,8 @@ def _installation(panel: Panel) -> str | None:
     """The mark that this panel writes on all it makes."""
     if not panel.home.database.exists():
         return None
-    with closing(sqlite3.connect(panel.home.database)) as wire:
-        row = wire.execute("SELECT id FROM clusters_installation").fetchone()
+    with closing(sqlite3.connect(panel.home.database)) as connection:
+        row = connection.execute("SELECT id FROM clusters_installation").fetchone()
     return f"{row[0][:8]}-{row[0][8:12]}-{row[0][12:16]}-{row[0][16:20]}-{row[0][20:]}"
 
 

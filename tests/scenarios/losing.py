@@ -10,12 +10,12 @@ from tests.up.panels import Panel
 
 def lose_process(panel: Panel, name: str, member: str) -> None:
     """All data of a member that runs as a process, and the member with it."""
-    mine = re.compile(rf"{name}-{member}-data(-\w+)?")
+    pattern = re.compile(rf"{name}-{member}-data(-\w+)?")
     volumes = panel.home.path / "hosts/local/volumes"
-    for folder in [each for each in volumes.iterdir() if mine.fullmatch(each.name)]:
+    for folder in [each for each in volumes.iterdir() if pattern.fullmatch(each.name)]:
         shutil.rmtree(folder)
     for process in find_member_processes(panel):
-        if re.search(rf"/{mine.pattern}/", " ".join(process.cmdline())):
+        if re.search(rf"/{pattern.pattern}/", " ".join(process.cmdline())):
             process.send_signal(signal.SIGKILL)
 
 

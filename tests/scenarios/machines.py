@@ -115,9 +115,9 @@ def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Ma
         subprocess.run(["ip", "-n", network, "link", "set", "lo", "up"], check=True)
         made = []
         for number in range(1, count + 1):
-            place = folder / f"{number}"
-            place.mkdir()
-            machine = Machine(place, network, number)
+            machine_folder = folder / f"{number}"
+            machine_folder.mkdir()
+            machine = Machine(machine_folder, network, number)
             name = f"ETCDPANEL_TEST_ENGINE_{PREFIX}{number}"
             patch.setenv(name, machine.url)
             patch.setenv(f"{name}_NETNS", network)
@@ -135,15 +135,15 @@ def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Ma
 def _name_server(there: Sequence[Machine]) -> Iterator[None]:
     """Tell containers of one machine where those of another are."""
     over = threading.Event()
-    wire = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    wire.bind((GATEWAY, 53))
-    wire.settimeout(0.2)
+    sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    sock.bind((GATEWAY, 53))
+    sock.settimeout(0.2)
 
     def serve() -> None:
         while not over.is_set():
             with suppress(TimeoutError, OSError, docker.errors.DockerException):
-                asked, whom = wire.recvfrom(4096)
-                wire.sendto(_build_dns_reply(asked, there), whom)
+                packet, sender = sock.recvfrom(4096)
+                sock.sendto(_build_dns_reply(packet, there), sender)
 
     server = threading.Thread(target=serve)
     server.start()
@@ -152,11 +152,11 @@ def _name_server(there: Sequence[Machine]) -> Iterator[None]:
     finally:
         over.set()
         server.join()
-        wire.close()
+        sock.close()
 
 
-def _build_dns_reply(asked: bytes, there: Sequence[Machine]) -> bytes:
-    query = dns.message.from_wire(asked)
+def _build_dns_reply(packet: bytes, there: Sequence[Machine]) -> bytes:
+    query = dns.message.from_wire(packet)
     reply = dns.message.make_response(query)
     question = query.question[0]
     if question.rdtype == dns.rdatatype.A:

@@ -101,7 +101,7 @@ class PanelClient:
             progress = self.operation(pk)
             return progress if progress["finished_at"] else None
 
-        return until(over, seconds, tell=lambda: self.operation(pk), rarest=0.6)
+        return until(over, seconds, tell=lambda: self.operation(pk), max_interval=0.6)
 
     def succeeded(self, pk: str, seconds: float = OPERATION_SECONDS) -> Any:
         progress = self.ended(pk, seconds)
@@ -120,7 +120,7 @@ class PanelClient:
             wanted = ["started"] * (len(members) - len(others)) + [*others]
             return members if [m["status"] for m in members] == wanted else None
 
-        return until(all_are, rarest=0.6)
+        return until(all_are, max_interval=0.6)
 
     def events(self, pk: str) -> list[Any]:
         return self.get(f"/operations/{pk}/events/")["results"]

@@ -69,18 +69,18 @@ class ThrottledProxy:
 
     def _pass(self, source: socket.socket, sink: socket.socket) -> None:
         with suppress(OSError):
-            while piece := source.recv(CHUNK_SIZE):
-                sink.sendall(piece)
+            while chunk := source.recv(CHUNK_SIZE):
+                sink.sendall(chunk)
         self._hang_up(source, sink)
 
     def _pass_slowly(self, source: socket.socket, sink: socket.socket) -> None:
         with suppress(OSError):
-            while piece := source.recv(CHUNK_SIZE):
-                self.closing.wait(len(piece) / self.rate)
+            while chunk := source.recv(CHUNK_SIZE):
+                self.closing.wait(len(chunk) / self.rate)
                 while self._is_stalled() and not self.closing.is_set():
                     self.closing.wait(0.05)
-                sink.sendall(piece)
-                self.passed += len(piece)
+                sink.sendall(chunk)
+                self.passed += len(chunk)
         self._hang_up(source, sink)
 
     def _is_stalled(self) -> bool:

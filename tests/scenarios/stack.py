@@ -39,9 +39,9 @@ class Compose:
         self.override = folder / "build.json"
         self.override.write_text(json.dumps(_build_override()))
         foreign = ("ETCDPANEL_", "COMPOSE_", "DOCKER_")
-        kept = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
+        inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
         self.environment = {
-            **kept,
+            **inherited,
             **OFFLINE,
             "DOCKER_HOST": engine,
             # Of this engine's age; the newer builder would need a plug-in.
@@ -94,11 +94,13 @@ class Compose:
     def left(self) -> list[str]:
         """The names of all that this project has on the engine."""
         client = engine_client()
-        mine = {"label": f"com.docker.compose.project={self.project}"}
+        project_filter = {"label": f"com.docker.compose.project={self.project}"}
         found = [
-            *client.containers.list(all=True, ignore_removed=True, filters=mine),
-            *client.networks.list(filters=mine),
-            *client.volumes.list(filters=mine),
+            *client.containers.list(
+                all=True, ignore_removed=True, filters=project_filter
+            ),
+            *client.networks.list(filters=project_filter),
+            *client.volumes.list(filters=project_filter),
         ]
         client.close()
         return [thing.name for thing in found]

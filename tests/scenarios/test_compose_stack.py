@@ -111,12 +111,12 @@ def health(compose):
 @quick
 @pytest.mark.parametrize("service", ["web", "worker", "beat"])
 def test_no_process_of_the_panel_runs_as_root(compose, service):
-    looks = []
+    samples = []
 
     # A health check starts as root, and gives that up at once.
-    until(lambda: looks.append(owners(compose, service)) or "root" not in looks[-1])
+    until(lambda: samples.append(owners(compose, service)) or "root" not in samples[-1])
 
-    assert looks[-1]
+    assert samples[-1]
 
 
 def owners(compose, service):
@@ -128,9 +128,9 @@ def owners(compose, service):
 
 @quick
 def test_only_the_worker_has_the_docker_socket(compose):
-    asks = ("sh", "-c", "test -S /var/run/docker.sock && echo yes || echo no")
+    command = ("sh", "-c", "test -S /var/run/docker.sock && echo yes || echo no")
     found = {
-        service: compose("exec", "-T", service, *asks).strip()
+        service: compose("exec", "-T", service, *command).strip()
         for service in ("web", "worker", "beat")
     }
 

@@ -60,8 +60,14 @@ def containers(engine, name):
 def test_limits_labels_and_images_change_while_the_cluster_serves(driven, engine, name):
     address = f"/clusters/{name}/"
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
-        wish = {"memory": "256m", "cpus": "0.5", "labels": {"team": "payments"}}
-        submit_and_wait(driven, "PATCH", address, {**wish, "image": f"{MIRROR}:v{OLD}"})
+        change_request = {
+            "memory": "256m",
+            "cpus": "0.5",
+            "labels": {"team": "payments"},
+        }
+        submit_and_wait(
+            driven, "PATCH", address, {**change_request, "image": f"{MIRROR}:v{OLD}"}
+        )
         made = containers(engine, name)
         body = {"image": f"{MIRROR}:stable", "accept": ["image_release_untold"]}
         status, answer = driven.ask("PATCH", address, body)
@@ -74,7 +80,7 @@ def test_limits_labels_and_images_change_while_the_cluster_serves(driven, engine
     assert (done["state"], done["code"]) == ("failed", "image_version_differs")
     until(lambda: not driven.get(address)["drift"])  # the next look sees the last step
     page, rows = driven.get(address), driven.members(name)
-    assert {name: page[name] for name in wish} == wish
+    assert {name: page[name] for name in change_request} == change_request
     assert page["image"] == f"{MIRROR}:v{OLD}"
     assert {row["version"] for row in rows} == {OLD}
     assert not writes.missing(endpoints(driven, name)[0])

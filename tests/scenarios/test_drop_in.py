@@ -41,11 +41,11 @@ def store(driven, host, **wanted):
         remove_containers(name)
 
 
-def curl(*words):
+def curl(*arguments):
     """It asks again where the panel says so: a token is waited for two seconds."""
     how = ("--silent", "--show-error", "--fail", "--retry", "20", "--noproxy", "*")
     done = subprocess.run(
-        ["curl", *how, *words],
+        ["curl", *how, *arguments],
         capture_output=True,
         text=True,
         timeout=120,

@@ -18,10 +18,15 @@ LINE = "3.6"
 DOMAIN = "production.eu-central-1.compute.internal.example-company.test"
 
 
-def etcdctl(endpoint, *words):
+def etcdctl(endpoint, *arguments):
     """What it says as JSON, or False; see `etcdctl_until_success`."""
     done = subprocess.run(
-        [parts.etcd_dir(LINE) / "etcdctl", f"--endpoints={endpoint}", *words, "-wjson"],
+        [
+            parts.etcd_dir(LINE) / "etcdctl",
+            f"--endpoints={endpoint}",
+            *arguments,
+            "-wjson",
+        ],
         env={"ETCDCTL_API": "3"},
         capture_output=True,
         text=True,
@@ -31,14 +36,14 @@ def etcdctl(endpoint, *words):
     return done.returncode == 0 and json.loads(done.stdout)
 
 
-def etcdctl_until_success(endpoint, *words):
+def etcdctl_until_success(endpoint, *arguments):
     """What it says once the members have a leader."""
-    return until(lambda: etcdctl(endpoint, *words))
+    return until(lambda: etcdctl(endpoint, *arguments))
 
 
-def compose(file, *words):
+def compose(file, *arguments):
     done = subprocess.run(
-        [parts.compose_binary(), "--file", file, *words],
+        [parts.compose_binary(), "--file", file, *arguments],
         env={**os.environ, "DOCKER_HOST": parts.engine("old")},
         stdin=subprocess.DEVNULL,
         capture_output=True,
@@ -96,8 +101,8 @@ def test_exported_cluster_keeps_its_data_and_cluster_id(
     endpoint, file = page["endpoints"][0], tmp_path / "compose.yml"
     file.write_text(text)
     compose(file, "up", "--detach")
-    kept = etcdctl_until_success(endpoint, "get", "written")
-    assert kept["kvs"][0]["value"] == "YmVmb3Jl"  # "before" in base64
+    result = etcdctl_until_success(endpoint, "get", "written")
+    assert result["kvs"][0]["value"] == "YmVmb3Jl"  # "before" in base64
     assert cluster_id(endpoint) == page["cluster_id"]
     compose(file, "down")
     discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))

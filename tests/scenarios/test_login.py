@@ -68,9 +68,9 @@ def wait_for_note(driven, name, code, words=""):
     """
 
     def found():
-        verdict = driven.get(f"/clusters/{name}/")["verdict"]
-        told = [n["what"] for n in verdict["notes"] if n["code"] == code]
-        return verdict["state"] == "healthy" and any(words in what for what in told)
+        health = driven.get(f"/clusters/{name}/")["verdict"]
+        texts = [n["what"] for n in health["notes"] if n["code"] == code]
+        return health["state"] == "healthy" and any(words in what for what in texts)
 
     until(found, 60, tell=lambda: driven.get(f"/clusters/{name}/")["verdict"])
 
@@ -103,19 +103,19 @@ def test_authenticated_cluster_is_backed_up_and_restored(locked, line, host, nam
     wait_for_note(driven, name, "logged_in")
 
     submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
-    (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
-    assert kept["manifest"]["authentication"]
-    assert (kept["is_sound"], kept["keys"]) == (True, 20)
-    submit_and_wait(driven, "POST", f"/snapshots/{kept['id']}/prove/")
-    proof = driven.get(f"/snapshots/{kept['id']}/")["manifest"]["proof"]
-    assert (proof["sound"], proof["same"]) == (True, True)
+    (snapshot,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
+    assert snapshot["manifest"]["authentication"]
+    assert (snapshot["is_sound"], snapshot["keys"]) == (True, 20)
+    submit_and_wait(driven, "POST", f"/snapshots/{snapshot['id']}/prove/")
+    verification = driven.get(f"/snapshots/{snapshot['id']}/")["manifest"]["proof"]
+    assert (verification["sound"], verification["same"]) == (True, True)
     submit_and_wait(driven, "POST", f"/clusters/{name}/free-space/")
 
     # The old password comes back with the snapshot.
     call_member(endpoints(driven, name)[0], None, change_password)
     wait_for_note(driven, name, "auth_on", "refuses")
     assert set_login(driven, name, SECOND)[0] == 200
-    restore = f"/snapshots/{kept['id']}/restore/"
+    restore = f"/snapshots/{snapshot['id']}/restore/"
     submit_and_wait(driven, "POST", restore, {"in_place": True, "confirm": name})
     wait_for_note(driven, name, "auth_on", "refuses")
     assert set_login(driven, name, FIRST)[0] == 200
@@ -146,8 +146,8 @@ def test_authenticated_cluster_is_recovered_from_quorum_loss(locked, line, host,
     submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
     assert keys(driven, name, FIRST) == before
     wait_for_note(driven, name, "logged_in")
-    (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
-    assert kept["manifest"]["authentication"]
+    (snapshot,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
+    assert snapshot["manifest"]["authentication"]
 
 
 def _recommended_action(driven, name):

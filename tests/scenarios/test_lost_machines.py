@@ -81,9 +81,9 @@ def spread(driven, racks):
 def list_objects(rack, name):
     client = rack.client()
     found = [one.name for one in find_containers(client, name)]
-    kept = [one.name for one in client.volumes.list(filters={"name": name})]
+    volumes = [one.name for one in client.volumes.list(filters={"name": name})]
     client.close()
-    return found, kept
+    return found, volumes
 
 
 def state(driven, name):

@@ -102,12 +102,12 @@ def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
         "member_names": ["etcd1", "etcd2", SLOW],
     }
     body = discovery_panel.body(mode, "local", name, **wanted)
-    _, asked = discovery_panel.driven.ask("POST", "/clusters/", body)
-    assert "operation" in asked, asked
-    first = asked["operation"]
-    told = until(lambda: _registered(discovery_panel, first, 2))["message"]
-    assert told.startswith("2 of 3 registered: etcd")
-    assert told.endswith(f"waiting for {SLOW}")
+    _, response = discovery_panel.driven.ask("POST", "/clusters/", body)
+    assert "operation" in response, response
+    first = response["operation"]
+    message = until(lambda: _registered(discovery_panel, first, 2))["message"]
+    assert message.startswith("2 of 3 registered: etcd")
+    assert message.endswith(f"waiting for {SLOW}")
     until(lambda: count_waiting(_logs(discovery_panel, name)) == 2)
     store.kill()
     ended = discovery_panel.driven.ended(first)

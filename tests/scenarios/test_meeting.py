@@ -246,8 +246,8 @@ def test_own_token_works_with_any_prefix_on_an_existing_network(
         "client_port": port,
         "peer_port": free_port(),
     }
-    _, asked = discovery_panel.driven.ask("POST", "/discovery/stores/", body)
-    discovery_panel.driven.succeeded(asked["operation"])
+    _, response = discovery_panel.driven.ask("POST", "/discovery/stores/", body)
+    discovery_panel.driven.succeeded(response["operation"])
     path = f"/v2/keys/discovery/{uuid.uuid4()}"
     until(lambda: put_size(port, path))
     url = f"http://{store}:2379{path}"
@@ -259,8 +259,8 @@ def test_own_token_works_with_any_prefix_on_an_existing_network(
     }
     made = create(discovery_panel, "discovery_v2", "docker", name, **wanted)
     members = formed(discovery_panel, name, made)
-    meeting = discovery_panel.driven.get(f"/clusters/{name}/")["meeting"]
-    assert (meeting["url"], meeting["store"]) == (url, store)
+    discovery = discovery_panel.driven.get(f"/clusters/{name}/")["meeting"]
+    assert (discovery["url"], discovery["store"]) == (url, store)
     shown = {m["id"]: m["name"] for m in members}
     assert shown == etcdctl("3.5", members[0]["endpoint"])
     discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
@@ -274,12 +274,12 @@ def test_own_token_works_with_any_prefix_on_an_existing_network(
 @pytest.mark.sampled(rows=())
 @pytest.mark.parametrize("host", ["docker", "local"])
 def test_members_authenticate_to_an_external_tls_store(discovery_panel, host, name):
-    place = unique("secured")
+    store_name = unique("secured")
     login = ("panel", SECRET)
     with v3_store(tls=True, client_certs=True, auth=login, listen=gateway()) as store:
         access = store.access
         external = {
-            "name": place,
+            "name": store_name,
             "protocol": "v3",
             "member_url": store.member_url,
             "user": access.user,
@@ -293,7 +293,7 @@ def test_members_authenticate_to_an_external_tls_store(discovery_panel, host, na
         )
         assert status == 201, answer
         assert SECRET not in json.dumps(answer)
-        wanted = {"discovery": {"store": place}, "version": version("3.6")}
+        wanted = {"discovery": {"store": store_name}, "version": version("3.6")}
         made = create(discovery_panel, "discovery_v3", host, name, **wanted)
         assert len(formed(discovery_panel, name, made)) == 3
         assert SECRET not in json.dumps(
@@ -302,9 +302,11 @@ def test_members_authenticate_to_an_external_tls_store(discovery_panel, host, na
         discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
         assert files_with(SECRET, discovery_panel.driven.panel.home.path) == []
         until(
-            lambda: has_all(discovery_panel.driven.get(f"/discovery/stores/{place}/"))
+            lambda: has_all(
+                discovery_panel.driven.get(f"/discovery/stores/{store_name}/")
+            )
         )
-    address = f"/discovery/stores/{place}/?confirm={place}"
+    address = f"/discovery/stores/{store_name}/?confirm={store_name}"
     assert discovery_panel.driven.ask("DELETE", address)[0] == 204
 
 
@@ -315,9 +317,9 @@ def has_all(store):
 def files_with(secret: str, folder: Path) -> list[Path]:
     """Of all that the panel keeps: its database, its logs, its broker's file."""
     files = [Path(at) / file for at, _, files in os.walk(folder) for file in files]
-    kept = {path: read(path) for path in files if path.is_file()}
-    assert len(kept) > 5
-    return [path for path, content in kept.items() if secret.encode() in content]
+    contents = {path: read(path) for path in files if path.is_file()}
+    assert len(contents) > 5
+    return [path for path, content in contents.items() if secret.encode() in content]
 
 
 def read(path: Path) -> bytes:
@@ -393,8 +395,8 @@ def test_managed_name_server_also_serves_clients(discovery_panel, name):
         "member",
         "list",
     ]
-    said = until(lambda: successful(member.exec_run(command)))
-    assert said.decode().count(f".{domain}:2380") == 3
+    output = until(lambda: successful(member.exec_run(command)))
+    assert output.decode().count(f".{domain}:2380") == 3
     discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
     assert f"{name}-dns" not in {c.name for c in find_containers(client)}
     client.close()

@@ -71,14 +71,14 @@ def test_second_operator_is_told_who_was_first(browser, program, create, finish)
     first = press_delete(browser)
     answer = program.delete(DELETE_URL)
     assert answer.status_code == 409
-    told = answer.json()
-    assert (told["code"], told["kind"], told["actor"]) == (
+    body = answer.json()
+    assert (body["code"], body["kind"], body["actor"]) == (
         "operation_running",
         "delete",
         "ann",
     )
-    assert told["operation"] in first.headers["Location"]
-    assert {"steps_done", "steps_total", "created_at"} <= set(told)
+    assert body["operation"] in first.headers["Location"]
+    assert {"steps_done", "steps_total", "created_at"} <= set(body)
 
 
 def test_stale_form_is_shown_again_after_a_change(browser, program, create, finish):

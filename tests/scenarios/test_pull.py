@@ -143,27 +143,27 @@ def watch_progress(driven, line, operation, page):
     still; each time there must be news in all of them."""
     stream = Stream(driven, operation)
     open_page(page, driven, f"/operations/{operation}/")
-    ways = {
+    sources = {
         "told": lambda: pull_progress(driven.operation(operation)).get("current"),
         "shown": lambda: (page.evaluate(GAUGE) or [None])[0],
         "streamed": stream.current,
     }
-    seen = {way: [0] for way in ways}
+    seen = {source: [0] for source in sources}
     for _ in range(STALL_COUNT):
-        for way, asks in ways.items():
-            seen[way].append(more_than(seen[way][-1], asks))
-        words = page.evaluate(GAUGE)[1]
+        for source, read in sources.items():
+            seen[source].append(more_than(seen[source][-1], read))
+        gauge_text = page.evaluate(GAUGE)[1]
         line.stall_after(PORTION)
     line.flow()
     driven.ended(operation)
     page.wait_for_selector("#operation[data-over]")
     stream.thread.join(60)
-    return seen, words, stream
+    return seen, gauge_text, stream
 
 
-def more_than(last, asks):
+def more_than(last, read):
     def more():
-        number = asks()
+        number = read()
         return number if number and number > last else None
 
     return until(more)
@@ -213,8 +213,8 @@ def test_stalled_pull_is_cancelled_at_once_and_leaves_nothing(driven, line, name
 def seconds_to_the_end(driven, progress):
     """From the cancel to the end, by what the panel wrote down of both."""
     lines = driven.events(progress["id"])
-    (asked,) = [line["at"] for line in lines if line["code"] == "cancel_asked"]
-    end, start = map(datetime.fromisoformat, (progress["finished_at"], asked))
+    (requested_at,) = [line["at"] for line in lines if line["code"] == "cancel_asked"]
+    end, start = map(datetime.fromisoformat, (progress["finished_at"], requested_at))
     return (end - start).total_seconds()
 
 

@@ -51,7 +51,7 @@ def test_a_lost_member_is_replaced_and_has_all_keys(
     assert after["etcd2"]["endpoint"] == before["etcd2"]["endpoint"]
     listed = etcdctl(line, first)
     assert listed == {row["id"]: row["name"] for row in after.values()}
-    mine = after["etcd2"]["endpoint"]
-    found = ask_etcd(mine, "get", "key-", "--prefix", "--keys-only")
+    new_endpoint = after["etcd2"]["endpoint"]
+    found = ask_etcd(new_endpoint, "get", "key-", "--prefix", "--keys-only")
     assert len(found.split()) == KEYS
     assert driven.get(f"/clusters/{name}/")["drift"] == []

@@ -63,9 +63,9 @@ def test_deleted_keys_are_restored_and_the_restore_is_undone(
     restore = f"/snapshots/{snapshot['id']}/restore/"
 
     submit_and_wait(driven, "POST", f"/snapshots/{snapshot['id']}/prove/")
-    proof = driven.get(f"/snapshots/{snapshot['id']}/")["manifest"]["proof"]
-    assert proof["sound"], proof
-    assert proof["same"], proof
+    verification = driven.get(f"/snapshots/{snapshot['id']}/")["manifest"]["proof"]
+    assert verification["sound"], verification
+    assert verification["same"], verification
 
     submit_and_wait(driven, "POST", restore, {"in_place": True, "confirm": name})
     assert keys(driven, name) == before

@@ -35,8 +35,12 @@ def test_operations_run_during_long_uploads_to_all_destinations(tmp_path):
             manifest(), [b"keys", hashlib.sha256(b"keys").digest()], lambda: None
         )
         key = {"access_key": KEY.access_key, "secret_key": KEY.secret_key}
-        for place in DESTINATIONS:
-            body = {"name": place, "address": f"{url}/{BUCKET}/{place}", **key}
+        for destination in DESTINATIONS:
+            body = {
+                "name": destination,
+                "address": f"{url}/{BUCKET}/{destination}",
+                **key,
+            }
             assert driven.ask("POST", "/places/", body)[0] == 201
         until(lambda: len(parts) == len(DESTINATIONS), 120)
 

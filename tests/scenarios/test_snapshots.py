@@ -16,14 +16,14 @@ from tests.up.panels import until
 from tests.writes import ContinuousWriter
 
 
-def etcdutl(*words):
+def etcdutl(*arguments):
     done = subprocess.run(
-        [parts.etcd_dir("3.7") / "etcdutl", *words],
+        [parts.etcd_dir("3.7") / "etcdutl", *arguments],
         capture_output=True,
         text=True,
         check=True,
     )
-    return json.loads(done.stdout) if "json" in words else None
+    return json.loads(done.stdout) if "json" in arguments else None
 
 
 @pytest.mark.sampled(rows=())
@@ -40,28 +40,28 @@ def test_downloaded_snapshot_contains_the_written_data(
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
         until(lambda: len(writes.kept) > 20)
         submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
-    (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
-    assert kept["is_sound"], kept
-    assert kept["agreement"] == "identical on all 3 members"
-    assert kept["keys"] >= 20
+    (snapshot,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
+    assert snapshot["is_sound"], snapshot
+    assert snapshot["agreement"] == "identical on all 3 members"
+    assert snapshot["keys"] >= 20
 
     file = tmp_path / "kept.db"
-    file.write_bytes(download(driven, kept["id"]))
-    assert hashlib.sha256(file.read_bytes()).hexdigest() == kept["sha256"]
+    file.write_bytes(download(driven, snapshot["id"]))
+    assert hashlib.sha256(file.read_bytes()).hexdigest() == snapshot["sha256"]
     restored = tmp_path / "restored"
     etcdutl("snapshot", "restore", str(file), "--data-dir", str(restored))
-    database, revision = str(restored / "member/snap/db"), str(kept["revision"])
-    told = etcdutl("hashkv", database, "--rev", revision, "-w", "json")
-    assert told["hash"] == kept["manifest"]["hash_kv"]
+    database, revision = str(restored / "member/snap/db"), str(snapshot["revision"])
+    result = etcdutl("hashkv", database, "--rev", revision, "-w", "json")
+    assert result["hash"] == snapshot["manifest"]["hash_kv"]
 
     # What is kept outlives the cluster, and makes one like it.
     driven.succeeded(driven.delete(name))
-    assert not driven.get(f"/snapshots/{kept['id']}/")["is_there"]
+    assert not driven.get(f"/snapshots/{snapshot['id']}/")["is_there"]
     status, plan = driven.ask(
-        "POST", "/clusters/?dry_run=true", kept["manifest"]["create"]
+        "POST", "/clusters/?dry_run=true", snapshot["manifest"]["create"]
     )
     assert status == 200, plan
-    status, _ = driven.ask("DELETE", f"/snapshots/{kept['id']}/")
+    status, _ = driven.ask("DELETE", f"/snapshots/{snapshot['id']}/")
     assert status == 204
     until(lambda: {*folder.rglob("*.*")} <= others)
 
@@ -80,8 +80,8 @@ def test_scheduled_snapshot_is_taken_after_an_hour(discovery_panel, line, host, 
             " WHERE name = ?",
             [name],
         )
-    kept = until(lambda: driven.get(f"/clusters/{name}/snapshots/")["results"], 120)
-    assert kept[0]["agreement"] == "from the only member"
+    snapshot = until(lambda: driven.get(f"/clusters/{name}/snapshots/")["results"], 120)
+    assert snapshot[0]["agreement"] == "from the only member"
     driven.succeeded(driven.delete(name))
 
 
@@ -100,11 +100,11 @@ def test_altered_value_is_detected_despite_a_valid_checksum(
     client.put("key", "as it was")
     client.close()
     submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
-    (kept,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
-    submit_and_wait(driven, "POST", f"/snapshots/{kept['id']}/prove/")
+    (snapshot,) = driven.get(f"/clusters/{name}/snapshots/")["results"]
+    submit_and_wait(driven, "POST", f"/snapshots/{snapshot['id']}/prove/")
 
-    tamper_with(driven.panel.home.path / kept["path"], b"as it was", b"as it is!")
-    _, answer = driven.ask("POST", f"/snapshots/{kept['id']}/prove/")
+    tamper_with(driven.panel.home.path / snapshot["path"], b"as it was", b"as it is!")
+    _, answer = driven.ask("POST", f"/snapshots/{snapshot['id']}/prove/")
     done = driven.ended(answer["operation"])
     assert (done["state"], done["code"]) == ("failed", "snapshot_differs"), done
     assert (
@@ -118,9 +118,11 @@ def tamper_with(file, old, new):
     data = file.read_bytes()[:-32].replace(old, new)
     data += hashlib.sha256(data).digest()
     file.write_bytes(data)
-    card = file.with_suffix(".json")
-    known = json.loads(card.read_text())
-    card.write_text(json.dumps(known | {"sha256": hashlib.sha256(data).hexdigest()}))
+    manifest_file = file.with_suffix(".json")
+    known = json.loads(manifest_file.read_text())
+    manifest_file.write_text(
+        json.dumps(known | {"sha256": hashlib.sha256(data).hexdigest()})
+    )
 
 
 def download(driven, snapshot):

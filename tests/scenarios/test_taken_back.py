@@ -59,8 +59,8 @@ def assert_rolled_back(driven, name, path, body):
     assert done["state"] == "failed", done
     assert {row["version"] for row in rows} == {OLD}
     after = driven.get(f"/clusters/{name}/")
-    for kept in ("version", "image", "options", "drift"):
-        assert after[kept] == before[kept]
+    for field in ("version", "image", "options", "drift"):
+        assert after[field] == before[field]
     assert not writes.missing(endpoints(driven, name)[0])
     return done
 

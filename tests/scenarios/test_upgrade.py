@@ -78,13 +78,13 @@ def test_upgrade_can_be_paused_after_the_first_member(discovery_panel, name):
         path = f"/operations/{answer['operation']}/"
         until(lambda: "stop_member" in begun(driven.get(path)))
         assert driven.ask("POST", f"{path}pause/")[0] == 202
-        held = until(lambda: (now := driven.get(path))["paused_at"] and now)
+        paused = until(lambda: (now := driven.get(path))["paused_at"] and now)
         releases = until(lambda: len(set(runs := running(driven, name))) > 1 and runs)
-        told = f"Members on the new version: {releases.count(new)} of 3."
-        assert (held["state"], held["how_far"]) == ("running", told)
+        message = f"Members on the new version: {releases.count(new)} of 3."
+        assert (paused["state"], paused["how_far"]) == ("running", message)
         driven.panel.end()
         driven.panel.start()
-        assert driven.get(path)["paused_at"] == held["paused_at"]
+        assert driven.get(path)["paused_at"] == paused["paused_at"]
         assert driven.ask("POST", f"{path}resume/")[0] == 202
         driven.succeeded(answer["operation"])
     assert {row["version"] for row in driven.started(name)} == {new}

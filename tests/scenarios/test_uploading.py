@@ -36,8 +36,8 @@ def test_uploaded_snapshot_is_verified_and_restored(discovery_panel, line, host,
     assert (row["keys"], row["agreement"]) == (KEYS, "uploaded")
 
     submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/prove/")
-    proof = driven.get(f"/snapshots/{row['id']}/")["manifest"]["proof"]
-    assert proof["sound"], proof
+    verification = driven.get(f"/snapshots/{row['id']}/")["manifest"]["proof"]
+    assert verification["sound"], verification
 
     body = {"name": name, "hosts": [host]}
     submit_and_wait(driven, "POST", f"/snapshots/{row['id']}/restore/", body)
@@ -58,15 +58,15 @@ def archived_data_directory(line, folder):
         f"--listen-peer-urls={peer}",
     ]
 
-    def etcdctl(words):
-        command = [tools / "etcdctl", f"--endpoints={client}", *words.split()]
+    def etcdctl(arguments):
+        command = [tools / "etcdctl", f"--endpoints={client}", *arguments.split()]
         return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
     with subprocess.Popen([tools / "etcd", *flags], stderr=subprocess.DEVNULL) as etcd:
         try:
             until(lambda: etcdctl("put key-0 v"))
-            for words in ("put key-1 v", "del key-0", "compact 3", "put key-2 v"):
-                assert etcdctl(words)
+            for arguments in ("put key-1 v", "del key-0", "compact 3", "put key-2 v"):
+                assert etcdctl(arguments)
         finally:
             etcd.terminate()
     with tarfile.open(folder / "data.tgz", "w:gz", compresslevel=1) as archive:

@@ -47,8 +47,8 @@ def made(watched):
     def make(line, size=1, **wanted):
         names.append(unique("v"))
         version = parts.etcd_dir(line).name
-        asked = {"version": version, "size": size, **ports(size), **wanted}
-        watched.succeeded(watched.create(names[-1], "local", **asked))
+        fields = {"version": version, "size": size, **ports(size), **wanted}
+        watched.succeeded(watched.create(names[-1], "local", **fields))
         return names[-1]
 
     yield make
@@ -69,9 +69,9 @@ def browser(watched):
         return opener.open(request, timeout=60)
 
     form = get("/")  # which leads to the login
-    proof = re.search(r'csrfmiddlewaretoken" value="(\w+)"', form.read().decode())
+    csrf = re.search(r'csrfmiddlewaretoken" value="(\w+)"', form.read().decode())
     login = {"username": "admin", "password": PASSWORD}
-    get(form.url.removeprefix(home), csrfmiddlewaretoken=proof[1], **login)
+    get(form.url.removeprefix(home), csrfmiddlewaretoken=csrf[1], **login)
     return lambda path: get(path).read().decode()
 
 
@@ -79,12 +79,12 @@ def page(driven, name):
     return driven.get(f"/clusters/{name}/")
 
 
-def wait_for_health(driven, name, holds, seconds=REPORT_SECONDS):
+def wait_for_health(driven, name, condition, seconds=REPORT_SECONDS):
     """The page of a cluster as soon as its verdict holds."""
 
     def look():
         found = page(driven, name)
-        return found if holds(found["verdict"]) else None
+        return found if condition(found["verdict"]) else None
 
     return until(look, seconds, tell=lambda: page(driven, name))
 
@@ -126,18 +126,18 @@ def test_full_database_is_reported_with_working_commands(watched, made, browser,
     name = made(line, options={"quota_backend_bytes": QUOTA})
     endpoint = page(watched, name)["endpoints"][0]
     fill(endpoint)
-    verdict = wait_for_health(watched, name, lambda v: v["code"] == "no_space")[
+    health = wait_for_health(watched, name, lambda v: v["code"] == "no_space")[
         "verdict"
     ]
-    assert verdict["state"] == "degraded"
+    assert health["state"] == "degraded"
     # What was on its way when the quota was reached is still written.
     full = r"No writes: the database is full \([\d.]+ of 16 MB\)\."
-    assert re.fullmatch(full, verdict["what"])
-    assert verdict["what"] in watched.manage("show_cluster", name)
+    assert re.fullmatch(full, health["what"])
+    assert health["what"] in watched.manage("show_cluster", name)
     assert "No writes: the database is full" in browser("/")
     whole = browser(f"/clusters/{name}/")
-    assert verdict["what"] in whole
-    for command in verdict["commands"]:
+    assert health["what"] in whole
+    for command in health["commands"]:
         assert command in whole
         run(line, command)
     wait_for_health(watched, name, lambda v: v["state"] == "healthy")
@@ -210,9 +210,9 @@ def test_foreign_etcd_at_a_member_port_is_never_healthy(watched, made, line, tmp
         # The others may have to elect a leader first.
         found = wait_for_health(watched, name, is_degraded_by("stranger"), 30.0)
         port = first["endpoint"].rpartition(":")[2]
-        verdict = found["verdict"]
-        assert verdict["what"] == f"Another etcd answers on port {port}."
-        assert (verdict["state"], found["serving"]) == ("degraded", 2)
+        health = found["verdict"]
+        assert health["what"] == f"Another etcd answers on port {port}."
+        assert (health["state"], found["serving"]) == ("degraded", 2)
         assert found["drift"] == []
         assert first["endpoint"] not in found["endpoints"]
         assert found["members"][0]["status"] == "unreachable"
@@ -220,7 +220,7 @@ def test_foreign_etcd_at_a_member_port_is_never_healthy(watched, made, line, tmp
 
 
 def is_degraded_by(code):
-    return lambda verdict: (verdict["state"], verdict["code"]) == ("degraded", code)
+    return lambda health: (health["state"], health["code"]) == ("degraded", code)
 
 
 def run_foreign_etcd(line, endpoint, folder):

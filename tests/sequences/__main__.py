@@ -57,24 +57,30 @@ def _runs() -> list[Run]:
     add("--seed", type=int, default=secrets.randbelow(10**6))
     add("--mb", type=count, help="data to load first (0; 500 for `large`)")
     add("--checkout", type=Path, default=ROOT, help="run the panel from there")
-    asked = parser.parse_args()
-    large = LARGE.replace("upgrade", "snapshot") if asked.on == "packaged" else LARGE
-    sequence, mb = (large, 500) if asked.sequence == "large" else (asked.sequence, 0)
+    options = parser.parse_args()
+    large = LARGE.replace("upgrade", "snapshot") if options.on == "packaged" else LARGE
+    sequence, mb = (
+        (large, 500) if options.sequence == "large" else (options.sequence, 0)
+    )
     try:
         parse(sequence)
     except ValueError as error:
         parser.error(str(error))
-    if not (asked.checkout / "manage.py").exists():
-        parser.error(f"{asked.checkout} is not a checkout of etcdpanel")
-    same = {"host": asked.on, "seed": asked.seed, "checkout": asked.checkout.resolve()}
+    if not (options.checkout / "manage.py").exists():
+        parser.error(f"{options.checkout} is not a checkout of etcdpanel")
+    same = {
+        "host": options.on,
+        "seed": options.seed,
+        "checkout": options.checkout.resolve(),
+    }
     steps = 0 if sequence else STEPS
     first = Run(
         **same,
         sequence=sequence,
-        steps=steps if asked.steps is None else asked.steps,
-        megabytes=mb if asked.mb is None else asked.mb,
+        steps=steps if options.steps is None else options.steps,
+        megabytes=mb if options.mb is None else options.mb,
     )
-    if sequence or asked.steps is not None or asked.mb is not None:
+    if sequence or options.steps is not None or options.mb is not None:
         return [first]
     return [first, Run(**same, sequence=large, megabytes=500)]
 

@@ -72,7 +72,12 @@ class Rest(PanelClient):
                 last.state in ("refused", "rejected") and last.code in TEMPORARY
             )
 
-        until(is_final, 180, lambda: f"{method} {path} stays {tries[-1]}", rarest=1.0)
+        until(
+            is_final,
+            180,
+            lambda: f"{method} {path} stays {tries[-1]}",
+            max_interval=1.0,
+        )
         return tries[-1]
 
     def _once(
@@ -94,7 +99,7 @@ class Rest(PanelClient):
                 on_progress(seen)
             return bool(seen["finished_at"])
 
-        until(is_over, OPERATION_SECONDS, lambda: f"it hangs: {seen}", rarest=0.5)
+        until(is_over, OPERATION_SECONDS, lambda: f"it hangs: {seen}", max_interval=0.5)
         can_skip = seen.get("can_skip_snapshot", False)
         text = f"{seen['explanation']} {seen['advice']}"
         outcome = Outcome(seen["state"], seen["code"], text, can_skip)

@@ -55,9 +55,9 @@ def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
 
 def _steps(run: Run, world: World) -> Iterator[Step]:
     yield from parse(run.sequence)
-    dice = random.Random(run.seed)
+    rng = random.Random(run.seed)
     for _ in range(run.steps):
-        yield choose(world, dice)
+        yield choose(world, rng)
 
 
 def _run_step(world: World, step: Step) -> str:

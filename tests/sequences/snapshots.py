@@ -136,6 +136,6 @@ def retention_problem(snapshot: Snapshot, row: Any) -> str:
         return "was overwritten"
     if not (expires := row.get("expires_at")):
         return ""
-    kept = datetime.fromisoformat(expires) - datetime.fromisoformat(row["taken_at"])
-    is_early = snapshot.is_manual or snapshot.is_pinned or kept < RETENTION
-    return f"expires after {kept}" if is_early else ""
+    lifetime = datetime.fromisoformat(expires) - datetime.fromisoformat(row["taken_at"])
+    is_early = snapshot.is_manual or snapshot.is_pinned or lifetime < RETENTION
+    return f"expires after {lifetime}" if is_early else ""

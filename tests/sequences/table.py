@@ -214,14 +214,14 @@ STEP_DEFINITIONS = (
 TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}
 
 
-def choose(world: World, dice: random.Random) -> Step:
+def choose(world: World, rng: random.Random) -> Step:
     """A random step among those that are possible now."""
     choices = {name: row.choices(world) for name, row in TABLE.items()}
     names = [name for name in choices if choices[name]]
-    (name,) = dice.choices(names, [TABLE[name].weight for name in names])
-    argument, interruptions = dice.choice(choices[name]), TABLE[name].interruptions
-    if interruptions and all_up(world) and dice.random() < INTERRUPT_RATE:
-        return Step(name, argument, dice.choice(interruptions), dice.randrange(90))
+    (name,) = rng.choices(names, [TABLE[name].weight for name in names])
+    argument, interruptions = rng.choice(choices[name]), TABLE[name].interruptions
+    if interruptions and all_up(world) and rng.random() < INTERRUPT_RATE:
+        return Step(name, argument, rng.choice(interruptions), rng.randrange(90))
     return Step(name, argument)
 
 

@@ -72,8 +72,8 @@ def test_snapshot_expiring_too_early_is_reported(is_manual, row, is_kept):
 
 def test_the_replay_line_carries_the_sequence():
     sequence = "snapshot restore:1+reboot@0 undo+cancel@60"
-    words = shlex.split(Run(host="docker", megabytes=5).replay(parse(sequence)))
-    assert words == ["make", "soak", "ON=docker", "MB=5", f"SEQUENCE={sequence}"]
+    arguments = shlex.split(Run(host="docker", megabytes=5).replay(parse(sequence)))
+    assert arguments == ["make", "soak", "ON=docker", "MB=5", f"SEQUENCE={sequence}"]
 
 
 @pytest.mark.parametrize("word", ["nothing", "fill+cancel@5", "undo+cancel", "undo:"])

@@ -20,17 +20,17 @@ MIB = 1024**2
 CAPACITY = 64 * MIB
 
 
-def send(root, pieces, room=CAPACITY):
-    with UploadStaging(root).receive(room) as arrival:
+def send(root, pieces, capacity=CAPACITY):
+    with UploadStaging(root).receive(capacity) as arrival:
         for piece in pieces:
             arrival.write(piece)
         arrival.finish()
 
 
-def upload_error(root, *pieces, room=CAPACITY):
+def upload_error(root, *pieces, capacity=CAPACITY):
     """The code and the sentence; and nothing stays behind."""
     with pytest.raises(SpecError) as refused:
-        send(root, pieces, room)
+        send(root, pieces, capacity)
     assert leftover_files(root) == set()
     (problem,) = refused.value.problems
     assert problem.field == "file"
@@ -101,7 +101,7 @@ def test_member_database_is_distinguished_from_a_snapshot(tmp_path):
 def test_upload_over_the_size_cap_is_rejected(tmp_path, monkeypatch):
     monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
     pieces = [sample(), *[bytes(MIB)] * 8]
-    code, text = upload_error(tmp_path, *pieces, room=4 * MIB)
+    code, text = upload_error(tmp_path, *pieces, capacity=4 * MIB)
     assert code == "snapshots_full"
     assert "leave 4 MB" in text
 
@@ -111,7 +111,7 @@ def test_concurrent_uploads_share_the_size_cap(tmp_path, monkeypatch):
     with UploadStaging(tmp_path).receive(4 * MIB) as other:
         other.write(sample() + bytes(3 * MIB))
         with pytest.raises(SpecError) as refused:
-            send(tmp_path, [sample(), bytes(2 * MIB)], room=4 * MIB)
+            send(tmp_path, [sample(), bytes(2 * MIB)], capacity=4 * MIB)
         assert refused.value.code == "snapshots_full"
 
 
@@ -139,9 +139,9 @@ with UploadStaging(Path(sys.argv[1])).receive(1 << 30) as arrival:
 
 
 def test_cleanup_removes_abandoned_uploads_but_not_active_ones(tmp_path):
-    asked = [sys.executable, "-c", KILLED, str(tmp_path)]
+    command = [sys.executable, "-c", KILLED, str(tmp_path)]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-    with subprocess.Popen(asked, **pipes) as process:
+    with subprocess.Popen(command, **pipes) as process:
         assert process.stdout.readline() == b"writes\n"
         SnapshotFolder(tmp_path).uploads.clean_up()
         assert "data" in leftover_files(tmp_path)

@@ -83,9 +83,9 @@ def test_upload_fails_on_an_error_with_status_200(monkeypatch):
         return 200, ERROR % b"InternalError" if method == "POST" else b""
 
     with fake_s3(answer) as url:
-        place = places.SnapshotDestination(bucket_at(url, "a"), KEY)
+        destination = places.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(BackendError):
-            place.save(manifest(), [b"x" * (17 << 20)])
+            destination.save(manifest(), [b"x" * (17 << 20)])
 
 
 def test_unresponsive_server_times_out(monkeypatch):
@@ -97,9 +97,9 @@ def test_unresponsive_server_times_out(monkeypatch):
         return 200, b""
 
     with fake_s3(answer) as url:
-        place = places.SnapshotDestination(bucket_at(url, "a"), KEY)
+        destination = places.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(Unavailable):
-            place.initialize("", is_known=False)
+            destination.initialize("", is_known=False)
         over.set()
 
 

@@ -45,9 +45,9 @@ def where(request, tmp_path):
 
 
 def open_destination(where, passphrase="", *, is_known=False):
-    place = SnapshotDestination(*where)
-    place.initialize(passphrase, is_known=is_known)
-    return place
+    destination = SnapshotDestination(*where)
+    destination.initialize(passphrase, is_known=is_known)
+    return destination
 
 
 def open_error_code(where, passphrase="", **how):
@@ -61,16 +61,16 @@ def open_error_code(where, passphrase="", **how):
 def test_copy_can_be_read_by_another_panel(where, passphrase):
     open_destination(where, passphrase).save(TAKEN, PIECES)
 
-    place = open_destination(
+    destination = open_destination(
         where, passphrase
     )  # with nothing but address, key and passphrase
-    assert place.keys() == {TAKEN.key}
-    assert place.manifest(TAKEN.key) == TAKEN
-    assert b"".join(place.read_chunks(TAKEN.key)) == b"".join(PIECES)
+    assert destination.keys() == {TAKEN.key}
+    assert destination.manifest(TAKEN.key) == TAKEN
+    assert b"".join(destination.read_chunks(TAKEN.key)) == b"".join(PIECES)
 
-    place.remove(TAKEN.key)
-    place.remove(TAKEN.key)  # done already is done
-    assert place.keys() == frozenset()
+    destination.remove(TAKEN.key)
+    destination.remove(TAKEN.key)  # done already is done
+    assert destination.keys() == frozenset()
 
 
 def test_encrypted_destination_requires_the_passphrase(where):
@@ -85,28 +85,28 @@ def test_passphrase_for_an_unencrypted_destination_is_rejected(where):
 
 
 def test_a_copy_that_fails_leaves_nothing(where):
-    place = open_destination(where)
+    destination = open_destination(where)
 
     def pieces():
         yield b"x" * (17 << 20)  # more than one part of an upload
         raise ValueError("the disk of the panel is gone")
 
     with pytest.raises(BackendError):
-        place.save(TAKEN, pieces())
-    assert place.keys() == frozenset()
+        destination.save(TAKEN, pieces())
+    assert destination.keys() == frozenset()
 
 
 def test_abandoned_partial_file_is_removed_after_a_day(tmp_path):
-    place = open_destination(
+    destination = open_destination(
         (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
     )
-    place.save(TAKEN, PIECES)
+    destination.save(TAKEN, PIECES)
     kept, left = tmp_path / f"{TAKEN.key}.db", tmp_path / f"{TAKEN.key}9.db"
     for age, are_there in ((0, True), (2 * 86400, False)):
         left.write_bytes(b"half")
         for file in (kept, left):
             os.utime(file, (time.time() - age,) * 2)
-        place.clean_up()
+        destination.clean_up()
         assert (kept.exists(), left.exists()) == (True, are_there)
 
 
@@ -127,8 +127,8 @@ def test_files_can_be_decrypted_without_the_panel(tmp_path):
     age = shutil.which("age")
     where = (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
     open_destination(where, PASSPHRASE).save(TAKEN, PIECES)
-    sealed = (tmp_path / f"{TAKEN.key}.db.age").read_bytes()
-    assert sealed.startswith(b"age-encryption.org/v1\n")
+    encrypted = (tmp_path / f"{TAKEN.key}.db.age").read_bytes()
+    assert encrypted.startswith(b"age-encryption.org/v1\n")
     locked = (tmp_path / "etcdpanel-key.age").read_bytes()
     assert locked.startswith(b"age-encryption.org/v1\n-> scrypt ")
     if age:  # the passphrase is asked on a terminal: the key stands for it
@@ -184,9 +184,9 @@ def test_parts_are_small_and_may_take_longer_than_a_read(server, monkeypatch):
             threading.Event().wait(3.5)
 
     with s3_proxy(server, slow_line) as url:
-        place = open_destination((bucket_at(url, "slow"), KEY))
-        place.save(TAKEN, [b"x" * (1 << 20)] * 6)
-        assert place.keys() == {TAKEN.key}
+        destination = open_destination((bucket_at(url, "slow"), KEY))
+        destination.save(TAKEN, [b"x" * (1 << 20)] * 6)
+        assert destination.keys() == {TAKEN.key}
     assert sorted(sizes) == [1 << 20, 5 << 20]
 
 
@@ -227,18 +227,18 @@ def test_only_a_clusters_folder_must_be_readable(tmp_path, monkeypatch):
     (tmp_path / "lost+found").mkdir()
     monkeypatch.setattr(Path, "iterdir", as_a_user)
     taken = replace(TAKEN, cluster_uuid="5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")
-    place = open_destination(
+    destination = open_destination(
         (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
     )
-    place.save(taken, PIECES)
-    assert place.keys() == {taken.key}
+    destination.save(taken, PIECES)
+    assert destination.keys() == {taken.key}
     closed.add(tmp_path / taken.cluster_uuid)
     with pytest.raises(BackendError, match="Permission denied"):
-        place.keys()
+        destination.keys()
 
 
 def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
-    place = open_destination(
+    destination = open_destination(
         (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
     )
     files = [tmp_path / f"{TAKEN.key}.db#1", tmp_path / "photos/library.db"]
@@ -246,7 +246,7 @@ def test_unfinished_files_are_removed_but_not_other_programs_files(tmp_path):
         file.parent.mkdir()
         file.write_bytes(b"old")
         os.utime(file, (0, 0))
-    place.clean_up()
+    destination.clean_up()
     assert [file.exists() for file in files] == [False, True]
 
 

@@ -44,9 +44,9 @@ def test_enabled_authentication_is_detected(file):
 def test_keys_and_revision_match_etcdutl(line, file):
     found = read(file, sample(line))
     tool = parts.etcd_dir("3.7") / "etcdutl"
-    asked = [tool, "snapshot", "status", file, "-w", "json"]
-    told = json.loads(subprocess.check_output(asked))
-    assert (told["totalKey"], told["revision"]) == (found.keys, found.revision)
+    command = [tool, "snapshot", "status", file, "-w", "json"]
+    status = json.loads(subprocess.check_output(command))
+    assert (status["totalKey"], status["revision"]) == (found.keys, found.revision)
 
 
 def test_keys_are_counted_across_several_passes(file, monkeypatch):

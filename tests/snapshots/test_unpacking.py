@@ -122,7 +122,7 @@ def test_an_oversized_tar_header_is_refused(tmp_path):
 def test_the_unpacked_size_counts_towards_the_disk_cap(tmp_path, monkeypatch):
     monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
     packed = gzip.compress(sample() + bytes(8 * MIB))
-    assert upload_error(tmp_path, packed, room=2 * MIB)[0] == "snapshots_full"
+    assert upload_error(tmp_path, packed, capacity=2 * MIB)[0] == "snapshots_full"
 
 
 def test_xz_streams_may_be_concatenated_and_padded(tmp_path):

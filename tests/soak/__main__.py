@@ -12,9 +12,9 @@ DATABASES = ("sqlite", "postgres")
 
 
 def main() -> int:
-    asked = _arguments()
-    say(f"ETCDPANEL_SEED={asked.seed} repeats the same choices")
-    outcome = run_soak(asked.minutes, asked.seed, asked.database, say)
+    options = _arguments()
+    say(f"ETCDPANEL_SEED={options.seed} repeats the same choices")
+    outcome = run_soak(options.minutes, options.seed, options.database, say)
     say("\n" + "\n".join(outcome.lines))
     return 1 if outcome.faults else 0
 

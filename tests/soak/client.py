@@ -41,9 +41,9 @@ class Client:
         method = "DELETE" if submission.kind == "delete" else "POST"
         end = time.monotonic() + RETRY_SECONDS
         while True:
-            status, told = self.ask(method, path, body, submission.key)
-            operation = told.get("operation", "") if status == ACCEPTED else ""
-            submission.answers.append((status, operation or told.get("code", "")))
+            status, payload = self.ask(method, path, body, submission.key)
+            operation = payload.get("operation", "") if status == ACCEPTED else ""
+            submission.answers.append((status, operation or payload.get("code", "")))
             if status not in RETRY_STATUSES:
                 break
             if time.monotonic() > end:
@@ -51,7 +51,7 @@ class Client:
                 break
             NEVER.wait(0.1 if status == NO_ANSWER else 1.0)
         if status not in (ACCEPTED, *REJECTION_STATUSES, *RETRY_STATUSES):
-            self.wrong(f"{method} {path} was answered {status}: {told}")
+            self.wrong(f"{method} {path} was answered {status}: {payload}")
         return operation or None
 
     def ask(
@@ -61,16 +61,16 @@ class Client:
         headers |= {"Accept": "application/json", "Content-Type": "application/json"}
         if key:
             headers["Idempotency-Key"] = key
-        wire = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)
         try:
             content = None if body is None else json.dumps(body)
-            wire.request(method, f"/api/v1{path}", content, headers)
-            answer = wire.getresponse()
-            return answer.status, json.loads(answer.read() or b"{}")
+            connection.request(method, f"/api/v1{path}", content, headers)
+            response = connection.getresponse()
+            return response.status, json.loads(response.read() or b"{}")
         except (OSError, http.client.HTTPException, ValueError):
             return NO_ANSWER, {}
         finally:
-            wire.close()
+            connection.close()
 
     def wrong(self, what: str) -> None:
         self.record.live_violations.append(("answer", what))
@@ -79,12 +79,12 @@ class Client:
         """How an operation ended; empty when the soak was over first."""
         end = time.monotonic() + MAX_WAIT_SECONDS
         while operation and time.monotonic() < end:
-            status, told = self.ask("GET", f"/operations/{operation}/")
+            status, payload = self.ask("GET", f"/operations/{operation}/")
             if status == 404:
                 self.wrong(f"the operation {operation} is not there")
                 break
-            if told.get("finished_at"):
-                return str(told["state"])
+            if payload.get("finished_at"):
+                return str(payload["state"])
             if self.stop.wait(0.15):
                 break
         return ""

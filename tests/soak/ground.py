@@ -109,10 +109,10 @@ class SoakEnvironment:
     """One panel that runs, what looks into it, and the processes that are its."""
 
     def __init__(
-        self, panel: Panel, beside: dict[str, RestartedProcess], address: str
+        self, panel: Panel, extra_processes: dict[str, RestartedProcess], address: str
     ) -> None:
         self.panel = panel
-        self.beside = beside
+        self.beside = extra_processes
         self.size = int(panel.environment["ETCDPANEL_WORKER_PROCESSES"])
         # Members listen where no other panel of this machine does, so that the ports
         # that this panel chooses are free unless somebody here takes them.
@@ -130,7 +130,7 @@ class SoakEnvironment:
     def leaders(self) -> dict[str, int]:
         """By name, the pids of the processes that somebody starts again."""
         return self.panel.pids() | {
-            name: kept.pid for name, kept in self.beside.items()
+            name: process.pid for name, process in self.beside.items()
         }
 
     def workers(self) -> dict[str, int]:
@@ -148,10 +148,10 @@ class SoakEnvironment:
         port = int(self.panel.environment["ETCDPANEL_REDIS_URL"].split(":")[2][:-2])
         with (
             contextlib.suppress(OSError),
-            socket.create_connection(("127.0.0.1", port), timeout=1) as wire,
+            socket.create_connection(("127.0.0.1", port), timeout=1) as connection,
         ):
-            wire.sendall(b"PING\r\n")
-            return wire.makefile("rb").readline() == b"+PONG\r\n"
+            connection.sendall(b"PING\r\n")
+            return connection.makefile("rb").readline() == b"+PONG\r\n"
         return False
 
     def web_answers(self) -> bool:
@@ -195,7 +195,7 @@ def kill_group(pid: int) -> None:
 
 
 @contextlib.contextmanager
-def soak_environment(database: str, dice: random.Random) -> Iterator[SoakEnvironment]:
+def soak_environment(database: str, rng: random.Random) -> Iterator[SoakEnvironment]:
     with contextlib.ExitStack() as stack:
         folder = Path(
             stack.enter_context(
@@ -204,21 +204,21 @@ def soak_environment(database: str, dice: random.Random) -> Iterator[SoakEnviron
                 )
             )
         )
-        beside: dict[str, RestartedProcess] = {}
-        outside: dict[str, str] = {}
+        extra_processes: dict[str, RestartedProcess] = {}
+        variables: dict[str, str] = {}
         if database == "postgres":
-            outside = stack.enter_context(_external_services(folder, beside))
-        workers = 2 if outside else 1
-        outside["ETCDPANEL_WORKER_PROCESSES"] = str(PROCESSES // workers)
-        panel = Panel(home_of(folder), free_port(), **_environment(), **outside)
+            variables = stack.enter_context(_external_services(folder, extra_processes))
+        workers = 2 if variables else 1
+        variables["ETCDPANEL_WORKER_PROCESSES"] = str(PROCESSES // workers)
+        panel = Panel(home_of(folder), free_port(), **_environment(), **variables)
         stack.callback(_end, panel)
         panel.start()
         if workers > 1:
             second = _second_worker(panel)
             stack.callback(second.end)
-            beside["worker by hand"] = second
-        address = f"127.{dice.randrange(1, 255)}.{os.getpid() % 250}.1"
-        made = SoakEnvironment(panel, beside, address)
+            extra_processes["worker by hand"] = second
+        address = f"127.{rng.randrange(1, 255)}.{os.getpid() % 250}.1"
+        made = SoakEnvironment(panel, extra_processes, address)
         stack.callback(made.inside.end)
         until(made.whole)
         yield made
@@ -235,7 +235,7 @@ def _environment() -> dict[str, str]:
 
 @contextlib.contextmanager
 def _external_services(
-    folder: Path, beside: dict[str, RestartedProcess]
+    folder: Path, extra_processes: dict[str, RestartedProcess]
 ) -> Iterator[dict[str, str]]:
     """A database on the PostgreSQL of the test bed, and a Redis of the soak's own."""
     server = parts.postgres_url()
@@ -248,18 +248,20 @@ def _external_services(
         *("--dir", str(own), "--appendonly", "yes", "--save", ""),
         *("--maxmemory-policy", "noeviction"),
     ]
-    with psycopg.connect(server, autocommit=True) as wire:
-        wire.execute(f"CREATE DATABASE {name}")
-    beside["broker"] = RestartedProcess(command, dict(os.environ), folder / "redis.log")
+    with psycopg.connect(server, autocommit=True) as connection:
+        connection.execute(f"CREATE DATABASE {name}")
+    extra_processes["broker"] = RestartedProcess(
+        command, dict(os.environ), folder / "redis.log"
+    )
     try:
         yield {
             "ETCDPANEL_DATABASE_URL": f"{server.rpartition('/')[0]}/{name}",
             "ETCDPANEL_REDIS_URL": f"redis://127.0.0.1:{port}/0",
         }
     finally:
-        beside["broker"].end()
-        with psycopg.connect(server, autocommit=True) as wire:
-            wire.execute(f"DROP DATABASE {name} WITH (FORCE)")
+        extra_processes["broker"].end()
+        with psycopg.connect(server, autocommit=True) as connection:
+            connection.execute(f"DROP DATABASE {name} WITH (FORCE)")
 
 
 def _second_worker(panel: Panel) -> RestartedProcess:

@@ -87,22 +87,24 @@ def events() -> dict[str, list[tuple[int, str]]]:
 
 
 def broken() -> list[str]:
-    said = []
-    for holds in INVARIANTS:
+    violations = []
+    for invariant in INVARIANTS:
         try:
-            holds()
+            invariant()
         except AssertionError as error:
-            said.append(f"{holds.__name__}: {str(error)[:300]}")
-    return said
+            violations.append(f"{invariant.__name__}: {str(error)[:300]}")
+    return violations
 
 
 def left_over() -> list[str]:
     """Rows that should be gone once every cluster is."""
-    kept = [
+    rows = [
         f"{row!r} ({model.__name__})" for model in CLUSTER_MODELS for row in _all(model)
     ]
-    seen = models.Observation.objects.filter(host=None)
-    return kept + [f"observation {pk}" for pk in seen.values_list("pk", flat=True)]
+    observations = models.Observation.objects.filter(host=None)
+    return rows + [
+        f"observation {pk}" for pk in observations.values_list("pk", flat=True)
+    ]
 
 
 def _all(model: Any) -> Any:

@@ -62,16 +62,21 @@ def find_violations(record: Record, found: Findings) -> list[Violation]:
 def check_none_lost(record: Record, found: Findings) -> Iterator[Violation]:
     """Each operation that was promised by a 202 is there."""
     there = {operation.id for operation in found.operations}
-    for wish in record.submissions:
-        for operation in {*wish.operations} - there:
-            yield Violation("lost", f"{wish.kind} of {wish.cluster}: {operation}")
+    for change_request in record.submissions:
+        for operation in {*change_request.operations} - there:
+            yield Violation(
+                "lost",
+                f"{change_request.kind} of {change_request.cluster}: {operation}",
+            )
 
 
 def check_no_duplicates(record: Record, found: Findings) -> Iterator[Violation]:
     """One key is one operation, and nobody's operation was written by the panel."""
-    for wish in record.submissions:
-        if len({*wish.operations}) > 1:
-            yield Violation("duplicated", f"{wish.cluster}: {wish.operations}")
+    for change_request in record.submissions:
+        if len({*change_request.operations}) > 1:
+            yield Violation(
+                "duplicated", f"{change_request.cluster}: {change_request.operations}"
+            )
     keys = Counter(o.key for o in found.operations if o.key)
     for key, count in keys.items():
         if count > 1:
@@ -79,8 +84,8 @@ def check_no_duplicates(record: Record, found: Findings) -> Iterator[Violation]:
     known = {wish.key for wish in record.submissions}
     promised = {pk for wish in record.submissions for pk in wish.operations}
     for operation in found.operations:
-        asked = operation.key in known or operation.id in promised
-        if operation.via != "panel" and not asked:
+        was_requested = operation.key in known or operation.id in promised
+        if operation.via != "panel" and not was_requested:
             yield Violation("duplicated", f"nobody asked for {operation}")
 
 
@@ -97,9 +102,9 @@ def check_all_ended(record: Record, found: Findings) -> Iterator[Violation]:
 def check_outcomes(record: Record, found: Findings) -> Iterator[Violation]:
     """Kills fail nothing: only who was asked to stops, or meets a taken name."""
     unwanted = {
-        wish.cluster
-        for wish in record.submissions
-        if wish.kind in ("delete", "cancel") and wish.answers
+        change_request.cluster
+        for change_request in record.submissions
+        if change_request.kind in ("delete", "cancel") and change_request.answers
     }
     for operation in found.operations:
         if operation.cluster in CONFLICTING_NAMES:
@@ -117,85 +122,90 @@ def check_outcomes(record: Record, found: Findings) -> Iterator[Violation]:
 def check_deletes(record: Record, found: Findings) -> Iterator[Violation]:
     """What a delete was promised for ends without the cluster, not with it."""
     states = {operation.id: operation for operation in found.operations}
-    for wish in record.submissions:
-        for pk in {*wish.operations} if wish.kind == "delete" else ():
+    for change_request in record.submissions:
+        for pk in (
+            {*change_request.operations} if change_request.kind == "delete" else ()
+        ):
             done = states.get(pk)
             if done and done.kind == "create" and done.state == "succeeded":
-                yield Violation("lost", f"the delete of {wish.cluster} ended as {done}")
+                yield Violation(
+                    "lost", f"the delete of {change_request.cluster} ended as {done}"
+                )
 
 
 def check_logs(record: Record, found: Findings) -> Iterator[Violation]:
     """Numbers count up from one; the end is said once, last, and as it was."""
     for operation in found.operations:
-        told = found.events.get(operation.id, [])
-        if wrong := log_problem(operation, told):
+        events = found.events.get(operation.id, [])
+        if wrong := log_problem(operation, events):
             yield Violation("events", f"{operation.id} ({operation.kind}): {wrong}")
-    for said in found.broken_invariants:
-        yield Violation("invariant", said)
+    for violation in found.broken_invariants:
+        yield Violation("invariant", violation)
 
 
-def log_problem(operation: ObservedOperation, told: list[tuple[int, str]]) -> str:
-    numbers = [number for number, _ in told]
+def log_problem(operation: ObservedOperation, events: list[tuple[int, str]]) -> str:
+    numbers = [number for number, _ in events]
     if numbers != list(range(1, operation.last_event + 1)):
         return f"numbers {numbers}, the last is {operation.last_event}"
-    ends = [code for _, code in told if code.startswith(END_EVENT_PREFIX)]
+    ends = [code for _, code in events if code.startswith(END_EVENT_PREFIX)]
     is_over = operation.state not in ACTIVE
     if ends != ([f"{END_EVENT_PREFIX}{operation.state}"] if is_over else []):
         return f"it ended as {ends}, its state is {operation.state}"
-    if ends and told[-1][1] != ends[0]:
-        return f"{told[-1][1]} came after its end"
+    if ends and events[-1][1] != ends[0]:
+        return f"{events[-1][1]} came after its end"
     return ""
 
 
 def check_recoveries(record: Record, found: Findings) -> Iterator[Violation]:
-    for strike in record.injections:
-        if strike.recovered_after is None and not strike.excused:
-            yield Violation("not recovered", f"{strike}")
+    for injection in record.injections:
+        if injection.recovered_after is None and not injection.excused:
+            yield Violation("not recovered", f"{injection}")
 
 
 def check_no_restarts(record: Record, found: Findings) -> Iterator[Violation]:
     """A member's process ends when it was killed, or when its cluster was to go."""
-    killed = {pid for strike in record.injections for pid in strike.pids}
+    killed = {pid for injection in record.injections for pid in injection.pids}
     unwanted = {
-        wish.cluster: wish.at
-        for wish in reversed(record.submissions)
-        if wish.kind in ("delete", "cancel")
+        change_request.cluster: change_request.at
+        for change_request in reversed(record.submissions)
+        if change_request.kind in ("delete", "cancel")
     }
     running = {(life.pid, life.started) for life in found.running}
-    for life in record.lives:
-        if (life.pid, life.started) in running or life.pid in killed:
+    for process in record.lives:
+        if (process.pid, process.started) in running or process.pid in killed:
             continue
         # It may have ended at any moment until it was next looked for.
-        if unwanted.get(life.cluster, float("inf")) > life.last + STALE_SECONDS:
-            yield Violation("restarted", f"{life} ended though nobody asked for it")
+        if unwanted.get(process.cluster, float("inf")) > process.last + STALE_SECONDS:
+            yield Violation("restarted", f"{process} ended though nobody asked for it")
 
 
 def check_health_reports(record: Record, found: Findings) -> Iterator[Violation]:
     """While a member is known to be dead, the panel does not say that all serve."""
-    for strike in record.injections:
-        lies = [
-            glance
-            for glance in record.health_reports
-            if glance.cluster == strike.cluster
-            and glance.state == "healthy"
-            and strike.at + STALE_SECONDS
-            < glance.seen_at
-            < restarted_at(record, strike)
+    for injection in record.injections:
+        false_reports = [
+            report
+            for report in record.health_reports
+            if report.cluster == injection.cluster
+            and report.state == "healthy"
+            and injection.at + STALE_SECONDS
+            < report.seen_at
+            < restarted_at(record, injection)
         ]
-        if lies:
+        if false_reports:
             yield Violation(
-                "not healthy", f"{len(lies)} times, {lies[0]}, after {strike}"
+                "not healthy",
+                f"{len(false_reports)} times, {false_reports[0]}, after {injection}",
             )
 
 
-def restarted_at(record: Record, strike: Injection) -> float:
+def restarted_at(record: Record, injection: Injection) -> float:
     """When the member that was killed was started again, as far as anybody saw it."""
     starts = [
-        life.started
-        for life in record.lives
-        if life.folder == strike.folder and life.started > strike.at
+        process.started
+        for process in record.lives
+        if process.folder == injection.folder and process.started > injection.at
     ]
-    return min(starts, default=strike.at)
+    return min(starts, default=injection.at)
 
 
 def check_resources(record: Record, found: Findings) -> Iterator[Violation]:
@@ -228,16 +238,20 @@ def growth(found: Findings) -> float:
 def check_rates(record: Record, found: Findings) -> Iterator[Violation]:
     """Too little happened for anything to be shown."""
     minutes = record.seconds / 60
-    asked, killed = len(submitted_operations(record)), count_kills(record)
-    if asked < MIN_OPERATIONS_PER_MINUTE * minutes:
-        yield Violation("rate", f"{asked} operations in {minutes:.1f} minutes")
+    operation_count, killed = len(submitted_operations(record)), count_kills(record)
+    if operation_count < MIN_OPERATIONS_PER_MINUTE * minutes:
+        yield Violation(
+            "rate", f"{operation_count} operations in {minutes:.1f} minutes"
+        )
     if killed < MIN_KILLS_PER_MINUTE * minutes:
         yield Violation("rate", f"{killed} kills in {minutes:.1f} minutes")
 
 
 def submitted_operations(record: Record) -> set[str]:
-    return {pk for wish in record.submissions for pk in wish.operations}
+    return {
+        pk for change_request in record.submissions for pk in change_request.operations
+    }
 
 
 def count_kills(record: Record) -> int:
-    return sum(strike.target != "frozen child" for strike in record.injections)
+    return sum(injection.target != "frozen child" for injection in record.injections)

@@ -13,19 +13,21 @@ def put(endpoint: str, key: str, value: str) -> bool:
 
 def get(endpoint: str, key: str) -> str | None:
     """A linearizable read: only a member that sees a quorum answers it."""
-    answer = _call(endpoint, "range", {"key": _b64(key)})
-    if answer is None or not answer.get("kvs"):
+    response = _call(endpoint, "range", {"key": _b64(key)})
+    if response is None or not response.get("kvs"):
         return None
-    return base64.b64decode(answer["kvs"][0]["value"]).decode()
+    return base64.b64decode(response["kvs"][0]["value"]).decode()
 
 
-def _call(endpoint: str, verb: str, body: dict[str, str]) -> Any:
+def _call(endpoint: str, method: str, body: dict[str, str]) -> Any:
     request = urllib.request.Request(
-        f"http://{endpoint}/v3/kv/{verb}", method="POST", data=json.dumps(body).encode()
+        f"http://{endpoint}/v3/kv/{method}",
+        method="POST",
+        data=json.dumps(body).encode(),
     )
     try:
-        with urllib.request.urlopen(request, timeout=10) as answer:
-            return json.loads(answer.read())
+        with urllib.request.urlopen(request, timeout=10) as response:
+            return json.loads(response.read())
     except OSError:
         return None
 

@@ -25,15 +25,15 @@ FOREIGN_CONTENT = "somebody's only copy"
 class ForeignResources:
     """Two folders among the panel's, and an etcd on the ports it would choose first."""
 
-    def __init__(self, ground: SoakEnvironment, home: Path) -> None:
-        volume = ground.host / "volumes" / f"{VOLUME_CONFLICT_NAME}-etcd1-data"
-        instance = ground.host / "instances" / f"{INSTANCE_CONFLICT_NAME}-etcd1"
+    def __init__(self, environment: SoakEnvironment, home: Path) -> None:
+        volume = environment.host / "volumes" / f"{VOLUME_CONFLICT_NAME}-etcd1-data"
+        instance = environment.host / "instances" / f"{INSTANCE_CONFLICT_NAME}-etcd1"
         self.folders = [volume, instance]
         for folder in self.folders:
             (folder / "data").mkdir(parents=True)
             (folder / "data/member").write_text(FOREIGN_CONTENT)
-        self.client = f"{ground.address}:{FIRST_CLIENT_PORT}"
-        self.process = self._start(home, ground.address)
+        self.client = f"{environment.address}:{FIRST_CLIENT_PORT}"
+        self.process = self._start(home, environment.address)
         until(lambda: put(self.client, "theirs", FOREIGN_CONTENT))
         self.before = self.observe()
 
@@ -56,12 +56,12 @@ class ForeignResources:
 
     def observe(self) -> dict[str, str]:
         """Each of them in words that change when it does."""
-        seen = {str(each): _fingerprint(each) for each in self.folders}
+        fingerprints = {str(each): _fingerprint(each) for each in self.folders}
         with contextlib.suppress(psutil.NoSuchProcess):
             process = psutil.Process(self.process.pid)
-            seen["etcd"] = f"{process.pid} since {process.create_time()}"
-        seen["key"] = self._key()
-        return seen
+            fingerprints["etcd"] = f"{process.pid} since {process.create_time()}"
+        fingerprints["key"] = self._key()
+        return fingerprints
 
     def _key(self) -> str:
         """A busy machine may keep the answer back for a while."""
@@ -86,9 +86,9 @@ class ForeignResources:
 
 
 @contextlib.contextmanager
-def foreign_resources(ground: SoakEnvironment) -> Iterator[ForeignResources]:
+def foreign_resources(environment: SoakEnvironment) -> Iterator[ForeignResources]:
     with tempfile.TemporaryDirectory(prefix="etcdpanel-soak-stranger-") as home:
-        made = ForeignResources(ground, Path(home))
+        made = ForeignResources(environment, Path(home))
         try:
             yield made
         finally:

@@ -44,34 +44,38 @@ class LiveClusters:
         with self.lock:
             self.standing.pop(name, None)
 
-    def victims(self, most_kills: int) -> list[LiveCluster]:
+    def victims(self, max_kills: int) -> list[LiveCluster]:
         with self.lock:
             found = list(self.standing.values())
-        return [each for each in found if each.whole and each.kills < most_kills]
+        return [each for each in found if each.whole and each.kills < max_kills]
 
 
 class SimulatedUser(threading.Thread):
     """Lives stories until the soak is over; a story that began is not cut off."""
 
     def __init__(
-        self, client: Client, town: LiveClusters, dice: random.Random, address: str
+        self,
+        client: Client,
+        live_clusters: LiveClusters,
+        rng: random.Random,
+        address: str,
     ) -> None:
         super().__init__(daemon=True)
         self.client = client
-        self.live_clusters = town
-        self.rng = dice
+        self.live_clusters = live_clusters
+        self.rng = rng
         self.address = address
         self.stop = client.stop
         self.record: Record = client.record
 
     def run(self) -> None:
-        stories, weights = zip(*self.scenarios().items(), strict=True)
+        scenarios, weights = zip(*self.scenarios().items(), strict=True)
         while not self.stop.is_set():
-            story = self.rng.choices(stories, weights)[0]
+            scenario = self.rng.choices(scenarios, weights)[0]
             try:
-                story()
+                scenario()
             except Exception as error:  # noqa: BLE001 (told with the other faults)
-                self.client.wrong(f"{story.__name__}: {error!r}")
+                self.client.wrong(f"{scenario.__name__}: {error!r}")
 
     def scenarios(self) -> dict[Callable[[], object], int]:
         return {
@@ -148,19 +152,19 @@ class SimulatedUser(threading.Thread):
     def submit_twice(self) -> None:
         """By a script that does not wait for an answer, and later once more."""
         name = self.record.name("twice")
-        wish = self.client.submission("create", name)
-        self.together(wish, "/clusters/", self.body(name))
-        operation = next(iter(wish.operations), None)
+        change_request = self.client.submission("create", name)
+        self.together(change_request, "/clusters/", self.body(name))
+        operation = next(iter(change_request.operations), None)
         self.client.state(operation)
-        self.client.send(wish, "/clusters/", self.body(name))
+        self.client.send(change_request, "/clusters/", self.body(name))
         if not self.stop.is_set():
-            farewell = self.client.submission("delete", name)
-            self.together(farewell, f"/clusters/{name}/?confirm={name}", None)
-            self.client.state(next(iter(farewell.operations), None))
+            deletion = self.client.submission("delete", name)
+            self.together(deletion, f"/clusters/{name}/?confirm={name}", None)
+            self.client.state(next(iter(deletion.operations), None))
 
-    def together(self, wish: Submission, path: str, body: Any) -> None:
+    def together(self, change_request: Submission, path: str, body: Any) -> None:
         threads = [
-            threading.Thread(target=self.client.send, args=(wish, path, body))
+            threading.Thread(target=self.client.send, args=(change_request, path, body))
             for _ in range(2)
         ]
         for thread in threads:

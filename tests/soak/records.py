@@ -27,7 +27,7 @@ class Submission:
     @property
     def operations(self) -> list[str]:
         """Those that the panel promised, one for each time it said so."""
-        return [told for status, told in self.answers if status == ACCEPTED]
+        return [operation for status, operation in self.answers if status == ACCEPTED]
 
 
 @dataclass

@@ -55,13 +55,13 @@ class Outcome:
     figures: dict[str, float]
 
 
-def run_soak(minutes: float, seed: int, database: str, tell: Reporter) -> Outcome:
-    dice = random.Random(seed)
+def run_soak(minutes: float, seed: int, database: str, report: Reporter) -> Outcome:
+    rng = random.Random(seed)
     with (
-        soak_environment(database, dice) as place,
-        foreign_resources(place) as strangers,
+        soak_environment(database, rng) as environment,
+        foreign_resources(environment) as foreign,
     ):
-        one = Soak(place, strangers, dice, tell)
+        one = Soak(environment, foreign, rng, report)
         one.warm_up()
         one.run_load(minutes * 60)
         one.wait_until_settled()
@@ -77,22 +77,22 @@ class Soak:
 
     def __init__(
         self,
-        place: SoakEnvironment,
-        strangers: ForeignResources,
-        dice: random.Random,
-        tell: Reporter,
+        environment: SoakEnvironment,
+        foreign: ForeignResources,
+        rng: random.Random,
+        report: Reporter,
     ) -> None:
-        self.place, self.strangers = place, strangers
-        self.rng, self.tell = dice, tell
+        self.place, self.strangers = environment, foreign
+        self.rng, self.tell = rng, report
         self.record, self.found, self.live_clusters = (
             Record(),
             Findings(),
             LiveClusters(),
         )
         self.over = threading.Event()
-        self.watcher = Monitor(place, self.record, self.client("watcher"))
+        self.watcher = Monitor(environment, self.record, self.client("watcher"))
         self.fault_injector = FaultInjector(
-            place, self.record, self.live_clusters, self.new_rng()
+            environment, self.record, self.live_clusters, self.new_rng()
         )
         self.people = [self.person(SimulatedUser, name) for name in USERS]
         self.people += [
@@ -240,7 +240,7 @@ class Soak:
         rows = inside.ask("operations")
         self.found.operations = [ObservedOperation(**row) for row in rows]
         events = inside.ask("events").items()
-        self.found.events = {pk: [tuple(e) for e in told] for pk, told in events}
+        self.found.events = {pk: [tuple(e) for e in log] for pk, log in events}
         self.found.broken_invariants += inside.ask("broken")
 
     def delete(self, names: list[str]) -> None:
@@ -250,18 +250,18 @@ class Soak:
 
     def others_untouched(self, others: list[LiveCluster]) -> None:
         lives = {life.pid for life in self.watcher.poll()}
-        mine = {cluster.name for cluster in others}
+        names = {cluster.name for cluster in others}
         gone = [
             f"{life} ended with other clusters"
             for life in self.found.running
-            if life.cluster in mine and life.pid not in lives
+            if life.cluster in names and life.pid not in lives
         ]
         self.found.unhealthy += gone + wait_for_no_problems(self.missing_keys)
 
 
-def wait_for_no_problems(asks: Callable[[], list[str]]) -> list[str]:
+def wait_for_no_problems(check: Callable[[], list[str]]) -> list[str]:
     """What is still wrong when all has had its time."""
     end = time.monotonic() + SETTLE_TIMEOUT
-    while (wrong := asks()) and time.monotonic() < end:
+    while (wrong := check()) and time.monotonic() < end:
         NEVER.wait(0.5)
     return wrong

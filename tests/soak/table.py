@@ -51,12 +51,14 @@ def _operations(record: Record, found: Findings) -> Iterator[str]:
     minutes = record.seconds / 60 or 1
     count = len(submitted_operations(record))
     broken = sum(
-        status == NO_ANSWER for wish in record.submissions for status, _ in wish.answers
+        status == NO_ANSWER
+        for change_request in record.submissions
+        for status, _ in change_request.answers
     )
     refused = Counter(
-        f"{wish.kind} {code}"
-        for wish in record.submissions
-        for status, code in wish.answers
+        f"{change_request.kind} {code}"
+        for change_request in record.submissions
+        for status, code in change_request.answers
         if status >= 400
     )
     yield (
@@ -66,25 +68,27 @@ def _operations(record: Record, found: Findings) -> Iterator[str]:
     )
     kinds = sorted({operation.kind for operation in found.operations})
     for kind in kinds:
-        mine = [operation for operation in found.operations if operation.kind == kind]
-        states = Counter(operation.state for operation in mine)
-        seconds = [operation.seconds for operation in mine]
-        yield f"  {kind:8} {len(mine):5}  {spread(seconds)}  {_counts(states)}"
+        selected = [
+            operation for operation in found.operations if operation.kind == kind
+        ]
+        states = Counter(operation.state for operation in selected)
+        seconds = [operation.seconds for operation in selected]
+        yield f"  {kind:8} {len(selected):5}  {spread(seconds)}  {_counts(states)}"
 
 
 def _injections(record: Record) -> Iterator[str]:
     minutes = record.seconds / 60 or 1
     count = count_kills(record)
     yield f"{count} kills ({count / minutes:.0f} a minute), whole again after"
-    for target in sorted({strike.target for strike in record.injections}):
+    for target in sorted({injection.target for injection in record.injections}):
         yield _row(record, target)
     yield _row(record, "")
 
 
 def _row(record: Record, target: str) -> str:
-    mine = [s for s in record.injections if s.target == target or not target]
-    seconds = [s.recovered_after for s in mine if s.recovered_after is not None]
-    return f"  {target or 'all':13} {len(mine):4}  {spread(seconds)}"
+    selected = [s for s in record.injections if s.target == target or not target]
+    seconds = [s.recovered_after for s in selected if s.recovered_after is not None]
+    return f"  {target or 'all':13} {len(selected):4}  {spread(seconds)}"
 
 
 def spread(seconds: list[float]) -> str:

@@ -45,9 +45,9 @@ def test_a_delete_at_the_last_moment_of_a_create_is_not_lost(
     operation = create()
     look = watch.observe_cluster
 
-    def asked_meanwhile(cluster, heard):
+    def asked_meanwhile(cluster, reports):
         assert delete().pk == operation.pk
-        return look(cluster, heard)
+        return look(cluster, reports)
 
     monkeypatch.setattr(watch, "observe_cluster", asked_meanwhile)
     assert finish(operation).state == "cancelled"

@@ -48,17 +48,17 @@ class FaultInjector(threading.Thread):
 
     def __init__(
         self,
-        ground: SoakEnvironment,
+        environment: SoakEnvironment,
         record: Record,
-        town: LiveClusters,
-        dice: random.Random,
+        live_clusters: LiveClusters,
+        rng: random.Random,
     ) -> None:
         super().__init__(daemon=True)
         self.environment, self.record, self.live_clusters, self.rng = (
-            ground,
+            environment,
             record,
-            town,
-            dice,
+            live_clusters,
+            rng,
         )
         self.stop = threading.Event()
         self.watchers = ThreadPoolExecutor(max_workers=16)
@@ -74,8 +74,8 @@ class FaultInjector(threading.Thread):
         self.watchers.shutdown(wait=True)
 
     def inject(self) -> None:
-        held = self.environment.inside.ask("active")
-        targets = [target for target in WEIGHTS if self.may(target, held)]
+        operations = self.environment.inside.ask("active")
+        targets = [target for target in WEIGHTS if self.may(target, operations)]
         if not targets:
             return
         weights = [WEIGHTS[target] for target in targets]
@@ -87,26 +87,26 @@ class FaultInjector(threading.Thread):
             "member": self.kill_member,
         }
         self.last[target] = time.monotonic()
-        how.get(target, self.kill_service)(target, held)
+        how.get(target, self.kill_service)(target, operations)
 
-    def may(self, target: str, held: list[Any]) -> bool:
+    def may(self, target: str, operations: list[Any]) -> bool:
         if target in WORKERS:
-            hurt = any(self.is_pending(worker) for worker in WORKERS)
-            tired = any(row["crashes"] >= MAX_CRASHES for row in held)
-            if hurt or tired:
+            is_recovering = any(self.is_pending(worker) for worker in WORKERS)
+            is_near_poison = any(row["crashes"] >= MAX_CRASHES for row in operations)
+            if is_recovering or is_near_poison:
                 return False
         if target == "frozen child":
-            return any(row["pid"] for row in held)
+            return any(row["pid"] for row in operations)
         if target == "member":
-            return bool(self.victims(held))
+            return bool(self.victims(operations))
         if target == "pool child":
             return bool(self.environment.pool())
         since = time.monotonic() - self.last.get(target, float("-inf"))
         return since > MIN_KILL_INTERVAL and not self.is_pending(target)
 
-    def victims(self, held: list[Any]) -> list[LiveCluster]:
+    def victims(self, operations: list[Any]) -> list[LiveCluster]:
         """A member that ends while its repair waits for it fails that repair."""
-        busy = {row["cluster_name"] for row in held}
+        busy = {row["cluster_name"] for row in operations}
         found = self.live_clusters.victims(MAX_KILLS_PER_CLUSTER)
         return [cluster for cluster in found if cluster.name not in busy]
 
@@ -116,105 +116,116 @@ class FaultInjector(threading.Thread):
 
     # The strikes
 
-    def kill_child(self, target: str, held: list[Any]) -> None:
+    def kill_child(self, target: str, operations: list[Any]) -> None:
         """Rather one that is at work."""
         pool = self.environment.pool()
-        busy = [row["pid"] for row in held if row["pid"] in pool]
+        busy = [row["pid"] for row in operations if row["pid"] in pool]
         if not pool:
             return
         child = self.rng.choice(busy or pool)
-        strike = self.note(Injection(target, time.time(), (child,)))
+        injection = self.note(Injection(target, time.time(), (child,)))
         kill(child)
         self.watch(
-            strike, lambda: self.replaced({child}) and self.resumed(held, {child})
+            injection,
+            lambda: self.replaced({child}) and self.resumed(operations, {child}),
         )
 
-    def freeze_child(self, target: str, held: list[Any]) -> None:
+    def freeze_child(self, target: str, operations: list[Any]) -> None:
         """For longer than its lease: another goes on, and it finds its fence gone."""
-        child = self.rng.choice([row["pid"] for row in held if row["pid"]])
-        strike = self.note(Injection(target, time.time(), (child,)))
+        child = self.rng.choice([row["pid"] for row in operations if row["pid"]])
+        injection = self.note(Injection(target, time.time(), (child,)))
         with contextlib.suppress(ProcessLookupError):
             os.kill(child, signal.SIGSTOP)
-        self.pending[target] = self.watchers.submit(self.thaw, strike, child, held)
+        self.pending[target] = self.watchers.submit(
+            self.thaw, injection, child, operations
+        )
 
-    def thaw(self, strike: Injection, child: int, held: list[Any]) -> None:
+    def thaw(self, injection: Injection, child: int, operations: list[Any]) -> None:
         """Another goes on at once, unless the frozen one keeps all from writing:
         with SQLite it may have stopped in the middle of a transaction."""
-        pause = Injection(strike.target, strike.at)
+        pause = Injection(injection.target, injection.at)
         try:
-            self.wait_for(pause, lambda: self.resumed(held, {child}), LEASE_SECONDS + 3)
-            NEVER.wait(max(strike.at + LEASE_SECONDS + 1 - time.time(), 0))
+            self.wait_for(
+                pause, lambda: self.resumed(operations, {child}), LEASE_SECONDS + 3
+            )
+            NEVER.wait(max(injection.at + LEASE_SECONDS + 1 - time.time(), 0))
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(child, signal.SIGCONT)
-        self.wait_for(strike, lambda: self.resumed(held, {child}))
-        strike.recovered_after = pause.recovered_after or strike.recovered_after
+        self.wait_for(injection, lambda: self.resumed(operations, {child}))
+        injection.recovered_after = pause.recovered_after or injection.recovered_after
 
-    def kill_group(self, target: str, held: list[Any]) -> None:
+    def kill_group(self, target: str, operations: list[Any]) -> None:
         leader = self.rng.choice(list(self.environment.workers().values()))
         pids = {leader, *children(leader)}
-        strike = self.note(Injection(target, time.time(), tuple(sorted(pids))))
+        injection = self.note(Injection(target, time.time(), tuple(sorted(pids))))
         kill_group(leader)
-        self.watch(strike, lambda: self.replaced(pids) and self.resumed(held, pids))
+        self.watch(
+            injection, lambda: self.replaced(pids) and self.resumed(operations, pids)
+        )
 
-    def kill_service(self, target: str, held: list[Any]) -> None:
+    def kill_service(self, target: str, operations: list[Any]) -> None:
         pid = self.environment.leaders()[target]
-        strike = self.note(Injection(target, time.time(), (pid,)))
+        injection = self.note(Injection(target, time.time(), (pid,)))
         kill(pid)
         serves: dict[str, Callable[[], bool]] = {
             "web": self.environment.web_answers,
             "broker": self.environment.broker_answers,
         }
         answers = serves.get(target, lambda: True)
-        self.watch(strike, lambda: self.replaced({pid}) and answers())
+        self.watch(injection, lambda: self.replaced({pid}) and answers())
 
-    def kill_member(self, target: str, held: list[Any]) -> None:
-        victims = self.victims(held)
+    def kill_member(self, target: str, operations: list[Any]) -> None:
+        victims = self.victims(operations)
         if not victims:  # people deleted them meanwhile
             return
         cluster = self.rng.choice(victims)
-        lives = [
+        processes = [
             member_process(process)
             for process in find_member_processes(self.environment.panel)
         ]
-        mine = [life for life in lives if life and life.cluster == cluster.name]
-        if not mine:
+        candidates = [
+            member for member in processes if member and member.cluster == cluster.name
+        ]
+        if not candidates:
             return
-        victim = self.rng.choice(mine)
+        victim = self.rng.choice(candidates)
         cluster.kills, cluster.whole = cluster.kills + 1, False
-        strike = Injection(target, time.time(), (victim.pid,))
-        strike.cluster, strike.folder = cluster.name, victim.folder
-        kill(self.note(strike).pids[0])
-        self.watchers.submit(self.until_it_serves, strike, cluster)
+        injection = Injection(target, time.time(), (victim.pid,))
+        injection.cluster, injection.folder = cluster.name, victim.folder
+        kill(self.note(injection).pids[0])
+        self.watchers.submit(self.until_it_serves, injection, cluster)
 
-    def until_it_serves(self, strike: Injection, cluster: LiveCluster) -> None:
+    def until_it_serves(self, injection: Injection, cluster: LiveCluster) -> None:
         def serves() -> bool:
-            strike.excused = cluster.name not in self.live_clusters.standing
-            return strike.excused or all(
+            injection.excused = cluster.name not in self.live_clusters.standing
+            return injection.excused or all(
                 get(endpoint, "soak") == cluster.name for endpoint in cluster.endpoints
             )
 
-        self.wait_for(strike, serves)
+        self.wait_for(injection, serves)
         cluster.whole = True
 
     # Until all is whole again
 
-    def note(self, strike: Injection) -> Injection:
-        self.record.injections.append(strike)
-        return strike
+    def note(self, injection: Injection) -> Injection:
+        self.record.injections.append(injection)
+        return injection
 
-    def watch(self, strike: Injection, whole: Callable[[], bool]) -> None:
-        self.pending[strike.target] = self.watchers.submit(self.wait_for, strike, whole)
+    def watch(self, injection: Injection, is_recovered: Callable[[], bool]) -> None:
+        self.pending[injection.target] = self.watchers.submit(
+            self.wait_for, injection, is_recovered
+        )
 
     def wait_for(
         self,
-        strike: Injection,
-        whole: Callable[[], bool],
-        patience: float = RECOVERY_TIMEOUT,
+        injection: Injection,
+        is_recovered: Callable[[], bool],
+        timeout: float = RECOVERY_TIMEOUT,
     ) -> None:
-        while time.time() < strike.at + patience:
-            if whole():
-                strike.recovered_after = time.time() - strike.at
+        while time.time() < injection.at + timeout:
+            if is_recovered():
+                injection.recovered_after = time.time() - injection.at
                 return
             NEVER.wait(0.1)
 
@@ -222,9 +233,9 @@ class FaultInjector(threading.Thread):
         there = {*self.environment.leaders().values(), *self.environment.pool()}
         return not pids & there and self.environment.whole()
 
-    def resumed(self, held: list[Any], dead: set[int]) -> bool:
+    def resumed(self, operations: list[Any], dead: set[int]) -> bool:
         """What the dead held has ended or was claimed again."""
-        was = {row["id"]: row["fence"] for row in held if row["pid"] in dead}
+        was = {row["id"]: row["fence"] for row in operations if row["pid"] in dead}
         if not was:
             return True
         now = {row["id"]: row["fence"] for row in self.environment.inside.ask("active")}

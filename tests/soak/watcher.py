@@ -19,18 +19,20 @@ DATA_DIR = "--data-dir="
 class Monitor(threading.Thread):
     """Notes each member's process from its first to its last moment."""
 
-    def __init__(self, ground: SoakEnvironment, record: Record, client: Client) -> None:
+    def __init__(
+        self, environment: SoakEnvironment, record: Record, client: Client
+    ) -> None:
         super().__init__(daemon=True)
-        self.environment, self.record, self.client = ground, record, client
+        self.environment, self.record, self.client = environment, record, client
         self.stop = threading.Event()
         self.known: dict[tuple[int, float], MemberProcess] = {}
 
     def run(self) -> None:
-        glancing = threading.Thread(target=self.poll_health, daemon=True)
-        glancing.start()
+        health_thread = threading.Thread(target=self.poll_health, daemon=True)
+        health_thread.start()
         while not self.stop.wait(POLL_SECONDS):
             self.poll()
-        glancing.join()
+        health_thread.join()
 
     def poll_health(self) -> None:
         """Beside: a panel that does not answer holds up no look."""
@@ -40,21 +42,21 @@ class Monitor(threading.Thread):
     def poll(self) -> list[MemberProcess]:
         """The members' processes now."""
         now = time.time()
-        lives = [
-            life
+        processes = [
+            member
             for each in find_member_processes(self.environment.panel)
-            if (life := member_process(each))
+            if (member := member_process(each))
         ]
-        for life in lives:
-            key = (life.pid, life.started)
+        for member in processes:
+            key = (member.pid, member.started)
             if key not in self.known:
-                self.known[key] = life
-                self.record.lives.append(life)
+                self.known[key] = member
+                self.record.lives.append(member)
             self.known[key].last = now
-        folders = [life.folder for life in lives]
+        folders = [life.folder for life in processes]
         for folder in {f for f in folders if folders.count(f) > 1}:
             self.record.live_violations.append(("twins", f"two processes of {folder}"))
-        return [self.known[life.pid, life.started] for life in lives]
+        return [self.known[life.pid, life.started] for life in processes]
 
     def record_health(self) -> None:
         rows = self.client.ask("GET", "/clusters/?limit=200")[1].get("results", ())
@@ -84,10 +86,10 @@ def cluster_of(folder: str) -> str:
     return folder.split("/volumes/")[1].split("/", maxsplit=1)[0].rsplit("-", 2)[0]
 
 
-def measure_memory(ground: SoakEnvironment) -> Memory:
+def measure_memory(environment: SoakEnvironment) -> Memory:
     """Pages that processes share are counted once: a share of them for each."""
-    found = {"launcher": pss([ground.panel.process.pid])}
-    for name, pid in ground.leaders().items():
+    found = {"launcher": pss([environment.panel.process.pid])}
+    for name, pid in environment.leaders().items():
         found[name] = pss([pid, *children(pid)])
     return Memory(found)
 

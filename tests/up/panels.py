@@ -23,11 +23,11 @@ NEVER = threading.Event()
 
 
 def until(
-    asks,
+    condition,
     seconds=TIMEOUT_SECONDS,
     tell=lambda: "it did not happen in time",
     *,
-    rarest=0.4,
+    max_interval=0.4,
 ):
     """The first true answer; fails when there is none in time, and tells how it is.
 
@@ -35,11 +35,11 @@ def until(
     What stays true once it is may be asked for more rarely still.
     """
     end, pause = time.monotonic() + seconds, 0.02
-    while not (answer := asks()):
+    while not (result := condition()):
         assert time.monotonic() < end, tell()
         NEVER.wait(pause)
-        pause = min(1.4 * pause, rarest)
-    return answer
+        pause = min(1.4 * pause, max_interval)
+    return result
 
 
 class Panel:
@@ -90,10 +90,10 @@ class Panel:
     def reserve_broker_port(self) -> None:
         """The one that its own broker tries first, before it draws lots: no other test
         gets it."""
-        kept = self.home.broker / "port"
-        if "ETCDPANEL_REDIS_URL" not in self.environment and not kept.exists():
+        port_file = self.home.broker / "port"
+        if "ETCDPANEL_REDIS_URL" not in self.environment and not port_file.exists():
             self.home.create()
-            write_private(kept, str(free_port()))
+            write_private(port_file, str(free_port()))
 
     def read(self, process) -> None:
         for line in process.stdout:
@@ -112,13 +112,13 @@ class Panel:
 
     def ask(self, path: str):
         """Status, content and headers."""
-        wire = HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_SECONDS)
+        connection = HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_SECONDS)
         try:
-            wire.request("GET", path)
-            answer = wire.getresponse()
-            return answer.status, answer.read().decode(), answer.headers
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read().decode(), response.headers
         finally:
-            wire.close()
+            connection.close()
 
     def end(self) -> None:
         """Whatever a failed test left: by id, with their groups."""

@@ -67,9 +67,9 @@ def test_behind_tls_cookies_are_secure_and_host_only(behind_tls):
 
 
 def test_behind_tls_hsts_is_set_and_http_redirects(behind_tls):
-    promise = behind_tls["login"]["Strict-Transport-Security"]
+    hsts = behind_tls["login"]["Strict-Transport-Security"]
 
-    assert promise == "max-age=31536000"
+    assert hsts == "max-age=31536000"
     assert behind_tls["plain"]["status"] == 301
     assert behind_tls["plain"]["Location"].startswith("https://panel.example.org/")
 
@@ -85,9 +85,9 @@ def test_disallowed_host_is_rejected(behind_tls):
 @pytest.mark.django_db
 @pytest.mark.parametrize("path", ["/accounts/login/", "/", "/nothing-here", "/admin/"])
 def test_every_response_has_the_security_headers(client, path):
-    answer = client.get(path)
+    response = client.get(path)
 
-    policy = answer.headers["Content-Security-Policy"]
+    policy = response.headers["Content-Security-Policy"]
     for directive in (
         "default-src 'self'",
         "script-src 'self'",
@@ -98,11 +98,11 @@ def test_every_response_has_the_security_headers(client, path):
     ):
         assert directive in policy
     assert "unsafe" not in policy
-    assert answer.headers["X-Content-Type-Options"] == "nosniff"
-    assert answer.headers["Referrer-Policy"] == "same-origin"
-    assert answer.headers["Cross-Origin-Opener-Policy"] == "same-origin"
-    assert answer.headers["X-Frame-Options"] == "DENY"
-    assert "no-store" in answer.headers["Cache-Control"]
+    assert response.headers["X-Content-Type-Options"] == "nosniff"
+    assert response.headers["Referrer-Policy"] == "same-origin"
+    assert response.headers["Cross-Origin-Opener-Policy"] == "same-origin"
+    assert response.headers["X-Frame-Options"] == "DENY"
+    assert "no-store" in response.headers["Cache-Control"]
 
 
 @pytest.mark.django_db
@@ -116,11 +116,11 @@ def test_on_plain_http_cookies_still_work(client):
 @pytest.mark.django_db
 @pytest.mark.parametrize("path", ["/", "/i18n/setlang/", "/accounts/password/"])
 def test_only_health_language_and_login_are_public(client, path):
-    answer = client.get(path)
+    response = client.get(path)
 
-    assert answer.status_code in {302, 405}
-    if answer.status_code == 302 and path != "/i18n/setlang/":
-        assert answer.headers["Location"].startswith("/accounts/login/?next=")
+    assert response.status_code in {302, 405}
+    if response.status_code == 302 and path != "/i18n/setlang/":
+        assert response.headers["Location"].startswith("/accounts/login/?next=")
 
 
 @pytest.mark.django_db

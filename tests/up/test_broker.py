@@ -6,27 +6,27 @@ from tests.ports import free_port
 
 
 def test_previous_port_is_reused_if_free(tmp_path):
-    kept = tmp_path / "port"
-    kept.write_text(str(last := free_port()))
+    port_file = tmp_path / "port"
+    port_file.write_text(str(last := free_port()))
 
-    assert broker.choose_port(kept) == last
+    assert broker.choose_port(port_file) == last
 
 
 def test_first_port_is_outside_the_ephemeral_range(tmp_path):
-    kept = tmp_path / "port"
+    port_file = tmp_path / "port"
 
-    first = broker.choose_port(kept)
+    first = broker.choose_port(port_file)
 
     assert first < 32768
-    assert kept.read_text() == str(first)
+    assert port_file.read_text() == str(first)
 
 
 def test_port_taken_by_another_process_is_replaced(tmp_path):
-    kept = tmp_path / "port"
-    kept.write_text(str(first := free_port()))
+    port_file = tmp_path / "port"
+    port_file.write_text(str(first := free_port()))
 
     with socket.create_server(("127.0.0.1", first)):
-        assert broker.choose_port(kept) != first
+        assert broker.choose_port(port_file) != first
 
 
 def test_unreadable_data_is_moved_aside_not_deleted(tmp_path):
@@ -35,10 +35,10 @@ def test_unreadable_data_is_moved_aside_not_deleted(tmp_path):
     folder.mkdir(parents=True)
     (folder / "appendonly.aof").write_text("nonsense")
 
-    away = broker.quarantine_data(home)
+    moved = broker.quarantine_data(home)
 
     assert not folder.exists()
-    assert (away / "appendonly.aof").read_text() == "nonsense"
+    assert (moved / "appendonly.aof").read_text() == "nonsense"
 
 
 def test_nothing_is_moved_when_there_is_nothing(tmp_path):

@@ -23,12 +23,12 @@ PANEL_COMMANDS -= OLD_COMMANDS.keys()  # help lists only current names
 def etcdpanel(tmp_path):
     """Run it with a home that does not exist yet."""
 
-    def run(*words, program=("-m", "etcdpanel"), **environment):
+    def run(*arguments, program=("-m", "etcdpanel"), **environment):
         foreign = ("ETCDPANEL_", "DJANGO_", "LC_", "LANG")
         inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
         home = {"ETCDPANEL_HOME": str(tmp_path / "home")}
         return subprocess.run(
-            [sys.executable, *program, *words],
+            [sys.executable, *program, *arguments],
             env={**inherited, **OFFLINE, **home, **environment},
             cwd=ROOT,
             capture_output=True,
@@ -66,10 +66,10 @@ def test_help_follows_the_shell_locale(etcdpanel):
 
 
 def test_help_all_includes_django_commands(etcdpanel):
-    told = etcdpanel("help", "--all").stdout
+    output = etcdpanel("help", "--all").stdout
 
-    assert "createsuperuser" in told
-    assert "makemigrations" in told
+    assert "createsuperuser" in output
+    assert "makemigrations" in output
 
 
 @pytest.mark.parametrize("name", ["create-cluster", "create_cluster"])
@@ -83,10 +83,10 @@ def test_a_command_has_two_spellings_and_help(etcdpanel, name, ask):
 
 @pytest.mark.parametrize("words", [("run", "--help"), ("help", "run")])
 def test_run_help_documents_the_port(etcdpanel, words):
-    told = etcdpanel(*words).stdout
+    output = etcdpanel(*words).stdout
 
-    assert "--port" in told
-    assert "ETCDPANEL_PORT" in told
+    assert "--port" in output
+    assert "ETCDPANEL_PORT" in output
 
 
 def test_unknown_command_suggests_the_closest(etcdpanel):
@@ -115,14 +115,14 @@ def test_version_is_the_package_version(etcdpanel):
 
 
 def test_manage_py_prints_the_django_version(etcdpanel):
-    told = etcdpanel("--version", program=["manage.py"]).stdout
-    assert told.strip() == django.get_version()
+    output = etcdpanel("--version", program=["manage.py"]).stdout
+    assert output.strip() == django.get_version()
 
 
 def test_manage_py_is_the_same_command(etcdpanel):
-    told = etcdpanel("create_cluster", "--help", program=["manage.py"]).stdout
+    output = etcdpanel("create_cluster", "--help", program=["manage.py"]).stdout
 
-    assert told.startswith("usage: manage.py create_cluster ")
+    assert output.startswith("usage: manage.py create_cluster ")
 
 
 def test_version_matches_the_changelog_or_is_dev():

@@ -44,10 +44,10 @@ class FakeApi:
         return {"operation": body["hosts"][0]}
 
     def get(self, path):
-        place = path.split("/")[2]
-        bad = place in self.fails
+        host = path.split("/")[2]
+        bad = host in self.fails
         return {
-            "id": place,
+            "id": host,
             "state": "failed" if bad else "succeeded",
             "steps": [],
             "finished_at": "now",
@@ -57,39 +57,39 @@ class FakeApi:
 
 
 def test_docker_comes_first(capsys):
-    door = FakeApi(LOCAL, DOCKER)
+    api = FakeApi(LOCAL, DOCKER)
 
-    demo.create(door)
+    demo.create(api)
 
-    assert [body["hosts"] for body in door.asked] == [["docker"]]
+    assert [body["hosts"] for body in api.asked] == [["docker"]]
     assert "3 members of etcd 3.7.4 as containers" in capsys.readouterr().out
 
 
 def test_without_docker_it_reports_why_and_uses_processes(capsys):
     absent = {**DOCKER, "usable": False, "reason": "No socket.", "cure": "Start it."}
-    door = FakeApi(LOCAL, absent)
+    api = FakeApi(LOCAL, absent)
 
-    demo.create(door)
+    demo.create(api)
 
-    assert [body["hosts"] for body in door.asked] == [["local"]]
+    assert [body["hosts"] for body in api.asked] == [["local"]]
     assert "Not on docker: No socket. Start it." in capsys.readouterr().out
 
 
 def test_corrupting_release_is_accepted_with_a_warning(capsys):
-    door = FakeApi(LOCAL)
+    api = FakeApi(LOCAL)
 
-    demo.create(door)
+    demo.create(api)
 
-    assert door.asked[0]["accept"] == ["release_corrupting"]
+    assert api.asked[0]["accept"] == ["release_corrupting"]
     assert "it can corrupt data" in capsys.readouterr().out
 
 
 def test_a_good_release_needs_no_accepting(capsys):
-    door = FakeApi({**LOCAL, "default_version": "3.6.17"})
+    api = FakeApi({**LOCAL, "default_version": "3.6.17"})
 
-    demo.create(door)
+    demo.create(api)
 
-    assert door.asked[0]["accept"] == []
+    assert api.asked[0]["accept"] == []
     assert "corrupt" not in capsys.readouterr().out
 
 
@@ -138,11 +138,11 @@ def test_processes_get_the_newest_release_if_it_downloads_quickly(
     monkeypatch, capsys, pull, versions, why
 ):
     monkeypatch.setattr(demo, "FETCH_SECONDS", 0.1)
-    door = FakeDownloadApi(pull)
+    api = FakeDownloadApi(pull)
 
-    demo.create(door)
+    demo.create(api)
 
-    assert [body["version"] for body in door.asked] == versions
+    assert [body["version"] for body in api.asked] == versions
     assert why in capsys.readouterr().out
 
 
@@ -153,33 +153,33 @@ def test_download_is_not_optional_when_no_etcd_is_installed():
 
 
 def test_docker_failure_falls_back_to_processes(capsys):
-    door = FakeApi(LOCAL, DOCKER, fails=("docker",))
+    api = FakeApi(LOCAL, DOCKER, fails=("docker",))
 
-    demo.create(door)
+    demo.create(api)
 
-    assert [body["hosts"] for body in door.asked] == [["docker"], ["local"]]
-    told = capsys.readouterr().out
-    assert "It failed on docker: Operation failed: No such image." in told
+    assert [body["hosts"] for body in api.asked] == [["docker"], ["local"]]
+    output = capsys.readouterr().out
+    assert "It failed on docker: Operation failed: No such image." in output
 
 
 def test_failure_on_the_last_host_includes_its_log():
-    door = FakeApi(LOCAL, fails=("local",))
+    api = FakeApi(LOCAL, fails=("local",))
 
     with pytest.raises(LaunchError, match=r"No such image\. Name another\.") as caught:
-        demo.create(door)
+        demo.create(api)
 
     assert caught.value.evidence == ("create member etcd1", "it was refused")
 
 
 def test_no_usable_host_is_an_error():
-    door = FakeApi({**LOCAL, "usable": False, "reason": "No etcd.", "cure": "Get one."})
+    api = FakeApi({**LOCAL, "usable": False, "reason": "No etcd.", "cure": "Get one."})
 
     with pytest.raises(LaunchError, match="No host can run etcd"):
-        demo.create(door)
+        demo.create(api)
 
 
 def test_demo_waits_until_every_host_is_checked():
-    door = FakeApi()
-    door.answers = [[{**DOCKER, "usable": None}, LOCAL], [DOCKER, LOCAL]]
+    api = FakeApi()
+    api.answers = [[{**DOCKER, "usable": None}, LOCAL], [DOCKER, LOCAL]]
 
-    assert demo.wait_for_hosts(door) == [DOCKER, LOCAL]
+    assert demo.wait_for_hosts(api) == [DOCKER, LOCAL]

@@ -40,9 +40,9 @@ def test_worker_waits_until_the_last_child_is_done(monkeypatch, worker, page):
     be_child(monkeypatch, 1)
     ending._begin_task()
     assert bytes(page) == bytes([0, 0, 1, 0])
-    looks = iter([None, None])
+    polls = iter([None, None])
     monkeypatch.setattr(
-        ending._NEVER, "wait", lambda _: next(looks, ending._end_task())
+        ending._NEVER, "wait", lambda _: next(polls, ending._end_task())
     )
     worker.wait_for_soft_shutdown()
     assert bytes(page) == bytes([1, 0, 0, 0])

@@ -36,12 +36,12 @@ def run(*command, where, **environment):
         timeout=600,
         check=False,
     )
-    told = done.stdout + done.stderr
-    if done.returncode and NO_INDEX.search(told):
+    output = done.stdout + done.stderr
+    if done.returncode and NO_INDEX.search(output):
         parts.require(
             None, "no package index answers", "a connection to PyPI or a mirror"
         )
-    assert done.returncode == 0, told
+    assert done.returncode == 0, output
     return done.stdout
 
 
@@ -71,15 +71,15 @@ def installed(request, wheel, tmp_path):
     """Run the installed command in an empty folder; its home is that of a new user."""
     source = wheel if request.param == "a wheel" else f"git+file://{ROOT}"
     folder = tmp_path / "installed"
-    places = {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder)}
-    run(parts.uv(), "tool", "install", source, where=folder, **places)
+    uv_dirs = {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder)}
+    run(parts.uv(), "tool", "install", source, where=folder, **uv_dirs)
     panel = Panel(tmp_path / "data/etcdpanel", free_port())
     panel.reserve_broker_port()
 
-    def etcdpanel(*words):
+    def etcdpanel(*arguments):
         return run(
             folder / "etcdpanel",
-            *words,
+            *arguments,
             where=tmp_path / "empty",
             PATH="/usr/bin:/bin",
             XDG_DATA_HOME=str(tmp_path / "data"),
@@ -96,11 +96,11 @@ def installed(request, wheel, tmp_path):
 
 @pytest.mark.sampled(one_of=["installed"])
 def test_installed_demo_creates_a_cluster_and_finds_it_again(installed, tmp_path):
-    told = installed("demo")
+    output = installed("demo")
 
     home = Home(tmp_path / "data/etcdpanel")
-    assert f"home   {home.path} " in told
-    assert len(STARTED.findall(told)) == 3
+    assert f"home   {home.path} " in output
+    assert len(STARTED.findall(output)) == 3
     assert "demo" in installed("show-cluster", "demo")
     assert home.database.exists()
     assert list((tmp_path / "empty").iterdir()) == []

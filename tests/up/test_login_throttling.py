@@ -38,17 +38,19 @@ def log_in(driven, password, forwarded_for, source=PROXY):
         "Cookie": f"csrftoken={CSRF}",
         "X-Forwarded-For": forwarded_for,
     }
-    wire = HTTPConnection("127.0.0.1", driven.panel.port, TIMEOUT_SECONDS, (source, 0))
-    with closing(wire):
-        wire.request("POST", "/accounts/login/", urlencode(fields), headers)
-        return wire.getresponse().status
+    connection = HTTPConnection(
+        "127.0.0.1", driven.panel.port, TIMEOUT_SECONDS, (source, 0)
+    )
+    with closing(connection):
+        connection.request("POST", "/accounts/login/", urlencode(fields), headers)
+        return connection.getresponse().status
 
 
 def test_clients_behind_a_proxy_are_counted_separately(driven):
     locked, other = "127.0.0.7", "127.0.0.8"
     with ThreadPoolExecutor(10) as pool:
-        answers = pool.map(lambda _: log_in(driven, "mistyped", locked), range(10))
-    assert sorted(answers) == [200] * 4 + [429] * 6
+        statuses = pool.map(lambda _: log_in(driven, "mistyped", locked), range(10))
+    assert sorted(statuses) == [200] * 4 + [429] * 6
     # Of the ten parallel attempts, only five had their password checked.
     assert driven.manage("axes_list_attempts").split() == [locked, "admin", "5"]
 

@@ -35,9 +35,9 @@ def silent(monkeypatch, substitute, tmp_path):
     monkeypatch.setattr(lookout.tasks, "enqueue_pending_requests", lambda: None)
     monkeypatch.setattr(lookout.tasks, "is_overdue", lambda: False)
     monkeypatch.setattr(lookout, "SLOW_POLL_SECONDS", 0.0)
-    looking = lookout.WorkPoller(2)
-    looking._fallback = substitute
-    return looking
+    poller = lookout.WorkPoller(2)
+    poller._fallback = substitute
+    return poller
 
 
 def no_broker():
@@ -74,16 +74,16 @@ def test_without_a_broker_the_fallback_runs_and_the_pulse_continues(
 
 
 def test_fallback_stops_when_the_broker_returns(silent, substitute, monkeypatch):
-    rung = []
+    enqueued = []
     monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", no_broker)
-    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: rung.append(1))
+    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: enqueued.append(1))
     monkeypatch.setattr(lookout.connection, "close", lambda: None)
     monkeypatch.setattr(lookout, "FALLBACK_MIN_SECONDS", 0.0)
     silent.start()
     until(lambda: substitute.is_running)
-    assert len(rung) == 1  # the first look, before anybody knew
+    assert len(enqueued) == 1  # the first look, before anybody knew
     monkeypatch.setattr(lookout, "is_broker_reachable", lambda: True)
-    until(lambda: len(rung) > 1)
+    until(lambda: len(enqueued) > 1)
     assert not substitute.is_running
     silent.stop()
 
@@ -91,12 +91,14 @@ def test_fallback_stops_when_the_broker_returns(silent, substitute, monkeypatch)
 @pytest.fixture
 def overdue(silent, monkeypatch):
     """Nobody has looked for long; what is rung for."""
-    rung = []
+    enqueued = []
     monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: None)
     monkeypatch.setattr(lookout.tasks, "enqueue_pending_requests", lambda: None)
     monkeypatch.setattr(lookout.tasks, "is_overdue", lambda: True)
-    monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", lambda: rung.append(1))
-    return rung
+    monkeypatch.setattr(
+        lookout.tasks, "enqueue_health_checks", lambda: enqueued.append(1)
+    )
+    return enqueued
 
 
 def test_overdue_health_check_is_enqueued_once(silent, overdue, substitute):
@@ -139,10 +141,10 @@ def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
     happened = []
     database = SimpleNamespace(close=lambda: happened.append("database closed"))
     monkeypatch.setattr(lookout, "connection", database)
-    looks, may_end = threading.Event(), threading.Event()
+    polling, may_end = threading.Event(), threading.Event()
 
     def look():
-        looks.set()
+        polling.set()
         may_end.wait(60)
 
     def fork():
@@ -153,7 +155,7 @@ def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
 
     threads = [threading.Thread(target=lookout.run_without_forking, args=[look])]
     threads[0].start()
-    assert looks.wait(60)
+    assert polling.wait(60)
     threads.append(threading.Thread(target=fork))
     threads[1].start()
     NEVER.wait(0.3)

@@ -15,9 +15,9 @@ def unread(tmp_path):
     reader, writer = os.pipe()
     os.close(reader)
 
-    def run(*words, **environment):
+    def run(*arguments, **environment):
         done = subprocess.run(
-            [sys.executable, *words],
+            [sys.executable, *arguments],
             env={**os.environ, "ETCDPANEL_HOME": str(tmp_path), **environment},
             cwd=ROOT,
             stdout=writer,

@@ -49,9 +49,9 @@ def test_database_is_migrated_again_after_a_downgrade(home):
     ["PRAGMA user_version = 1", "DELETE FROM auth_user", "DROP TABLE auth_user"],
 )
 def test_changed_packages_or_missing_users_require_preparation(home, change):
-    with closing(sqlite3.connect(home.database)) as wire, wire:
-        wire.execute("PRAGMA foreign_keys = OFF")
-        wire.execute(change)
+    with closing(sqlite3.connect(home.database)) as connection, connection:
+        connection.execute("PRAGMA foreign_keys = OFF")
+        connection.execute(change)
 
     assert not database_is_ready(home)
 

@@ -79,15 +79,15 @@ def test_port_conflict_names_the_owning_process(panel, stranger):
 
 def test_request_waits_while_web_restarts(panel):
     killed = panel.pids()["web"]
-    answers = []
+    statuses = []
 
     os.kill(killed, signal.SIGKILL)
-    browser = threading.Thread(target=lambda: answers.append(panel.ask("/healthz")[0]))
+    browser = threading.Thread(target=lambda: statuses.append(panel.ask("/healthz")[0]))
     browser.start()
     panel.replaced("web", killed)
     browser.join()
 
-    assert answers == [200]
+    assert statuses == [200]
     until(lambda: "web was killed by SIGKILL" in panel.output)
 
 

@@ -215,14 +215,16 @@ def test_sqlite_waits_for_the_write_lock():
 
 def test_postgres_has_an_idle_transaction_timeout():
     server = parts.postgres_url()
-    with psycopg.connect(server, **database.from_url(server)["OPTIONS"]) as wire:
-        (limit,) = wire.execute("SHOW idle_in_transaction_session_timeout").fetchone()
+    with psycopg.connect(server, **database.from_url(server)["OPTIONS"]) as connection:
+        (limit,) = connection.execute(
+            "SHOW idle_in_transaction_session_timeout"
+        ).fetchone()
     assert limit == "30s"
 
 
 def test_url_options_override_the_default_session_options():
-    asked = "postgres://u:p@db/panel?options=-c%20work_mem%3D8MB"
-    assert database.from_url(asked)["OPTIONS"]["options"] == "-c work_mem=8MB"
+    url = "postgres://u:p@db/panel?options=-c%20work_mem%3D8MB"
+    assert database.from_url(url)["OPTIONS"]["options"] == "-c work_mem=8MB"
 
 
 @pytest.mark.parametrize(

@@ -74,8 +74,8 @@ def test_token_name_is_escaped(visitor):
 def test_token_is_revoked_after_confirmation(visitor):
     plain = actions.create_token("ann", "ci")
     (link,) = visitor.get("/account/").root.all("a", cls="danger")
-    asked = visitor.get(link["href"])
-    assert "Revoke ci?" in asked.text
+    confirmation = visitor.get(link["href"])
+    assert "Revoke ci?" in confirmation.text
     assert api_client(plain).get(LIST).status_code == 200
     assert visitor.post(link["href"]).redirect_url == "/account/"
     assert api_client(plain).get(LIST).status_code == 401
@@ -112,10 +112,16 @@ def test_disabled_user_loses_session_and_token_access(ann):
 
 def test_token_has_the_permissions_of_its_user(ann):
     client = api_client(actions.create_token("ann", "ci"))
-    ask = {"path": "/api/v1/clusters/a/", "data": {"hands_off": True}}
-    assert client.patch(**ask, content_type="application/json").status_code == 404
+    patch_request = {"path": "/api/v1/clusters/a/", "data": {"hands_off": True}}
+    assert (
+        client.patch(**patch_request, content_type="application/json").status_code
+        == 404
+    )
     set_viewer(ann, viewer=True)
-    assert client.patch(**ask, content_type="application/json").status_code == 403
+    assert (
+        client.patch(**patch_request, content_type="application/json").status_code
+        == 403
+    )
     assert client.get(LIST).status_code == 200
 
 

@@ -112,8 +112,8 @@ def test_resize_shows_the_plan_for_the_chosen_size(visitor, demo):
 
 def test_a_new_member_has_the_name_and_the_host_that_were_chosen(visitor, demo):
     path = "/clusters/demo/members/add/"
-    wish = {"member": "spare", "host": "docker", "accept": "size_even"}
-    visitor.post(path, wish)
+    change_request = {"member": "spare", "host": "docker", "accept": "size_even"}
+    visitor.post(path, change_request)
     assert Operation.objects.get().request["joining"] == ["spare"]
     taken = visitor.get(f"{path}?member=etcd1")
     assert "demo already has a member named etcd1." in taken.text
@@ -131,11 +131,11 @@ def test_options_form_shows_current_values_then_the_plan(visitor, demo):
     page = visitor.get(path)
     assert not page.root.all("button", cls="primary")
     assert "The cluster already has these options" not in page.text
-    asked = {"options.log_level": "warn", "options.max_wals": "3"}
-    page = visitor.get(path, **asked)
+    form_data = {"options.log_level": "warn", "options.max_wals": "3"}
+    page = visitor.get(path, **form_data)
     assert page.root.one("button", cls="primary").text == "Change the options"
     assert page.root.one("input", name="options.max_wals")["value"] == "3"
-    assert visitor.post(path, hidden_fields(page) | asked).redirect_url
+    assert visitor.post(path, hidden_fields(page) | form_data).redirect_url
     assert Operation.objects.get().request["options"] == {
         "log_level": "warn",
         "max_wals": 3,
@@ -148,16 +148,16 @@ def test_container_form_submits_only_changed_settings(visitor, demo):
     page = visitor.get(path)
     assert page.root.id("id_memory")["value"] == "2g"
     assert page.root.id("id_labels").text == "team=payments old=yes"
-    asked = {
+    form_data = {
         "options.log_level": "",
         "image": "mirror.test/etcd:v3.6.17",
         "memory": "2g",
         "cpus": "",
         "labels": "team=billing\nnew=a=b, c",
     }
-    page = visitor.get(path, **asked)
+    page = visitor.get(path, **form_data)
     assert page.root.one("button", cls="primary").text == "Change the options"
-    assert visitor.post(path, hidden_fields(page) | asked).redirect_url
+    assert visitor.post(path, hidden_fields(page) | form_data).redirect_url
     assert Operation.objects.get().request["container"] == {
         "image": "mirror.test/etcd:v3.6.17",
         "labels": {"team": "billing", "old": None, "new": "a=b, c"},
@@ -165,8 +165,8 @@ def test_container_form_submits_only_changed_settings(visitor, demo):
 
 
 def test_invalid_container_settings_are_field_errors(visitor, demo):
-    asked = {"options.log_level": "", "memory": "10m", "labels": "com.docker.x=y"}
-    page = visitor.get("/clusters/demo/options/", **asked)
+    form_data = {"options.log_level": "", "memory": "10m", "labels": "com.docker.x=y"}
+    page = visitor.get("/clusters/demo/options/", **form_data)
     assert "at least 64 MB" in page.notes("memory")
     assert "com.docker.x" in page.notes("labels")
     assert not page.root.all("button", cls="primary")
@@ -174,12 +174,12 @@ def test_invalid_container_settings_are_field_errors(visitor, demo):
 
 def test_a_warning_about_an_image_can_be_accepted(visitor, demo):
     path = "/clusters/demo/options/"
-    asked = {"options.log_level": "", "image": "mirror.test/etcd:stable"}
-    page = visitor.get(path, **asked)
+    form_data = {"options.log_level": "", "image": "mirror.test/etcd:stable"}
+    page = visitor.get(path, **form_data)
     assert page.root.one("input", name="accept")["value"] == "image_release_untold"
-    assert not visitor.post(path, hidden_fields(page) | asked).redirect_url
+    assert not visitor.post(path, hidden_fields(page) | form_data).redirect_url
     accepted = {"accept": "image_release_untold"}
-    assert visitor.post(path, hidden_fields(page) | asked | accepted).redirect_url
+    assert visitor.post(path, hidden_fields(page) | form_data | accepted).redirect_url
 
 
 def test_process_cluster_has_no_container_fields(visitor, docker):
@@ -190,8 +190,8 @@ def test_process_cluster_has_no_container_fields(visitor, docker):
 
 
 def test_invalid_option_is_a_field_error(visitor, demo):
-    asked = {"options.snapshot_count": "1", "options.max_wals": "many"}
-    page = visitor.get("/clusters/demo/options/", **asked)
+    form_data = {"options.snapshot_count": "1", "options.max_wals": "many"}
+    page = visitor.get("/clusters/demo/options/", **form_data)
     assert "Use a whole number from 100" in page.notes("options.snapshot_count")
     assert page.notes("options.max_wals")
     assert not page.root.all("button", cls="primary")

@@ -106,9 +106,9 @@ def test_next_step_is_a_button_beside_the_summary(visitor, docker):
         facts = {"serves": status == MemberStatus.STARTED}
         Observation.keep(status.value, facts, member=row)
     record_summary(cluster, statuses, 2)
-    act = visitor.get("/clusters/demo/").root.id("next")
-    assert act.text.startswith("Next step Resume automatic repair")
-    form = act.one("form", action="/clusters/demo/automatic-repair/")
+    next_step = visitor.get("/clusters/demo/").root.id("next")
+    assert next_step.text.startswith("Next step Resume automatic repair")
+    form = next_step.one("form", action="/clusters/demo/automatic-repair/")
     sent = {field["name"]: field["value"] for field in form.all("input")}
     visitor.post(form["action"], sent, hands_off=form.one("button")["value"])
     cluster.refresh_from_db()
@@ -273,10 +273,12 @@ def test_changed_cluster_id_can_be_accepted(visitor, docker):
 def test_rolled_back_data_can_be_accepted(visitor, docker, serving):
     cluster = builders.cluster_row("demo", etcd_id="123")
     fell = RevisionWatermark(revision=4711, fell_to=12)
-    anew = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
-    judged = summarize_health(builders.member_states(["started"] * 3, serving), (anew,))
-    facts = judged.as_json() | fell.as_facts()
-    Observation.keep(judged.state, facts, cluster=cluster)
+    issue = HealthIssue(code=IssueCode.DATA_RESET, what=say("They went back."))
+    summary = summarize_health(
+        builders.member_states(["started"] * 3, serving), (issue,)
+    )
+    facts = summary.as_json() | fell.as_facts()
+    Observation.keep(summary.state, facts, cluster=cluster)
     shown = visitor.get("/clusters/demo/")
     form = shown.root.one("form", action="/clusters/demo/accept-id/")
     assert form.one("button").text == "Accept this data"
@@ -299,8 +301,10 @@ def test_health_issues_are_shown_with_their_remedies(visitor, docker):
     login = HealthIssue(
         code=IssueCode.AUTH_ON, what=say("There is a login."), is_threat=False
     )
-    judged = summarize_health(builders.member_states(["started"] * 3, 3), (full, login))
-    Observation.keep(judged.state, judged.as_json() | {"serving": 3}, cluster=cluster)
+    summary = summarize_health(
+        builders.member_states(["started"] * 3, 3), (full, login)
+    )
+    Observation.keep(summary.state, summary.as_json() | {"serving": 3}, cluster=cluster)
     page = visitor.get("/clusters/demo/")
     root = page.root
     assert root.id("lines-next").text == "etcdctl defrag etcdctl alarm disarm"

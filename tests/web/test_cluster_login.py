@@ -30,8 +30,8 @@ def worker(monkeypatch):
         def settle(trial_id):
             LoginTrial.objects.get(pk=trial_id).end(state, problem)
             if state == "kept":
-                sealed = LoginTrial.objects.get(pk=trial_id).sealed_login
-                Cluster.objects.update(sealed_login=sealed)
+                encrypted = LoginTrial.objects.get(pk=trial_id).sealed_login
+                Cluster.objects.update(sealed_login=encrypted)
 
         monkeypatch.setattr("clusters.actions.logins.enqueue_credentials_test", settle)
 
@@ -39,20 +39,20 @@ def worker(monkeypatch):
 
 
 def rejection(code, text, *, is_away=False):
-    words = quote(text).as_json()
-    return {"code": code, "text": words, "advice": None, "is_away": is_away}
+    message = quote(text).as_json()
+    return {"code": code, "text": message, "advice": None, "is_away": is_away}
 
 
-def observe(cluster, **said):
-    has_login = "is_authenticated" in said
+def observe(cluster, **overrides):
+    has_login = "is_authenticated" in overrides
     notes = tuple(
         find_auth_issues(
-            uniform_reports(**said), has_login=has_login, is_undecryptable=False
+            uniform_reports(**overrides), has_login=has_login, is_undecryptable=False
         )
     )
-    judged = summarize_health(builders.member_states(["started"] * 3, 3), notes)
-    assert judged.state == ClusterState.HEALTHY
-    Observation.keep(judged.state, judged.as_json(), cluster=cluster)
+    summary = summarize_health(builders.member_states(["started"] * 3, 3), notes)
+    assert summary.state == ClusterState.HEALTHY
+    Observation.keep(summary.state, summary.as_json(), cluster=cluster)
 
 
 def test_authentication_notice_links_to_the_form(visitor, cluster, ann):

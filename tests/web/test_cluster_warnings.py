@@ -22,9 +22,9 @@ def cluster(docker):
 
 
 def destination(**columns):
-    place = Place.objects.create(name="nas", where={"address": "/mnt/nas"}, **columns)
+    row = Place.objects.create(name="nas", where={"address": "/mnt/nas"}, **columns)
     Place.objects.update(created_at=timezone.now() - timedelta(days=2))
-    return place
+    return row
 
 
 def destination_failing(_cluster):
@@ -46,10 +46,10 @@ def operation_paused(_cluster):
     builders.operation_row(kind="upgrade", paused_at=timezone.now())
 
 
-def command(*words):
+def command(*arguments):
     out = StringIO()
     try:
-        call_command(*words, stdout=out)
+        call_command(*arguments, stdout=out)
     except SystemExit as ended:
         return ended.code, out.getvalue()
     return 0, out.getvalue()
@@ -98,5 +98,5 @@ def test_a_cluster_with_an_alarm_is_labelled_read_only(
         page = visitor.get(address)
         assert "read-only" in page.text
         assert "badge tone-bad" in page.html
-    verdict = admin_client.get("/api/v1/clusters/a/").json()["verdict"]
-    assert (verdict["state"], verdict["code"]) == ("degraded", code)
+    summary = admin_client.get("/api/v1/clusters/a/").json()["verdict"]
+    assert (summary["state"], summary["code"]) == ("degraded", code)

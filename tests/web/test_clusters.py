@@ -17,10 +17,10 @@ STARTED = MemberStatus.STARTED
 
 def record_summary(cluster, statuses, serving):
     members = builders.member_states(statuses, serving)
-    judged = summarize_health(members)
-    short = build_health_brief(judged, members, (), restarts=False)
-    facts = judged.as_json() | {"serving": serving, "brief": short.as_json()}
-    Observation.keep(judged.state, facts | {"db_size": 20_480}, cluster=cluster)
+    summary = summarize_health(members)
+    short = build_health_brief(summary, members, (), restarts=False)
+    facts = summary.as_json() | {"serving": serving, "brief": short.as_json()}
+    Observation.keep(summary.state, facts | {"db_size": 20_480}, cluster=cluster)
 
 
 def row(page, name):
@@ -43,7 +43,7 @@ def test_row_shows_state_cause_and_next_step(visitor, docker, freeze_at_check):
         Observation.keep(status, {"serves": serves}, member=member)
     freeze_at_check(cluster=cluster)
     line = row(visitor.get("/"), "demo")
-    for words in (
+    for expected in (
         "degraded",
         "etcd3 stopped",
         "2 of 3",
@@ -52,7 +52,7 @@ def test_row_shows_state_cause_and_next_step(visitor, docker, freeze_at_check):
         "20.0",
         "0 s",
     ):
-        assert words in line.text
+        assert expected in line.text
     links = {a.text: a["href"] for a in line.all("a")}
     assert links == {
         "demo": "/clusters/demo/",
@@ -131,8 +131,8 @@ def test_a_search_without_result_offers_all(visitor, docker):
 @pytest.fixture
 def mixed(docker):
     """Two ill clusters and a healthy one."""
-    ill = {"red-1": 1, "red-2": 2, "blue": 3}
-    for number, (name, serving) in enumerate(ill.items()):
+    serving_counts = {"red-1": 1, "red-2": 2, "blue": 3}
+    for number, (name, serving) in enumerate(serving_counts.items()):
         cluster = builders.cluster_row(name, first_port=20_000 + 20 * number)
         down = [MemberStatus.UNSTARTED] * (3 - serving)
         record_summary(cluster, [*[STARTED] * serving, *down], serving)
@@ -238,8 +238,8 @@ def test_dismissing_one_failure_keeps_the_list_settings(visitor, mixed):
     page = visitor.get("/", sort="-name")
     form = page.root.one("form", action=f"/operations/{first.pk}/dismiss/")
     (where,) = form.all("input", name="next")
-    answer = visitor.post(form["action"], next=where["value"])
-    assert answer.redirect_url == "/?sort=-name"
+    response = visitor.post(form["action"], next=where["value"])
+    assert response.redirect_url == "/?sort=-name"
     assert "1 operation failed" in visitor.get("/").text
 
 

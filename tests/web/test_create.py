@@ -192,10 +192,10 @@ def test_a_plan_that_changed_meanwhile_is_shown_with_the_difference(visitor):
     visitor.create(name="neighbour")
     page = visitor.post("/clusters/new/", answers)
     assert page.status == 409
-    told = page.root.id("refused").text
-    assert "The plan has changed since it was shown." in told
+    alert = page.root.id("refused").text
+    assert "The plan has changed since it was shown." in alert
     first = FIRST_CLIENT_PORT
-    assert f"client port was {first} is now {first + 20}" in told
+    assert f"client port was {first} is now {first + 20}" in alert
     assert f"127.0.0.1:{first + 20}" in page.root.id("plan").text
     assert page.root.id("id_cluster_token")["value"] == "keep-me"
     assert not Cluster.objects.filter(name="demo").exists()

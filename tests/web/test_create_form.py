@@ -74,10 +74,10 @@ def test_each_size_shows_its_fault_tolerance(visitor, docker, size, survives):
 
 def test_even_sizes_are_collapsed_with_an_explanation(visitor, docker):
     root = visitor.get("/clusters/new/").root
-    apart = root.one("input", type="radio", value="4").parent.parent.parent
-    assert apart.tag == "details"
-    assert not apart.has("open")
-    assert "survives no more failures than the next smaller odd size" in apart.text
+    even_sizes = root.one("input", type="radio", value="4").parent.parent.parent
+    assert even_sizes.tag == "details"
+    assert not even_sizes.has("open")
+    assert "survives no more failures than the next smaller odd size" in even_sizes.text
 
 
 def test_docker_host_is_preferred_over_processes(visitor, docker, local):
@@ -159,13 +159,15 @@ def test_every_option_has_a_field_with_help_and_bounds(visitor, docker):
     root = visitor.get("/clusters/new/").root
     for name, option in OPTIONS.items():
         field = root.one(name=f"options.{name}")
-        words = root.id(f"help-options.{name}").text
-        assert str(option.help) in words
+        help_text = root.id(f"help-options.{name}").text
+        assert str(option.help) in help_text
         assert root.one("label", **{"for": field["id"]}).text == option.flag
         if option.unit == "bytes":
-            assert f"{format_size(option.low)} … {format_size(option.high)}" in words
+            assert (
+                f"{format_size(option.low)} … {format_size(option.high)}" in help_text
+            )
         elif option.high:
-            assert f"{option.low:,} … {option.high:,}" in words
+            assert f"{option.low:,} … {option.high:,}" in help_text
             assert option.unit in field.parent.text
 
 
@@ -252,9 +254,9 @@ def test_a_preview_reads_hosts_and_stores_once(visitor, docker):
     builders.host_row("local", "process")
     discovering.managed()
     answers = visitor.answers()
-    with CaptureQueriesContext(connection) as asked:
+    with CaptureQueriesContext(connection) as captured:
         assert visitor.post("/clusters/new/preview/", answers).status == 200
-    reads = [query["sql"].partition(' FROM "clusters_')[2] for query in asked]
+    reads = [query["sql"].partition(' FROM "clusters_')[2] for query in captured]
     for table in ('host" LEFT', 'portlease"', 'store" LEFT'):
         assert len([read for read in reads if read.startswith(table)]) == 1, table
     assert len([read for read in reads if read]) <= 10

@@ -31,11 +31,11 @@ def test_every_format_can_be_viewed_copied_and_downloaded(visitor, form):
     assert "etcd1" in shown
     assert page.root.one("button", **{"data-copy": "text-1"})
     link = next(a["href"] for a in page.root.all("a") if a.has("download"))
-    answer = visitor.client.get(link)
-    assert answer.status_code == 200
+    response = visitor.client.get(link)
+    assert response.status_code == 200
     name = link.rsplit("/", 1)[-1]
-    assert answer.headers["Content-Disposition"] == f'attachment; filename="{name}"'
-    assert " ".join(answer.content.decode().split()) == shown
+    assert response.headers["Content-Disposition"] == f'attachment; filename="{name}"'
+    assert " ".join(response.content.decode().split()) == shown
 
 
 def test_export_says_whether_the_data_is_kept(visitor):
@@ -67,27 +67,30 @@ def test_unknown_cluster_is_not_found(visitor):
 def test_store_bootstrapped_cluster_shows_its_discovery_url(visitor):
     discovering.managed()
     url = "http://etcd-discovery:2379/v2/keys/discovery/6c007a14875d53d9bf0ef5a6fc0257"
-    ticket = DiscoveryConfig(store="etcd-discovery", url=url, is_own=True)
+    discovery_config = DiscoveryConfig(store="etcd-discovery", url=url, is_own=True)
     builders.cluster_row(
         "orders",
         bootstrap="discovery_v2",
-        ticket=ticket.as_json(),
+        ticket=discovery_config.as_json(),
         version="3.5.36",
         first_port=22_000,
     )
     page = visitor.get("/clusters/orders/settings/")
-    met = page.root.id("discovery-title").parent.parent
-    assert url in met.text
-    assert met.all("a", href="/stores/etcd-discovery/")
+    section = page.root.id("discovery-title").parent.parent
+    assert url in section.text
+    assert section.all("a", href="/stores/etcd-discovery/")
     assert "Own discovery store, v2" in page.text
 
 
 def test_dns_bootstrapped_cluster_shows_its_records(visitor):
-    ticket = DiscoveryConfig(
+    discovery_config = DiscoveryConfig(
         domain="etcd.example.com", dns="external", subnet="10.9.8.0/24"
     )
     row = builders.cluster_row(
-        "zoned", bootstrap="dns_srv", ticket=ticket.as_json(), first_port=22_000
+        "zoned",
+        bootstrap="dns_srv",
+        ticket=discovery_config.as_json(),
+        first_port=22_000,
     )
     for number, member in enumerate(row.members.all()):
         member.address = f"10.9.8.{11 + number}"

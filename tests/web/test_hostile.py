@@ -68,9 +68,9 @@ def addresses(payload, db):
         advice=quote(payload).as_json(),
         evidence=[payload],
     )
-    said = {"reason": quote(payload).as_json(), "cure": quote(payload).as_json()}
+    problem = {"reason": quote(payload).as_json(), "cure": quote(payload).as_json()}
     outside = discovering.external(member_url=payload[:200], usable=None)
-    Observation.keep("unusable", {**said, "version": payload}, store=outside)
+    Observation.keep("unusable", {**problem, "version": payload}, store=outside)
     discovering.token(
         outside,
         "burnt",
@@ -125,16 +125,18 @@ def test_payloads_in_forms_are_escaped(visitor, docker, payload):
         assert_inert(visitor.create(**{field: payload}))
         assert_inert(visitor.preview(**{field: payload}))
     for field in ("name", "member_url", "ca", "host", "version"):
-        asked = {"kind": "external", "protocol": "v3", field: payload}
-        assert_inert(visitor.post("/stores/new/", asked))
-        assert_inert(visitor.post("/stores/new/preview/", {**asked, "kind": "managed"}))
+        form_data = {"kind": "external", "protocol": "v3", field: payload}
+        assert_inert(visitor.post("/stores/new/", form_data))
+        assert_inert(
+            visitor.post("/stores/new/preview/", {**form_data, "kind": "managed"})
+        )
         assert_inert(
             visitor.post("/clusters/import/", {"compose": payload, field: payload})
         )
     for field in ("store", "url", "token", "service", "domain", "dns", "addresses"):
         for mode in ("discovery_v2", "discovery_public", "dns_srv"):
-            asked = {"bootstrap": mode, f"discovery.{field}": payload}
-            assert_inert(visitor.preview(**asked))
+            form_data = {"bootstrap": mode, f"discovery.{field}": payload}
+            assert_inert(visitor.preview(**form_data))
 
 
 @pytest.mark.sampled(one_of=["payload"], least=2)

@@ -21,7 +21,7 @@ def test_usable_host_shows_its_details(visitor, freeze_at_check):
     builders.cluster_row("demo", host=docker)
     freeze_at_check(host=docker)
     text = card(visitor, "docker").text
-    for words in (
+    for expected in (
         "usable",
         "Docker Engine 20.10.24",
         "Installed etcd versions 3.7.4",
@@ -30,7 +30,7 @@ def test_usable_host_shows_its_details(visitor, freeze_at_check):
         "Members 3",
         "Last checked 0 s ago",
     ):
-        assert words in text
+        assert expected in text
 
 
 def test_only_engines_get_etcd_from_an_image_repository(visitor, docker):
@@ -86,8 +86,8 @@ def test_changed_engine_is_accepted_with_a_button(visitor):
     Host.objects.update(engine_id="one")
     (form,) = card(visitor, "docker").all("form")
     assert "Accept the new engine" in form.text
-    answer = visitor.post(form["action"])
-    assert answer.redirect_url == "/hosts/"
+    response = visitor.post(form["action"])
+    assert response.redirect_url == "/hosts/"
     host.refresh_from_db()
     assert host.engine_id == ""
 

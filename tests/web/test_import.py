@@ -275,9 +275,9 @@ def test_a_plan_that_changed_meanwhile_is_shown_with_the_difference(visitor, ask
     changed = {"compose": free, "previewed": "0" * 16, "seen": seen}
     page = visitor.post("/clusters/import/", {**asked, **hidden, **changed})
     assert page.status == 409
-    told = page.root.id("refused").text
-    assert "The plan has changed" in told
-    assert "elsewhere" in told
+    alert = page.root.id("refused").text
+    assert "The plan has changed" in alert
+    assert "elsewhere" in alert
 
 
 def test_file_content_is_escaped(preview):
@@ -309,10 +309,10 @@ def test_missing_variables_expand_the_settings(visitor, asked):
 
 def test_process_import_does_not_mention_containers(preview, local):
     shown = preview(host="local")
-    words = shown.root.id("reading").text + shown.root.id("plan").text
-    assert "It listens on port 21001." in words
+    shown_text = shown.root.id("reading").text + shown.root.id("plan").text
+    assert "It listens on port 21001." in shown_text
     for strange in ("publish", "network", "official image", "volume", "container"):
-        assert strange not in words.lower(), strange
+        assert strange not in shown_text.lower(), strange
 
 
 def test_service_selects_one_of_several_clusters(visitor, docker):

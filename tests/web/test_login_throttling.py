@@ -22,9 +22,9 @@ def owner(django_user_model):
 
 def log_in(password, path=LOGINS[0], name="owner", **meta):
     client = Client(**meta)
-    answer = client.post(path, {"username": name, "password": password})
-    assert ("_auth_user_id" in client.session) == (answer.status_code == 302)
-    return answer
+    response = client.post(path, {"username": name, "password": password})
+    assert ("_auth_user_id" in client.session) == (response.status_code == 302)
+    return response
 
 
 def mistype(times=5, **how):
@@ -35,9 +35,9 @@ def mistype(times=5, **how):
 def test_five_wrong_passwords_lock_both_login_pages(path):
     assert mistype(path=path) == LOCKING
     for page in LOGINS:
-        answer = log_in(RIGHT, page)
-        assert (answer.status_code, answer["Retry-After"]) == (429, "900")
-        assert "for up to 15 minutes" in answer.text
+        response = log_in(RIGHT, page)
+        assert (response.status_code, response["Retry-After"]) == (429, "900")
+        assert "for up to 15 minutes" in response.text
 
 
 def test_other_addresses_other_users_and_open_sessions_are_not_locked(owner, client):

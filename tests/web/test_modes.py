@@ -213,8 +213,8 @@ def test_user_supplied_token_predicts_the_ids(visitor):
         **{"name": "demo", "bootstrap": "discovery_v2", "discovery.url": URL}
     )
     assert created.status == 302
-    ticket = Cluster.objects.get(name="demo").ticket
-    assert (ticket["url"], ticket["is_own"]) == (URL, True)
+    discovery_config = Cluster.objects.get(name="demo").ticket
+    assert (discovery_config["url"], discovery_config["is_own"]) == (URL, True)
 
 
 @pytest.mark.parametrize(
@@ -249,11 +249,11 @@ def test_invalid_discovery_setting_is_a_field_error(visitor, mode, field, value,
 
 
 def test_addresses_need_a_subnet_and_one_per_member(visitor):
-    asked = {"bootstrap": "dns_srv", "discovery.domain": "etcd.example.com"}
-    asked["discovery.addresses"] = "10.1.1.11"
-    page = visitor.preview(**asked)
+    form_data = {"bootstrap": "dns_srv", "discovery.domain": "etcd.example.com"}
+    form_data["discovery.addresses"] = "10.1.1.11"
+    page = visitor.preview(**form_data)
     assert "Enter the subnet" in page.notes("discovery.subnet")
-    page = visitor.preview(**asked, **{"discovery.subnet": "10.1.1.0/24"})
+    page = visitor.preview(**form_data, **{"discovery.subnet": "10.1.1.0/24"})
     assert page.notes("discovery.addresses")
 
 

@@ -41,8 +41,8 @@ def test_viewer_sees_no_forbidden_controls(viewer, addresses):  # noqa: F811
     refused = []
     for address in addresses:
         for method, path, sent in change_requests_on(viewer.get(address), address):
-            answer = getattr(viewer.client, method)(path or address, sent)
-            if answer.status_code == 403:
+            response = getattr(viewer.client, method)(path or address, sent)
+            if response.status_code == 403:
                 refused.append((address, path, sent.get("intent", "")))
     assert not sorted(refused), "\n".join(map(str, refused))
 

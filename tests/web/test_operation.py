@@ -286,14 +286,14 @@ def test_an_empty_list_explains_what_an_operation_is(visitor):
 
 def test_registration_step_shows_progress_and_names(visitor, docker):
     operation = builders.operation_row("demo")
-    said = say("2 of 3 registered: etcd1, etcd3; waiting for etcd2").as_json()
+    message = say("2 of 3 registered: etcd1, etcd3; waiting for etcd2").as_json()
     progress = {"current": 2, "total": 3}
     step(
         operation,
         "await_registration",
         "etcd-discovery",
         "running",
-        message=said,
+        message=message,
         progress=progress,
     )
     page = show(visitor, operation)
@@ -379,12 +379,12 @@ def test_paused_operation_shows_actor_time_and_next_actions(visitor, docker):
     )
     for member in ("etcd1", "etcd2"):
         step(operation, "stop_member", member, "queued")
-    acts = ("pause", "resume", "roll-back-member", "cancel")
+    action_names = ("pause", "resume", "roll-back-member", "cancel")
     path = f"/operations/{operation.pk}/"
 
     def offered():
         forms = {form["action"] for form in show(visitor, operation).root.all("form")}
-        return [act for act in acts if f"{path}{act}/" in forms]
+        return [action for action in action_names if f"{path}{action}/" in forms]
 
     assert offered() == ["pause", "cancel"]
     assert visitor.post(f"{path}pause/").redirect_url == path

@@ -23,8 +23,8 @@ def test_folder_needs_only_a_path(visitor, db):
     # What was typed before the choice changed does not count.
     page = visitor.post("/destinations/new/", **FOLDER, region="x", **KEY)
     assert page.redirect_url == "/destinations/"
-    place = Place.objects.get()
-    assert (place.address.region, place.secrets.access_key) == ("", "")
+    destination = Place.objects.get()
+    assert (destination.address.region, destination.secrets.access_key) == ("", "")
     assert "not checked yet" in visitor.get("/destinations/").text
 
 

@@ -16,8 +16,8 @@ def test_a_theme_is_chosen_from_any_page(visitor, subnet_site):
     """Of the three buttons, the style sheet shows the one that changes something."""
     form = visitor.get("/hosts/").root.one("form", action="/theme/")
     assert form.one("button", value=subnet_site)
-    answer = visitor.post("/theme/", theme=subnet_site, next="/hosts/")
-    assert answer.redirect_url == "/hosts/"
+    response = visitor.post("/theme/", theme=subnet_site, next="/hosts/")
+    assert response.redirect_url == "/hosts/"
     assert theme(visitor.get("/hosts/")) == subnet_site
 
 

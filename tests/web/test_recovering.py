@@ -43,8 +43,10 @@ def test_recovery_requires_the_name_as_confirmation(visitor, lost):
     assert refused.status == 422
     assert refused.root.id("notes-confirm").text.startswith("Type a to confirm")
     visitor.post(PATH, confirm="a")
-    asked = Operation.objects.get(kind="recover").request
-    assert {place["host"] for place in asked["places"].values()} == {"docker"}
+    stored_request = Operation.objects.get(kind="recover").request
+    assert {placement["host"] for placement in stored_request["places"].values()} == {
+        "docker"
+    }
 
 
 def test_unusable_host_is_a_field_error(visitor, lost):
@@ -71,9 +73,9 @@ def recovered(lost):
         "gone": ["etcd3"],
         "places": names,
     }
-    places = {name: {} for name in ("etcd2", "etcd3")}
+    placements = {name: {} for name in ("etcd2", "etcd3")}
     operation = builders.operation_row(
-        kind="recover", request={"found": found, "places": places}
+        kind="recover", request={"found": found, "places": placements}
     )
     saved = {"key": "k", "member": "etcd1", "revision": 77, "keys": 28_100}
     StepRecord.objects.create(

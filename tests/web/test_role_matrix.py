@@ -114,12 +114,13 @@ MATRIX = {
     "clusters/<slug:name>/resize/": PREVIEW,
     "clusters/<slug:name>/sync-members/": PREVIEW,
     **{
-        f"clusters/<slug:name>/{act}/": PREVIEW for act in (*ROLLING_ACTIONS, "options")
+        f"clusters/<slug:name>/{action}/": PREVIEW
+        for action in (*ROLLING_ACTIONS, "options")
     },
     "clusters/<slug:name>/members/add/": PREVIEW,
     **{
-        f"clusters/<slug:name>/members/<str:member>/{act}/": PREVIEW
-        for act in ("replace", "remove", "move-leader", "stop", "start", "restart")
+        f"clusters/<slug:name>/members/<str:member>/{action}/": PREVIEW
+        for action in ("replace", "remove", "move-leader", "stop", "start", "restart")
     },
     "clusters/<slug:name>/adopt/": POST,
     "clusters/<slug:name>/accept-id/": POST,
@@ -148,8 +149,15 @@ MATRIX = {
     "operations/": READ,
     "operations/<uuid:operation_id>/": READ,
     **{
-        f"operations/<uuid:operation_id>/{act}/": POST
-        for act in ("cancel", "pause", "resume", "roll-back-member", "retry", "dismiss")
+        f"operations/<uuid:operation_id>/{action}/": POST
+        for action in (
+            "cancel",
+            "pause",
+            "resume",
+            "roll-back-member",
+            "retry",
+            "dismiss",
+        )
     },
     "operations/dismiss/": {"post": Probe(OPERATOR, {"newest": str(SAMPLE_UUID)})},
     # Discovery
@@ -176,11 +184,11 @@ MATRIX = {
     "api/v1/clusters/<str:name>/members/": {"get": VIEWER, "post": OPERATOR},
     "api/v1/clusters/<str:name>/members/<str:member>/": {"delete": OPERATOR},
     **{
-        f"api/v1/clusters/<str:name>/members/<str:member>/{act}/": POST
-        for act in ("replace", "lead", "stop", "start", "restart")
+        f"api/v1/clusters/<str:name>/members/<str:member>/{action}/": POST
+        for action in ("replace", "lead", "stop", "start", "restart")
     },
     "api/v1/clusters/<str:name>/align/": POST,
-    **{f"api/v1/clusters/<str:name>/{act}/": POST for act in ROLLING_ACTIONS},
+    **{f"api/v1/clusters/<str:name>/{action}/": POST for action in ROLLING_ACTIONS},
     "api/v1/clusters/<str:name>/options/": {
         "post": Probe(OPERATOR, {"options": {"log_level": "warn"}})
     },
@@ -197,8 +205,8 @@ MATRIX = {
     "api/v1/operations/<uuid:operation_id>/": READ,
     "api/v1/operations/<uuid:operation_id>/events/": READ,
     **{
-        f"api/v1/operations/<uuid:operation_id>/{act}/": POST
-        for act in OPERATION_ACTIONS
+        f"api/v1/operations/<uuid:operation_id>/{action}/": POST
+        for action in OPERATION_ACTIONS
     },
     "api/v1/clusters/<str:name>/space/": READ,
     "api/v1/clusters/<str:name>/snapshots/": {"get": VIEWER, "post": OPERATOR},
@@ -271,8 +279,8 @@ ADMIN_ROUTE = "admin/"
 
 def probes(route):
     """Each method of an address, with what is sent."""
-    for method, ask in MATRIX[route].items():
-        yield method, ask if isinstance(ask, Probe) else Probe(ask)
+    for method, probe in MATRIX[route].items():
+        yield method, probe if isinstance(probe, Probe) else Probe(probe)
 
 
 def routes(patterns, before=""):
@@ -299,19 +307,19 @@ class RoleClient:
             token = actions.create_token(user.username, "matrix")
             self.program = Client(headers={"Authorization": f"Bearer {token}"})
 
-    def send(self, method, route, ask):
+    def send(self, method, route, probe):
         path = re.sub(r"<(?:\w+:)?(\w+)>", lambda found: str(SAMPLES[found[1]]), route)
-        path = "/" + path.replace("^.*$", "nothing") + ask.query
+        path = "/" + path.replace("^.*$", "nothing") + probe.query
         is_for_programs = path.startswith(("/api/", "/new"))
         client = self.program if is_for_programs else self.browser
         if method in {"get", "post"} and not is_for_programs:
-            return getattr(client, method)(path, ask.body)
+            return getattr(client, method)(path, probe.body)
         if method == "get":
             return client.get(path)
         kind = "application/json"
         if "new" in path:
             kind = "application/x-www-form-urlencoded"
-        body = json.dumps(ask.body) if kind == "application/json" else ""
+        body = json.dumps(probe.body) if kind == "application/json" else ""
         return client.generic(method.upper(), path, body, kind)
 
 
@@ -319,15 +327,15 @@ class RoleClient:
 def people(db, django_user_model):
     cache.clear()  # requests are counted by user
     make = django_user_model.objects
-    looker = make.create_user("looker")
-    Restriction.objects.create(user=looker)
-    users = (None, looker, make.create_user("changer"), make.create_superuser("root"))
+    viewer = make.create_user("looker")
+    Restriction.objects.create(user=viewer)
+    users = (None, viewer, make.create_user("changer"), make.create_superuser("root"))
     return [RoleClient(user) for user in users]
 
 
-def is_refused(answer):
-    to_login = "/accounts/login/?next=" in answer.headers.get("Location", "")
-    return to_login or answer.status_code in {401, 403}
+def is_refused(response):
+    to_login = "/accounts/login/?next=" in response.headers.get("Location", "")
+    return to_login or response.status_code in {401, 403}
 
 
 def test_matrix_covers_exactly_the_configured_urls():
@@ -337,18 +345,18 @@ def test_matrix_covers_exactly_the_configured_urls():
 @pytest.mark.sampled(one_of=["route"], least=len(ROUTES) // 3)
 @pytest.mark.parametrize("route", ROUTES, ids=lambda route: f"/{route}")
 def test_route_enforces_its_minimum_role(route, people):
-    for method, ask in probes(route):
+    for method, probe in probes(route):
         for number, person in enumerate(people):
-            answer = person.send(method, route, ask)
-            who = (method, ROLE_LABELS[number], answer.status_code)
-            assert is_refused(answer) == (number < ask.least), who
-            assert answer.status_code != HTTPStatus.INTERNAL_SERVER_ERROR, who
+            response = person.send(method, route, probe)
+            case = (method, ROLE_LABELS[number], response.status_code)
+            assert is_refused(response) == (number < probe.least), case
+            assert response.status_code != HTTPStatus.INTERNAL_SERVER_ERROR, case
     # Nor does it take a method without an entry. Django's own pages take a PUT for a
     # POST, and never read what is sent so.
     for method in set(UNSAFE) - MATRIX[route].keys():
-        answer = people[-1].send(method, route, Probe(ADMIN))
+        response = people[-1].send(method, route, Probe(ADMIN))
         is_djangos = route.startswith(("accounts/", "i18n/", "healthz"))
-        assert answer.status_code == HTTPStatus.METHOD_NOT_ALLOWED or is_djangos
+        assert response.status_code == HTTPStatus.METHOD_NOT_ALLOWED or is_djangos
 
 
 CHANGING = [
@@ -362,9 +370,9 @@ def test_viewer_changes_nothing(route, people, docker):
     builders.cluster_row("a")
     Store.objects.create(name="b", protocol="v3", member_url="http://10.0.0.5:2379")
     before = dump_rows()
-    for method, ask in probes(route):
-        if ask.least > VIEWER:
-            people[VIEWER].send(method, route, ask)
+    for method, probe in probes(route):
+        if probe.least > VIEWER:
+            people[VIEWER].send(method, route, probe)
     assert dump_rows() == before
 
 
@@ -378,9 +386,9 @@ def test_event_stream_requires_a_login(people, docker):
     operation = builders.operation_row("a")
     path = f"/api/v1/operations/{operation.pk}/events/"
     headers = {"Accept": "text/event-stream"}
-    answers = [person.program.head(path, headers=headers) for person in people]
-    assert [answer.status_code for answer in answers] == [401, 200, 200, 200]
-    assert answers[VIEWER].headers["Content-Type"] == "text/event-stream"
+    responses = [person.program.head(path, headers=headers) for person in people]
+    assert [response.status_code for response in responses] == [401, 200, 200, 200]
+    assert responses[VIEWER].headers["Content-Type"] == "text/event-stream"
 
 
 def test_static_files_are_public(people, settings):
@@ -391,20 +399,24 @@ def test_static_files_are_public(people, settings):
 
 def test_api_rejection_has_a_code_and_a_message(people):
     body = {"name": "a", "hosts": ["docker"]}
-    answer = people[VIEWER].program.post("/api/v1/clusters/", body, "application/json")
-    assert answer.status_code == 403
-    assert answer.json()["code"] == "only_looks"
+    response = people[VIEWER].program.post(
+        "/api/v1/clusters/", body, "application/json"
+    )
+    assert response.status_code == 403
+    assert response.json()["code"] == "only_looks"
     assert (
-        answer.json()["detail"]
+        response.json()["detail"]
         == "Your account has the Viewer role and cannot make changes."
     )
-    assert "Operator" in answer.json()["advice"]
+    assert "Operator" in response.json()["advice"]
 
 
 def test_web_rejection_is_a_page(people):
-    answer = people[VIEWER].browser.post("/clusters/a/hands-off/", {"hands_off": "on"})
-    assert answer.status_code == 403
+    response = people[VIEWER].browser.post(
+        "/clusters/a/hands-off/", {"hands_off": "on"}
+    )
+    assert response.status_code == 403
     assert (
         "Your account has the Viewer role and cannot make changes."
-        in answer.content.decode()
+        in response.content.decode()
     )

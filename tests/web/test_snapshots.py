@@ -89,10 +89,10 @@ def test_retention_deletions_are_confirmed_again_if_they_grow(visitor, kept, hom
             home, cluster_uuid=kept.cluster_uuid, taken_at=taken_at, reason="scheduled"
         )
     answers = {"hours": "1", "hourly": "2", "daily": "0", "weekly": "0"}
-    asked = visitor.post(SCHEDULE, answers)
-    assert (asked.status, SnapshotSchedule.objects.count()) == (422, 0)
-    assert "2026-12-01 00:00 UTC" in asked.text
-    seen = asked.root.one("input", name="seen").get("value")
+    confirmation = visitor.post(SCHEDULE, answers)
+    assert (confirmation.status, SnapshotSchedule.objects.count()) == (422, 0)
+    assert "2026-12-01 00:00 UTC" in confirmation.text
+    seen = confirmation.root.one("input", name="seen").get("value")
     stricter = visitor.post(SCHEDULE, answers, hourly="1", seen=seen)
     assert (stricter.status, SnapshotSchedule.objects.count()) == (422, 0)
     assert (
@@ -133,8 +133,11 @@ def test_in_place_restore_requires_confirmation(visitor, kept):
     assert refused.root.id("notes-confirm").text.startswith("Type a to confirm")
     assert not Operation.objects.filter(kind="restore").exists()
     visitor.post(path, way="in_place", confirm="a", raise_revision="on")
-    asked = Operation.objects.get(kind="restore").request
-    assert (asked["snapshot"], asked["raise_revision"]) == (kept.key, True)
+    stored_request = Operation.objects.get(kind="restore").request
+    assert (stored_request["snapshot"], stored_request["raise_revision"]) == (
+        kept.key,
+        True,
+    )
 
 
 def test_without_a_restore_there_is_nothing_to_undo(visitor, kept):

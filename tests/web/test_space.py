@@ -43,13 +43,13 @@ def test_card_shows_free_space_and_the_time_until_full(visitor, sized):
     sized()
     card = visitor.get("/clusters/demo/members/").root.id("space")
     text = card.text.replace("\xa0", " ")
-    for words in (
+    for expected in (
         "On disk 500.0 MB",
         "In use 100.0 MB",
         "Reclaimable 400.0 MB",
         "Quota 2.0 GB",
     ):
-        assert words in text
+        assert expected in text
     assert "Full in about 5 days at this pace." in text  # (2048 - 500) * 5 minutes
     labels = [svg["aria-label"] for svg in card.all("svg", role="img")]
     assert [label.split(":")[0] for label in labels] == [

@@ -36,8 +36,8 @@ def test_list_shows_address_and_state(visitor):
     page = visitor.get("/stores/")
     names = [tr["data-key"] for tr in page.root.all("tr") if tr.has("data-key")]
     assert names == ["prod", "etcd-discovery"]  # what can not be used comes first
-    ours = row(page, "etcd-discovery").text
-    for words in (
+    managed_row = row(page, "etcd-discovery").text
+    for expected in (
         "usable",
         "v2",
         "etcd 3.5.36",
@@ -47,15 +47,15 @@ def test_list_shows_address_and_state(visitor):
         "orders",
         "1",
     ):
-        assert words in ours
-    theirs = row(page, "prod").text
-    for words in (
+        assert expected in managed_row
+    external_row = row(page, "prod").text
+    for expected in (
         "cannot be used",
         "10.1.2.3:2379 does not answer. Start it.",
         "external",
         "http://10.1.2.3:2379",
     ):
-        assert words in theirs
+        assert expected in external_row
 
 
 def test_store_being_created_links_to_its_operation(visitor):
@@ -69,14 +69,14 @@ def test_store_being_created_links_to_its_operation(visitor):
 def test_the_page_of_a_store_says_both_addresses_and_its_ports(visitor):
     discovering.managed()
     text = visitor.get("/stores/etcd-discovery/").text
-    for words in (
+    for expected in (
         "run by the panel",
         "For members http://etcd-discovery:2379",
         "For the panel http://127.0.0.1:23790",
         "client 23790",
         "Volume etcd-discovery-data",
     ):
-        assert words in text
+        assert expected in text
 
 
 def test_unusable_store_shows_reason_and_remedy(visitor):
@@ -92,7 +92,7 @@ def test_tokens_show_their_registrations(visitor):
     store = discovering.managed()
     token = discovering.token(store, "in_use", "etcd1", "etcd3", cluster_name="orders")
     line = row(visitor.get("/stores/etcd-discovery/"), str(token.pk)).text
-    for words in (
+    for expected in (
         "in use",
         "2 of 3",
         "etcd1 http://etcd1:2380",
@@ -100,7 +100,7 @@ def test_tokens_show_their_registrations(visitor):
         "orders",
         token.address,
     ):
-        assert words in line
+        assert expected in line
 
 
 def test_curl_example_uses_the_panel_address(visitor):
@@ -167,8 +167,8 @@ def test_delete_lists_the_resources_and_requires_the_name(visitor):
     store = discovering.managed()
     discovering.token(store)
     page = visitor.get("/stores/etcd-discovery/delete/")
-    for words in ("etcd-discovery-data", "23790", "Unused tokens 1"):
-        assert words in page.text
+    for expected in ("etcd-discovery-data", "23790", "Unused tokens 1"):
+        assert expected in page.text
     page = visitor.post("/stores/etcd-discovery/delete/", confirm="etcd")
     assert page.status == 422
     assert "Type etcd-discovery to confirm" in page.root.id("notes-confirm").text

@@ -84,8 +84,8 @@ def test_live_request_returns_only_the_form(visitor):
 def test_upload_without_a_csrf_token_stores_nothing(ann, home):
     client = Client(enforce_csrf_checks=True)
     client.force_login(ann)
-    answer = client.post(PATH, {"name": "", "file": named(sample())})
-    assert answer.status_code == 403
+    response = client.post(PATH, {"name": "", "file": named(sample())})
+    assert response.status_code == 403
     assert not Snapshot.objects.exists()
     assert not list(home.rglob("data"))
 

@@ -58,8 +58,8 @@ def test_users_are_listed_with_their_roles(root, ann):
     actions.create_token("ann", "ci")
     User.objects.create_user("gone", is_active=False)
     text = root.get("/users/").text
-    for words in ("ann Operator", "root you Admin", "gone Operator disabled"):
-        assert words in text
+    for expected in ("ann Operator", "root you Admin", "gone Operator disabled"):
+        assert expected in text
 
 
 def test_name_role_and_active_flag_change_in_one_form(root, ann):

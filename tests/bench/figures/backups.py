@@ -39,10 +39,10 @@ SNAPSHOT_TARGET, RESTORE_TARGET = 1.25, 1.3
 
 def measure(count: int) -> list[Outcome]:
     etcd = parts.etcd_dir("3")
-    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
-        door.usable_host("local")
-        with filled_cluster(door, etcd.name) as endpoints:
-            sides = Sides(panel, door, etcd, endpoints)
+    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
+        api.usable_host("local")
+        with filled_cluster(api, etcd.name) as endpoints:
+            sides = Sides(panel, api, etcd, endpoints)
             sides.await_verification()
             saved = pairs.measure_pairs(count, sides.saves, sides.saves_by_tool)
             snapshot = sides.newest()  # each restore adds a newer safety snapshot
@@ -59,10 +59,10 @@ def measure(count: int) -> list[Outcome]:
 
 
 @contextmanager
-def filled_cluster(door: Door, version: str) -> Iterator[list[str]]:
+def filled_cluster(api: Door, version: str) -> Iterator[list[str]]:
     """A cluster with so much data; where its members listen."""
     ports = free_ports(2 * SIZE)
-    door.create(
+    api.create(
         {
             "name": NAME,
             "size": SIZE,
@@ -77,19 +77,19 @@ def filled_cluster(door: Door, version: str) -> Iterator[list[str]]:
         client.put(f"large-{number}", b"x" * PUT_BYTES)
     client.close()
     yield [f"127.0.0.1:{port}" for port in ports[:SIZE]]
-    door.delete(NAME)
+    api.delete(NAME)
 
 
 class Sides:
     """The panel and the tools."""
 
     def __init__(
-        self, panel: Panel, door: Door, etcd: Path, endpoints: list[str]
+        self, panel: Panel, api: Door, etcd: Path, endpoints: list[str]
     ) -> None:
         self.host = panel.home.path / "hosts/local"
         self.aside = panel.home.path / "aside"
         self.aside.mkdir()
-        self.door, self.etcd, self.endpoints = door, etcd, endpoints
+        self.door, self.etcd, self.endpoints = api, etcd, endpoints
 
     def await_verification(self) -> None:
         """It follows the first snapshot, and would take time from whoever is next."""
@@ -141,10 +141,10 @@ class Sides:
 def measure_recovery(count: int) -> list[Outcome]:
     """From the request to the first write, after two of three members are gone."""
     etcd = parts.etcd_dir("3")
-    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
-        door.usable_host("local")
+    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
+        api.usable_host("local")
         took = [
-            _time_recovery(panel, door, f"gone{number}", etcd.name)
+            _time_recovery(panel, api, f"gone{number}", etcd.name)
             for number in range(count)
         ]
     return [
@@ -161,11 +161,11 @@ def measure_recovery(count: int) -> list[Outcome]:
     ]
 
 
-def _time_recovery(panel: Panel, door: Door, name: str, version: str) -> float:
+def _time_recovery(panel: Panel, api: Door, name: str, version: str) -> float:
     ports = free_ports(2 * SIZE)
     body = {"name": name, "size": SIZE, "version": version, "hosts": ["local"]}
     own = {"client_ports": ports[:SIZE], "peer_ports": ports[SIZE:]}
-    door.create(body | own)
+    api.create(body | own)
     host = panel.home.path / "hosts/local"
     for member in ("etcd1", "etcd2"):
         argv = members.command_line(host / f"instances/{name}-{member}")
@@ -174,15 +174,15 @@ def _time_recovery(panel: Panel, door: Door, name: str, version: str) -> float:
             if process.info["cmdline"] == argv:
                 process.kill()
     ends = time.monotonic() + 60
-    while (door.rest.get(f"/clusters/{name}/")["next_act"] or {}).get(
+    while (api.rest.get(f"/clusters/{name}/")["next_act"] or {}).get(
         "offer"
     ) != "recover":
         assert time.monotonic() < ends
     began = time.monotonic()
-    door.timed(f"/clusters/{name}/recover/", {"confirm": name})
+    api.timed(f"/clusters/{name}/recover/", {"confirm": name})
     client = open_client("127.0.0.1", ports[0], 10.0)
     client.put("again", "there")
     took = time.monotonic() - began
     client.close()
-    door.delete(name)
+    api.delete(name)
     return took * 1000

@@ -36,11 +36,11 @@ def measure(count: int) -> list[Outcome]:
     binary = parts.compose_binary()
     with (
         engine(url) as client,
-        running(DOCKER_HOST=url) as (_, door),
+        running(DOCKER_HOST=url) as (_, api),
         scratch("compose") as folder,
     ):
-        door.usable_host("docker")
-        create = Create(door, client)
+        api.usable_host("docker")
+        create = Create(api, client)
         compose = Compose(binary, url, folder)
         script = Script(compose, create.template())
         script.run(-1)
@@ -65,8 +65,8 @@ def engine(url: str) -> Iterator[docker.APIClient]:
 class Create:
     """Our side: one REST call, and the stream of its operation to the end."""
 
-    def __init__(self, door: Door, client: docker.APIClient) -> None:
-        self.door = door
+    def __init__(self, api: Door, client: docker.APIClient) -> None:
+        self.door = api
         self.client = client
 
     def template(self) -> dict[str, list[str]]:

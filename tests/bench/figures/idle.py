@@ -22,8 +22,8 @@ _MB = 1000**2
 
 def measure(_count: int) -> list[Outcome]:
     etcd = parts.etcd_dir("3")
-    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
-        door.usable_host("local")
+    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
+        api.usable_host("local")
         ports = free_ports(6)
         body = {
             "name": "once",
@@ -32,8 +32,8 @@ def measure(_count: int) -> list[Outcome]:
             "client_ports": ports[:3],
             "peer_ports": ports[3:],
         }
-        door.create(body)
-        door.delete("once")
+        api.create(body)
+        api.delete("once")
         before = dict(_processor(panel))
         threading.Event().wait(REST_SECONDS)
         used = {name: spent - before[name] for name, spent in _processor(panel)}

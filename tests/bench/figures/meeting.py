@@ -32,17 +32,17 @@ ExtraFields = Callable[[dict[str, Any]], dict[str, Any]]
 
 def measure(count: int) -> list[Outcome]:
     """Three modes, as processes."""
-    with _panel() as (door, servers):
-        v2 = _by_store(door, "local", "v2", count)
-        v3 = _by_store(door, "local", "v3", count)
-        return [v2, v3, _by_zone(door, servers, count)]
+    with _panel() as (api, servers):
+        v2 = _by_store(api, "local", "v2", count)
+        v3 = _by_store(api, "local", "v3", count)
+        return [v2, v3, _by_zone(api, servers, count)]
 
 
 def measure_docker(count: int) -> list[Outcome]:
     """A store on the same engine, attached to the cluster's network while it forms."""
-    with running(DOCKER_HOST=parts.engine("old")) as (_, door):
-        door.usable_host("docker")
-        return [_by_store(door, "docker", "v2", count)]
+    with running(DOCKER_HOST=parts.engine("old")) as (_, api):
+        api.usable_host("docker")
+        return [_by_store(api, "docker", "v2", count)]
 
 
 @contextmanager
@@ -53,35 +53,35 @@ def _panel() -> Iterator[tuple[Door, NameServer]]:
         also = (NAME_SERVER, 53)
         servers = stack.enter_context(name_server(ZONE, also=also))
         stack.enter_context(resolver_of(NAME_SERVER))
-        _, door = stack.enter_context(running(ETCDPANEL_ETCD_DIRS=folders))
-        door.usable_host("local")
-        yield door, servers
+        _, api = stack.enter_context(running(ETCDPANEL_ETCD_DIRS=folders))
+        api.usable_host("local")
+        yield api, servers
 
 
-def _by_store(door: Door, host: str, protocol: str, count: int) -> Outcome:
+def _by_store(api: Door, host: str, protocol: str, count: int) -> Outcome:
     """etcd 3.7 has no v2 discovery, neither as a store nor as a member."""
     store, member = ("3.5", "3.6") if protocol == "v2" else ("3.7", "3.7")
-    keeper = TimedCreates(door, host, _version(store))
+    store_creates = TimedCreates(api, host, _version(store))
     name = f"store-{protocol}"
 
     def wanted(_: dict[str, Any]) -> dict[str, Any]:
         return {"discovery": {"store": name}}
 
-    with keeper.store(name, protocol):
-        place = f"a store of etcd {keeper.version}"
+    with store_creates.store(name, protocol):
+        description = f"a store of etcd {store_creates.version}"
         made = _ModeComparison(
-            door, host, _version(member), f"discovery_{protocol}", wanted
+            api, host, _version(member), f"discovery_{protocol}", wanted
         )
-        return made.outcome(count, place)
+        return made.outcome(count, description)
 
 
-def _by_zone(door: Door, servers: NameServer, count: int) -> Outcome:
+def _by_zone(api: Door, servers: NameServer, count: int) -> Outcome:
     def wanted(body: dict[str, Any]) -> dict[str, Any]:
         domain = f"{body['name']}.{ZONE}"
         servers.records += _records(domain, body["peer_ports"])
         return {"discovery": {"domain": domain}}
 
-    made = _ModeComparison(door, "local", _version("3.7"), "dns_srv", wanted)
+    made = _ModeComparison(api, "local", _version("3.7"), "dns_srv", wanted)
     return made.outcome(count, "a zone of our own")
 
 
@@ -89,20 +89,20 @@ class _ModeComparison:
     """Clusters of one mode and static ones, in turn."""
 
     def __init__(
-        self, door: Door, host: str, version: str, mode: str, wanted: ExtraFields
+        self, api: Door, host: str, version: str, mode: str, wanted: ExtraFields
     ) -> None:
-        self.creates = TimedCreates(door, host, version)
+        self.creates = TimedCreates(api, host, version)
         self.mode = mode
         self.wanted = wanted
 
-    def outcome(self, count: int, place: str) -> Outcome:
+    def outcome(self, count: int, description: str) -> Outcome:
         for number in (-2, -1):  # the workers and the store's connections are warm then
             self.ours(number)
             self.theirs(number)
         found = pairs.ratios_of(pairs.measure_pairs(count, self.ours, self.theirs))
         creates = self.creates
         notes = [
-            f"{SIZE} members of etcd {creates.version}, {place}",
+            f"{SIZE} members of etcd {creates.version}, {description}",
             *format_step_medians(self.mode, "static", found["parts"]),
         ]
         kind = f"{self.mode}, {creates.host}"

@@ -27,11 +27,11 @@ Check = tuple[float, list[dict[str, Any]]]
 
 
 def measure(count: int) -> list[Outcome]:
-    with running(DOCKER_HOST=parts.engine("old")) as (_, door):
-        door.usable_host("docker")
-        keeper = TimedCreates(door, "docker", parts.etcd_dir(STORE).name)
-        creates = TimedCreates(door, "docker", parts.etcd_dir(MEMBERS).name)
-        with keeper.store("store", "v2"):
+    with running(DOCKER_HOST=parts.engine("old")) as (_, api):
+        api.usable_host("docker")
+        store_creates = TimedCreates(api, "docker", parts.etcd_dir(STORE).name)
+        creates = TimedCreates(api, "docker", parts.etcd_dir(MEMBERS).name)
+        with store_creates.store("store", "v2"):
             found = _in_turn(count, lambda mode: _check(creates, mode))
     return [_outcome(mode, found[mode], creates.version) for mode in MODES]
 

@@ -29,9 +29,9 @@ TEMPLATE = "template"
 def measure(count: int) -> list[Outcome]:
     etcd = parts.etcd_dir("3")
     settings = {"ETCDPANEL_ETCD_DIRS": str(etcd)}
-    with running(**settings) as (panel, door), scratch("script") as folder:
-        door.usable_host("local")
-        create = Create(panel, door, etcd.name)
+    with running(**settings) as (panel, api), scratch("script") as folder:
+        api.usable_host("local")
+        create = Create(panel, api, etcd.name)
         script = Script(create.template(), folder)
         found = pairs.ratios_of(pairs.measure_pairs(count, create.run, script.run))
     return [of_ratios("processes", TARGET, found, _notes(etcd.name, found["parts"]))]
@@ -40,8 +40,8 @@ def measure(count: int) -> list[Outcome]:
 class Create:
     """Our side: one REST call, and the stream of its operation to the end."""
 
-    def __init__(self, panel: Panel, door: Door, version: str) -> None:
-        self.door = door
+    def __init__(self, panel: Panel, api: Door, version: str) -> None:
+        self.door = api
         self.version = version
         self.instances = panel.home.path / "hosts/local/instances"
 

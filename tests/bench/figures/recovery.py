@@ -53,7 +53,11 @@ class HostSetup:
     @property
     def places(self) -> list[str]:
         steps = self.steps.items()
-        return [f"{kind}.{border}" for kind, borders in steps for border in borders]
+        return [
+            f"{kind}.{boundary}"
+            for kind, boundaries in steps
+            for boundary in boundaries
+        ]
 
 
 @dataclass
@@ -70,54 +74,54 @@ class KillResults:
 
 
 def measure(count: int) -> list[Outcome]:
-    ground = HostSetup(
+    setup = HostSetup(
         host="local",
         steps=ON_HOST,
         members=Processes,
         settings={"ETCDPANEL_ETCD_DIRS": str(parts.etcd_dir(LINE))},
     )
-    return _measure(ground, count, also_alone=True)
+    return _measure(setup, count, also_alone=True)
 
 
 def measure_docker(count: int) -> list[Outcome]:
     """With two workers: what one does alone does not depend on the host."""
-    ground = HostSetup(
+    setup = HostSetup(
         host="docker",
         steps=ON_ENGINE,
         members=Containers,
         settings={"DOCKER_HOST": parts.engine("old")},
     )
-    return _measure(ground, count, also_alone=False)
+    return _measure(setup, count, also_alone=False)
 
 
-def _measure(ground: HostSetup, count: int, *, also_alone: bool) -> list[Outcome]:
+def _measure(setup: HostSetup, count: int, *, also_alone: bool) -> list[Outcome]:
     outcomes: list[Outcome] = []
     every: list[KillResults] = []
     for victim in VICTIMS:
-        every.append(_killed(ground, victim, two_workers, count))
+        every.append(_killed(setup, victim, two_workers, count))
         outcomes += two_worker_outcomes(f"two workers, {victim}", every[-1])
         if also_alone:
-            every.append(_killed(ground, victim, one_worker, count))
+            every.append(_killed(setup, victim, one_worker, count))
             outcomes += one_worker_outcomes(f"one worker, {victim}", every[-1])
-    return [_on(ground, each) for each in [*outcomes, fault_outcome(every)]]
+    return [_on(setup, each) for each in [*outcomes, fault_outcome(every)]]
 
 
-def _on(ground: HostSetup, outcome: Outcome) -> Outcome:
-    outcome.figure = f"recovery, {ground.host}, {outcome.figure}"
+def _on(setup: HostSetup, outcome: Outcome) -> Outcome:
+    outcome.figure = f"recovery, {setup.host}, {outcome.figure}"
     return outcome
 
 
 def _killed(
-    ground: HostSetup,
+    setup: HostSetup,
     victim: str,
     panel: Callable[..., AbstractContextManager[Stage]],
     count: int,
 ) -> KillResults:
     """At each place at least once."""
-    armed = dict.fromkeys(ground.places, VICTIMS[victim])
-    with panel(ground.host, armed, **ground.settings) as stage:
-        run = Run(stage, ground, is_restarted=victim == "worker")
-        total = max(count, len(ground.places))
+    armed = dict.fromkeys(setup.places, VICTIMS[victim])
+    with panel(setup.host, armed, **setup.settings) as stage:
+        run = Run(stage, setup, is_restarted=victim == "worker")
+        total = max(count, len(setup.places))
         try:
             run.warm()
             run.result.runs = pairs.measure_pairs(total, run.killed, run.undisturbed)
@@ -129,13 +133,13 @@ def _killed(
 class Run:
     """Creates on one panel, one after another."""
 
-    def __init__(self, stage: Stage, ground: HostSetup, *, is_restarted: bool) -> None:
+    def __init__(self, stage: Stage, setup: HostSetup, *, is_restarted: bool) -> None:
         self.stage = stage
         self.is_restarted = is_restarted
-        self.members = ground.members(stage.panel)
+        self.members = setup.members(stage.panel)
         version = parts.etcd_dir(LINE).name
-        self.creates = TimedCreates(stage.door, ground.host, version)
-        self.places = itertools.cycle(ground.places)
+        self.creates = TimedCreates(stage.door, setup.host, version)
+        self.places = itertools.cycle(setup.places)
         self.prefix = f"kill{os.getpid()}"
         self.names = (f"{self.prefix}-{number}" for number in itertools.count(1))
         self.result = KillResults()
@@ -152,23 +156,23 @@ class Run:
         return took, {}
 
     def killed(self, _: int) -> pairs.Timed:
-        place, name, door = next(self.places), next(self.names), self.stage.door
+        failpoint, name, api = next(self.places), next(self.names), self.stage.door
         body, before = self.creates.body(name), self.stage.readied()
-        armed = self.stage.arm(place)
+        armed = self.stage.arm(failpoint)
         with TakeoverTimeline(
             self.stage.panel, name, armed, self.stage.readied
         ) as journey:
             began = time.monotonic()
-            operation = door.rest.call("POST", "/clusters/", body)["operation"]
-            door.follow(operation)
+            operation = api.rest.call("POST", "/clusters/", body)["operation"]
+            api.follow(operation)
             took = time.monotonic() - began
-        faults = [*journal_faults(door, operation), *self.members.faults(name, SIZE)]
+        faults = [*journal_faults(api, operation), *self.members.faults(name, SIZE)]
         if journey.killed:
             self.recover(before)
         else:
             faults.append("nobody passed there")
             armed.unlink()
-        self.result.faults += [f"{place}: {fault}" for fault in faults]
+        self.result.faults += [f"{failpoint}: {fault}" for fault in faults]
         self.delete(name)
         return took, journey.spans()
 
@@ -182,12 +186,12 @@ class Run:
         self.stage.settle()
 
     def delete(self, name: str) -> None:
-        door, path = self.stage.door, f"/clusters/{name}/"
-        if door.rest.find(path) is None:
+        api, path = self.stage.door, f"/clusters/{name}/"
+        if api.rest.find(path) is None:
             return  # a create that failed was taken back
-        told = door.rest.call("DELETE", f"{path}?confirm={name}")
+        response = api.rest.call("DELETE", f"{path}?confirm={name}")
         self.members.hasten(name)
-        door.follow(told["operation"])
+        api.follow(response["operation"])
 
 
 def two_worker_outcomes(figure: str, found: KillResults) -> list[Outcome]:
@@ -201,8 +205,8 @@ def two_worker_outcomes(figure: str, found: KillResults) -> list[Outcome]:
 def one_worker_outcomes(figure: str, found: KillResults) -> list[Outcome]:
     """A worker that is gone must start again first; that time is beside the target."""
     extras = found.extras(without=READY)
-    told = f"{figure}, slowest"
-    return [_outcome(told, ONE_SLOWEST, max(extras), extras, found)]
+    label = f"{figure}, slowest"
+    return [_outcome(label, ONE_SLOWEST, max(extras), extras, found)]
 
 
 def fault_outcome(every: list[KillResults]) -> Outcome:

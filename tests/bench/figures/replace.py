@@ -35,9 +35,9 @@ PAUSE = 0.6
 
 def measure(count: int) -> list[Outcome]:
     etcd = parts.etcd_dir("3")
-    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
-        door.usable_host("local")
-        sides = Sides(panel, door, etcd.name)
+    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
+        api.usable_host("local")
+        sides = Sides(panel, api, etcd.name)
         found = pairs.measure_pairs(count, sides.ours, sides.theirs)
     what = f"a member of {SIZE} of etcd {etcd.name}; time above the script's"
     return [overhead_outcome("replace", TARGET_MS, found, [what, sides.note])]

@@ -38,16 +38,16 @@ MORE = 2
 
 def measure(count: int) -> list[Outcome]:
     etcd = parts.etcd_dir("3")
-    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, door):
-        door.usable_host("local")
-        sides = Sides(panel, door, etcd.name)
+    with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
+        api.usable_host("local")
+        sides = Sides(panel, api, etcd.name)
         found = pairs.measure_pairs(count, sides.ours, sides.theirs)
     notes = [f"3 → 5 → 3, etcd {etcd.name}; time above the script's", sides.note]
     ratios = pairs.ratios_of(pauses(found))
-    told = ["the longest pause between two writes"]
+    pause_notes = ["the longest pause between two writes"]
     return [
         overhead_outcome("resize", TARGET_MS, found, notes),
-        of_ratios("resize-pause", TARGET_PAUSE, ratios, told),
+        of_ratios("resize-pause", TARGET_PAUSE, ratios, pause_notes),
     ]
 
 
@@ -113,8 +113,8 @@ def _join(
         "initial-cluster": everybody,
         "initial-cluster-state": "existing",
     }
-    mine = re.compile(rf"--({'|'.join(own)}|initial-cluster-token)=.*")
-    kept = [flag for flag in argv[1:] if not mine.fullmatch(flag)]
+    overridden = re.compile(rf"--({'|'.join(own)}|initial-cluster-token)=.*")
+    kept = [flag for flag in argv[1:] if not overridden.fullmatch(flag)]
     process = subprocess.Popen(
         [argv[0], *kept, *(f"--{flag}={value}" for flag, value in own.items())],
         stdin=subprocess.DEVNULL,

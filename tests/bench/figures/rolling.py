@@ -38,37 +38,37 @@ def upgrade(count: int) -> list[Outcome]:
     return _measure("upgrade", count, parts.etcd_dir(NEW))
 
 
-def _measure(act: str, count: int, then: Path) -> list[Outcome]:
+def _measure(action: str, count: int, then: Path) -> list[Outcome]:
     now = parts.etcd_dir(OLD)
     folders = os.pathsep.join(map(str, (now, parts.etcd_dir(NEW))))
-    with running(ETCDPANEL_ETCD_DIRS=folders) as (panel, door):
-        door.usable_host("local")
-        sides = Sides(panel, door, now.name)
+    with running(ETCDPANEL_ETCD_DIRS=folders) as (panel, api):
+        api.usable_host("local")
+        sides = Sides(panel, api, now.name)
         found = pairs.measure_pairs(
             count,
-            lambda number: sides.ours(number, act, then),
+            lambda number: sides.ours(number, action, then),
             lambda number: sides.theirs(number, then),
         )
     what = f"{SIZE} members, etcd {now.name} → {then.name}"
     ratios = pairs.ratios_of(pauses(found))
-    told = ["the longest pause between two writes"]
+    pause_notes = ["the longest pause between two writes"]
     return [
-        of_ratios(act, TARGET_TIME, pairs.ratios_of(found), [what, sides.note]),
-        of_ratios(f"{act}-pause", TARGET_PAUSE, ratios, told),
+        of_ratios(action, TARGET_TIME, pairs.ratios_of(found), [what, sides.note]),
+        of_ratios(f"{action}-pause", TARGET_PAUSE, ratios, pause_notes),
     ]
 
 
 class Sides(LiveClusterBenchmark):
     """The panel and the script."""
 
-    def ours(self, number: int, act: str, then: Path) -> pairs.Timed:
+    def ours(self, number: int, action: str, then: Path) -> pairs.Timed:
         name = f"ours{number}"
-        body = {"version": then.name} if act == "upgrade" else {}
+        body = {"version": then.name} if action == "upgrade" else {}
         with (
             self.cluster(name, by_panel=True) as endpoints,
             self.writes(endpoints) as writes,
         ):
-            took, _ = self.door.timed(f"/clusters/{name}/{act}/", body)
+            took, _ = self.door.timed(f"/clusters/{name}/{action}/", body)
         return took, {PAUSE: writes.longest}
 
     def theirs(self, number: int, then: Path) -> pairs.Timed:
@@ -131,10 +131,10 @@ def _end(argv: list[str]) -> None:
 
 
 def _cluster_version(endpoint: str) -> str:
-    wire = HTTPConnection(endpoint, timeout=5)
-    wire.request("GET", "/version")
-    answer = json.loads(wire.getresponse().read())
-    wire.close()
+    connection = HTTPConnection(endpoint, timeout=5)
+    connection.request("GET", "/version")
+    answer = json.loads(connection.getresponse().read())
+    connection.close()
     return str(answer["etcdcluster"])
 
 

@@ -17,24 +17,24 @@ LINE = "3.5"
 
 
 def measure(count: int) -> list[Outcome]:
-    with running(ETCDPANEL_ETCD_DIRS=str(parts.etcd_dir(LINE))) as (_, door):
-        return [_measure(door, "local", count)]
+    with running(ETCDPANEL_ETCD_DIRS=str(parts.etcd_dir(LINE))) as (_, api):
+        return [_measure(api, "local", count)]
 
 
 def measure_docker(count: int) -> list[Outcome]:
-    with running(DOCKER_HOST=parts.engine("old")) as (_, door):
-        return [_measure(door, "docker", count)]
+    with running(DOCKER_HOST=parts.engine("old")) as (_, api):
+        return [_measure(api, "docker", count)]
 
 
-def _measure(door: Door, host: str, count: int) -> Outcome:
-    door.usable_host(host)
+def _measure(api: Door, host: str, count: int) -> Outcome:
+    api.usable_host(host)
     version = parts.etcd_dir(LINE).name
-    creates = TimedCreates(door, host, version)
+    creates = TimedCreates(api, host, version)
 
     def ours(number: int) -> pairs.Timed:
         name = f"store-{number + 3}"
         with creates.store(name, "v2") as timed:
-            if not door.rest.get(f"/{STORES}/{name}/")["usable"]:
+            if not api.rest.get(f"/{STORES}/{name}/")["usable"]:
                 raise RuntimeError(f"{name} ended its create and can not be used")
         return timed
 

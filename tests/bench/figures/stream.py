@@ -30,11 +30,11 @@ _NUMBER = re.compile(rb"^id: (\d+)$", re.MULTILINE)
 
 
 def measure(_count: int) -> list[Outcome]:
-    with running() as (panel, door):
-        return [_measure(panel, door, clients) for clients in CLIENTS]
+    with running() as (panel, api):
+        return [_measure(panel, api, clients) for clients in CLIENTS]
 
 
-def _measure(panel: Panel, door: Door, clients: int) -> Outcome:
+def _measure(panel: Panel, api: Door, clients: int) -> Outcome:
     writer = subprocess.Popen(
         [sys.executable, "-m", "tests.bench.writer", str(LINES)],
         cwd=ROOT,
@@ -45,41 +45,41 @@ def _measure(panel: Panel, door: Door, clients: int) -> Outcome:
     )
     try:
         operation = writer.stdout.readline().strip()
-        seen = _follow(door, operation, clients, writer)
+        arrivals = _follow(api, operation, clients, writer)
         committed = json.loads(writer.stdout.readline())
         writer.communicate(timeout=TIMEOUT)
     finally:
         writer.kill()
         writer.wait()
-    return _outcome(clients, seen, committed)
+    return _outcome(clients, arrivals, committed)
 
 
 def _follow(
-    door: Door, operation: str, clients: int, writer: subprocess.Popen[str]
+    api: Door, operation: str, clients: int, writer: subprocess.Popen[str]
 ) -> list[dict[int, float]]:
     """For each client, when the bytes of each line came."""
     selector = selectors.DefaultSelector()
-    seen: list[dict[int, float]] = [{} for _ in range(clients)]
+    arrivals: list[dict[int, float]] = [{} for _ in range(clients)]
     for number in range(clients):
-        wire = _connect(door, operation)
-        selector.register(wire, selectors.EVENT_READ, seen[number])
+        connection = _connect(api, operation)
+        selector.register(connection, selectors.EVENT_READ, arrivals[number])
     _drain(selector, SETTLE_SECONDS, stop_after_silence=True)
     writer.stdin.write("go\n")
     writer.stdin.flush()
     _drain(selector, TIMEOUT, stop_after_silence=False)
     selector.close()
-    return seen
+    return arrivals
 
 
-def _connect(door: Door, operation: str) -> socket.socket:
-    wire = socket.create_connection(("127.0.0.1", door.port))
+def _connect(api: Door, operation: str) -> socket.socket:
+    connection = socket.create_connection(("127.0.0.1", api.port))
     request = (
         f"GET /api/v1/operations/{operation}/events/ HTTP/1.1\r\n"
-        f"Host: 127.0.0.1:{door.port}\r\nAuthorization: Bearer {door.token}\r\n"
+        f"Host: 127.0.0.1:{api.port}\r\nAuthorization: Bearer {api.token}\r\n"
         "Accept: text/event-stream\r\nConnection: close\r\n\r\n"
     )
-    wire.sendall(request.encode())
-    return wire
+    connection.sendall(request.encode())
+    return connection
 
 
 def _drain(
@@ -103,13 +103,13 @@ def _drain(
 
 
 def _outcome(
-    clients: int, seen: list[dict[int, float]], committed: dict[str, float]
+    clients: int, arrivals: list[dict[int, float]], committed: dict[str, float]
 ) -> Outcome:
     # A number that is split between two reads is in neither; there are few.
     took = [
         (at[int(number)] - moment) * 1000
         for number, moment in committed.items()
-        for at in seen
+        for at in arrivals
         if int(number) in at
     ]
     middle = statistics.median(took)

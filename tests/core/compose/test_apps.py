@@ -88,8 +88,12 @@ def test_names_are_case_insensitive():
 
 def test_depends_on_and_links_to_etcd_must_be_removed():
     reading = read({"depends_on": {"etcd": {}, "db": {}}, "links": ["etcd:kv"]})
-    told = ["Remove etcd from it: the cluster is not a service of this file."]
-    assert app_messages(reading, "depends_on") == app_messages(reading, "links") == told
+    expected = ["Remove etcd from it: the cluster is not a service of this file."]
+    assert (
+        app_messages(reading, "depends_on")
+        == app_messages(reading, "links")
+        == expected
+    )
 
 
 def test_client_on_a_shared_external_network_needs_no_change():
@@ -127,9 +131,9 @@ def test_client_is_recognized_by_the_published_port():
 
 
 def test_nonstandard_client_port_is_reported():
-    said_of_port = "It connects to port 4001, but members serve clients on 2379."
+    port_message = "It connects to port 4001, but members serve clients on 2379."
     reading = read({"environment": {"STORE": "http://etcd:4001"}})
-    assert said_of_port in app_messages(reading)
+    assert port_message in app_messages(reading)
 
 
 def test_network_mode_must_be_removed_to_join_a_network():

@@ -55,10 +55,10 @@ def test_suggested_override_lets_a_client_reach_the_cluster(which, tmp_path):
 def run(world, request):
     """The member as the panel makes it of this request."""
     client, peer = free_ports(2)
-    asked = replace(
+    host_request = replace(
         request, hosts=("docker",), client_ports=(client,), peer_ports=(peer,)
     )
-    spec = build_spec(asked, host_candidates(host_candidate()))
+    spec = build_spec(host_request, host_candidates(host_candidate()))
     (member,) = spec.members
     bootstrap = static_bootstrap(spec, member)
     launch = world.launch(

@@ -41,8 +41,8 @@ def test_static_cluster_resumes_and_rebootstraps_with_same_ids(which, tmp_path):
         )
         left.form(static_bootstrap)
         left.assert_resumes_and_rebootstraps()
-        asked = replace(left.imported(), name=world.name, hosts=("docker",))
-        assert build_spec(asked, host_candidates(host_candidate())) == left.spec
+        requested = replace(left.imported(), name=world.name, hosts=("docker",))
+        assert build_spec(requested, host_candidates(host_candidate())) == left.spec
 
 
 def test_stopped_panel_containers_do_not_conflict(world, tmp_path):
@@ -58,8 +58,8 @@ def test_stopped_panel_containers_do_not_conflict(world, tmp_path):
 
 
 def test_dollar_signs_are_escaped_for_compose(world, tmp_path):
-    asked = definition(world, options={"auto_compaction_retention": "1h"})
-    left = ExportedCluster(world, tmp_path, replace(asked, token="a$b${c}$$d"))
+    requested = definition(world, options={"auto_compaction_retention": "1h"})
+    left = ExportedCluster(world, tmp_path, replace(requested, token="a$b${c}$$d"))
     left.write()
     read = json.loads(left.compose("config", "--format=json").stdout)
     member = left.spec.member("etcd2")
@@ -83,15 +83,17 @@ def test_v2_cluster_keeps_its_ids_without_its_store(world, tmp_path):
         method="PUT",
     )
     urllib.request.urlopen(request, timeout=SECONDS).close()
-    ticket = DiscoveryConfig(url=f"http://store:2379{path}", is_own=True)
-    met = replace(planned, bootstrap=BootstrapMode.DISCOVERY_V2, ticket=ticket)
-    left = ExportedCluster(world, tmp_path, met)
+    discovery_config = DiscoveryConfig(url=f"http://store:2379{path}", is_own=True)
+    with_discovery = replace(
+        planned, bootstrap=BootstrapMode.DISCOVERY_V2, ticket=discovery_config
+    )
+    left = ExportedCluster(world, tmp_path, with_discovery)
     left.form(lambda spec, member: v2_flags(spec.ticket))
     world.raw.remove_container(f"{world.name}-store", force=True, v=True)
     left.assert_resumes_and_rebootstraps()
     again = left.imported()
     assert again.bootstrap == "discovery_v2"
-    assert again.discovery.url == ticket.url
+    assert again.discovery.url == discovery_config.url
 
 
 def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
@@ -102,9 +104,13 @@ def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
     endpoint = f"--endpoints=127.0.0.1:{port}"
     command = [ctl, endpoint, f"--command-timeout={SECONDS}s", "put", key, "3"]
     subprocess.run(command, check=True, capture_output=True)
-    ticket = DiscoveryConfig(token="token-3", endpoints=("http://store:2379",))
-    met = replace(planned, bootstrap=BootstrapMode.DISCOVERY_V3, ticket=ticket)
-    left = ExportedCluster(world, tmp_path, met)
+    discovery_config = DiscoveryConfig(
+        token="token-3", endpoints=("http://store:2379",)
+    )
+    with_discovery = replace(
+        planned, bootstrap=BootstrapMode.DISCOVERY_V3, ticket=discovery_config
+    )
+    left = ExportedCluster(world, tmp_path, with_discovery)
     left.form(lambda spec, member: v3_flags(spec.ticket, ANONYMOUS_ACCESS, {}))
     world.raw.remove_container(f"{world.name}-store", force=True, v=True)
     left.assert_resumes_and_rebootstraps()
@@ -112,11 +118,13 @@ def test_v3_cluster_keeps_its_ids_without_its_store(world, tmp_path):
 
 
 def test_srv_cluster_keeps_its_ids_without_a_name_server(world, tmp_path):
-    ticket = DiscoveryConfig(
+    discovery_config = DiscoveryConfig(
         domain="example.test", dns="external", name_servers=("10.0.0.53",)
     )
-    met = replace(definition(world), bootstrap=BootstrapMode.DNS_SRV, ticket=ticket)
-    left = ExportedCluster(world, tmp_path, met)
+    with_discovery = replace(
+        definition(world), bootstrap=BootstrapMode.DNS_SRV, ticket=discovery_config
+    )
+    left = ExportedCluster(world, tmp_path, with_discovery)
     left.write()
     left.compose("up", "--detach")
     left.await_health()

@@ -59,9 +59,9 @@ def test_values_match_real_compose(tmp_path):
     asked = [compose_binary(), "--file", file, "config", "--format", "json"]
     done = subprocess.run(asked, capture_output=True, check=True, timeout=60)
     found = json.loads(done.stdout)["services"]["e"]["environment"]
-    ours = read_env_file(FILE)
+    parsed = read_env_file(FILE)
     assert len(found) == len({*names})
-    assert {name: ours.get(name, "none") for name in names} == {
+    assert {name: parsed.get(name, "none") for name in names} == {
         name: found[f"V_{name}"].replace("$$", "$") for name in names
     }
 

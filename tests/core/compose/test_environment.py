@@ -157,11 +157,11 @@ def problems(**body):
 
 
 def test_missing_variable_is_reported_once_with_all_locations():
-    said = problems(
+    messages = problems(
         ports=["${PORT}:2379"],
         command="etcd --initial-cluster-state ${STATE} --quota-backend-bytes ${PORT}",
     )
-    assert [words.partition(" has no value")[0] for words in said] == [
+    assert [message.partition(" has no value")[0] for message in messages] == [
         "a, b: command: The variable STATE",
         "a, b: command; a, b: ports: The variable PORT",
     ]
@@ -169,8 +169,8 @@ def test_missing_variable_is_reported_once_with_all_locations():
 
 def test_variable_is_not_confused_with_a_longer_name():
     command = "etcd --discovery http://store/v2/keys/$TOKEN --name n$TOKEN_2"
-    said = problems(command=command)
-    assert [words.partition(" has no value")[0] for words in said] == [
+    messages = problems(command=command)
+    assert [message.partition(" has no value")[0] for message in messages] == [
         "a, b: command: The variable TOKEN_2",
     ]
 
@@ -183,9 +183,9 @@ def test_consequences_of_a_missing_variable_are_not_reported():
 
 
 def test_unrelated_problems_are_reported_with_missing_variables():
-    said = problems(ports=["${PORT}:2379"], command="etcd --cert-file=/x")
-    assert "The variable PORT" in said[0]
-    assert "TLS is not imported" in said[1]
+    messages = problems(ports=["${PORT}:2379"], command="etcd --cert-file=/x")
+    assert "The variable PORT" in messages[0]
+    assert "TLS is not imported" in messages[1]
 
 
 @pytest.mark.parametrize("item", ["ETCD_NAME: node0", {"ETCD_NAME": "node0"}])

@@ -27,8 +27,8 @@ def read(*bodies, capabilities=DOCKER_HOST):
 
 def limits_and_labels(reading):
     assert not reading.problems, reading.problems
-    asked = reading.request
-    return asked.memory, asked.cpus, asked.labels
+    request = reading.request
+    return request.memory, request.cpus, request.labels
 
 
 def keys(lines):

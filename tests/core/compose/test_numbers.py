@@ -24,8 +24,8 @@ def test_scalars_match_real_compose(tmp_path):
     file = tmp_path / "compose.yml"
     head = "services:\n  e:\n    image: x\n    environment:\n"
     file.write_text(head + "\n".join(lines))
-    asked = [compose_binary(), "--file", file, "config", "--format", "json"]
-    done = subprocess.run(asked, capture_output=True, check=True, timeout=60)
+    command = [compose_binary(), "--file", file, "config", "--format", "json"]
+    done = subprocess.run(command, capture_output=True, check=True, timeout=60)
     found = json.loads(done.stdout)["services"]["e"]["environment"]
     assert len(found) == len(VALUES)
     assert {v: format_plain_scalar(v) for v in VALUES} == {

@@ -18,8 +18,8 @@ def test_documented_option_values_are_accepted():
     service = {"image": "quay.io/coreos/etcd:v3.6.17", "environment": given}
     read = read_compose({"services": {"a": service}}, name="demo", version="")
     assert read.request is not None
-    asked = replace(read.request, hosts=("docker",))
-    assert build_spec(asked, host_candidates(host_candidate())).options == {
+    request = replace(read.request, hosts=("docker",))
+    assert build_spec(request, host_candidates(host_candidate())).options == {
         "pre_vote": True,
         "max_wals": 0,
         "auto_compaction_retention": "1.5h",

@@ -76,8 +76,10 @@ def test_members_defined_in_other_files_are_reported():
 
 def test_long_url_lists_are_not_compared_pairwise():
     urls = [f"http://h{number}:1" for number in range(400)]
-    told = ",".join(reversed(urls))
+    advertised = ",".join(reversed(urls))
     listed = ",a=".join(urls)
-    assert read(listed, f"--initial-advertise-peer-urls={told}") == []
-    told = told.replace("//h", "//H")
-    assert read(listed, f"--initial-advertise-peer-urls={told}") == ["compose_peer_url"]
+    assert read(listed, f"--initial-advertise-peer-urls={advertised}") == []
+    advertised = advertised.replace("//h", "//H")
+    assert read(listed, f"--initial-advertise-peer-urls={advertised}") == [
+        "compose_peer_url"
+    ]

@@ -16,9 +16,11 @@ from tests.builders import host_candidate, host_candidates
 FILES = Path(__file__).parents[2] / "data/compose"
 
 
-def read(name, **asked):
+def read(name, **overrides):
     text = (FILES / f"{name}.yml").read_text()
-    return read_compose(load_compose(text), **{"name": "demo", "version": "", **asked})
+    return read_compose(
+        load_compose(text), **{"name": "demo", "version": "", **overrides}
+    )
 
 
 def read_services(services, **top):
@@ -53,8 +55,8 @@ def test_official_static_file_is_imported():
         "",
         "",
     )
-    asked = replace(request, hosts=("docker",), accept=("release_corrupting",))
-    spec = build_spec(asked, host_candidates(host_candidate()))
+    host_request = replace(request, hosts=("docker",), accept=("release_corrupting",))
+    spec = build_spec(host_request, host_candidates(host_candidate()))
     assert [as_hex(spec.predicted_member_id(m)) for m in spec.members] == [
         "ade526d28b1f92f7",
         "d282ac2ce600c1ce",
@@ -414,15 +416,15 @@ def test_every_contradiction_is_reported():
         "compose_token",
         "compose_state_existing",
     ]
-    said = [str(problem.text) for problem in reading.problems]
-    assert said[1] == (
+    messages = [str(problem.text) for problem in reading.problems]
+    assert messages[1] == (
         "etcd1: initial-cluster: etcd3 is missing from the initial cluster."
     )
-    assert said[3] == (
+    assert messages[3] == (
         "etcd2: initial-cluster: It is listed as http://elsewhere:2380 but advertises "
         "http://etcd2:2380: etcd would not start."
     )
-    assert said[5] == (
+    assert messages[5] == (
         "etcd2: initial-cluster-token: etcd2 has the token two, but etcd1 has one: "
         "they would not form one cluster."
     )
@@ -736,8 +738,8 @@ def test_service_names_become_member_aliases():
 )
 def test_each_volume_change_is_reported(volume, words):
     reading = read_services({"etcd": member(volumes=[volume])})
-    said = [str(line.text) for line in reading.changed if line.key == "volumes"]
-    assert [text.startswith(words) for text in said] == [True]
+    messages = [str(line.text) for line in reading.changed if line.key == "volumes"]
+    assert [text.startswith(words) for text in messages] == [True]
 
 
 def test_process_members_have_no_image_network_or_volume():
@@ -748,10 +750,10 @@ def test_process_members_have_no_image_network_or_volume():
     request = reading.request
     assert (request.network, request.image, reading.volumes) == ("", "", ())
     assert request.member_aliases == {}
-    said = " ".join(format_lines((*reading.changed, *reading.understood)))
-    assert "its own network" not in said
-    assert "It joins the network" not in said
-    assert "new, empty volume" not in said
+    messages = " ".join(format_lines((*reading.changed, *reading.understood)))
+    assert "its own network" not in messages
+    assert "It joins the network" not in messages
+    assert "new, empty volume" not in messages
     all_three = "etcd1, etcd2, etcd3"
     for line in (
         (
@@ -783,7 +785,7 @@ def test_non_etcd_ports_are_not_published():
 
 
 def test_etcdctl_script_is_not_a_member():
-    asker = member(command="sh -c 'sleep 5; exec etcdctl --endpoints=a:2379 put k v'")
-    reading = read_services({"a": member(command="etcd"), "seed": asker})
+    actor = member(command="sh -c 'sleep 5; exec etcdctl --endpoints=a:2379 put k v'")
+    reading = read_services({"a": member(command="etcd"), "seed": actor})
     assert reading.problems == ()
     assert reading.request.size == 1

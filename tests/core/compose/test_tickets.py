@@ -157,7 +157,7 @@ def test_static_file_has_no_token_to_resolve():
 
 
 def srv(dns="managed"):
-    note = {
+    metadata = {
         "bootstrap": "dns_srv",
         "discovery": {
             "domain": "a.test",
@@ -167,13 +167,13 @@ def srv(dns="managed"):
         },
     }
     services = {"a": {"image": "quay.io/coreos/etcd:v3.6.17"}}
-    document = {"services": services, "x-etcdpanel": note}
+    document = {"services": services, "x-etcdpanel": metadata}
     return read_compose(document, name="demo", version="")
 
 
 def test_subnet_used_by_another_cluster_is_dropped():
-    lent = DiscoveryResources(subnets=("10.213.7.0/24",))
-    settled = resolve_subnet(srv(), lent)
+    in_use = DiscoveryResources(subnets=("10.213.7.0/24",))
+    settled = resolve_subnet(srv(), in_use)
     assert settled.request.discovery == DiscoveryRequest(domain="a.test", dns="managed")
     assert str(settled.changed[-1].text) == (
         "Another cluster uses the subnet 10.213.7.0/24. The panel will choose a free "
@@ -182,9 +182,9 @@ def test_subnet_used_by_another_cluster_is_dropped():
 
 
 def test_subnet_is_kept_if_free_or_dns_is_external():
-    lent = DiscoveryResources(subnets=("10.213.7.0/24",))
+    in_use = DiscoveryResources(subnets=("10.213.7.0/24",))
     assert resolve_subnet(srv(), NO_DISCOVERY_RESOURCES) == srv()
-    assert resolve_subnet(srv("external"), lent) == srv("external")
+    assert resolve_subnet(srv("external"), in_use) == srv("external")
 
 
 def test_failed_import_has_no_token_to_resolve():

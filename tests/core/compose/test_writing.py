@@ -44,7 +44,7 @@ STORES = DiscoveryResources(
 ACCEPT = ("size_even", "published_beyond_loopback", "release_corrupting")
 
 
-def round_trip(definition, there, places=STORES, repository=REPOSITORY):
+def round_trip(definition, candidates, places=STORES, repository=REPOSITORY):
     """The definition that comes of its own export, imported again."""
     text = dump_compose(export_compose(definition, repository=repository))
     reading = read_compose(
@@ -52,9 +52,9 @@ def round_trip(definition, there, places=STORES, repository=REPOSITORY):
     )
     assert reading.problems == ()
     assert reading.not_understood == ()
-    hosts = tuple(there)
+    hosts = tuple(candidates)
     asked = replace(reading.request, hosts=hosts, accept=ACCEPT)
-    return build_spec(asked, there, places)
+    return build_spec(asked, candidates, places)
 
 
 def test_service_has_the_members_command_ports_and_volume():
@@ -241,21 +241,21 @@ def requests(draw):
 
 @given(asked=requests())
 def test_exported_spec_round_trips(asked):
-    there = host_candidates(host_candidate())
-    definition = build_spec(asked, there)
-    assert round_trip(definition, there) == definition
+    candidates = host_candidates(host_candidate())
+    definition = build_spec(asked, candidates)
+    assert round_trip(definition, candidates) == definition
 
 
 @given(size=st.sampled_from([1, 3, 5]), bind=st.sampled_from(["127.0.0.1", "10.1.2.3"]))
 def test_process_cluster_round_trips(size, bind):
-    there = host_candidates(process_host())
+    candidates = host_candidates(process_host())
     asked = request(hosts=("local",), size=size, bind_address=bind, accept=ACCEPT)
-    definition = build_spec(asked, there)
-    assert round_trip(definition, there) == definition
+    definition = build_spec(asked, candidates)
+    assert round_trip(definition, candidates) == definition
 
 
 def test_cluster_with_a_managed_store_round_trips():
-    there = host_candidates(host_candidate())
+    candidates = host_candidates(host_candidate())
     for mode, version in (("discovery_v2", "3.5.36"), ("discovery_v3", "3.7.4")):
         store = f"store-{mode[-2:]}"
         asked = request(
@@ -264,17 +264,17 @@ def test_cluster_with_a_managed_store_round_trips():
             discovery=DiscoveryRequest(store=store),
             cluster_token="mine",
         )
-        definition = build_spec(asked, there, STORES)
+        definition = build_spec(asked, candidates, STORES)
         # As it is after it has formed: each attempt takes a token.
         token = {"url": "http://store-v2:2379/v2/keys/x/t", "token": "t"}
-        ticket = replace(definition.ticket, **token)
-        formed = replace(definition, ticket=ticket)
-        assert round_trip(formed, there) == definition
+        discovery_config = replace(definition.ticket, **token)
+        formed = replace(definition, ticket=discovery_config)
+        assert round_trip(formed, candidates) == definition
 
 
 @pytest.mark.parametrize(("protocol", "version"), [("v2", "3.5.36"), ("v3", "3.7.4")])
 def test_discovery_store_round_trips(protocol, version):
-    there = host_candidates(host_candidate())
+    candidates = host_candidates(host_candidate())
     asked = request(
         "etcd-discovery",
         size=1,
@@ -284,12 +284,12 @@ def test_discovery_store_round_trips(protocol, version):
         serves=protocol,
         volume="discovery_data",
     )
-    definition = build_spec(asked, there)
+    definition = build_spec(asked, candidates)
     written = export_compose(definition)
     service = written["services"]["etcd-discovery"]
     assert ("--enable-v2=true" in service["command"]) == (protocol == "v2")
     assert written["volumes"]["etcd-discovery-data"] == {"name": "discovery_data"}
-    assert round_trip(definition, there) == definition
+    assert round_trip(definition, candidates) == definition
 
 
 @pytest.mark.parametrize(
@@ -309,13 +309,13 @@ def test_forged_metadata_is_rejected_or_ignored(note):
     written = {**export_compose(spec(version="3.6.17"))}
     written["x-etcdpanel"] = {"bootstrap": "static", **note}
     reading = read_compose(written, name="a", version="")
-    there = host_candidates(host_candidate())
+    candidates = host_candidates(host_candidate())
     with suppress(SpecError):
-        build_spec(replace(reading.request, hosts=("docker",)), there)
+        build_spec(replace(reading.request, hosts=("docker",)), candidates)
 
 
 def test_srv_cluster_round_trips():
-    there = host_candidates(host_candidate())
+    candidates = host_candidates(host_candidate())
     for discovery in (
         DiscoveryRequest(domain="a.test"),
         DiscoveryRequest(domain="a.test", service_name="blue", dns="managed"),
@@ -324,23 +324,23 @@ def test_srv_cluster_round_trips():
         ),
     ):
         asked = request(bootstrap="dns_srv", discovery=discovery, version="3.7.4")
-        definition = build_spec(asked, there)
-        assert round_trip(definition, there) == definition
+        definition = build_spec(asked, candidates)
+        assert round_trip(definition, candidates) == definition
 
 
 @pytest.mark.parametrize("asked", [{}, {"bootstrap": "dns_srv"}])
 def test_member_aliases_round_trip(asked):
     """A name that the file has for the sake of a zone is none of them."""
-    there = host_candidates(host_candidate())
+    candidates = host_candidates(host_candidate())
     if asked:
         asked = {**asked, "discovery": DiscoveryRequest(domain="a.test")}
-    definition = build_spec(request(version="3.7.4", **asked), there)
+    definition = build_spec(request(version="3.7.4", **asked), candidates)
     known = tuple(
         replace(member, aliases=("db", f"db-{member.name}"))
         for member in definition.members
     )
     definition = replace(definition, members=known)
-    assert round_trip(definition, there) == definition
+    assert round_trip(definition, candidates) == definition
 
 
 def test_unreadable_metadata_is_ignored():
@@ -353,11 +353,11 @@ def test_unreadable_metadata_is_ignored():
 
 
 def test_recorded_image_applies_only_if_services_use_it():
-    there = {
+    candidates = {
         "docker": HostCandidate(name="docker", kind=HostKind.DOCKER, facts=facts())
     }
     asked = request(image="mine.local/etcd", version="3.6.17")
-    written = export_compose(build_spec(asked, there))
+    written = export_compose(build_spec(asked, candidates))
     reading = read_compose(written, name="a", version="")
     assert reading.request.image == "mine.local/etcd"
     for service in written["services"].values():
@@ -366,6 +366,6 @@ def test_recorded_image_applies_only_if_services_use_it():
 
 
 def test_name_with_a_double_hyphen_round_trips():
-    there = host_candidates(host_candidate())
-    definition = build_spec(request(size=1, member_names=("a--06",)), there)
-    assert round_trip(definition, there) == definition
+    candidates = host_candidates(host_candidate())
+    definition = build_spec(request(size=1, member_names=("a--06",)), candidates)
+    assert round_trip(definition, candidates) == definition

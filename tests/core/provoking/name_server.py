@@ -33,9 +33,9 @@ class QueryHandler(socketserver.BaseRequestHandler):
         packet, socket = self.request
         if self.behavior == "silent":
             return
-        asked = dns.message.from_wire(packet)
-        (question,) = asked.question
-        answer = dns.message.make_response(asked)
+        query = dns.message.from_wire(packet)
+        (question,) = query.question
+        answer = dns.message.make_response(query)
         answer.flags |= dns.flags.AA
         found = self._find(question.name, question.rdtype)
         if self.behavior == "servfail":
@@ -57,8 +57,8 @@ class QueryHandler(socketserver.BaseRequestHandler):
         )
 
 
-def main(mood: str, zone_file: str, *command: str) -> int:
-    QueryHandler.behavior = mood
+def main(behavior: str, zone_file: str, *command: str) -> int:
+    QueryHandler.behavior = behavior
     text = f"@ 60 IN SOA ns hostmaster 1 60 60 60 60\n{Path(zone_file).read_text()}"
     QueryHandler.zone = dns.zone.from_text(
         text, ORIGIN, relativize=False, check_origin=False

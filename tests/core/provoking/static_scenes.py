@@ -92,9 +92,9 @@ def is_removed(store, member):
     """False while members elect a leader; the answer to the first call may be lost."""
     try:
         return store.call("cluster/member/remove", ID=member)
-    except HTTPError as refusal:
-        with refusal:
-            return refusal.code == HTTPStatus.NOT_FOUND
+    except HTTPError as error:
+        with error:
+            return error.code == HTTPStatus.NOT_FOUND
 
 
 @scene("member_was_removed")

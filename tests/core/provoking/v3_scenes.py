@@ -113,22 +113,26 @@ def v3_duplicate_name(bench, stores):
 
 @scene("discovery_login_refused", FROM_3_6)
 def v3_password_is_wrong(bench, stores):
-    login = {
+    credentials = {
         "discovery_user": "root",
         "discovery_password": "wrong",
         **LONG_DIAL_TIMEOUT,
     }
-    return bench.etcd(**discovery_flags(stores.with_login, "t", **login)).ends().heard()
+    return (
+        bench.etcd(**discovery_flags(stores.with_login, "t", **credentials))
+        .ends()
+        .heard()
+    )
 
 
 @scene("discovery_login_refused", FROM_3_6)
 def v3_user_may_not_read_there(bench, stores):
-    login = {
+    credentials = {
         "discovery_user": "guest",
         "discovery_password": "correct",
         **LONG_DIAL_TIMEOUT,
     }
-    etcd = bench.etcd(**discovery_flags(stores.with_login, "t", **login))
+    etcd = bench.etcd(**discovery_flags(stores.with_login, "t", **credentials))
     return etcd.wait_for_log("permission denied").heard()
 
 
@@ -142,8 +146,8 @@ def v3_store_requires_credentials(bench, stores):
 def v3_certificate_is_untrusted(bench, stores):
     with_tls = {"discovery_insecure_transport": "false", **SHORT_REQUEST_TIMEOUT}
     flags = discovery_flags(stores.with_tls, "t", **with_tls)
-    words = "unknown authority"
-    return bench.etcd(**flags).wait_for_log(RETRIES, words).heard(words)
+    message = "unknown authority"
+    return bench.etcd(**flags).wait_for_log(RETRIES, message).heard(message)
 
 
 @scene("discovery_wants_tls", FROM_3_6)

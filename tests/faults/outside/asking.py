@@ -20,11 +20,11 @@ def create_and_list_members(driven, name, host="docker", size=1, version=VERSION
 def etcdctl(endpoint, *arguments):
     binary = parts.etcd_dir("3.6") / "etcdctl"
     command = [binary, f"--endpoints={endpoint}", "--command-timeout=10s", *arguments]
-    asked = subprocess.run(
+    result = subprocess.run(
         command, capture_output=True, text=True, timeout=60, check=False
     )
-    assert asked.returncode == 0, asked.stderr
-    return asked.stdout.strip()
+    assert result.returncode == 0, result.stderr
+    return result.stdout.strip()
 
 
 def statuses(driven, name):

@@ -16,30 +16,30 @@ class HoldPoints:
     All are armed when the panel starts, and none holds before it is asked to.
     """
 
-    def __init__(self, folder: Path, *places: str) -> None:
+    def __init__(self, folder: Path, *failpoints: str) -> None:
         self.folder = folder
-        armed = ";".join(self._holding(place) for place in places)
+        armed = ";".join(self._holding(failpoint) for failpoint in failpoints)
         self.environment = {"ETCDPANEL_FAILPOINTS": armed}
 
     @contextmanager
-    def held(self, place: str) -> Iterator["HeldWorker"]:
+    def held(self, failpoint: str) -> Iterator["HeldWorker"]:
         """The next worker at the border waits there until it is let go."""
-        held = HeldWorker(self._now(place), self._fifo(place))
+        held = HeldWorker(self._now(failpoint), self._fifo(failpoint))
         held.now.touch()
         try:
             yield held
         finally:
             held.let_go()
 
-    def _holding(self, place: str) -> str:
-        os.mkfifo(self._fifo(place))
-        return f"{place}=hang:{self._fifo(place)}@{self._now(place)}"
+    def _holding(self, failpoint: str) -> str:
+        os.mkfifo(self._fifo(failpoint))
+        return f"{failpoint}=hang:{self._fifo(failpoint)}@{self._now(failpoint)}"
 
-    def _fifo(self, place: str) -> Path:
-        return self.folder / f"{place}.fifo"
+    def _fifo(self, failpoint: str) -> Path:
+        return self.folder / f"{failpoint}.fifo"
 
-    def _now(self, place: str) -> Path:
-        return self.folder / f"{place}.now"
+    def _now(self, failpoint: str) -> Path:
+        return self.folder / f"{failpoint}.now"
 
 
 class HeldWorker:

@@ -61,11 +61,11 @@ class PrivateEngine:
 
     def answers(self) -> bool:
         assert self.process is None or self.process.poll() is None, self.log()
-        with socket.socket(socket.AF_UNIX) as wire, suppress(OSError):
-            wire.settimeout(5)
-            wire.connect(self.url.removeprefix("unix://"))
-            wire.sendall(b"GET /_ping HTTP/1.0\r\n\r\n")
-            return b" 200 " in wire.recv(100)
+        with socket.socket(socket.AF_UNIX) as connection, suppress(OSError):
+            connection.settimeout(5)
+            connection.connect(self.url.removeprefix("unix://"))
+            connection.sendall(b"GET /_ping HTTP/1.0\r\n\r\n")
+            return b" 200 " in connection.recv(100)
         return False
 
     def stop(self, how: int = signal.SIGTERM) -> None:
@@ -158,10 +158,10 @@ class PrivateEngine:
 
     def _mine(self) -> list[psutil.Process]:
         """dockerd, containerd, its shims, and what runs in their containers."""
-        place, found = str(self.folder), []
+        folder, found = str(self.folder), []
         for process in psutil.process_iter(["cmdline", "status"]):
             line = " ".join(process.info["cmdline"] or [])
-            if place in line and process.info["status"] != psutil.STATUS_ZOMBIE:
+            if folder in line and process.info["status"] != psutil.STATUS_ZOMBIE:
                 found += [process, *process.children(recursive=True)]
         return [p for p in found if p.is_running() and p.pid != os.getpid()]
 

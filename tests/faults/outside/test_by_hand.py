@@ -60,9 +60,9 @@ def test_members_without_data_are_lost_and_never_started_empty(outside, name):
     assert operation_kinds(outside, name) == ["create"]
     read = ("get", "kept", "--consistency=s", "--print-value-only")
     assert etcdctl(third["endpoint"], *read) == "still"
-    verdict = cluster_details(outside, name)["verdict"]
-    assert "1 of 3 members" in verdict["what"] or "0 of 3 members" in verdict["what"]
-    assert verdict["do"]
+    summary = cluster_details(outside, name)["verdict"]
+    assert "1 of 3 members" in summary["what"] or "0 of 3 members" in summary["what"]
+    assert summary["do"]
 
 
 def lose(name, member):

@@ -112,9 +112,9 @@ def container_starts(name):
 def info():
     """What the engine says of itself."""
     client = engine_client(NAME)
-    said = client.info()
+    details = client.info()
     client.close()
-    return said
+    return details
 
 
 def statuses(driven, name):
@@ -150,18 +150,18 @@ def has_step_message(driven, operation, words):
     """Whether a step that waits says one of these things."""
     progress = driven.operation(operation)
     assert not progress["finished_at"], progress
-    told = [step["message"] for step in progress["steps"]]
-    return any(word in one for word in words for one in told)
+    messages = [step["message"] for step in progress["steps"]]
+    return any(word in one for word in words for one in messages)
 
 
 def is_over(driven, operation):
     return driven.operation(operation)["finished_at"]
 
 
-def seconds_until(asks):
+def seconds_until(condition):
     """How long it took until the answer was true."""
     began = time.monotonic()
-    until(asks)
+    until(condition)
     return round(time.monotonic() - began, 1)
 
 
@@ -254,9 +254,11 @@ def test_frozen_engine_does_not_block_other_hosts(
         held.await_worker()
         with engine.frozen():
             held.let_go()
-            said = seconds_until(lambda: has_step_message(driven, operation, [SLOW]))
-            record_property("said_after", said)
-            assert said < ANSWER_SECONDS
+            reported_after = seconds_until(
+                lambda: has_step_message(driven, operation, [SLOW])
+            )
+            record_property("said_after", reported_after)
+            assert reported_after < ANSWER_SECONDS
             began = time.monotonic()
             driven.succeeded(driven.create(neighbour, "local", version=LOCAL))
             record_property("local_created_in", round(time.monotonic() - began, 1))
@@ -317,8 +319,8 @@ def test_different_engine_at_the_same_address_is_left_alone(engine, driven, name
         until(lambda: last_checked_at(driven, name) > seen_at, CHECK_TIMEOUT)
         assert statuses(driven, name) == ["unreachable"], "it is not lost"
         body = {"name": f"{name}-b", "size": 1, "hosts": ["docker"], **ports(1)}
-        status, refusal = driven.ask("POST", "/clusters/", body)
-        assert (status, refusal["code"]) == (400, "engine_changed")
+        status, error = driven.ask("POST", "/clusters/", body)
+        assert (status, error["code"]) == (400, "engine_changed")
         assert info()["Containers"] == 0
         (only,) = driven.get(f"/clusters/{name}/")["operations"]
         assert only["kind"] == "create"

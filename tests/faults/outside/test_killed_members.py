@@ -50,9 +50,9 @@ def is_written(member):
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
-def seconds_until(asks, most):
+def seconds_until(condition, timeout):
     began = time.monotonic()
-    until(asks, most)
+    until(condition, timeout)
     return round(time.monotonic() - began, 1)
 
 

@@ -23,11 +23,11 @@ from tests.up.panels import until
 
 def process_of(driven, name, member):
     """The etcd of one member, if it runs."""
-    mine = f"/{name}-{member}-data/"
+    marker = f"/{name}-{member}-data/"
     lines = (
         (each, " ".join(each.cmdline())) for each in find_member_processes(driven.panel)
     )
-    return next((each for each, line in lines if mine in line), None)
+    return next((each for each, line in lines if marker in line), None)
 
 
 def folder_of(driven, name, member):

@@ -60,8 +60,8 @@ def name():
     remove_containers(chosen)
 
 
-def token_of(driven, place):
-    (token,) = driven.get(f"/discovery/tokens/?store={place}")["results"]
+def token_of(driven, store_name):
+    (token,) = driven.get(f"/discovery/tokens/?store={store_name}")["results"]
     return token["address"].rpartition("/")[2]
 
 

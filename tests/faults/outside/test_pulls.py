@@ -71,10 +71,10 @@ def test_pull_resumes_after_its_worker_is_killed(outside, name, line, record_pro
 def test_registry_error_fails_the_create_and_leaves_nothing(outside, name, mode):
     with failing_registry(mode) as registry:
         progress = outside.ended(create(outside, name, registry.reference))
-        reference, asked = registry.reference, len(registry.asked)
+        reference, request_count = registry.reference, len(registry.asked)
     assert (progress["state"], progress["code"]) == ("failed", ERROR_CODES[mode])
     assert reference in progress["explanation"]
     assert progress["advice"]
-    assert asked < 10, "it is not asked again and again"
+    assert request_count < 10, "it is not asked again and again"
     assert resources_of(name) == {}
     assert outside.ask("GET", f"/clusters/{name}/")[0] == 404

@@ -88,35 +88,35 @@ class BreakablePanel(PanelClient):
 
     # Break
 
-    def break_at(self, place: str) -> None:
-        (self.folder / place).touch()
+    def break_at(self, failpoint: str) -> None:
+        (self.folder / failpoint).touch()
 
-    def await_failpoint(self, place: str) -> None:
-        until(lambda: not (self.folder / place).exists(), TIMEOUT)
+    def await_failpoint(self, failpoint: str) -> None:
+        until(lambda: not (self.folder / failpoint).exists(), TIMEOUT)
 
-    def hold_at(self, place: str, operation: str) -> int:
+    def hold_at(self, failpoint: str, operation: str) -> int:
         """Wait until a worker hangs there; its pid."""
 
         def came() -> bool:
             row = self.rows.operation(operation)
             assert not row["finished_at"], row
-            return not (self.folder / place).exists()
+            return not (self.folder / failpoint).exists()
 
         until(came, TIMEOUT, tell=lambda: self.rows.all_of(operation))
         return until(lambda: self.holder(operation))
 
-    def let_go(self, place: str) -> None:
+    def let_go(self, failpoint: str) -> None:
         """Of the worker that hangs there, or is about to."""
-        os.close(until(lambda: self._gate(place), TIMEOUT))
+        os.close(until(lambda: self._gate(failpoint), TIMEOUT))
 
-    def _gate(self, place: str) -> int | None:
+    def _gate(self, failpoint: str) -> int | None:
         try:
-            return os.open(self.fifo(place), os.O_WRONLY | os.O_NONBLOCK)
+            return os.open(self.fifo(failpoint), os.O_WRONLY | os.O_NONBLOCK)
         except OSError:  # nobody waits behind it yet
             return None
 
-    def fifo(self, place: str) -> Path:
-        return self.folder / f"{place}.fifo"
+    def fifo(self, failpoint: str) -> Path:
+        return self.folder / f"{failpoint}.fifo"
 
     # Wait
 
@@ -203,24 +203,24 @@ class BreakablePanel(PanelClient):
 
     def folders(self, name: str) -> dict[str, list[str]]:
         """What the host keeps of a cluster: its instances and its volumes."""
-        place = self.panel.home.path / "hosts/local"
+        host_dir = self.panel.home.path / "hosts/local"
         return {
-            kind: sorted(path.name for path in (place / kind).glob(f"{name}-*"))
+            kind: sorted(path.name for path in (host_dir / kind).glob(f"{name}-*"))
             for kind in ("instances", "volumes")
         }
 
-    def begun(self, operation: str, place: str) -> int:
+    def begun(self, operation: str, failpoint: str) -> int:
         """How often a step of that place was begun: again after each takeover in it.
 
         Between steps, an operation may be put aside for others, and taken again.
         """
-        kind = place.partition(".")[0]
+        kind = failpoint.partition(".")[0]
         steps = self.rows.steps(operation)
         return max(step["attempts"] for step in steps if step["kind"] == kind)
 
-    def assert_not_taken_over(self, operation: str, place: str) -> None:
+    def assert_not_taken_over(self, operation: str, failpoint: str) -> None:
         """Who held it there went on with it."""
-        assert self.begun(operation, place) == 1, "nobody took it over"
+        assert self.begun(operation, failpoint) == 1, "nobody took it over"
 
     def assert_ran_once(self, operation: str, name: str, size: int) -> None:
         """It succeeded, nothing was made twice, and its log is whole."""
@@ -254,7 +254,11 @@ def _given(body: dict[str, Any]) -> dict[str, Any]:
 
 @contextmanager
 def breakable(
-    folder: Path, *places: str, database: str = "", broker: str = "", **variables: str
+    folder: Path,
+    *failpoints: str,
+    database: str = "",
+    broker: str = "",
+    **variables: str,
 ) -> Iterator[BreakablePanel]:
     """A panel as `make run` starts it, or on a database and a broker that are named.
 
@@ -268,7 +272,9 @@ def breakable(
         free_port(),
         ETCDPANEL_ETCD_DIRS=str(parts.etcd_dir(LINE)),
         ETCDPANEL_ADMIN_PASSWORD=PASSWORD,
-        ETCDPANEL_FAILPOINTS=";".join(_armed(place, breaks) for place in places),
+        ETCDPANEL_FAILPOINTS=";".join(
+            _armed(failpoint, breaks) for failpoint in failpoints
+        ),
         DOCKER_HOST="unix:///nonexistent/docker.sock",
         **{name: value for name, value in outside.items() if value},
         **variables,
@@ -296,8 +302,8 @@ def end(panel: Panel) -> None:
     remove_members(panel)
 
 
-def _armed(place: str, folder: Path) -> str:
-    where, _, mode = place.partition("=")
+def _armed(failpoint: str, folder: Path) -> str:
+    where, _, mode = failpoint.partition("=")
     if mode == "hang":
         fifo = folder / f"{where}.fifo"
         os.mkfifo(fifo)
@@ -310,10 +316,10 @@ def database() -> Iterator[str]:
     """A database of its own on the PostgreSQL of the test bed; its address."""
     server = parts.postgres_url()
     name = f"faults_{os.getpid()}_{free_port()}"
-    with psycopg.connect(server, autocommit=True) as wire:
-        wire.execute(f"CREATE DATABASE {name}")
+    with psycopg.connect(server, autocommit=True) as connection:
+        connection.execute(f"CREATE DATABASE {name}")
     try:
         yield f"{server.rpartition('/')[0]}/{name}"
     finally:
-        with psycopg.connect(server, autocommit=True) as wire:
-            wire.execute(f"DROP DATABASE {name} WITH (FORCE)")
+        with psycopg.connect(server, autocommit=True) as connection:
+            connection.execute(f"DROP DATABASE {name} WITH (FORCE)")

@@ -20,7 +20,7 @@ CHECK = "check_host.after_intent"
 FAILPOINTS = (
     f"{HELD}=hang",
     f"{CHECK}=hang",
-    *(f"{place}=kill" for place in KILL_POINTS),
+    *(f"{failpoint}=kill" for failpoint in KILL_POINTS),
 )
 
 

@@ -23,11 +23,11 @@ def frozen(*pids: int) -> Iterator[None]:
         signal_all(pids, signal.SIGCONT)
 
 
-def signal_all(pids: Iterable[int], what: signal.Signals) -> None:
+def signal_all(pids: Iterable[int], signum: signal.Signals) -> None:
     """All of them that are there."""
     for pid in pids:
         with suppress(ProcessLookupError):
-            os.kill(pid, what)
+            os.kill(pid, signum)
 
 
 @contextmanager
@@ -59,7 +59,7 @@ def kill_group_of(pid: int) -> int:
 @contextmanager
 def locked(path: Path) -> Iterator[None]:
     """As a backup or a person's shell may hold it: nobody else writes meanwhile."""
-    with closing(sqlite3.connect(path, isolation_level=None, timeout=60)) as wire:
-        wire.execute("BEGIN IMMEDIATE")
+    with closing(sqlite3.connect(path, isolation_level=None, timeout=60)) as connection:
+        connection.execute("BEGIN IMMEDIATE")
         yield
-        wire.execute("ROLLBACK")
+        connection.execute("ROLLBACK")

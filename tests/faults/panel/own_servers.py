@@ -33,8 +33,8 @@ class Redis(Server):
 
     def _is_healthy(self) -> bool:
         try:
-            with redis.Redis.from_url(self.url) as wire:
-                return bool(wire.ping())
+            with redis.Redis.from_url(self.url) as connection:
+                return bool(connection.ping())
         except redis.ConnectionError:
             return False
 

@@ -17,10 +17,10 @@ class Rows:
         self.url = url
 
     def ask(self, query: str, *values: object) -> list[Row]:
-        with closing(self._connect()) as wire:
+        with closing(self._connect()) as connection:
             if self.is_sqlite:
                 query = query.replace("%s", "?")
-            found = wire.execute(query, values)
+            found = connection.execute(query, values)
             names = [column[0] for column in found.description]
             return [dict(zip(names, row, strict=True)) for row in found.fetchall()]
 
@@ -43,8 +43,8 @@ class Rows:
             )
         path = self.url.removeprefix("sqlite:///")
         try:
-            with closing(sqlite3.connect(path, timeout=0)) as wire:
-                wire.execute("BEGIN IMMEDIATE")
+            with closing(sqlite3.connect(path, timeout=0)) as connection:
+                connection.execute("BEGIN IMMEDIATE")
         except sqlite3.OperationalError:
             return False
         return True

@@ -100,12 +100,12 @@ def test_operations_complete_without_a_broker(panel, record_property):
         name = unique(f"n{number}")
         operations[name], seconds = panel.begin_timed(name)
         times.append(seconds)
-    asked = time.monotonic()
+    submitted_at = time.monotonic()
     record_property("slowest_answer", round(max(times), 2))
     assert max(times) < MAX_RESPONSE_SECONDS
     for operation in operations.values():
         panel.succeeded(operation)
-    record_property(f"{MANY}_done_after", round(time.monotonic() - asked, 1))
+    record_property(f"{MANY}_done_after", round(time.monotonic() - submitted_at, 1))
     record_property("threads_more", web.num_threads() - threads)
     until(lambda: web.num_threads() - threads < MANY)
     check_all_done(panel, operations)
@@ -130,8 +130,8 @@ def test_late_broker_is_used_and_nothing_runs_twice(
 
 def is_listened_to(server):
     """Whether a worker waits there for messages."""
-    with redis.Redis.from_url(server.url) as wire:
-        return any(client["cmd"] == "brpop" for client in wire.client_list())
+    with redis.Redis.from_url(server.url) as connection:
+        return any(client["cmd"] == "brpop" for client in connection.client_list())
 
 
 @pytest.mark.fault("F19", "F20")

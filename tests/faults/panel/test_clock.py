@@ -65,10 +65,10 @@ def test_clock_jump_causes_no_takeover_or_timeout(
         until(lambda: host_has_etcd(panel), 2 * TIMEOUT)
         panel.break_at(HELD)
         operation = panel.begin(name)
-        asked = time.monotonic()
+        submitted_at = time.monotonic()
         holder = panel.hold_at(HELD, operation)
         assert holder in {child.pid for child in panel.children(worker)}
-        record_property("held_after", round(time.monotonic() - asked, 1))
+        record_property("held_after", round(time.monotonic() - submitted_at, 1))
         odd.jump(seconds)
     NEVER.wait(POLLING_SECONDS)
     assert panel.holder(operation) == holder, "nobody took it over"

@@ -28,8 +28,8 @@ def server():
 @pytest.fixture(scope="module")
 def panel(tmp_path_factory, server):
     folder = tmp_path_factory.mktemp("database")
-    places = (f"{HELD}=hang", f"{STARTED}=hang")
-    with breakable(folder, *places, database=server.url) as panel:
+    failpoints = (f"{HELD}=hang", f"{STARTED}=hang")
+    with breakable(folder, *failpoints, database=server.url) as panel:
         yield panel
 
 
@@ -132,12 +132,12 @@ def test_requests_get_503_while_the_database_is_down(panel, server, record_prope
     server.stop()
     try:
         began = time.monotonic()
-        refusal = panel.ask_for(name)
+        response = panel.ask_for(name)
         record_property("answered_after", round(time.monotonic() - began, 1))
         health = get_healthz(panel)
     finally:
         server.start()
-    check_refused(refusal)
+    check_refused(response)
     assert health == (503, {"status": "unavailable", "why": "database"})
     assert panel.folders(name) == {"instances": [], "volumes": []}
     assert panel.etcds() == members, "they need no panel"
@@ -152,8 +152,8 @@ def test_requests_get_503_while_the_database_is_down(panel, server, record_prope
     panel.remove(running)
 
 
-def check_refused(refusal):
-    status, answer, headers = refusal
+def check_refused(response):
+    status, answer, headers = response
     assert (status, answer["code"]) == (503, "database_unavailable")
     assert int(headers["Retry-After"]) > 0
     assert answer["detail"] == "The panel's database does not respond."

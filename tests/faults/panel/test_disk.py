@@ -23,15 +23,15 @@ pytestmark = pytest.mark.siblings
 
 
 @contextmanager
-def small_disk(place):
-    place.mkdir(mode=0o700)
-    mount = ["mount", "-t", "tmpfs", "-o", f"size={SIZE},mode=700", "tmpfs", place]
+def small_disk(folder):
+    folder.mkdir(mode=0o700)
+    mount = ["mount", "-t", "tmpfs", "-o", f"size={SIZE},mode=700", "tmpfs", folder]
     is_there = subprocess.run(mount, check=False).returncode == 0
     parts.require(is_there or None, "no right to mount a tmpfs", "run it as root")
     try:
         yield
     finally:
-        subprocess.run(["umount", "--lazy", place], check=True)
+        subprocess.run(["umount", "--lazy", folder], check=True)
 
 
 @pytest.fixture(scope="module")
@@ -72,10 +72,10 @@ def fill(file):
 def has_settled(panel, name):
     """Whether a member wrote what it writes by itself after its start."""
     endpoint = panel.members(name)[0]["endpoint"]
-    asked = urllib.request.Request(
+    request = urllib.request.Request(
         f"http://{endpoint}/v3/maintenance/status", data=b"{}"
     )
-    with suppress(OSError), urllib.request.urlopen(asked, timeout=60) as answer:
+    with suppress(OSError), urllib.request.urlopen(request, timeout=60) as answer:
         return json.load(answer).get("storageVersion")
     return None
 
@@ -88,11 +88,11 @@ def test_full_disk_is_reported_and_breaks_nothing(panel, record_property):
     members = panel.etcds()
     with full_disk(panel):
         began = time.monotonic()
-        refusal = panel.ask_for(name)
+        response = panel.ask_for(name)
         record_property("answered_after", round(time.monotonic() - began, 1))
         health = get_healthz(panel)
         reading = panel.ask("GET", f"/clusters/{running}/")[0]
-    assert_disk_error(*refusal)
+    assert_disk_error(*response)
     assert health == (503, {"status": "unavailable", "why": "disk"})
     record_property("a_look_is_answered", reading)
     assert reading in {200, 503}, "SQLite needs a few bytes to read, too"

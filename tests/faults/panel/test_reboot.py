@@ -45,9 +45,9 @@ def kill_all(groups):
             os.killpg(pid, signal.SIGKILL)
 
 
-def key(panel, name, *words):
+def key(panel, name, *arguments):
     """What etcdctl says of a key, at the first member."""
-    return run_etcdctl(panel, name, *words).split()
+    return run_etcdctl(panel, name, *arguments).split()
 
 
 def ids(panel, name):
@@ -55,13 +55,13 @@ def ids(panel, name):
     return {member["ID"]: member["name"] for member in listed["members"]}
 
 
-def run_etcdctl(panel, name, *words):
+def run_etcdctl(panel, name, *arguments):
     """Again while its members elect a leader."""
     endpoint = panel.members(name)[0]["endpoint"]
 
     def answered():
         done = subprocess.run(
-            [parts.etcd_dir(LINE) / "etcdctl", f"--endpoints={endpoint}", *words],
+            [parts.etcd_dir(LINE) / "etcdctl", f"--endpoints={endpoint}", *arguments],
             env={"ETCDCTL_API": "3"},
             capture_output=True,
             text=True,
@@ -157,5 +157,5 @@ def restore(panel, older):
 
 def orphans_of(panel, name):
     (local,) = [h for h in panel.get("/hosts/")["results"] if h["name"] == "local"]
-    mine = [one for one in local["orphans"] if one["cluster"] == name]
-    return {one["name"]: one["state"] for one in mine if one["state"]}
+    matching = [one for one in local["orphans"] if one["cluster"] == name]
+    return {one["name"]: one["state"] for one in matching if one["state"]}

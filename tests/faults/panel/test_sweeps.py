@@ -61,10 +61,10 @@ def test_without_a_scheduler_operations_end_and_members_come_back(
 ):
     panel, name = embedded, unique("l")
     with frozen(panel.panel.pids()["beat"]):
-        asked = time.monotonic()
+        submitted_at = time.monotonic()
         operation = panel.begin(name, 3)
         panel.succeeded(operation)
-        record_property("created_after", round(time.monotonic() - asked, 1))
+        record_property("created_after", round(time.monotonic() - submitted_at, 1))
         panel.assert_ran_once(operation, name, 3)
         killed = time.monotonic()
         others = stop_a_member(panel, name)

@@ -74,7 +74,7 @@ def test_worker_frozen_beyond_its_lease_is_fenced_off(panel, place, record_prope
     operation = panel.begin(name, 3)
     sleeper = panel.hold_at(place, operation)
     first = panel.rows.operation(operation)["fence"]
-    refusals = count_lease_losses(panel)
+    losses = count_lease_losses(panel)
     with frozen_without_locks(panel, sleeper):
         began = time.monotonic()
         panel.succeeded(operation)
@@ -83,7 +83,7 @@ def test_worker_frozen_beyond_its_lease_is_fenced_off(panel, place, record_prope
         before = panel.rows.all_of(operation), panel.etcds(), panel.folders(name)
     assert before[0][0]["fence"] > first
     panel.let_go(place)
-    until(lambda: count_lease_losses(panel) > refusals)
+    until(lambda: count_lease_losses(panel) > losses)
     now = panel.rows.all_of(operation), panel.etcds(), panel.folders(name)
     assert now == before
     assert sleeper in {child.pid for child in panel.pool()}, "it lives, and may work"

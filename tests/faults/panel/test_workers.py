@@ -27,15 +27,15 @@ def panel(embedded):
     return embedded
 
 
-def check_resumed(panel, place, record_property):
+def check_resumed(panel, failpoint, record_property):
     """A create whose worker is killed there goes on by itself, once; all that was made
     before is kept, and so is its deadline. Its name, its ID, and what ran by then."""
     name = unique("k")
-    panel.break_at(place)
+    panel.break_at(failpoint)
     operation = panel.begin(name, 3)
-    panel.await_failpoint(place)
+    panel.await_failpoint(failpoint)
     killed = capture_state(panel, name, operation)
-    assert_resumes(panel, place, killed, record_property)
+    assert_resumes(panel, failpoint, killed, record_property)
     return name, operation, killed.etcds
 
 
@@ -50,7 +50,7 @@ def capture_state(panel, name, operation):
     )
 
 
-def assert_resumes(panel, place, killed, record_property):
+def assert_resumes(panel, failpoint, killed, record_property):
     """By itself, and on what was there."""
     name, operation = killed.name, killed.operation
     panel.succeeded(operation)
@@ -59,7 +59,7 @@ def assert_resumes(panel, place, killed, record_property):
     now = panel.etcds(name)
     assert killed.etcds.items() <= now.items(), "a member was started again"
     assert panel.rows.operation(operation)["deadline"] == killed.deadline
-    assert panel.begun(operation, place) >= 2
+    assert panel.begun(operation, failpoint) >= 2
 
 
 @pytest.mark.fault("F1")
@@ -163,13 +163,13 @@ def test_graceful_worker_shutdown_fails_no_operation(panel, record_property):
     panel.await_failpoint(HELD)
     old = panel.panel.pids()["worker"]
     pool = panel.pool()
-    asked = time.monotonic()
+    signaled_at = time.monotonic()
     os.kill(old, signal.SIGTERM)
     panel.let_go(HELD)
     for operation in operations:
         panel.succeeded(operation)
     until(lambda: panel.is_worker_ready(but=old), TIMEOUT)
-    seconds = time.monotonic() - asked
+    seconds = time.monotonic() - signaled_at
     record_property("replaced_after", round(seconds, 1))
     until(lambda: not any(alive(child.pid) for child in pool))
     for name, operation in zip(names, operations, strict=True):

@@ -46,9 +46,13 @@ class Requests:
 
     def change(self, kind):
         sweep.check_clusters()
-        wish = queries.ChangeRequest(kind=kind, **CHANGE_FIELDS.get(kind, {}))
+        change_request = queries.ChangeRequest(kind=kind, **CHANGE_FIELDS.get(kind, {}))
         return actions.change_members(
-            ACTOR, "a", wish, accept=["size_even"], confirm=wish.member
+            ACTOR,
+            "a",
+            change_request,
+            accept=["size_even"],
+            confirm=change_request.member,
         )
 
     def create(self):

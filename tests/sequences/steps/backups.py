@@ -63,7 +63,7 @@ def age(world: World, hours: str) -> None:
         lambda: [row for pk, row in world.rest.snapshots().items() if pk not in known],
         300,
         lambda: "no scheduled snapshot was taken",
-        rarest=1.0,
+        max_interval=1.0,
     )
     if lost := missing(before, world.snapshots.read(row).keys):
         raise GuaranteeError(

@@ -96,8 +96,8 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
             raise GuaranteeError(5, "it succeeded, but the old cluster still serves")
         return
     # A cancel that comes after the restored members served must say that it was late.
-    is_told = "restored data is kept" in world.outcome.text
-    if not (succeeded or is_told or world.outcome.code in BLOCKED):
+    is_reported = "restored data is kept" in world.outcome.text
+    if not (succeeded or is_reported or world.outcome.code in BLOCKED):
         raise SequenceError(f"the data was replaced, but it is {world.outcome}")
     world.down, world.source = {}, source.row["id"]
     had_authentication = world.has_authentication
