@@ -1,4 +1,4 @@
-"""Test data in one line: say what matters to the test, the rest is ordinary."""
+"""Test data builders: pass the values a test cares about, the rest are defaults."""
 
 from datetime import timedelta
 
@@ -42,21 +42,21 @@ OLD = ("3.4.45", "3.5.36")
 ALL = (*OLD, "3.6.17", "3.7.4")
 
 
-# Asked
+# Requests
 
 
 def request(name="a", **overrides):
-    """A request for three members on the engine `docker`."""
+    """Build a request for three members on the host `docker`."""
     return ClusterRequest(**{"name": name, "hosts": ("docker",), **overrides})
 
 
 def facts(**given):
-    """A host that can be used and has every line of etcd."""
+    """Build the facts of a usable host that has every etcd minor version."""
     return HostFacts(**{"usable": True, "versions": ALL, **given})
 
 
 def host_candidate(name="docker", kind=HostKind.DOCKER, *, leased=None, **given):
-    """A host as a draft sees it; `facts=None` is one that nobody looked at yet."""
+    """Build a host candidate; `facts=None` means it has not been checked yet."""
     host_facts = given["facts"] if "facts" in given else facts(**given)
     return HostCandidate(
         name=name,
@@ -88,12 +88,12 @@ def host_candidates(*candidates):
 
 
 def spec(*hosts, **overrides):
-    """The definition of a request, on these hosts (one engine unless said)."""
+    """Build the spec for a request on these hosts (default: one Docker host)."""
     candidates = host_candidates(*hosts or (host_candidate(),))
     return build_spec(request(**{"hosts": tuple(candidates), **overrides}), candidates)
 
 
-# Seen
+# Observed state
 
 
 def labels(cluster="a", **more):
@@ -114,14 +114,14 @@ def instance(name="a-etcd1", state=RunState.RUNNING, *, cluster="a", **given):
 
 
 def observed_resource(name, cluster="a", **given):
-    """A volume or a network of ours."""
+    """Build an observed volume or network with this panel's labels."""
     return ObservedVolume(
         id=f"id-of-{name}", name=name, labels=labels(cluster), **given
     )
 
 
 def observed_host(name="docker", *, image=True, network="", **given):
-    """What is on a host; `instances` and `volumes` are lists here."""
+    """Build an observed host; `instances` and `volumes` are passed as lists."""
     by_name = {
         kind: {one.name: one for one in given.pop(kind, ())}
         for kind in ("instances", "volumes")
@@ -138,13 +138,13 @@ def observed_host(name="docker", *, image=True, network="", **given):
 
 
 def observed_cluster(*hosts):
-    """A snapshot of the world; nothing but an image on `docker` unless said."""
+    """Build an observed cluster; by default `docker` has only the image."""
     by_name = {host.name: host for host in hosts or (observed_host(),)}
     return ObservedCluster(installation=INSTALLATION, hosts=by_name)
 
 
 def report(definition, name, **given):
-    """What a member says when all is as it was planned."""
+    """Build the report of a healthy member that matches the spec."""
     listed = tuple(
         ListedMember(
             id=definition.predicted_member_id(member),
@@ -171,7 +171,7 @@ def report(definition, name, **given):
 
 
 def member_states(statuses, serving):
-    """Voters as a verdict sees them; the first ones serve."""
+    """Build voter states for a health summary; the first `serving` ones serve."""
     return [
         MemberHealth(name=f"etcd{number}", status=status, serves=number <= serving)
         for number, status in enumerate(map(MemberStatus, statuses), 1)
@@ -184,14 +184,14 @@ def unreachable_report(definition, name, error="connection refused"):
 
 
 def reports(definition, **instead):
-    """What every member says; `etcd2=silence(…)` replaces one."""
+    """Build a report for every member; `etcd2=unreachable_report(…)` overrides one."""
     return {
         member.name: instead.get(member.name) or report(definition, member.name)
         for member in definition.members
     }
 
 
-# Remembered
+# Database rows
 
 
 def make_actor(user=None, *, via=Via.FORM, key=""):
@@ -199,7 +199,7 @@ def make_actor(user=None, *, via=Via.FORM, key=""):
 
 
 def host_row(name="docker", kind="docker", *, looked_at=True, **given):
-    """A host in the database, with what was last seen of it."""
+    """Create a Host row and, by default, its last observation."""
     columns = {
         column: given.pop(column)
         for column in ("address", "image_repository")
@@ -214,7 +214,7 @@ def host_row(name="docker", kind="docker", *, looked_at=True, **given):
 
 
 def cluster_row(name="a", *, host=None, members=3, first_port=20_000, **columns):
-    """A cluster in the database, with members and leases but without operations."""
+    """Create a Cluster row with members and port leases but no operations."""
     host = host or Host.objects.filter(name="docker").first() or host_row()
     cluster = Cluster.objects.create(
         **{
@@ -241,7 +241,7 @@ def cluster_row(name="a", *, host=None, members=3, first_port=20_000, **columns)
 
 
 def operation_row(name="a", kind="create", state="running", **columns):
-    """An operation in the database, with or without its cluster."""
+    """Create an Operation row, linked to its cluster if that exists."""
     return Operation.objects.create(
         **{
             "kind": kind,
@@ -256,7 +256,7 @@ def operation_row(name="a", kind="create", state="running", **columns):
 
 
 def snapshot_row(name="a", *, hours=1, is_proven=True):
-    """What an hourly schedule has brought so long ago, restored as a test or not."""
+    """Create a Snapshot row taken `hours` ago, verified or not."""
     at = (timezone.now() - timedelta(hours=hours)).strftime("%Y-%m-%dT%H:%M:%SZ")
     numbers = {"seconds": 2, "revision": 1, "keys": 0}
     verification = {"at": at, "sound": True, "same": True, **numbers}
@@ -272,7 +272,7 @@ def snapshot_row(name="a", *, hours=1, is_proven=True):
 
 
 def end(operation, state="succeeded", **columns):
-    """Let an operation end the way the engine writes it."""
+    """Mark an operation as finished, as the engine does."""
     changes = {"state": state, "finished_at": timezone.now(), **columns}
     Operation.objects.filter(pk=operation.pk).update(**changes)
     operation.refresh_from_db()
@@ -280,7 +280,7 @@ def end(operation, state="succeeded", **columns):
 
 
 def member_facts(definition, name, **given):
-    """What the worker keeps of a member that serves."""
+    """Build the facts that the worker stores for a serving member."""
     member = definition.member(name)
     return {
         "id": as_hex(definition.predicted_member_id(member)),
@@ -302,7 +302,7 @@ def member_facts(definition, name, **given):
 
 
 def record_observations(cluster, lost=()):
-    """What was last seen of its members: all serve but those."""
+    """Store an observation for each member; all serve except those in `lost`."""
     definition = cluster.to_spec()
     for member in cluster.members.all():
         is_lost = member.name in lost

@@ -1,4 +1,4 @@
-"""What every test may rely on."""
+"""Fixtures and settings shared by all tests."""
 
 import gc
 
@@ -12,11 +12,11 @@ from tests import builders
 
 pytest_plugins = ("tests.sampling", "tests.quarantine", "tests.database")
 
-# Some tests are made of what the admin site has, which comes with the URLs elsewhere.
+# Some tests are parametrized from the admin site, which normally loads with the URLs.
 admin.autodiscover()
 
-# Nothing is written beside the code, and a busy machine is no failure. One commit
-# always gets the same examples.
+# No example database in the source tree, no deadline on a busy machine, and the same
+# examples for the same commit.
 hypothesis_settings.register_profile(
     "etcdpanel",
     database=None,
@@ -29,8 +29,10 @@ hypothesis_settings.load_profile("etcdpanel")
 
 
 def pytest_collection_finish():
-    """What was imported stays: the collector need not walk it again and again, which
-    costs an eighth of the processor time of all tests."""
+    """Freeze imported objects so the garbage collector does not rescan them.
+
+    Rescanning costs an eighth of the suite's CPU time.
+    """
     gc.collect()
     gc.freeze()
     gc.set_threshold(50_000, 20, 50)
@@ -38,7 +40,7 @@ def pytest_collection_finish():
 
 @pytest.fixture(autouse=True)
 def _read_in_english():
-    """A test that changes the language changes it for itself only."""
+    """Run each test in English, so that a language change does not leak."""
     with translation.override("en"):
         yield
 
@@ -55,11 +57,11 @@ def bob(db):
 
 @pytest.fixture
 def docker(db):
-    """An engine of this machine that was looked at and can be used."""
+    """A usable local Docker host that has been checked."""
     return builders.host_row()
 
 
 @pytest.fixture
 def local(db):
-    """Processes of this machine."""
+    """A local process host."""
     return builders.host_row("local", "process")

@@ -1,4 +1,4 @@
-"""The database of the tests, without what Django would do anew for each of them."""
+"""Test database fixtures that skip Django's slow repeated setup."""
 
 import pytest
 from django.contrib.auth.models import Permission
@@ -11,7 +11,7 @@ from tests.prepared import put_tables
 
 @pytest.fixture(scope="session")
 def django_db_keepdb(django_db_keepdb, django_db_modify_db_settings):
-    """Take the tables that were made for all suites: to migrate takes seconds."""
+    """Reuse the tables prepared for all suites, because migrating takes seconds."""
     own = connection.settings_dict["TEST"]
     if connection.vendor == "sqlite" and put_tables(own["NAME"]):
         own["MIGRATE"] = False
@@ -21,8 +21,11 @@ def django_db_keepdb(django_db_keepdb, django_db_modify_db_settings):
 
 @pytest.fixture(scope="session")
 def django_db_setup(django_db_setup, django_db_blocker):
-    """Keep the rows of permissions. A test with transactions of its own leaves empty
-    tables, and to find these out again takes longer than many a test."""
+    """Restore content types and permissions from memory after each flush.
+
+    Transactional tests empty the tables, and regenerating these rows takes longer than
+    many tests.
+    """
     with django_db_blocker.unblock():
         types, permissions = (
             list(ContentType.objects.all()),

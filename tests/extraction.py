@@ -1,4 +1,4 @@
-"""How sentences are found; clusters/locale/babel.cfg says where."""
+"""Babel extractors for translatable strings; see clusters/locale/babel.cfg."""
 
 import ast
 import io
@@ -9,8 +9,8 @@ import django
 from babel.messages.extract import extract_python
 from django.utils.translation.template import templatize
 
-# All that mark words, whenever these are translated. A count has two sentences of its
-# own, not one and its plural: the core knows no grammar.
+# Functions that mark strings for translation. `say_count` has two separate messages
+# instead of a plural pair, because the core has no plural rules.
 PLAIN = {"_", "gettext", "gettext_lazy", "gettext_noop"}
 PLURAL = {"ngettext", "ngettext_lazy"}
 CONTEXT = {"pgettext", "pgettext_lazy"}
@@ -18,7 +18,7 @@ TEXT_FUNCTIONS = {"say", "say_count"}
 
 
 def python(file, keywords, comment_tags, options):
-    """Literals in Python, also those that are written in several pieces."""
+    """Extract Python literals, including implicitly concatenated ones."""
     module = ast.parse(file.read())
     known = PLAIN | PLURAL | CONTEXT | _imported_text_functions(module)
     for node in ast.walk(module):
@@ -29,7 +29,7 @@ def python(file, keywords, comment_tags, options):
 
 
 def _imported_text_functions(module):
-    """Other modules may say something else, a line on the terminal for example."""
+    """Return the imported text functions; other modules have an unrelated `say`."""
     imports = (node for node in ast.walk(module) if isinstance(node, ast.ImportFrom))
     names = [n.names for n in imports if n.module == "clusters.core.text"]
     return TEXT_FUNCTIONS & {found.name for group in names for found in group}
@@ -47,19 +47,19 @@ def _marked(name, arguments):
 
 
 def templates(file, keywords, comment_tags, options):
-    """Words of a template, as Django itself sees them."""
+    """Extract a template's strings the way Django does."""
     code = templatize(file.read().decode())
-    # An indented template is no indented Python.
+    # Template indentation is not valid Python indentation.
     flat = "\n".join(line.lstrip() for line in code.splitlines())
     source = io.BytesIO(flat.encode())
     yield from extract_python(source, keywords, comment_tags, options)
 
 
 def interface(file, keywords, comment_tags, options):
-    """What the page about the REST interface shows of its own description."""
+    """Extract the OpenAPI descriptions that the API docs page shows."""
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     django.setup()
-    from clusters.api import description, schema  # needs the set-up
+    from clusters.api import description, schema  # needs django.setup
 
     words = []
     for calls in description.group_endpoints(schema.get_openapi_schema()).values():
@@ -68,6 +68,6 @@ def interface(file, keywords, comment_tags, options):
             words += [row.text for row in (*call.parameters, *call.answers)]
     for shape in description.list_components(schema.get_openapi_schema()):
         words += [shape.text, *(row.text for row in shape.rows)]
-    known = {"", *(status.phrase for status in HTTPStatus)}  # words of the protocol
+    known = {"", *(status.phrase for status in HTTPStatus)}  # HTTP reason phrases
     for text in dict.fromkeys(each for each in words if each not in known):
         yield 1, "gettext", text.replace("%", "%%"), []

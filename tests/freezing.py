@@ -1,4 +1,4 @@
-"""Make a process stand still; its threads stop one after the other."""
+"""Suspend a process and wait for its threads, which stop one by one."""
 
 import os
 import signal
@@ -7,18 +7,18 @@ from pathlib import Path
 
 from tests.up.panels import until
 
-# As proc(5) writes them: stopped, a zombie, dead.
+# States in proc(5): stopped, zombie, dead.
 STOPPED_STATES = {"T", "Z", "X"}
 
 
 def freeze(pid: int) -> None:
-    """Until all of it does nothing more. SIGCONT ends it."""
+    """Send SIGSTOP and wait until all threads have stopped; SIGCONT resumes."""
     os.kill(pid, signal.SIGSTOP)
     until(lambda: is_stopped(pid))
 
 
 def is_stopped(pid: int) -> bool:
-    """Whether each of its threads is stopped; one that has gone does nothing either."""
+    """Return whether every thread is stopped or gone."""
     states = set()
     with suppress(FileNotFoundError, ProcessLookupError):
         for thread in Path(f"/proc/{pid}/task").iterdir():

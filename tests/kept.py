@@ -1,4 +1,4 @@
-"""Snapshots as they lie in the panel's folder, without a cluster that was copied."""
+"""Fake snapshots in the panel's snapshot folder, without a source cluster."""
 
 import hashlib
 from pathlib import Path
@@ -10,7 +10,7 @@ from tests.manifests import manifest
 
 
 def store_snapshot(home, content=b"all keys", **known):
-    """Write one, and let the panel find it."""
+    """Write a snapshot, index it and return its row."""
     folder = SnapshotFolder(Path(home) / "snapshots")
     pieces = [content, hashlib.sha256(content).digest()]
     taken = folder.save(manifest(**known), pieces, lambda: None)

@@ -1,4 +1,4 @@
-"""What a snapshot says of itself, where no cluster was copied."""
+"""Builder for snapshot manifests, without a source cluster."""
 
 from clusters.core.snapshots import Manifest
 

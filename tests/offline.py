@@ -4,7 +4,7 @@ A test that removes the user's own settings from an environment must add these
 (tests/test_offline.py).
 """
 
-# Nothing listens on this port. The test bed tags its images with it as their registry.
+# Nothing listens on this port. The test bed uses it as the registry in image tags.
 CLOSED = "127.0.0.1:1"
 REPOSITORY = f"{CLOSED}/coreos/etcd"
 OFFLINE = {

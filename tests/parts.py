@@ -1,7 +1,7 @@
-"""Finds the real parts that tests run against; tests/testbed/up brings them up.
+"""Locate the real binaries and services that tests/testbed/up installs.
 
-A part that is missing skips the test with the command that gets it, and fails it when
-CI=true. The environment wins over what the test bed wrote into its `env` file.
+A missing dependency skips the test, naming the command that installs it, or fails it
+when CI=true. Environment variables override the test bed's `env` file.
 """
 
 import ctypes
@@ -24,17 +24,17 @@ COREDNS = "coredns/coredns:1.15.0"
 
 
 def require(part: Dependency | None, missing: str, install_command: str) -> Dependency:
-    """Answer the part; without it say what is missing and how to get it."""
+    """Return the dependency, or skip or fail with how to install it."""
     if part is not None:
         return part
     reason = f"{missing}; get it with: {install_command}"
     if os.environ.get("CI") == "true":
         pytest.fail(reason, pytrace=False)
-    pytest.skip(reason, allow_module_level=True)  # a file may need it as a whole
+    pytest.skip(reason, allow_module_level=True)  # may be called at import
 
 
 def etcd_dir(line: str) -> Path:
-    """Answer the folder of the newest etcd of a line ("3.5"), or of one version."""
+    """Return the folder of an exact etcd version or a minor's newest ("3.5")."""
     found = [
         folder
         for folder in (_testbed_dir() / "bin/etcd").glob("*")
@@ -45,7 +45,7 @@ def etcd_dir(line: str) -> Path:
 
 
 def engine(name: str) -> str:
-    """Answer the URL of a Docker engine: "old" is Debian's, "new" the newest."""
+    """Return the URL of a Docker engine: "old" is Debian's, "new" the newest."""
     url = _setting(f"ETCDPANEL_TEST_ENGINE_{name.upper()}")
     return require(
         url if url and _listens(url) else None,
@@ -56,10 +56,10 @@ def engine(name: str) -> str:
 
 @contextmanager
 def network_of(name: str) -> Iterator[None]:
-    """Enter the network in which the engine publishes ports on 127.0.0.1.
+    """Enter the network namespace in which the engine publishes its ports.
 
-    The new engine has a network namespace of its own. Only this thread enters it, with
-    the threads and processes that are started inside; all of it must end inside too.
+    The new engine has its own namespace. Only this thread enters it, along with the
+    threads and processes it starts, which must all end inside the block.
     """
     namespace = _setting(f"ETCDPANEL_TEST_ENGINE_{name.upper()}_NETNS")
     if namespace is None:
@@ -75,20 +75,20 @@ def network_of(name: str) -> Iterator[None]:
 
 
 def postgres_url() -> str:
-    """Answer the URL of a PostgreSQL whose user may create databases."""
+    """Return the URL of a PostgreSQL whose user may create databases."""
     return require(
         postgres_address(), "PostgreSQL does not answer", _install_command("postgres")
     )
 
 
 def postgres_address() -> str | None:
-    """The same for whoever can do without; None when it does not answer."""
+    """Return the PostgreSQL URL, or None if it is unreachable."""
     url = _setting("ETCDPANEL_TEST_POSTGRES_URL")
     return url if url and _listens(url) else None
 
 
 def redis_url() -> str:
-    """Answer the URL of a Redis."""
+    """Return the URL of a Redis."""
     url = _setting("ETCDPANEL_TEST_REDIS_URL")
     return require(
         url if url and _listens(url) else None,
@@ -98,40 +98,40 @@ def redis_url() -> str:
 
 
 def chromium() -> Path:
-    """Answer the browser that Playwright drives.
+    """Return the browser for Playwright.
 
-    Its build without a window loads a page with a third of the processor time.
+    The headless shell is preferred: it needs a third of the CPU time per page.
     """
     found = _program("chromium-headless-shell") or _program("chromium")
     return require(found, "no Chromium", _install_command("browser"))
 
 
 def registry_binary() -> Path:
-    """Answer the image registry's server, to be started by the test that needs it."""
+    """Return the image registry binary, which the test starts itself."""
     return require(
         _program("docker-registry"), "no image registry", _install_command("registry")
     )
 
 
 def coredns_image(name: str = "old") -> str:
-    """Answer the reference of CoreDNS on an engine, the same as the official one's."""
+    """Return the CoreDNS image reference, which equals the official one."""
     return _image(name, COREDNS, "coredns")
 
 
 def coredns_binary() -> Path:
-    """Answer the same CoreDNS as a program, for what needs no container."""
+    """Return the CoreDNS binary, for tests that need no container."""
     _, _, version = COREDNS.partition(":")
     found = _testbed_file(f"bin/coredns/{version}/coredns")
     return require(found, "no CoreDNS", _install_command("coredns"))
 
 
 def dnsmasq_image(name: str = "old") -> str:
-    """Answer the reference of a name server that is not the panel's, on an engine."""
+    """Return the image reference of dnsmasq, used as an external name server."""
     return _image(name, "etcdpanel-test/dnsmasq:1", "dnsmasq")
 
 
 def discovery_service_binary() -> Path:
-    """Answer the public discovery service's server, for a test to start its own."""
+    """Return the public discovery server binary, which the test starts itself."""
     return require(
         _program("discovery.etcd.io"),
         "no discovery service",
@@ -140,7 +140,7 @@ def discovery_service_binary() -> Path:
 
 
 def compose_binary() -> Path:
-    """Answer Docker Compose, as a program that runs alone."""
+    """Return the standalone Docker Compose binary."""
     found = _testbed_file("bin/docker-compose")
     return require(
         found, "no Docker Compose in the test bed", _install_command("compose")
@@ -148,20 +148,20 @@ def compose_binary() -> Path:
 
 
 def uv() -> Path:
-    """Answer the program that installs packages, and brings what builds them."""
+    """Return the uv binary, which builds and installs packages."""
     return require(
         _program("uv") or _testbed_file("bin/uv"), "no uv", _install_command("uv")
     )
 
 
 def s3_binary() -> Path:
-    """Answer an S3 server, to be started by the test that needs it (tests/s3.py)."""
+    """Return the S3 server binary; tests/s3.py starts it."""
     found = sorted((_testbed_dir() / "seaweedfs").glob("*/bin/weed"))
     return require(found[-1] if found else None, "no S3 server", _install_command("s3"))
 
 
 def kube_apiserver() -> Path:
-    """Answer the API server of Kubernetes, to be started by the test that needs it."""
+    """Return the kube-apiserver binary, which the test starts itself."""
     found = max(
         (_testbed_dir() / "kubernetes").glob("*/bin/kube-apiserver"), default=None
     )
@@ -169,13 +169,13 @@ def kube_apiserver() -> Path:
 
 
 def patroni_packages() -> Path:
-    """Answer the folder with Patroni and its dependencies, for Debian's Python."""
+    """Return the folder with Patroni and its dependencies, for Debian's Python."""
     found = max((_testbed_dir() / "patroni").glob("*/patroni"), default=None)
     return require(found, "no Patroni", _install_command("patroni")).parent
 
 
 def clock_library() -> Path:
-    """Answer what puts the clock of the process ahead that loads it."""
+    """Return the preload library that moves a process's clock forward."""
     return require(
         _testbed_file("lib/ahead.so"), "no clock that jumps", _install_command("clock")
     )
@@ -228,7 +228,7 @@ def _numbers(version: str) -> list[int]:
 
 
 def _listens(url: str) -> bool:
-    """Try the address: what the test bed wrote may be older than the machine's boot."""
+    """Try to connect, because the test bed's `env` may predate a reboot."""
     parts = urlsplit(url)
     try:
         if parts.scheme == "unix":

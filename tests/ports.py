@@ -1,8 +1,7 @@
-"""Ports of this machine that no other test gets meanwhile.
+"""Allocate local ports that no other test gets at the same time.
 
-All test processes draw from one row, in turn: a port comes again only after all others,
-so nobody takes it between the moment that it is named and the moment that a server
-listens there.
+All test processes share one round-robin counter. A port is reused only after all
+others, so nobody takes it between its allocation and a server binding it.
 """
 
 import fcntl
@@ -12,8 +11,7 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
-# Above the blocks that a panel lends to members by itself, below the range from which
-# Linux lends to outgoing connections.
+# Above the blocks that the panel allocates to members, below Linux's ephemeral range.
 FIRST, END = 25000, 32768
 COUNTER_FILE = Path(tempfile.gettempdir()) / f"etcdpanel-test-ports-{os.getuid()}"
 
@@ -23,7 +21,7 @@ def free_port() -> int:
 
 
 def free_ports(count: int) -> list[int]:
-    """In rising order but for the end of the row, none twice."""
+    """Return distinct free ports, ascending except where the range wraps."""
     found: list[int] = []
     with COUNTER_FILE.open("a+b") as counter_file:
         fcntl.flock(counter_file, fcntl.LOCK_EX)

@@ -1,7 +1,7 @@
-"""What each first start of a panel, and each suite, does again, done once for a run.
+"""Migrations and static files, prepared once per run for all panels and suites.
 
-The tables and the static files take as long as all the rest of a start. Tests of the
-first start itself begin with an empty home.
+They take as long as the rest of a panel's startup. Tests of the first start use an
+empty home instead.
 """
 
 import os
@@ -18,12 +18,12 @@ from etcdpanel.home import ROOT, Home
 VARIABLE = "ETCDPANEL_TEST_PREPARED"
 TABLES = "tables.sqlite3"
 TOKEN = "token-of-tests"
-# Of the user admin of each panel.
+# Password of the user admin in each panel.
 PASSWORD = "correct horse battery staple"
 
 
 def prepare(folder: Path) -> None:
-    """Fill a folder, and let all tests that are started from here on find it."""
+    """Fill the folder and export its path to all tests started from now on."""
     own = {"ETCDPANEL_HOME": str(folder), "ETCDPANEL_ADMIN_PASSWORD": PASSWORD}
     environment = {**os.environ, **own}
     environment.pop("ETCDPANEL_DATABASE_URL", None)
@@ -50,8 +50,10 @@ def prepare(folder: Path) -> None:
 
 
 def put_tables(database: str) -> bool:
-    """Put a database there that has all tables and what migrations write, if there is
-    one; the panel's own has a first user and hosts as well."""
+    """Copy the migrated database, if one was prepared; return whether it was.
+
+    Unlike a prepared home's database, it has no initial user or hosts.
+    """
     source = os.environ.get(VARIABLE)
     if not source:
         return False
@@ -60,7 +62,7 @@ def put_tables(database: str) -> bool:
 
 
 def prepared(home: Path) -> Path:
-    """The same folder, with what was prepared, unless it is there already."""
+    """Fill `home` with the prepared files unless it exists, and return it."""
     source = os.environ.get(VARIABLE)
     if source and not home.exists():
         made, own = Home(Path(source)), Home(home)
@@ -69,13 +71,13 @@ def prepared(home: Path) -> Path:
         shutil.copy(made.path / TOKEN, own.path)
         shutil.copytree(made.static, own.static, copy_function=os.link)
         with closing(sqlite3.connect(own.database)) as database, database:
-            # Each panel leaves alone what has another one's mark.
+            # A unique installation ID keeps panels away from each other's resources.
             mark = uuid.uuid4().hex
             database.execute("UPDATE clusters_installation SET id = ?", [mark])
     return home
 
 
 def token_of(home: Path) -> str:
-    """One of the user admin, if the home was prepared and its database is used."""
+    """Return the admin's API token for a prepared home's database, else ""."""
     kept = home / TOKEN
     return kept.read_text() if kept.exists() else ""

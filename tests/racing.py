@@ -1,4 +1,4 @@
-"""Many at once: what a database constraint is for shows only when they race."""
+"""Run calls concurrently, to test database constraints under races."""
 
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -7,7 +7,7 @@ from django.db import connection
 
 
 def run_concurrently(count, action):
-    """What `act(number)` returned or raised, for numbers that start together."""
+    """Start `action(number)` in `count` threads; return results or exceptions."""
     barrier = threading.Barrier(count, timeout=60)
 
     def run(number):

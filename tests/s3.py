@@ -1,4 +1,4 @@
-"""A real S3 server on loopback, with one bucket, for as long as it is needed."""
+"""A real S3 server on loopback with one bucket."""
 
 import json
 import subprocess
@@ -22,7 +22,7 @@ _PORTS = (
 
 @contextmanager
 def s3_server(folder: Path) -> Iterator[str]:
-    """Answer its URL."""
+    """Run the server and yield its URL."""
     program = parts.s3_binary()
     ports = dict(zip(_PORTS, free_ports(len(_PORTS)), strict=True))
     access = folder / "access.json"
@@ -45,7 +45,7 @@ def s3_server(folder: Path) -> Iterator[str]:
         until(lambda: _answers(url), 60)
         yield url
     finally:
-        process.kill()  # it would take half a minute to say farewell to itself
+        process.kill()  # a graceful shutdown takes half a minute
         process.wait()
 
 
@@ -54,7 +54,7 @@ def bucket_at(url: str, folder: str) -> DestinationAddress:
 
 
 def _create_bucket(url: str) -> bool:
-    """A folder of its files is a bucket."""
+    """Try to create the bucket, which is a folder in the filer."""
     try:
         request = urllib.request.Request(url, method="POST")
         return urllib.request.urlopen(request, timeout=5).status < 300
@@ -65,7 +65,7 @@ def _create_bucket(url: str) -> bool:
 def _answers(url: str) -> bool:
     try:
         urllib.request.urlopen(url, timeout=5).close()
-    except urllib.error.HTTPError:  # it wants to know who asks
+    except urllib.error.HTTPError:  # it wants credentials
         return True
     except OSError:
         return False

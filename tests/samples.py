@@ -1,7 +1,7 @@
-"""Snapshots as `etcdctl snapshot save` has written them, one of each line of etcd.
+"""Sample snapshots from `etcdctl snapshot save`, one per etcd minor version.
 
-Each is of a cluster of one that has had six keys and deleted two, one of them before a
-compaction. In "3.6-login" its login is on.
+Each is from a single-member cluster that had six keys and deleted two, one of them
+before a compaction. "3.6-login" has authentication enabled.
 """
 
 import gzip
@@ -21,12 +21,12 @@ def sample(name="3.7"):
 
 
 def database(name="3.7"):
-    """Without the checksum at its end, as a member has it."""
+    """Return the sample without its trailing checksum, like a member's db file."""
     return sample(name)[:-32]
 
 
 def with_checksum(body):
-    """With the right checksum, whatever became of it."""
+    """Append a valid checksum to any content."""
     return bytes(body) + hashlib.sha256(body).digest()
 
 

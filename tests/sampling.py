@@ -1,10 +1,9 @@
-"""Takes some of the generated tests: a run is quick, and has every kind of them.
+"""pytest plugin that samples slow tests so a run is quick but covers each kind.
 
-`@pytest.mark.sampled` on a test, or as `pytestmark` on each of a module, leaves so many
-combinations that each value of each parameter comes at least once. `siblings` on a
-module or a class takes some of its tests, where one asks much the same as the next.
-Tests marked `guarantee` always run. Only the runner turns sampling on; the commit
-decides the sample, unless ETCDPANEL_SEED is set.
+`@pytest.mark.sampled`, on a test or as `pytestmark`, keeps enough combinations for
+every parameter value to occur once. `siblings`, on a module or class of similar tests,
+keeps some of them. Tests marked `guarantee` always run. Only the runner enables
+sampling; the commit determines the sample unless ETCDPANEL_SEED is set.
 """
 
 import os
@@ -28,7 +27,7 @@ counted = {"taken": 0, "known": 0}
 
 
 def seed() -> int:
-    """Answer what decides all choices of this run, and of the processes it starts."""
+    """Return the seed shared by this run and its subprocesses."""
     given = os.environ.get("ETCDPANEL_SEED") or str(commit_seed(Path(__file__).parent))
     os.environ["ETCDPANEL_SEED"] = given
     return int(given)
@@ -56,10 +55,10 @@ def is_full_run() -> bool:
 
 
 def chosen(rows: Mapping[str, Collection[Row]], seed: int, least: int = 1) -> set[str]:
-    """Answer the names that are taken: the first of each row, and so many in all.
+    """Return the first name of each row, and at least `least` names in total.
 
-    The order hangs on the seed and the name alone, so a name more or less changes
-    nothing for the others outside its rows.
+    The order depends only on the seed and the name, so adding or removing a name does
+    not affect names outside its rows.
     """
     order = sorted(rows, key=lambda name: sha256(f"{seed} {name}".encode()).digest())
     first: dict[Row, str] = {}
@@ -74,7 +73,7 @@ def chosen(rows: Mapping[str, Collection[Row]], seed: int, least: int = 1) -> se
 def pytest_configure(config: pytest.Config) -> None:
     for marker in (MARKER, SIBLINGS_MARKER):
         config.addinivalue_line("markers", " ".join(marker.split()))
-    seed()  # the workers of pytest-xdist take the same
+    seed()  # inherited by pytest-xdist workers
 
 
 def pytest_collection_modifyitems(
@@ -104,9 +103,9 @@ def pytest_collection_modifyitems(
 
 
 def _few_of_each_file(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave so many tests of a file as ETCDPANEL_TEST_OF_EACH_FILE says.
+    """Keep only ETCDPANEL_TEST_OF_EACH_FILE tests per file.
 
-    For the bare machine, which only repeats tests that another suite runs.
+    Used on the bare machine, which only repeats tests that other suites run.
     """
     limit = int(os.environ.get("ETCDPANEL_TEST_OF_EACH_FILE") or 0)
     if not limit:
@@ -120,7 +119,7 @@ def _few_of_each_file(config: pytest.Config, items: list[pytest.Item]) -> None:
 
 
 def _some_siblings(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave a part of each family; the closest mark says of which one a test is."""
+    """Keep a fraction of each sibling group, defined by the closest mark."""
     families: defaultdict[tuple[str, int], dict[str, list[Row]]] = defaultdict(dict)
     for item in _optional(items):
         for node, mark in item.iter_markers_with_node("siblings"):
@@ -143,7 +142,7 @@ def _optional(items: list[pytest.Item]) -> list[pytest.Item]:
 
 
 def _function(item: pytest.Item) -> str:
-    """A test without its combination."""
+    """Return the node ID without its parameters."""
     return item.nodeid.partition("[")[0]
 
 
@@ -153,7 +152,7 @@ def _rows(
     one_of: Collection[str] = (),
     least: int = 1,
 ) -> Iterator[Row]:
-    """Answer what a combination stands for."""
+    """Yield the rows that a parameter combination covers."""
     if one_of:
         rows = [tuple(name for name in values if name not in one_of)]
     for number, row in enumerate(values if rows is None else rows):

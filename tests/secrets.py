@@ -1,17 +1,17 @@
-"""A `.env` with passwords of other programs, and all that the panel keeps."""
+"""A `.env` with other programs' passwords, and a database dump to find leaks."""
 
 from django.apps import apps
 from django.core import serializers
 
 PASSWORD = "hunter2"
-# What etcd's services ask for, beside what is none of the panel's business.
+# Variables that the etcd service uses, and others that the panel must not store.
 ENV_FILE = f"""
 POSTGRES_PASSWORD={PASSWORD}
 ETCD_TAG=v3.5.36
 ETCD_ROOT_PASSWORD={PASSWORD}
 URL="postgres://app:{PASSWORD}@db/app"
 """
-# The first service is an etcd, and is told a password too.
+# The first service is an etcd that also receives passwords.
 SERVICES = """
 services:
   etcd:
@@ -29,6 +29,6 @@ services:
 
 
 def everything_stored() -> str:
-    """Each row of each table."""
+    """Return every row of every table as JSON."""
     rows = (row for model in apps.get_models() for row in model._base_manager.all())
     return serializers.serialize("json", rows)

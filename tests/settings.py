@@ -1,7 +1,7 @@
-"""Settings of the tests: a home of their own, a database on a file, no broker.
+"""Test settings: a private home, a file-based database and no broker.
 
-The engine's faults hide behind `:memory:` databases and eager tasks, so neither is
-used. ETCDPANEL_DATABASE_URL runs the same tests on PostgreSQL.
+`:memory:` databases and eager tasks hide engine bugs, so neither is used.
+ETCDPANEL_DATABASE_URL runs the same tests on PostgreSQL.
 """
 
 import atexit

@@ -1,4 +1,4 @@
-"""The shape of the code is tested like its behaviour."""
+"""Structural rules for the code: nesting, layers, templates and messages."""
 
 import ast
 import re
@@ -43,7 +43,7 @@ def headings(page):
     return set(re.findall(r"^## (\S+)", text, re.MULTILINE))
 
 
-# Budgets
+# Limits
 
 
 @pytest.mark.parametrize("path", SOURCES, ids=named)
@@ -57,7 +57,7 @@ def test_no_function_is_nested_deeply(path):
 
 
 def nesting(node, depth=0):
-    """How many blocks stand in one another; an `elif` stands beside its `if`."""
+    """Return the block nesting depth; an `elif` does not add a level."""
     deepest = depth
     for field, value in ast.iter_fields(node):
         children = value if isinstance(value, list) else [value]
@@ -71,7 +71,7 @@ def nesting(node, depth=0):
     return deepest
 
 
-# Floors
+# Layers
 
 
 def test_import_layers_are_respected():
@@ -86,7 +86,7 @@ def test_import_layers_are_respected():
     assert done.returncode == 0, done.stdout
 
 
-# Alternatives
+# Host kinds and bootstrap modes
 
 
 @pytest.mark.parametrize("kind", HostKind)
@@ -119,11 +119,11 @@ def test_every_partial_template_is_used(part):
     assert any(f'"{name}"' in text for text in others)
 
 
-# Sentences
+# Messages
 
 
 def calls(path, name):
-    """Calls of a name that comes from the module of sentences, as (where, call)."""
+    """Yield (location, call) for a name imported from clusters.core.text."""
     nodes = list(ast.walk(tree(path)))
     if not any(
         isinstance(node, ast.ImportFrom)
@@ -139,7 +139,7 @@ def calls(path, name):
 
 
 def messages():
-    """Every sentence of every call, as (where, template, names of its values)."""
+    """Yield (location, template, parameter names) for every message."""
     for path in SOURCES:
         for where, call in calls(path, "say"):
             (template,) = call.args
@@ -161,7 +161,7 @@ def test_every_message_is_an_extractable_literal():
 
 
 def test_message_arguments_match_their_placeholders():
-    """One without any is filled in later, as the tables of known words are."""
+    """A message without arguments is filled in later, as in lookup tables."""
     for where, template, given in messages():
         parts = string.Formatter().parse(template.value)
         names = {field for _, field, _, _ in parts if field is not None}
@@ -170,7 +170,7 @@ def test_message_arguments_match_their_placeholders():
 
 
 def test_literal_messages_are_created_only_with_say():
-    """A literal given to Text itself would be missed by translators."""
+    """A literal passed directly to Text would not be extracted for translation."""
     for path in SOURCES:
         for where, call in calls(path, "Text"):
             assert not (call.args and isinstance(call.args[0], ast.Constant)), where

@@ -1,4 +1,4 @@
-"""A body beyond all bounds is turned away while it comes in."""
+"""Oversized request bodies are rejected while they are being received."""
 
 import http.client
 import json
@@ -22,7 +22,7 @@ def web(django_db_setup, django_db_blocker):
 
 
 def post(web, headers, parts):
-    """Send until the server has enough; what it says, and how much it took."""
+    """Send until the server closes; return status, JSON body and bytes sent."""
     connection = http.client.HTTPConnection("127.0.0.1", web.port, timeout=120)
     sent = 0
     try:
@@ -68,7 +68,7 @@ def test_a_body_without_end_is_cut_off(web):
 
     status, payload, _ = post(web, {"Transfer-Encoding": "chunked"}, [chunk] * 2000)
 
-    # The server may cut the line before its answer was read.
+    # The server may close the connection before its response is read.
     assert status in (413, None)
     assert payload is None or payload["code"] == "body_too_large"
     written = psutil.Process(web.process.pid).io_counters().write_bytes - disk

@@ -1,4 +1,4 @@
-"""Every page in Simplified Chinese, whole: no English is left on it."""
+"""Every page is fully translated into Simplified Chinese."""
 
 import re
 
@@ -16,7 +16,7 @@ from tests import builders
 from tests.engine.conftest import create, delete, finish, host, shared_world, world  # noqa: F401
 from tests.web.markup import parse
 
-# Names, protocols, formats and units. What is code stands in <code> or <pre>.
+# Names, protocols, formats and units. Code is in <code> or <pre>.
 UNTRANSLATED = {
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
     *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes"),
@@ -29,7 +29,7 @@ SHOWN = ("title", "aria-label", "placeholder", "alt", "data-label", "data-word")
 CODE = {"code", "pre", "script", "style", "title"}
 WORD = re.compile(r"(?<![\w./:@={-])[A-Za-z]{2,}(?!\w|[./:@=}-]+\w|})")
 
-# The admin site shows codes of lines, and signs whose words Django does not translate.
+# The admin site also shows event codes and icon labels that Django does not translate.
 UNTRANSLATED_IN_ADMIN = UNTRANSLATED | {
     "Etcd",
     "asked",
@@ -41,7 +41,7 @@ UNTRANSLATED_IN_ADMIN = UNTRANSLATED | {
 
 
 def english_words(page, allowed=UNTRANSLATED):
-    """The words on a page that only somebody who reads English understands."""
+    """Return the untranslated English words on a page."""
     root = parse(page)
     assert root.one("html").get("lang") in {"zh-Hans", "zh-hans"}
     found = (word for text in texts(root) for word in WORD.findall(text))
@@ -72,7 +72,7 @@ def attributes(element):
 
 
 class Reader:
-    """Somebody whose browser asks for Simplified Chinese."""
+    """A client whose browser requests Simplified Chinese."""
 
     def __init__(self, user=None):
         self.client = Client(headers={"accept-language": "zh-CN,zh;q=0.9"})
@@ -94,7 +94,7 @@ def reader(transactional_db):
 
 @pytest.fixture
 def demo(create, finish):  # noqa: F811 (the fixtures)
-    """A cluster that was really made, in the pretended world."""
+    """A cluster created in the fake world."""
     return finish(create("demo"))
 
 

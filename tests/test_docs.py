@@ -44,7 +44,7 @@ def prose(page):
     return FENCED.sub("", page.read_text())
 
 
-# Complete
+# Completeness
 
 
 def test_each_page_is_in_the_table_of_the_readme():

@@ -1,4 +1,4 @@
-"""The gates of `make check` hold, so that `make test` alone says whether to land."""
+"""The checks of `make check` pass, so `make test` alone decides a merge."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""No test fetches anything from where people's panels do."""
+"""No test downloads from the sources that production panels use."""
 
 import os
 import re
@@ -10,7 +10,7 @@ from tests.offline import OFFLINE
 from tests.up.panels import Panel
 
 TESTS = Path(__file__).parent
-# How a test takes the settings of whoever runs it out of an environment.
+# Matches tests that strip the user's settings from an environment.
 DROPS = re.compile(r'startswith\("ETCDPANEL_"\)|foreign = \("ETCDPANEL_"')
 
 

@@ -1,4 +1,4 @@
-"""What tests are told about the real parts they need."""
+"""Lookup of test dependencies, and the messages for missing ones."""
 
 import socketserver
 import subprocess
@@ -15,7 +15,7 @@ from tests import parts
 
 @pytest.fixture
 def bed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Give an empty test bed, on a machine that is nobody's CI."""
+    """An empty test bed, outside CI."""
     monkeypatch.setenv("ETCDPANEL_TESTBED", str(tmp_path))
     for name in ("CI", "ETCDPANEL_TEST_REDIS_URL", "ETCDPANEL_TEST_ENGINE_OLD"):
         monkeypatch.delenv(name, raising=False)
@@ -82,7 +82,7 @@ def test_stale_address_counts_as_missing(bed: Path) -> None:
 
 @contextmanager
 def fake_engine(status: str, socket: Path) -> Iterator[str]:
-    """Answer every request with that status and nothing else; gives its URL."""
+    """Respond to every request with this status; yield the server's URL."""
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self) -> None:

@@ -1,4 +1,4 @@
-"""What the figures of `make bench FIGURES=recovery` are made of."""
+"""Calculation of the figures for `make bench FIGURES=recovery`."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.bench.pairs import Pair
 
 
 def killed(*seconds, usual=(0.9, 1.0, 1.4), **parts):
-    """Pairs of a killed create and one of the usual ones."""
+    """Build pairs of an interrupted and an uninterrupted create."""
     runs = [
         Pair(ours=ours, theirs=theirs, parts=parts)
         for ours, theirs in zip(seconds, usual, strict=True)

@@ -1,4 +1,4 @@
-"""A run takes some of the generated tests: each kind of them, and the same by seed."""
+"""Test sampling covers every parameter value and is reproducible by seed."""
 
 import os
 import re
@@ -106,7 +106,7 @@ def test_least_sets_the_minimum_sample_size():
 
 @pytest.fixture
 def run(tmp_path, pytestconfig):
-    """Run that file with the plugin: what was passed and left out, and what it said."""
+    """Run FILE with the plugin; return the outcome counts and the output."""
     (tmp_path / "test_grid.py").write_text(FILE)
     (tmp_path / "pytest.ini").write_text("[pytest]\nmarkers = guarantee")
 
@@ -121,7 +121,7 @@ def run(tmp_path, pytestconfig):
             env={
                 **clean,
                 "PYTHONPATH": str(pytestconfig.rootpath),
-                "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",  # they are most of the time
+                "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",  # they dominate the run time
                 "ETCDPANEL_SEED": "7",
                 "ETCDPANEL_TEST_SAMPLE": "yes",
                 **environment,
@@ -173,7 +173,7 @@ def test_the_seed_comes_from_the_commit(tmp_path, monkeypatch):
 
 @pytest.fixture
 def families(tmp_path, run):
-    """Run that file verbosely: which tests were run."""
+    """Run FAMILIES and return the names of the tests that ran."""
     (tmp_path / "test_families.py").write_text(FAMILIES)
 
     def run_families(**environment):

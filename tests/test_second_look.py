@@ -56,7 +56,7 @@ def test_a_guarantee_cannot_be_quarantined(request):
 
 
 def test_failed_test_is_retried_alone_in_a_fresh_home(tmp_path, capfd, monkeypatch):
-    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # for it is quicker
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # for speed
     monkeypatch.setattr(process, "ROOT", tmp_path)
     suite = Suite(name="of one", paths=("test_one.py",))
     (tmp_path / "test_one.py").write_text(TESTS)
@@ -73,14 +73,14 @@ def test_failed_test_is_retried_alone_in_a_fresh_home(tmp_path, capfd, monkeypat
 
 
 def broken(number, **how):
-    """A suite of 20 tests of which so many failed."""
+    """Build the result of a 20-test suite with `number` failures."""
     names = tuple(f"tests/test_one.py::test_{n}" for n in range(number))
     counts = dict.fromkeys(COUNTED, 0) | {"tests": 20, "failures": number}
     return Result(suite=ONE, code=1, counts=counts, broken=names, **how)
 
 
 def retried_tests(tmp_path, *results, code=0, **counts):
-    """After the second look, in which every test ends like that; how often it was."""
+    """Retry with a fake runner that gives this outcome; return the tests run."""
     counts = dict.fromkeys(COUNTED, 0) | {"tests": 1, **counts}
     retried = []
 

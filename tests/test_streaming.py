@@ -1,4 +1,4 @@
-"""A file of any size is read while it comes, from those who may send it."""
+"""Uploads of any size are streamed, and only from authorized clients."""
 
 import asyncio
 import http.client
@@ -48,13 +48,13 @@ def unfinished():
 
 
 def test_snapshot_is_stored_and_listed(wire):
-    # What curl calls a body of which nobody says what it is.
+    # curl's default content type.
     headers = wire.login | {"Content-Type": "application/x-www-form-urlencoded"}
     wire.request("POST", f"{PATH}?name=shop", sample(), headers)
     answer = wire.getresponse()
     payload = json.load(answer)
     assert (answer.status, payload["cluster"], payload["keys"]) == (201, "shop", KEYS)
-    wire.request("GET", PATH, headers=wire.login)  # on the same line
+    wire.request("GET", PATH, headers=wire.login)  # same connection
     assert json.load(wire.getresponse())["results"] == [payload]
     assert (SNAPSHOTS.parent / payload["path"]).read_bytes() == sample()
 

@@ -1,4 +1,4 @@
-"""Each test file is run by some suite, and a bare machine has no real part."""
+"""Every test file is in a suite, and the bare machine has no dependencies."""
 
 import re
 import shutil

@@ -1,4 +1,4 @@
-"""Every sentence that people read is in the catalogue, and fits its values."""
+"""Every user-facing message is translated, with matching placeholders."""
 
 import re
 from functools import cache
@@ -28,8 +28,8 @@ SOURCE_FOLDERS = [ROOT / name for name in ("clusters", "etcdpanel", "templates")
 
 PLACEHOLDER = re.compile(r"%(?:\(\w+\))?[sdg]|\{\w*\}|</?\w+>")
 HAN = r"[\u4e00-\u9fff]"
-# What no Chinese sentence has: ASCII punctuation after a character, or a word of
-# another script that touches one.
+# ASCII punctuation next to a Chinese character, or Latin text touching one without a
+# space.
 BAD_TYPOGRAPHY = re.compile(
     rf"{HAN}[,;:!?()]|[,;!?(]{HAN}|{HAN}[A-Za-z0-9]|[A-Za-z0-9]{HAN}"
 )
@@ -48,7 +48,7 @@ def catalog_messages():
 
 @cache
 def collected():
-    """What `make translations` would collect now, each with its file."""
+    """Return the messages that `make translations` would extract, with files."""
     with (LOCALE / "babel.cfg").open() as file:
         methods, options = parse_mapping_cfg(file)
 
@@ -104,14 +104,13 @@ def test_chinese_typography():
 
 
 def test_compiled_catalog_is_up_to_date():
-    """The compiled catalogue is the one that was written."""
     with COMPILED.open("rb") as file:
         compiled = {compiled_key(m): forms(m.string) for m in read_mo(file) if m.id}
     assert compiled == {key(m): forms(m.string) for m in catalog_messages()}
 
 
 def compiled_key(message):
-    """The key of a compiled message; Babel leaves its context undecoded."""
+    """Return a compiled message's key; Babel leaves its context undecoded."""
     context, words = key(message)
     return context.decode() if isinstance(context, bytes) else context, words
 
@@ -125,7 +124,7 @@ def test_django_loads_the_compiled_catalog():
 
 @pytest.mark.parametrize("words", CODE_ENUMS, ids=lambda words: words.__name__)
 def test_every_displayed_code_is_translated(words):
-    """Those of the models and of the core; English shows them as they are."""
+    """Covers the enums of the models and the core; English shows the raw code."""
     for code in words:
         assert translate_code(code.value) == code.value
         with translation.override("zh-hans"):

@@ -1,4 +1,4 @@
-"""The bell between workers and live streams: never in the way, never trusted."""
+"""Best-effort, non-blocking notifications from workers to live streams."""
 
 import asyncio
 import os
@@ -30,10 +30,10 @@ def broker():
 
 @pytest.fixture
 def use(monkeypatch):
-    """Name the broker of this process."""
+    """Set this process's broker URL."""
 
     def begin_anew():
-        wakeup._publisher._waiting.clear()  # its thread lives on, with nothing to say
+        wakeup._publisher._waiting.clear()  # its thread keeps running, idle
         wakeup._reset_after_fork()
 
     def name(url):
@@ -47,7 +47,7 @@ def use(monkeypatch):
 
 @pytest.fixture
 def heard(broker, use):
-    """Does this arrive at the broker? (Earlier tests may still be talking.)"""
+    """Check that a message reaches the broker, skipping those of earlier tests."""
     use(broker.url)
     with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
         subscription.subscribe(wakeup.CHANNEL)
@@ -64,7 +64,7 @@ def heard(broker, use):
 
 @pytest.fixture
 def slow(monkeypatch):
-    """Who waits for a broker only once waits for long."""
+    """Make the retry pause long, so that any blocking on the broker shows."""
     monkeypatch.setattr(wakeup, "RETRY_SECONDS", TIMEOUT)
 
 
@@ -80,7 +80,7 @@ def announce_often():
 
 
 def quickest(use, url):
-    """The best of three, each anew: other work may hold one up, a broker all three."""
+    """Return the best of three runs: load may delay one, a blocking broker all."""
     tries = []
     for _ in range(3):
         use(url)
@@ -162,7 +162,7 @@ def test_a_broker_that_restarted_misses_nothing_afterwards(use):
 
 
 def clients(broker, **attributes):
-    """Who is connected and fits; others may be leaving just now."""
+    """Return the IDs of matching clients; others may be disconnecting."""
     with Redis.from_url(broker.url) as client:
         listed = client.client_list()
     return {each["id"] for each in listed if attributes.items() <= each.items()}
@@ -192,7 +192,7 @@ def test_a_forked_child_announces_by_itself(heard):
     if child == 0:
         os.close(write_end)
         wakeup.notify_new_lines("child")
-        os.read(read_end, 1)  # until it was heard
+        os.read(read_end, 1)  # until it is received
         os._exit(0)
     try:
         assert heard("child")
@@ -236,7 +236,7 @@ async def eventually(holds):
 
 
 async def drain(*watches):
-    """Let the ring that tells of a new connection pass."""
+    """Consume the wakeup that a new connection triggers."""
     for watch in watches:
         await watch.wait(0.1)
 
@@ -298,7 +298,7 @@ def test_without_a_broker_a_wait_times_out(use, slow):
     async def listen():
         async with listening() as listener:
             with listener.subscribe("a") as watch:
-                await watch.wait(TIMEOUT)  # the ring of the first gap
+                await watch.wait(TIMEOUT)  # wakeup for the first outage
                 return await watch.wait(0.3), listener.is_connected
 
     assert asyncio.run(listen()) == (False, False)
@@ -379,7 +379,7 @@ def test_ended_stream_is_unregistered(use, broker):
 @pytest.mark.parametrize("word", ["none", "optional", "required"])
 @pytest.mark.parametrize("spelt", ["{}", "CERT_{}"])
 def test_both_spellings_of_certificates_reach_the_client(use, word, spelt):
-    """Celery takes either; the client refused one of them when it dialled."""
+    """Celery accepts both; the Redis client rejected one of them on connect."""
     wanted = spelt.format(word.upper() if spelt != "{}" else word)
     use(f"rediss://:CERT_NONE@127.0.0.1:1/0?ssl_cert_reqs={wanted}&ssl_ca_certs=/a")
     client = Redis.from_url(wakeup.broker_url())

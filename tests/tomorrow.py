@@ -1,4 +1,4 @@
-"""A real etcd that calls itself a patch that comes out after this panel."""
+"""A real etcd binary patched to report a release newer than the panel knows."""
 
 import shutil
 from pathlib import Path
@@ -6,12 +6,12 @@ from pathlib import Path
 from clusters.core.releases import Version, newest_known
 from tests import parts
 
-# Its next patches are as long to write as the last one.
+# Its next patch version has the same length as the current one.
 LINE = "3.6"
 
 
 def make_future_etcd(folder: Path) -> Version:
-    """Put it into a folder; the answer is what it calls itself."""
+    """Write the patched binary to the folder and return the version it reports."""
     given = parts.etcd_dir(LINE)
     version = Version.parse(given.name)
     assert version is not None

@@ -1,4 +1,4 @@
-"""A client that writes all the time, and goes on to the next member when refused."""
+"""A client that writes continuously and fails over to the next member."""
 
 import threading
 import time
@@ -7,15 +7,15 @@ from contextlib import contextmanager
 
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 
-# Between two writes, and as long as one member may take.
+# The pause between writes, and the timeout per member.
 PAUSE = 0.02
 ANSWER_SECONDS = 1.0
 
 
 class ContinuousWriter:
-    """What was answered as written, and how long the client had to wait at most.
+    """A background writer that records acknowledged keys and the longest gap.
 
-    `endpoints` may change meanwhile, as those of a cluster do.
+    `endpoints` may change while it runs, as the cluster's membership does.
     """
 
     def __init__(self, endpoints: list[str]) -> None:
@@ -35,7 +35,7 @@ class ContinuousWriter:
             writer.join()
 
     def missing(self, endpoint: str) -> set[str]:
-        """The writes that a member does not know."""
+        """Return the acknowledged keys that a member does not have."""
         host, _, port = endpoint.rpartition(":")
         client = open_client(host, int(port), 10.0)
         try:
@@ -53,7 +53,7 @@ class ContinuousWriter:
                 self.longest, last = max(self.longest, now - last), now
 
     def _put(self, key: str) -> bool:
-        """Whether somebody has answered that it is written."""
+        """Return whether any member acknowledged the write."""
         for endpoint in tuple(self.endpoints):
             host, _, port = endpoint.rpartition(":")
             client = open_client(host, int(port), ANSWER_SECONDS)

@@ -1,4 +1,4 @@
-"""Somebody who asks, and ways to ask in one line."""
+"""Fixtures that create and delete clusters through the actions layer."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from tests.builders import make_actor, request
 
 @pytest.fixture
 def create(docker, ann):
-    """Ask for a cluster on the engine; the operation waits for a worker."""
+    """Return a function that requests a Docker cluster; the operation stays queued."""
 
     def ask(name="a", *, key="", previewed="", by=ann, **overrides):
         actor = make_actor(by, key=key)
@@ -30,7 +30,7 @@ def delete(ann):
 
 @pytest.fixture
 def running():
-    """Put an operation where a worker would have it."""
+    """Return a function that marks an operation as claimed by a worker."""
 
     def take(operation, **columns):
         columns = {"state": "running", "owner": "worker", **columns}

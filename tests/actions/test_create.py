@@ -26,7 +26,7 @@ def counts():
 
 
 def expect_rejection(ask, error=SpecError):
-    """What went wrong; nothing at all was written."""
+    """Return the raised error, after asserting that no row was written."""
     before = counts()
     with pytest.raises(error) as caught:
         ask()
@@ -38,7 +38,7 @@ def codes(error):
     return [f"{problem.field}: {problem.code}" for problem in error.problems]
 
 
-# What is written
+# Stored rows
 
 
 def test_create_stores_cluster_leases_operation_and_first_event(create, ann):
@@ -116,7 +116,7 @@ def test_remote_host_has_its_own_port_range(create):
     assert member.client_port == 23791
 
 
-# What is refused
+# Rejected requests
 
 
 def test_invalid_request_writes_nothing(create):
@@ -155,7 +155,7 @@ def test_name_of_a_cluster_being_created_is_a_conflict(create, bob, running):
 
 
 def test_name_of_a_cluster_being_deleted_is_a_conflict(create):
-    """The definition is gone already; the last words of its operation are not."""
+    """The cluster row is already deleted, but its operation has not ended yet."""
     operation_row("a", kind="delete")
     error = expect_rejection(lambda: create("a"), ConflictError)
     assert error.code == "operation_running"
@@ -195,7 +195,7 @@ def test_inactive_user_cannot_create_a_cluster(docker, ann):
     assert error.code == "not_allowed"
 
 
-# What was shown is what is made
+# Previewed plans
 
 
 def test_current_preview_is_created_as_shown(create):

@@ -86,7 +86,7 @@ def test_concurrent_deletes_create_one_operation(delete, docker):
     assert others == {ConflictError}
 
 
-# Hands off
+# Pausing automatic repair
 
 
 def test_pausing_repair_increments_the_generation(ann, docker):

@@ -1,4 +1,4 @@
-"""Dismiss failed operations: one, or all that somebody has seen."""
+"""Dismissing failed operations, singly or up to the newest one displayed."""
 
 import uuid
 from datetime import timedelta

@@ -1,4 +1,4 @@
-"""Another engine at the address of a host is accepted by a person, or not at all."""
+"""A changed Docker engine at a host's address must be accepted by a user."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The same request, sent again with its key, is answered and not done again."""
+"""Idempotency keys: a repeated request returns the original operation."""
 
 import pytest
 

@@ -154,7 +154,7 @@ def test_retried_create_spares_a_new_cluster_of_the_same_name(create):
 
 
 def test_superseded_operation_cannot_be_retried(docker):
-    """A create that fails, or is cancelled, is taken back with all the data."""
+    """A create that fails or is cancelled is rolled back, which deletes all data."""
     cluster_row()
     old = operation_row(state="failed", request={"keep_on_failure": True})
     done = end(retry(old))

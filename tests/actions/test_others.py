@@ -16,7 +16,7 @@ from tests.up.panels import until
 pytestmark = pytest.mark.django_db
 
 
-# Checks
+# Preflight checks
 
 
 def test_check_is_queued_without_storing_the_cluster(ann):
@@ -42,7 +42,7 @@ def test_inactive_user_cannot_start_a_check(ann):
     assert error.value.code == "not_allowed"
 
 
-# Tokens
+# API tokens
 
 
 def test_a_token_is_shown_once_and_only_its_digest_is_stored(ann):
@@ -75,12 +75,12 @@ def test_a_token_needs_an_active_user(name, django_user_model):
     assert not ApiToken.objects.exists()
 
 
-# The doorbell
+# Enqueueing tasks
 
 
 @pytest.fixture
 def no_broker():
-    """Nothing listens at the broker's address."""
+    """Point Celery at a broker address where nothing listens."""
     unreachable_url = "redis://127.0.0.1:1/0"
     before = current_app.conf.broker_url
     current_app.conf.broker_url = unreachable_url

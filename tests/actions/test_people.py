@@ -1,6 +1,7 @@
-"""What people do to one another, and to themselves, at the desk.
+"""Conflicting and mistaken user requests in the actions layer.
 
-A double click is in test_keys.py: one key makes one operation, also of ten at once.
+Double clicks are covered by operations/test_idempotency.py: one key creates one
+operation, even with ten concurrent requests.
 """
 
 from datetime import timedelta
@@ -21,7 +22,7 @@ LEASE = timedelta(seconds=30)
 
 @pytest.fixture
 def repair(docker):
-    """A repair that the panel began by itself, and that waits or is worked on."""
+    """Return a function that creates a queued or running automatic repair."""
 
     def ask(**columns):
         cluster_row()
@@ -60,7 +61,7 @@ def test_conflict_reports_the_actor_and_progress_of_the_operation(create, delete
     assert str(error.value.advice) == "Wait for that operation to finish, or cancel it."
 
 
-# A delete while something runs
+# Delete during another operation
 
 
 def test_delete_preempts_an_automatic_repair(repair, delete):

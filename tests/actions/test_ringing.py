@@ -1,4 +1,4 @@
-"""Who asks is answered whatever the broker does."""
+"""Enqueueing a task never fails or blocks a request, whatever the broker does."""
 
 import os
 import subprocess
@@ -16,7 +16,7 @@ from tests.up.panels import until
 
 
 class FakeCeleryApp:
-    """An application whose broker may be dead, or hang."""
+    """Fake Celery app whose broker can fail or hang."""
 
     def __init__(self, error=None):
         self.error = error
@@ -74,7 +74,7 @@ def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, fake_cele
     until(lambda: len(app.sent_tasks) == ringing.MAX_SENDER_THREADS)
     assert threading.active_count() <= before + ringing.MAX_SENDER_THREADS
     app.hangs.set()
-    for _ in range(ringing.MAX_SENDER_THREADS):  # each hand is free again
+    for _ in range(ringing.MAX_SENDER_THREADS):  # all slots are free again
         assert ringing._sender_slots.acquire(timeout=60)
     for _ in range(ringing.MAX_SENDER_THREADS):
         ringing._sender_slots.release()

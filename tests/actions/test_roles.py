@@ -1,4 +1,4 @@
-"""Who may ask for what is decided below all doors."""
+"""Permissions are enforced in the actions layer, for every interface."""
 
 import ast
 import inspect
@@ -18,16 +18,16 @@ from tests.builders import make_actor
 pytestmark = pytest.mark.django_db
 
 ROOT = Path(actions.__file__).parents[1]
-# What only reads, and one's own tokens, which may do no more than their user.
+# Read-only actions, and one's own API tokens, which have only their user's rights.
 VIEWER_ACTIONS = {
     *("look_at_place", "look_at_store"),
     *("new_api_token", "revoke_api_token", "start_check"),
 }
-# For the command line alone, where whoever has a shell may do all.
+# Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
 ACTION_NAMES = sorted(set(actions.__all__) - {"Asker"} - COMMAND_ONLY_ACTIONS)
-# What doors may take from the desk beside its actions: no one of these writes but
-# `restrict`, which the admin site asks where Django has checked the right.
+# Other names that interfaces may import from the actions layer. None of them writes,
+# except the role setter that the admin site calls after Django's permission check.
 HELPERS = {
     "ActionCall",  # `submit` writes; its role check is tested below
     "ActionPlan",
@@ -52,7 +52,7 @@ def viewer(ann):
 
 
 def call_action(name, user):
-    """Call an action with nonsense: who may not ask is refused before it is read."""
+    """Call an action with dummy arguments; authorization runs before they are read."""
     action = getattr(actions, name)
     first, *others = inspect.signature(action).parameters.values()
     assert first.name == "asker", f"{name} does not say who asks"
@@ -85,7 +85,7 @@ def test_a_viewer_cannot_submit_a_declared_action(action, viewer):
 
 
 def test_interfaces_import_only_listed_actions_and_helpers():
-    """So an action that is not in the list above can not be asked at all."""
+    """This guarantees that interfaces can call only the actions listed above."""
     for interface in ("web", "api", "admin"):
         for path in (ROOT / interface).rglob("*.py"):
             for node in ast.walk(ast.parse(path.read_text())):
@@ -93,7 +93,7 @@ def test_interfaces_import_only_listed_actions_and_helpers():
 
 
 def imported_action_names(node):
-    """The names that a line takes from the desk."""
+    """Return the names that an AST node takes from the actions layer."""
     match node:
         case ast.ImportFrom(module=str(module), names=names):
             is_actions = module.startswith("clusters.actions")
@@ -115,7 +115,7 @@ def test_restriction_can_be_added_and_removed(viewer):
 
 
 def test_a_superuser_is_never_restricted(ann):
-    """Whatever row there is, nobody is locked out by it."""
+    """A leftover Restriction row must not lock out a superuser."""
     ann.is_superuser = True
     ann.save()
     Restriction.objects.create(user=ann)

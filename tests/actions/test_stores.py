@@ -1,4 +1,4 @@
-"""Discovery stores: asked for, remembered, changed, let go."""
+"""Discovery store actions: create, add, change and delete."""
 
 import pytest
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.django_db
 
 @pytest.fixture
 def make(docker, ann):
-    """Ask for a store that the panel runs."""
+    """Return a function that requests a managed store."""
 
     def ask(name="meet", *, key="", **overrides):
         wanted = {"protocol": "v2", "host": "docker", **overrides}
@@ -31,7 +31,7 @@ def make(docker, ann):
 
 @pytest.fixture
 def add(ann):
-    """Ask the panel to remember a store that is there already."""
+    """Return a function that adds an existing, external store."""
 
     def ask(name="far", **overrides):
         wanted = {"protocol": "v3", "member_url": "http://s.test:2379", **overrides}
@@ -255,7 +255,7 @@ def test_unknown_store_cannot_be_changed_checked_or_deleted(ann):
         assert error.value.code == "no_such_store"
 
 
-# Let go
+# Delete
 
 
 def bootstrap(make, create, ann, **overrides):

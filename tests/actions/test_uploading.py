@@ -1,4 +1,4 @@
-"""A snapshot from elsewhere becomes one of the panel, and of no cluster."""
+"""Uploaded snapshots, which belong to no cluster."""
 
 import pytest
 

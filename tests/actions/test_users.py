@@ -1,4 +1,4 @@
-"""Users: made, renamed, given a role, shut out and deleted."""
+"""User actions: create, rename, change role, deactivate and delete."""
 
 import pytest
 from django.contrib.auth.models import User

@@ -1,4 +1,4 @@
-"""Staff at the admin site, two hosts, and clusters on them."""
+"""Admin site fixtures: staff users, two hosts and clusters on them."""
 
 import re
 
@@ -21,7 +21,7 @@ ADD = reverse("admin:clusters_cluster_add")
 
 
 class AdminClient:
-    """Somebody at the admin site, who reads what a page says."""
+    """Test client logged in to the admin site; its requests return `Page` objects."""
 
     def __init__(self, user):
         self.user = user
@@ -41,7 +41,7 @@ class AdminClient:
 
 
 class Page:
-    """An answer: its status, where it leads, its words, and the errors at fields."""
+    """Parsed response: status, redirect target, text and form errors."""
 
     def __init__(self, response):
         self.status = response.status_code
@@ -62,7 +62,7 @@ class Page:
 
     @property
     def told(self):
-        """What Django's messages say, by level."""
+        """Django messages on the page, as (level, text) pairs."""
         pattern = r'<li class="(success|error|warning|info)">(.*?)</li>'
         found = re.findall(pattern, self.html, re.DOTALL)
         return [(level, " ".join(strip_tags(html).split())) for level, html in found]
@@ -82,7 +82,7 @@ def root(db):
 
 @pytest.fixture
 def staff(db):
-    """Make staff who may do what the test names."""
+    """Return a function that creates a staff user with the given permissions."""
 
     def make(*codenames, name="sam"):
         users = get_user_model().objects
@@ -110,7 +110,7 @@ def hosts(db):
 
 @pytest.fixture
 def ask(hosts):
-    """Ask the desk for a cluster; no worker is there."""
+    """Return a function that requests a cluster; no worker runs the operation."""
 
     def create(name="a", host="local", **wanted):
         request = ClusterRequest(name=name, hosts=(host,), **wanted)
@@ -121,7 +121,7 @@ def ask(hosts):
 
 @pytest.fixture
 def idle(ask):
-    """A cluster whose create is over."""
+    """Return a function that creates a cluster whose create operation has succeeded."""
 
     def create(name="a", **wanted):
         operation = ask(name, **wanted)

@@ -1,4 +1,4 @@
-"""What may change in a definition, and what only stands there."""
+"""The cluster change page: editable and read-only fields."""
 
 import pytest
 

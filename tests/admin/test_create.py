@@ -1,4 +1,4 @@
-"""A person asks for a cluster in the admin site."""
+"""Creating a cluster in the admin site."""
 
 from threading import Barrier, Thread
 
@@ -11,7 +11,7 @@ from tests.admin.conftest import ADD, AdminClient
 
 @pytest.fixture
 def send(root, hosts):
-    """Fill the form in as it comes, with what the test says, and press Create."""
+    """Return a function that submits the add form, with optional field overrides."""
 
     def press(**changes):
         key = root.get(ADD).value_of("key")
@@ -166,7 +166,7 @@ def test_host_label_shows_whether_etcd_is_available(root, hosts):
 
 @pytest.mark.django_db(transaction=True)
 def test_concurrent_creates_of_one_name_create_one_cluster(root, hosts):
-    """The loser reads a sentence, not a fault of the server."""
+    """The losing request gets a form error, not a server error."""
     start = Barrier(2)
     pages = []
 

@@ -1,4 +1,4 @@
-"""Clusters end through the desk, once their names were typed."""
+"""Deleting clusters in the admin site, confirmed by typing their names."""
 
 from clusters import actions
 from clusters.models import Cluster, Operation
@@ -6,7 +6,9 @@ from tests.admin.conftest import COMMAND_ACTOR, LIST, delete_url
 
 
 def confirmation_data(*clusters, **names):
-    """The answers of the page: the right name for each, or what the test says."""
+    """Return the form data that confirms each cluster; `names` overrides the typed
+    name.
+    """
     answers = {"confirmed": "yes"}
     for cluster in clusters:
         answers[f"confirm_{cluster.pk}"] = names.get(cluster.name, cluster.name)

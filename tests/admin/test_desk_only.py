@@ -1,4 +1,4 @@
-"""Nothing in the admin site changes managed rows but the desk."""
+"""The admin site changes managed rows only through the actions layer."""
 
 import pytest
 from django.apps import apps
@@ -82,7 +82,7 @@ UNMANAGED = {Host, ApiToken}
 
 @pytest.fixture
 def blocked_actions(monkeypatch):
-    """A desk that refuses everything and counts who asked."""
+    """Make every action raise; return the list that records their calls."""
     asked = []
 
     def closed(name):

@@ -1,4 +1,4 @@
-"""Hosts are added, corrected and, once empty, removed."""
+"""Adding, editing and deleting hosts in the admin site."""
 
 import pytest
 from django.urls import reverse

@@ -1,4 +1,4 @@
-"""Operations are looked at, retried and cancelled; never edited."""
+"""Operations in the admin site: viewed, retried and cancelled, never edited."""
 
 import pytest
 from django.urls import reverse
@@ -132,7 +132,7 @@ def test_operations_can_be_filtered_and_searched(root, ask):
 
 
 def test_rolling_operation_can_be_paused_and_resumed(root, ask):
-    """Only what changes one member after the other."""
+    """Only operations that change one member at a time can be paused."""
     operation = ask()
     assert root.act(OPERATIONS, "pause", operation, follow=True).told[0][0] == "error"
     Operation.objects.filter(pk=operation.pk).update(kind="restart")

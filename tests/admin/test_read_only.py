@@ -1,4 +1,4 @@
-"""What is history or was seen is read by those who may, and written by nobody."""
+"""History and observation models are read-only in the admin site."""
 
 import re
 
@@ -39,7 +39,7 @@ def url(model, what, *args):
 
 @pytest.fixture
 def rows(idle):
-    """One row of each."""
+    """Create one row of each read-only model."""
     cluster = idle()
     Installation.mark()
     Check.objects.create(

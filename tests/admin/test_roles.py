@@ -1,4 +1,4 @@
-"""Staff who may only look see the admin site and change nothing in it."""
+"""User roles in the admin site: viewers see its pages but change nothing."""
 
 import re
 
@@ -21,7 +21,7 @@ PASSWORD = "a long enough one"
 
 @pytest.fixture
 def viewer(db):
-    """Staff with every permission that Django knows, and the restriction."""
+    """Staff user with the Viewer role and every Django permission."""
     user = User.objects.create_user("looker", password=PASSWORD, is_staff=True)
     user.user_permissions.set(Permission.objects.all())
     Restriction.objects.create(user=user)
@@ -82,11 +82,11 @@ def test_viewer_cannot_see_an_unused_discovery_token(viewer, root):
     assert viewer.get(url(DiscoveryToken, "change", fresh.pk)).status == 302
 
 
-# Roles in the form of a user
+# Roles in the user form
 
 
 def user_form_data(user, **changes):
-    """What the form of a user sends, as it stands."""
+    """Return the user form's POST data: the current values plus `changes`."""
     names = ("username", "first_name", "last_name", "email")
     sent = {name: getattr(user, name) for name in names}
     ticked = ("is_active", "is_staff", "is_superuser")

@@ -1,4 +1,4 @@
-"""Snapshots in the admin site: what they are worth, and what is done with them."""
+"""Snapshots in the admin site: the list and its actions."""
 
 import pytest
 from django.urls import reverse

@@ -1,4 +1,4 @@
-"""Tokens are shown once and revoked; never changed."""
+"""API tokens in the admin site: shown once, revocable, never edited."""
 
 import re
 

@@ -1,1 +1,1 @@
-"""REST."""
+"""REST API tests."""

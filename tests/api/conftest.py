@@ -1,4 +1,4 @@
-"""A user with a token, a host that can be used, and clusters on it."""
+"""API fixtures: a user with a token, a usable host and clusters on it."""
 
 import json
 from http import HTTPStatus
@@ -34,7 +34,7 @@ def token(user):
 
 
 class ApiClient:
-    """A program that speaks JSON."""
+    """JSON client for the REST API that authenticates with a bearer token."""
 
     def __init__(self, token):
         self.client = Client(headers={"Authorization": f"Bearer {token}"})
@@ -87,7 +87,7 @@ def usable_host(name, **facts):
 
 @pytest.fixture
 def create(host, user):
-    """Write a definition; its create waits for a worker that these tests have not."""
+    """Return a function that requests a cluster; no worker runs the operation."""
 
     def write(name="a", **wanted):
         request = ClusterRequest(name=name, hosts=("local",), **wanted)

@@ -1,4 +1,4 @@
-"""Writes what a worker would write of an operation."""
+"""Helper that writes an operation's events and state in place of a worker."""
 
 from django.db import transaction
 from django.db.models import F
@@ -10,7 +10,7 @@ from clusters.models.event import LogLine
 
 
 class OperationLog:
-    """The log of one operation, as its worker writes it."""
+    """Writer for one operation's events, steps and final state."""
 
     def __init__(self, operation):
         self.operation = operation
@@ -18,7 +18,7 @@ class OperationLog:
         self.path = f"/operations/{operation.pk}"
 
     def write(self, *messages):
-        """Append lines as the engine does: numbered under the operation's lock."""
+        """Append events as the engine does, numbered under the operation's row lock."""
         lines = [
             LogLine(code="said", text=say("{words}", words=each)) for each in messages
         ]
@@ -30,7 +30,9 @@ class OperationLog:
         return last
 
     def step(self, number, **changed):
-        """Change a step as the engine does: every write of its is counted."""
+        """Update a step and increment the operation's write counter, as the engine
+        does.
+        """
         steps = StepRecord.objects.filter(operation=self.operation, seq=number)
         steps.update(**changed)
         rows = Operation.objects.filter(pk=self.operation.pk)

@@ -1,4 +1,4 @@
-"""A web process and a broker as they really run, and a client of live streams."""
+"""Real web server and broker processes, and a server-sent events client."""
 
 import http.client
 import json
@@ -33,7 +33,7 @@ def wait_for_port(port, process):
 
 
 class ServerProcess:
-    """A child process with a port."""
+    """Child process that listens on a port."""
 
     def __init__(self, port=None):
         self.port = port or free_port()
@@ -59,7 +59,7 @@ class ServerProcess:
 
 
 class Broker(ServerProcess):
-    """The Redis-compatible server that the panel brings along."""
+    """The Redis-compatible server bundled with the panel."""
 
     flags = ("--save", "", "--bind", "127.0.0.1")
 
@@ -72,7 +72,7 @@ class Broker(ServerProcess):
 
 
 class WebServer(ServerProcess):
-    """One uvicorn on the database of the tests."""
+    """One uvicorn process that uses the test database."""
 
     def __init__(self, broker_url):
         super().__init__()
@@ -101,7 +101,7 @@ class WebServer(ServerProcess):
         return psutil.Process(self.process.pid).num_threads()
 
     def database_connections(self):
-        """How many connections to the database this process has open."""
+        """Return the number of database connections that this process has open."""
         process = psutil.Process(self.process.pid)
         if connection.vendor == "sqlite":
             name = str(connection.settings_dict["NAME"])
@@ -127,7 +127,7 @@ def database_url():
 
 @dataclass
 class StreamEvent:
-    """One event of a stream, and when it came."""
+    """One server-sent event and its arrival time."""
 
     kind: str
     content: dict
@@ -136,7 +136,7 @@ class StreamEvent:
 
 
 class Stream:
-    """One open stream, read as a browser reads it."""
+    """Open event stream, parsed as a browser would."""
 
     def __init__(self, port, path, headers):
         self.wire = http.client.HTTPConnection(
@@ -160,7 +160,7 @@ class Stream:
         self.wire.close()
 
     def __iter__(self):
-        """Events until the server closes the stream."""
+        """Yield events until the server closes the stream."""
         fields = {}
         while raw := self.answer.readline():
             line = raw.decode().rstrip("\n")
@@ -179,7 +179,7 @@ class Stream:
         return [event.number for event in self if event.kind == "line"]
 
     def until(self, number):
-        """Read until a line; the events."""
+        """Read and return the events up to the one with this number."""
         read = []
         for event in self:
             read.append(event)
@@ -189,7 +189,10 @@ class Stream:
 
 
 def follow(web, log, token, after=0, rest=None):
-    """Read a whole stream; with `rest` in parts, each after the last."""
+    """Read a whole stream and return its line numbers.
+
+    If `rng` is given, reconnect at random points and resume after the last line.
+    """
     numbers, ended = [], False
     while not ended:
         batch_size = rest.randint(1, 40) if rest else None
@@ -205,7 +208,7 @@ def follow(web, log, token, after=0, rest=None):
 
 
 def in_threads(*calls):
-    """Run side by side; the results, in order."""
+    """Run the calls concurrently and return their results in order."""
     results = [None] * len(calls)
 
     def run(index, call):

@@ -1,4 +1,4 @@
-"""The panel's login to a cluster, for programs: written, never read."""
+"""Cluster credentials in the API: the password can be set but never read."""
 
 import pytest
 
@@ -11,7 +11,7 @@ PATH = "/clusters/a/login/"
 
 @pytest.fixture(autouse=True)
 def worker(transactional_db, docker, monkeypatch):
-    """It takes one password, and no other."""
+    """Fake the worker that verifies credentials; it accepts a single password."""
     builders.cluster_row("a")
 
     def settle(trial_id):

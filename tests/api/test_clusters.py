@@ -1,4 +1,4 @@
-"""A program looks at clusters, changes them and deletes them."""
+"""Listing, reading, changing and deleting clusters through the API."""
 
 from datetime import UTC, datetime
 
@@ -307,7 +307,7 @@ def test_delete_is_replayed_after_the_cluster_is_deleted(api, create):
     assert other.status_code == 404
 
 
-# The database
+# Database size
 
 
 def test_space_endpoint_returns_size_and_samples(api, create):

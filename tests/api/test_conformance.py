@@ -1,4 +1,4 @@
-"""The interface does what its description says, whatever is sent to it."""
+"""Schemathesis tests: every response conforms to the OpenAPI schema."""
 
 import pytest
 import schemathesis
@@ -18,7 +18,7 @@ from tests.sampling import chosen, is_full_run, is_sampled, seed
 
 
 def no_unexpected_server_error(context, response, case):
-    """Here no worker writes tokens; whoever asks for one is told when to come again."""
+    """Allow 5xx with Retry-After: no worker runs here to create discovery tokens."""
     if "retry-after" not in response.headers:
         not_a_server_error(context, response, case)
 
@@ -42,15 +42,17 @@ fuzz_settings = settings(
     suppress_health_check=list(HealthCheck),
 )
 
-# Whoever has no login is turned away before anything that was sent is read.
+# Unauthenticated requests are rejected before their input is read.
 unauthenticated_settings = settings(
     fuzz_settings, max_examples=3 if is_full_run() else 1, phases=(Phase.generate,)
 )
 
 
 def sample_operations(schema, test):
-    """A quarter of its operations, which get dozens of requests each: with each method,
-    and each kind of thing."""
+    """In sampled runs, keep about a quarter of the schema's operations.
+
+    Each gets dozens of requests. The sample covers every method and resource type.
+    """
     if not is_sampled():
         return schema
     rows = {}
@@ -68,18 +70,19 @@ def sample_operations(schema, test):
 
 @pytest.fixture
 def known(create, monkeypatch):
-    """Something to be found at every address."""
-    for waiting in (discovery_tokens, logins):  # no worker comes
+    """Create an object for every path parameter; return the parameter values."""
+    for waiting in (discovery_tokens, logins):  # no worker runs
         monkeypatch.setattr(waiting, "LONGEST_WAIT", 0.0)
     log = create("shop").end("failed")
     check = Check.objects.create(spec={})
-    # A store that serves, of the same name as the cluster.
+    # A managed store with the same name as the cluster.
     store = Store.objects.create(
         name="shop", protocol="v2", cluster=Cluster.objects.get()
     )
     token = DiscoveryToken.objects.create(mode="discovery_v2", store=store, size=3)
     Place.objects.create(name="shop", where={"address": "/mnt/nas"})
-    # Its file is elsewhere: here nobody reads one piece by piece.
+    # The snapshot has no file here, because these tests do not consume streamed
+    # downloads.
     snapshot = Snapshot.of("shop/one", manifest(cluster="shop"))
     snapshot.save()
     return {
@@ -103,7 +106,7 @@ def _disable_throttles(monkeypatch):
 
 @pytest.fixture(autouse=True)
 def _one_connection():
-    """Requests share the transaction of their test, as Django's own client does it."""
+    """Keep requests in the test's transaction, as Django's test client does."""
     ends = (request_started, request_finished)
     for end in ends:
         end.disconnect(close_old_connections)
@@ -113,7 +116,7 @@ def _one_connection():
 
 
 def send_case(case, token):
-    # Streams are tested by themselves; here one would never end.
+    # Event streams are tested separately; here one would never end.
     headers = {"Authorization": f"Bearer {token}", "Accept": "application/json"}
     case.headers.pop("Accept", None)
     return case.call(headers=headers)
@@ -134,11 +137,11 @@ def test_responses_for_existing_objects_conform_to_the_schema(case, token, known
     case.validate_response(send_case(case, token), checks=CHECKS)
 
 
-# tests/web/test_role_matrix.py asks this of each address.
+# tests/web/test_role_matrix.py checks this for every URL.
 @sample_operations(api_schema, "refused").parametrize()
 @unauthenticated_settings
 def test_unauthenticated_requests_are_rejected(case, db):
     case.headers.clear()
 
-    # Where everybody may be let in, a wrong method is told before that is decided.
+    # Views that may allow anonymous access return 405 before they authenticate.
     assert case.call().status_code in {401, 405}

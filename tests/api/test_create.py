@@ -1,4 +1,4 @@
-"""A program creates a cluster, or asks what would be made."""
+"""Creating a cluster through the API, including dry runs."""
 
 import threading
 
@@ -242,7 +242,7 @@ def test_without_a_usable_host_each_is_named_with_its_reason(api, host):
     assert "local" in found["errors"]["hosts"][1]["message"]
 
 
-# The same key
+# Idempotency keys
 
 
 def test_same_key_and_body_return_the_same_operation(api, host):
@@ -273,7 +273,7 @@ def test_invalid_idempotency_key_is_rejected(api, host, key):
 
 
 def post_concurrently(token, bodies, **headers):
-    """Post each body from a thread of its own; the answers."""
+    """Post each body from its own thread and return the responses."""
     responses = []
 
     def post(body):
@@ -311,7 +311,7 @@ def test_concurrent_creates_get_distinct_ports(token):
     assert PortLease.objects.count() == 20 * 3 * 2
 
 
-# What would be made
+# Dry runs
 
 
 def test_dry_run_returns_the_plan_and_creates_nothing(api, host):

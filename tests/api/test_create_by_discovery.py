@@ -1,4 +1,4 @@
-"""A program says where the members of a new cluster are to meet."""
+"""Creating clusters with discovery-based bootstrap modes through the API."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The interface describes itself, completely and truly."""
+"""The OpenAPI schema and API docs are valid, complete and accurate."""
 
 import dataclasses
 import re
@@ -105,7 +105,7 @@ def test_response_serializer_has_every_field_of_its_view(answer, view, kept_back
 def test_create_body_has_every_cluster_request_field():
     fields = {field.name for field in dataclasses.fields(ClusterRequest)}
 
-    # A store, and a cluster with the data of a snapshot, have addresses of their own.
+    # Stores and restores from a snapshot have their own endpoints.
     assert set(cluster_bodies.CreateBody().fields) == fields - {
         "serves",
         "volume",
@@ -149,7 +149,7 @@ def test_every_operation_documents_its_error_responses():
 
 
 def error_media_type(path):
-    """The public service knows plain text alone, so what stands in for it does too."""
+    """Return the error media type; `/new` uses plain text, like the public service."""
     is_drop_in = path == "/api/v1/discovery/new"
     return "text/plain" if is_drop_in else "application/problem+json"
 

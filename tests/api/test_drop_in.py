@@ -1,4 +1,4 @@
-"""`/new` answers scripts that were written for the public service."""
+"""`/new`: a drop-in replacement for the public etcd discovery service."""
 
 import re
 from threading import Event, Thread
@@ -27,7 +27,7 @@ URL = re.compile(r"http://[a-z0-9.]+:\d+/v2/keys/_etcd/registry/[0-9a-f]{32}")
 
 @pytest.fixture
 def store(create_store):  # noqa: F811 (the fixture)
-    """A store that serves in the pretended world."""
+    """Create a running store on the fake host."""
     return create_store("meet")
 
 
@@ -38,7 +38,7 @@ def anonymous_store(store):
 
 @pytest.fixture
 def worker(store, monkeypatch):
-    """Writes tokens into the store, in a thread, until the test is over."""
+    """Run a thread that writes requested tokens to the store until the test ends."""
     monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 60.0)
     stop = Event()
 
@@ -72,7 +72,7 @@ def assert_plain_text(response, status):
 
 
 def stored_size(url):
-    """What members would read in the store."""
+    """Return the cluster size that members would read from the store."""
     observed = wiring.registry_of(Store.objects.get()).inspect(url.split("/v2/keys")[1])
     return observed.size
 
@@ -156,7 +156,7 @@ def test_only_get_and_put_create_tokens(token, store, method):
     assert not DiscoveryToken.objects.exists()
 
 
-# Who may ask
+# Authentication
 
 
 @pytest.mark.parametrize("method", ["get", "put"])
@@ -193,7 +193,7 @@ def test_anonymous_request_uses_only_anonymous_stores(
     create_store,  # noqa: F811 (the fixture)
     token,
 ):
-    create_store("aside")  # comes first by its name
+    create_store("aside")  # sorts first by name
 
     assert assert_plain_text(Client().get("/new"), 200)
     assert DiscoveryToken.objects.get().store.name == "meet"
@@ -202,7 +202,7 @@ def test_anonymous_request_uses_only_anonymous_stores(
 
 
 def test_session_cookie_alone_creates_no_token(store, user):
-    """Any page could have a browser send it."""
+    """Any site could make a browser send the cookie."""
     client = Client(enforce_csrf_checks=True)
     client.force_login(user)
 
@@ -224,7 +224,7 @@ def test_a_session_with_its_csrf_token_may_put(worker, user):
     assert DiscoveryToken.objects.get().created_by == user
 
 
-# Where members reach the store
+# Store address given to members
 
 
 def test_url_uses_the_bind_address_of_the_store(token, worker):
@@ -268,7 +268,7 @@ def test_disallowed_host_is_rejected(token, store):
     assert not DiscoveryToken.objects.exists()
 
 
-# When there is nothing to answer
+# No token available
 
 
 def test_missing_worker_returns_503_with_retry_after(token, store, no_token_wait):
@@ -278,7 +278,7 @@ def test_missing_worker_returns_503_with_retry_after(token, store, no_token_wait
         response, 503
     )
     assert response.headers["Retry-After"] == "2"
-    # A worker that comes late makes none for which nobody waits.
+    # A late worker must not create a token that nobody is waiting for.
     assert DiscoveryToken.objects.get().state == "refused"
 
 
@@ -295,7 +295,7 @@ def test_v3_store_is_not_used(token, create_store):  # noqa: F811 (the fixture)
     assert_plain_text(bearer_client(token).get("/new?store=three"), 400)
 
 
-# How often
+# Rate limits
 
 
 def test_anonymous_limit_is_ten_per_minute_per_address(anonymous_store, no_token_wait):
@@ -322,7 +322,7 @@ def test_user_limit_is_sixty_per_minute(token, store, no_token_wait):
     assert bearer_client(other).get("/new?size=9").status_code == 429
 
 
-# The same with JSON around it
+# JSON endpoint
 
 
 def test_json_endpoint_returns_the_full_token(api, worker):

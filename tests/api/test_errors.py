@@ -1,4 +1,4 @@
-"""Every error has one shape, and tells nothing of the panel's inside."""
+"""API errors share one problem+json format and leak no internals."""
 
 import json
 
@@ -23,7 +23,7 @@ PROBLEM_FIELDS = {
 
 
 def assert_problem(response, status, code):
-    """Check the whole shape once; the body."""
+    """Assert the complete problem format and return the response body."""
     body = response.json()
     assert response.status_code == status
     assert response.headers["Content-Type"] == "application/problem+json"
@@ -198,7 +198,7 @@ def test_too_many_changes_are_throttled(api, host, monkeypatch):
 
     assert_problem(responses[2], 429, "throttled")
     assert 0 < int(responses[2].headers["Retry-After"]) <= 60
-    # Looking is never counted, and plans are counted for themselves.
+    # Reads are never throttled, and dry runs have a separate limit.
     assert api.get("/clusters/").status_code == 200
     assert api.post("/clusters/?dry_run=true", {"name": "x"}).status_code == 200
     assert api.post("/clusters/?dry_run=true", {"name": "x"}).status_code == 429

@@ -1,4 +1,4 @@
-"""Programs come with tokens, browsers with sessions; nobody comes without."""
+"""API authentication by bearer token or session; one of them is required."""
 
 from datetime import timedelta
 
@@ -104,7 +104,7 @@ def test_change_with_a_session_requires_the_csrf_token(user, host):
     assert refused.json()["code"] == "permission_denied"
     assert "CSRF" in refused.json()["detail"]
 
-    client.cookies["csrftoken"] = "c" * 32  # as any page with a form sets it
+    client.cookies["csrftoken"] = "c" * 32  # set by any page with a form
     accepted = client.post(
         "/api/v1/clusters/",
         BODY,

@@ -1,4 +1,4 @@
-"""Programs change the members of a cluster."""
+"""Changing the members of a cluster through the API."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A program watches operations, and cancels or retries them."""
+"""Reading, cancelling and retrying operations through the API."""
 
 import uuid
 
@@ -49,7 +49,7 @@ def test_an_operation_outlives_its_cluster(api, create):
 def test_operation_pagination_handles_equal_timestamps(api, create):
     logs = [create(name).end() for name in "abcde"]
     moment = timezone.now()
-    Operation.objects.update(created_at=moment)  # as coarse as a clock may be
+    Operation.objects.update(created_at=moment)  # simulate a coarse clock
 
     ids, address = [], "/operations/?limit=2"
     while address:
@@ -162,7 +162,7 @@ def test_dismiss_is_idempotent_and_only_for_failures(api, create):
     assert first == second is not None
 
 
-# The log, by pages
+# Paginated log
 
 
 def test_the_log_is_read_page_by_page_without_gaps(api, create):

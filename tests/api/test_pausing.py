@@ -1,4 +1,4 @@
-"""A program pauses operations that change one member after the other."""
+"""Pausing operations that change one member at a time, through the API."""
 
 import pytest
 from django.db.models.functions import Now
@@ -11,7 +11,7 @@ ACTIONS = ("pause", "resume", "take-back")
 
 @pytest.fixture
 def log(api, create):
-    """An upgrade, as if it had just begun."""
+    """Create an upgrade operation that has just started."""
     log = create("shop")
     add_steps(log)
     rows = Operation.objects.filter(pk=log.operation.pk)
@@ -22,7 +22,7 @@ def log(api, create):
 
 
 def pause_after_first_member(log):
-    """What the worker writes when it stands still after the first member."""
+    """Write what the worker stores when it pauses after the first member."""
     log.step(0, state="succeeded")
     Operation.objects.filter(pk=log.operation.pk).update(
         paused_at=Now(), touched=True, state="running", deadline=None

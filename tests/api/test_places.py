@@ -1,4 +1,4 @@
-"""A program looks at hosts and at checks."""
+"""Hosts and preflight checks in the API."""
 
 import uuid
 from datetime import timedelta

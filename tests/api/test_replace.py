@@ -1,4 +1,4 @@
-"""A program replaces a member, or asks what that would do."""
+"""Replacing a member through the API, and automatic replacement settings."""
 
 import pytest
 

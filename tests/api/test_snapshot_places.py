@@ -1,4 +1,4 @@
-"""A program names places for copies, changes their keys and lets them go."""
+"""Backup destinations in the API: add, replace keys and remove."""
 
 import pytest
 
@@ -51,7 +51,7 @@ def test_access_key_can_be_replaced(api, offsite):
         "new",
     )
     assert destination.secrets.passphrase == "canary-7c1e"
-    assert destination.failures == 0  # it is tried at once
+    assert destination.failures == 0  # retried immediately
 
 
 def test_delete_requires_the_name_as_confirmation(api, offsite):

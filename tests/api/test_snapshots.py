@@ -1,4 +1,4 @@
-"""Snapshots for programs: list, keep, download and delete them."""
+"""Snapshots in the API: list, pin, download, restore and delete."""
 
 import hashlib
 

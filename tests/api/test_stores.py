@@ -1,4 +1,4 @@
-"""A program makes, sees, changes and lets go discovery stores."""
+"""Discovery stores in the API: create, read, change and delete."""
 
 import pytest
 

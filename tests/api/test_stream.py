@@ -1,4 +1,4 @@
-"""The log of an operation arrives live: every line, once, in order, at once."""
+"""The operation event stream: each line arrives once, in order and promptly."""
 
 import asyncio
 import random
@@ -41,7 +41,7 @@ def web(django_db_setup, django_db_blocker, broker):
 
 @pytest.fixture(scope="module")
 def web_without_broker(django_db_setup, django_db_blocker):
-    """A web process whose broker is away."""
+    """Start a web process whose broker is unreachable."""
     with django_db_blocker.unblock():
         web = WebServer(f"redis://127.0.0.1:{free_port()}/0").start()
     yield web
@@ -50,7 +50,7 @@ def web_without_broker(django_db_setup, django_db_blocker):
 
 @pytest.fixture
 def broker_notifications(broker, monkeypatch):
-    """What this process announces reaches the broker."""
+    """Send this process's notifications to the test broker."""
     monkeypatch.setattr(current_app.conf, "broker_url", broker.url)
     wakeup._reset_after_fork()
     yield
@@ -74,7 +74,7 @@ def eventually(true, seconds=60.0):
 
 
 def write_and_announce(log, count, pause):
-    """Be the worker: lines in bursts, then the end."""
+    """Act as the worker: write lines in bursts, then end the operation."""
     for number in range(count):
         log.write(*(f"line {number}.{n}" for n in range(random.choice((1, 1, 3)))))
         wakeup.notify_new_lines(log.id)
@@ -86,7 +86,7 @@ def write_and_announce(log, count, pause):
 
 
 def read_to(events, kind):
-    """All that comes up to one of a kind."""
+    """Return the events up to and including the first one of this kind."""
     read = []
     for event in events:
         read.append(event)
@@ -100,11 +100,11 @@ def later(seconds, call):
     return call()
 
 
-# The whole log
+# Completeness
 
 
 def test_finished_operation_streams_all_lines_and_closes(web, log, token):
-    log.write(*map(str, range(1200)))  # more than one slice
+    log.write(*map(str, range(1200)))  # more than one batch
     log.end()
     log.operation.cluster.delete()
 
@@ -122,7 +122,7 @@ def test_finished_operation_streams_all_lines_and_closes(web, log, token):
 
 
 class AlwaysAuthorized:
-    """Access that holds."""
+    """Access check that always passes."""
 
     def holds(self):
         return True
@@ -195,15 +195,15 @@ def test_fifty_readers_get_the_same_lines(web, log, token, broker_notifications)
     assert received == [[*range(1, last + 1)]] * 50
 
 
-# At once
+# Latency
 
 
 def latencies(web, log, token, count):
-    """From the commit of a line to its arrival, in milliseconds."""
+    """Return the sorted delays from each line's commit to its arrival, in ms."""
     written = {}
     with web.stream(log, token) as opened:
         opened.until(log.write("ready"))
-        wait(0.3)  # the listener has its subscription
+        wait(0.3)  # let the listener subscribe
 
         def write():
             for _ in range(count):
@@ -230,7 +230,7 @@ def test_a_line_arrives_within_milliseconds(
     with capsys.disabled():
         sys.stdout.write(f"\nline to stream: p50 {p50:.1f} ms, p99 {p99:.1f} ms\n")
     assert len(times) == 200
-    assert p50 < 250  # a tenth of it on an idle machine
+    assert p50 < 250  # a tenth of this when idle
 
 
 def test_progress_is_sent_for_step_changes_not_for_lines(
@@ -302,7 +302,9 @@ def test_broker_restart_loses_no_lines(log, token, monkeypatch):
 
 
 def _arrives_by_notification(opened, log):
-    """Does a line come by the bell, sooner than by a look?"""
+    """Return whether a line arrives by notification, sooner than polling would deliver
+    it.
+    """
     number = log.write("is it back?")
     began = time.monotonic()
     wakeup.notify_new_lines(log.id)
@@ -310,7 +312,7 @@ def _arrives_by_notification(opened, log):
     return time.monotonic() - began < 0.5
 
 
-# Who may look, and for how long
+# Authorization
 
 
 def test_stream_requires_authentication(web, log):
@@ -372,7 +374,7 @@ def test_stream_ends_when_access_is_revoked(web, log, user, token, how, end_acce
     assert "end" not in [received.kind for received in rest]
 
 
-# What an open stream costs
+# Resource use of open streams
 
 
 def test_idle_streams_hold_no_database_connection(web, log, token):
@@ -390,7 +392,7 @@ def test_idle_streams_hold_no_database_connection(web, log, token):
         for opened in streams:
             opened.close()
 
-    assert max(held) <= 4  # the two that look, each perhaps with its journal
+    assert max(held) <= 4  # two pollers, each possibly with a journal
 
 
 def test_stream_ends_when_the_client_disconnects(web, log, token):
@@ -402,7 +404,7 @@ def test_stream_ends_when_the_client_disconnects(web, log, token):
     for opened in streams:
         opened.close()
 
-    # Sooner than its next ping, at which it would be noticed by itself.
+    # Sooner than the next ping, which would detect the disconnect anyway.
     eventually(lambda: web.threads() <= streaming - 8, stream.PING_SECONDS - 3)
 
 

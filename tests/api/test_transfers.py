@@ -1,4 +1,4 @@
-"""A program exports clusters, and makes them from Compose files."""
+"""Exporting clusters and importing Compose files through the API."""
 
 import io
 import zipfile
@@ -51,7 +51,7 @@ def engine(db):
     return host
 
 
-# Out
+# Export
 
 
 def test_compose_export_is_a_download(api, create):
@@ -117,7 +117,7 @@ def test_unknown_format_or_cluster_is_rejected(api, create):
         assert_problem(api.get(f"/clusters/{name}/export/"), 404, "no_such_cluster")
 
 
-# In
+# Import
 
 
 def test_import_creates_a_cluster(api, engine):

@@ -1,4 +1,4 @@
-"""A file that comes as a body: what programs are told of it."""
+"""Uploading a snapshot as a request body."""
 
 import gzip
 

@@ -1,1 +1,1 @@
-"""The figures of docs/performance.md, each beside what it is compared with."""
+"""Benchmarks for docs/performance.md, each measured against a reference."""

@@ -1,4 +1,4 @@
-"""Ask etcd until it agrees: for some seconds after a start it changes no members."""
+"""Retry membership calls, which etcd rejects for a few seconds after a start."""
 
 import threading
 import time

@@ -1,4 +1,4 @@
-"""A Compose project with the members of a panel's cluster: `up -d`, ask, `down`."""
+"""A Compose project equivalent to a panel cluster, as a benchmark reference."""
 
 import json
 import os
@@ -14,8 +14,10 @@ SECONDS = 120
 def project(
     name: str, image: str, commands: dict[str, list[str]], ports: list[int]
 ) -> dict[str, Any]:
-    """As people write it, with the command lines, ports and aliases of the panel's
-    members. Compose takes JSON as well."""
+    """Build a typical project with the panel's command lines, ports and aliases.
+
+    Compose also accepts JSON.
+    """
     half = len(commands)
     services = {
         member: {

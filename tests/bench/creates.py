@@ -1,4 +1,4 @@
-"""Creates through REST on one host and of one version, and what their steps took."""
+"""Timed cluster creation through the REST API, with per-step durations."""
 
 import contextlib
 from collections.abc import Iterator
@@ -15,7 +15,7 @@ REFERENCE = " (reference)"
 
 
 class TimedCreates:
-    """What is made here is gone again before the next is timed."""
+    """Creates on one host and version; each is deleted before the next is timed."""
 
     def __init__(self, api: Door, host: str, version: str) -> None:
         self.door = api
@@ -23,7 +23,7 @@ class TimedCreates:
         self.version = version
 
     def timed(self, body: dict[str, Any]) -> Timed:
-        """Submit to the end on the stream, and the seconds of its steps."""
+        """Return the time from submit to the stream's end, and the step durations."""
         took, operation = self.door.timed("/clusters/", body)
         parts = step_durations(self.door.rest.get(f"/operations/{operation}/"))
         self.door.delete(body["name"])
@@ -42,7 +42,7 @@ class TimedCreates:
 
     @contextlib.contextmanager
     def store(self, name: str, protocol: str) -> Iterator[Timed]:
-        """A discovery store that the panel runs, as long as it is needed."""
+        """Run a panel-managed discovery store for the duration of the block."""
         client, peer = free_ports(2)
         body = {
             "name": name,
@@ -60,9 +60,10 @@ class TimedCreates:
 
 
 def step_durations(operation: dict[str, Any]) -> dict[str, float]:
-    """Seconds from the first begin to the last end of each kind of step; kinds overlap.
+    """Return the seconds from first start to last end for each step kind.
 
-    Before the first comes the plan, after the last the look at what was made.
+    Kinds may overlap. Planning precedes the first step, and a final health check
+    follows the last.
     """
     begun: dict[str, datetime] = {}
     ended: dict[str, datetime] = {}
@@ -81,7 +82,7 @@ def step_durations(operation: dict[str, Any]) -> dict[str, float]:
 
 
 def format_step_medians(ours: str, theirs: str, parts: dict[str, float]) -> list[str]:
-    """A line for each side: the medians of its steps."""
+    """Return one line per side with the median step durations."""
     own = {kind: took for kind, took in parts.items() if REFERENCE not in kind}
     others = {
         kind.removesuffix(REFERENCE): took

@@ -1,4 +1,4 @@
-"""When an operation lost its owner, was freed, claimed again and ended."""
+"""Timestamps of an operation's takeover: killed, freed, claimed and ended."""
 
 import contextlib
 import sqlite3
@@ -18,7 +18,7 @@ OWNED = "SELECT owner, fence FROM clusters_operation WHERE cluster_name = '{}'"
 
 
 class TakeoverTimeline:
-    """Looks at the operation's row, and at the file that goes when one is killed."""
+    """Poller of the operation's row and of the trigger file that a kill removes."""
 
     def __init__(
         self, panel: Panel, name: str, armed: Path, readied: Callable[[], int]
@@ -52,7 +52,7 @@ class TakeoverTimeline:
         return "killed" in self.moments
 
     def spans(self) -> dict[str, float]:
-        """Seconds between moments, as far as they were seen."""
+        """Return the seconds between the recorded moments."""
         steps = (
             ("killed", "worker ready"),
             ("killed", "freed"),
@@ -86,7 +86,7 @@ class TakeoverTimeline:
 
 
 def _reader(panel: Panel) -> Any:
-    """A connection to the panel's database; it changes nothing."""
+    """Open a connection for reading the panel's database."""
     if url := panel.environment.get("ETCDPANEL_DATABASE_URL"):
         return psycopg.connect(url, autocommit=True)
     file = f"file:{panel.home.database}?mode=ro"

@@ -1,7 +1,7 @@
-"""Clusters that are changed while a client writes, by the panel or by a script.
+"""Clusters that the panel or a script changes while a client writes.
 
-Each run has one of its own, made by the panel; each write that was answered must be
-there at the end.
+Each run gets its own panel-created cluster. Every acknowledged write must exist at the
+end.
 """
 
 from collections.abc import Iterator
@@ -19,7 +19,7 @@ PAUSE, PAUSE_OF_SCRIPT = "pause", "pause (reference)"
 
 
 class LiveClusterBenchmark:
-    """A panel, and how many writes were answered and lost in all runs."""
+    """A panel, and the counts of acknowledged and lost writes over all runs."""
 
     def __init__(self, panel: Panel, api: Door, version: str) -> None:
         self.panel = panel
@@ -29,7 +29,7 @@ class LiveClusterBenchmark:
 
     @contextmanager
     def cluster(self, name: str, *, by_panel: bool) -> Iterator[list[str]]:
-        """Where its members listen; of a script's cluster the panel only watches."""
+        """Yield a new cluster's endpoints; repair is paused for a script's cluster."""
         ports = free_ports(2 * SIZE)
         self.door.create(
             {
@@ -61,7 +61,7 @@ class LiveClusterBenchmark:
 def overhead_outcome(
     figure: str, target: float, found: list[pairs.Pair], notes: list[str]
 ) -> Outcome:
-    """By how many milliseconds the panel took longer than the script."""
+    """Return how many milliseconds longer the panel took than the script."""
     more = sorted((pair.ours - pair.theirs) * 1000 for pair in found)
     ratios = pairs.ratios_of(found)
     return Outcome(
@@ -80,7 +80,7 @@ def overhead_outcome(
 
 
 def pauses(found: list[pairs.Pair]) -> list[pairs.Pair]:
-    """The longest pause between two writes of each run, ours beside the script's."""
+    """Return each pair's longest write pause for the panel and the script."""
     return [
         pairs.Pair(ours=pair.parts[PAUSE], theirs=pair.parts[PAUSE_OF_SCRIPT])
         for pair in found

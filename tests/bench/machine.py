@@ -1,4 +1,4 @@
-"""The machine that the figures were measured on, in a few words."""
+"""A short description of the machine that runs the benchmarks."""
 
 import os
 import platform
@@ -27,7 +27,7 @@ def facts() -> dict[str, str]:
 
 
 def _commit() -> str:
-    """With a + when files differ from it."""
+    """Return the commit, with a + if the working tree is dirty."""
     root = Path(__file__).resolve().parents[2]
     result = subprocess.run(
         ["git", "describe", "--always", "--dirty=+", "--exclude=*"],

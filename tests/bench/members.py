@@ -1,26 +1,28 @@
-"""What a member's files tell: its command line, when it was forked and served."""
+"""Read a member's command line, fork time and ready time from its files."""
 
 import json
 from datetime import datetime
 from pathlib import Path
 
-# etcd says so when it knows a leader, a moment before it answers.
+# etcd logs this once it knows a leader, just before it starts responding.
 SERVES = "ready to serve client requests"
 
 
 def command_line(instance: Path) -> list[str]:
-    """Of a member that the panel runs as a process."""
+    """Return the command line of a process member."""
     return list(json.loads((instance / "pid.json").read_text())["argv"])
 
 
 def forked_at(instance: Path) -> float:
-    """The file is written right after the fork; its clock is finer than the kernel's
-    start times of processes."""
+    """Return the fork time from the mtime of the file written right after it.
+
+    This is more precise than the kernel's process start time.
+    """
     return (instance / "pid.json").stat().st_mtime
 
 
 def served_at(log: Path) -> float:
-    """The moment, in seconds since the epoch, at which etcd was ready."""
+    """Return the Unix time at which etcd became ready."""
     for line in log.read_text().splitlines():
         entry = json.loads(line)
         if entry["msg"] == SERVES:

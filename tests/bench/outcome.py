@@ -1,4 +1,4 @@
-"""What a figure came to, and how it is shown."""
+"""Benchmark results and their table."""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -29,7 +29,7 @@ class Outcome:
 
     @property
     def verdict(self) -> str:
-        """Missed only when the 95 % interval of the median leaves the target out."""
+        """Return the status: MISSED only if the median's 95% interval misses too."""
         if self.median <= self.target:
             return MET
         if self.low is not None and self.low <= self.target:

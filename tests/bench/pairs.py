@@ -1,4 +1,4 @@
-"""Two ways of doing the same, measured in turn: A B, B A, A B, …"""
+"""Paired measurement of two implementations in alternating order: AB, BA, …"""
 
 import os
 import random
@@ -14,7 +14,7 @@ RESAMPLES = 2000
 
 @dataclass(frozen=True, kw_only=True)
 class Pair:
-    """Seconds of one run of each side, started right after one another."""
+    """The seconds of one run of each side, measured back to back."""
 
     ours: float
     theirs: float
@@ -32,7 +32,7 @@ Timed = tuple[float, dict[str, float]]
 def measure_pairs(
     count: int, ours: Callable[[int], Timed], theirs: Callable[[int], Timed]
 ) -> list[Pair]:
-    """Every pair is kept, whatever it shows; who begins changes from pair to pair."""
+    """Measure `count` pairs, alternating which side starts; none is discarded."""
     pairs = []
     for number in range(count):
         os.sync()
@@ -73,7 +73,7 @@ def medians(rows: list[dict[str, float]]) -> dict[str, float]:
 
 
 def interval(values: list[float]) -> tuple[float, float]:
-    """Of the median, by resampling; the same values give the same interval."""
+    """Return a deterministic bootstrap 95% interval of the median."""
     chance = random.Random(1)
     drawn = sorted(
         statistics.median(chance.choices(values, k=len(values)))

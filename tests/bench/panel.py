@@ -1,4 +1,4 @@
-"""A whole panel, started as `make run` starts it, in a home of its own."""
+"""A complete panel, started like `make run`, in a temporary home."""
 
 import contextlib
 import os
@@ -17,7 +17,7 @@ from tests.up.panels import Panel
 
 @contextlib.contextmanager
 def scratch(kind: str) -> Iterator[Path]:
-    """A folder beside the panel's usual home, so that both sides use that disk."""
+    """Yield a temporary folder, so that both sides use the same disk."""
     with tempfile.TemporaryDirectory(
         prefix=f"etcdpanel-bench-{kind}-", ignore_cleanup_errors=True
     ) as folder:
@@ -51,7 +51,7 @@ def _token(panel: Panel) -> str:
 
 
 def _stop(panel: Panel) -> None:
-    """In order, so that nothing is left; what hangs is ended by `end`."""
+    """Shut down gracefully so nothing is left; `end` kills whatever hangs."""
     if panel.process is not None and panel.process.poll() is None:
         panel.process.terminate()
         with contextlib.suppress(subprocess.TimeoutExpired):
@@ -60,5 +60,5 @@ def _stop(panel: Panel) -> None:
 
 
 def settings_of(panel: Panel) -> dict[str, str]:
-    """For a process that works on the panel's own database and broker."""
+    """Return the environment for using the panel's database and broker."""
     return {**os.environ, **panel.environment}

@@ -1,6 +1,6 @@
-"""The rule of both sides: every member knows a leader and answers a linearizable read.
+"""Readiness for both sides: every member answers a linearizable read.
 
-Asked with the panel's own client, all members at once.
+All members are probed in parallel with the panel's own client.
 """
 
 import threading

@@ -1,4 +1,4 @@
-"""What the figures ask of the panel, through its REST interface as any script would."""
+"""The REST client through which benchmarks drive the panel."""
 
 import contextlib
 import http.client
@@ -14,7 +14,7 @@ TIMEOUT = 120.0
 
 
 class Door:
-    """One panel and one token."""
+    """A REST client for one panel and one token."""
 
     def __init__(self, port: int, token: str) -> None:
         self.port = port
@@ -22,7 +22,7 @@ class Door:
         self.rest = ApiClient(f"http://127.0.0.1:{port}", token)
 
     def usable_host(self, name: str) -> dict[str, Any]:
-        """The host, once the worker has looked at it."""
+        """Wait until the worker has found the host usable, and return it."""
         ends = time.monotonic() + TIMEOUT
         while True:
             hosts = {host["name"]: host for host in self.rest.results("/hosts/")}
@@ -33,11 +33,11 @@ class Door:
             threading.Event().wait(0.2)
 
     def create(self, body: dict[str, Any]) -> float:
-        """Press create, follow the stream to its end; how long it took."""
+        """Create a cluster, follow its stream to the end and return the seconds."""
         return self.timed("/clusters/", body)[0]
 
     def timed(self, path: str, body: dict[str, Any]) -> tuple[float, str]:
-        """The same of anything that is made at a path, and the operation's id."""
+        """POST to the path, wait for success; return seconds and operation ID."""
         began = time.monotonic()
         operation = self.rest.call("POST", path, body)["operation"]
         state = self.follow(operation)
@@ -52,7 +52,7 @@ class Door:
         self.follow(self.rest.call("DELETE", path)["operation"])
 
     def follow(self, operation: str) -> str:
-        """The state that the last event of the stream tells."""
+        """Follow the stream and return the operation's final state."""
         with self.stream(operation) as lines:
             ended = False
             for line in lines:

@@ -29,7 +29,7 @@ class ScriptedCluster:
         self.processes: list[subprocess.Popen[bytes]] = []
 
     def prepare(self, snapshot: Path) -> None:
-        """The cluster whose data is to be replaced. This is not timed."""
+        """Start the cluster whose data will be replaced. This is not timed."""
         self._restore_data(snapshot, "old")
         self._start("old", self.names)
         os.sync()

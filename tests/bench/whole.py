@@ -1,4 +1,4 @@
-"""Whether a create did everything, and nothing twice."""
+"""Checks that a create performed every step exactly once."""
 
 import os
 import signal
@@ -15,13 +15,13 @@ from tests.bench.rest import Door
 from tests.scenarios.panels import find_containers, remove_containers
 from tests.up.panels import Panel
 
-# etcd says so once in each life of a process.
+# etcd logs this once per process start.
 BEGINS = "Initialize and start etcd server"
 MADE = ("create", "start")
 
 
 def journal_faults(api: Door, operation: str) -> Iterator[str]:
-    """What the operation itself tells of steps left out or done twice."""
+    """Yield the missing or repeated steps that the operation's journal shows."""
     progress = api.rest.get(f"/operations/{operation}/")
     if progress["state"] != "succeeded":
         yield f"{progress['state']}: {progress['explanation']}"
@@ -48,7 +48,7 @@ class Processes:
             yield f"{len(found)} processes"
 
     def pids(self, name: str) -> list[int]:
-        """By what they run on, whatever the panel knows of them."""
+        """Find the members by their data directory, independently of the panel."""
         data = f"--data-dir={self.folder}/volumes/{name}-".encode()
         found = []
         for file in Path("/proc").glob("[0-9]*/cmdline"):
@@ -58,7 +58,7 @@ class Processes:
         return found
 
     def hasten(self, name: str) -> None:
-        """They are being removed: nobody need wait until they have ended well."""
+        """Kill members that are being removed, to skip their graceful shutdown."""
         for pid in self.pids(name):
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
@@ -67,7 +67,7 @@ class Processes:
 
 
 class Containers:
-    """Members on the old engine, which tells what was done to them."""
+    """Members on the old engine, checked through its event log."""
 
     def __init__(self, _: Panel) -> None:
         self.began = time.time()
@@ -89,8 +89,8 @@ class Containers:
             yield f"{len(found)} containers; the engine did {dict(done)}"
 
     def hasten(self, _: str) -> None:
-        """The engine ends them as it does."""
+        """Do nothing: the engine stops the containers."""
 
     def clear(self, name: str) -> None:
-        """Whatever is left of clusters whose names begin so."""
+        """Remove what is left of clusters with this name prefix."""
         remove_containers(name)

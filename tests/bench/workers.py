@@ -1,4 +1,4 @@
-"""A panel whose worker is killed at a border of a step; alone, or with a second one."""
+"""A panel with one or two workers that can be killed at failpoints."""
 
 import contextlib
 import os
@@ -19,7 +19,7 @@ from tests.bench.panel import running, scratch
 from tests.bench.rest import Door
 from tests.up.panels import Panel, until
 
-# What a worker's log says when it takes tasks.
+# A worker logs this when it starts taking tasks.
 READY = " ready."
 CHILDREN = 2
 DATABASES = range(1, 16)
@@ -34,7 +34,7 @@ class SecondWorker:
         self.process: subprocess.Popen[bytes] | None = None
 
     def keep_up(self) -> None:
-        """As whoever runs it would: started again when it has ended."""
+        """Start the worker unless it is running, as a supervisor would."""
         if self.process is not None and self.process.poll() is None:
             return
         with self.log.open("ab") as log:
@@ -55,7 +55,7 @@ class SecondWorker:
 
 
 class Stage:
-    """The panel, its workers, and the places where one of them may be killed."""
+    """The panel, its workers and the folder of failpoint trigger files."""
 
     def __init__(
         self, panel: Panel, api: Door, trigger_dir: Path, second: SecondWorker | None
@@ -68,18 +68,18 @@ class Stage:
         self.restore(before=0)
 
     def arm(self, failpoint: str) -> Path:
-        """The first that passes there takes the file away and is killed."""
+        """Arm a failpoint: the first process to reach it removes the file and dies."""
         file = self.places / failpoint
         file.touch()
         return file
 
     def readied(self) -> int:
-        """How often a worker of this stage became ready."""
+        """Return how many times a worker has become ready."""
         logs = [self.log] + ([self.second.log] if self.second else [])
         return sum(log.read_text().count(READY) for log in logs if log.exists())
 
     def restore(self, before: int) -> None:
-        """Wait for the workers that must become ready beside those that were."""
+        """Wait for the missing workers to become ready, in addition to `before`."""
         missing = 1
         if self.second is not None:
             missing += before == 0
@@ -93,7 +93,7 @@ class Stage:
         until(lambda: len(_children(worker)) > CHILDREN)  # and the health monitor
 
     def start_again(self) -> None:
-        """Its worker died a moment ago: the panel would put off the next start."""
+        """Restart the panel, which would delay restarting a just-crashed worker."""
         assert self.panel.process is not None
         before = self.readied()
         self.panel.process.terminate()
@@ -107,7 +107,7 @@ class Stage:
 def one_worker(
     host: str, failpoints: dict[str, str], **settings: str
 ) -> Iterator[Stage]:
-    """The one worker of `make run`, on SQLite and the embedded broker."""
+    """Run the single worker of `make run`, on SQLite and the embedded broker."""
     with (
         scratch("places") as trigger_dir,
         running(**settings, **_armed(failpoints, trigger_dir)) as (panel, api),
@@ -120,7 +120,7 @@ def one_worker(
 def two_workers(
     host: str, failpoints: dict[str, str], **settings: str
 ) -> Iterator[Stage]:
-    """The panel's own and a second one, on PostgreSQL and Redis."""
+    """Run the panel's worker and a second one, on PostgreSQL and Redis."""
     with (
         scratch("places") as trigger_dir,
         external_services() as servers,
@@ -139,7 +139,7 @@ def two_workers(
 
 @contextlib.contextmanager
 def external_services() -> Iterator[dict[str, str]]:
-    """A database of its own on PostgreSQL, and one that nobody uses on Redis."""
+    """Yield settings for a new PostgreSQL database and an unused Redis one."""
     server, name = parts.postgres_url(), f"bench_{os.getpid()}"
     with psycopg.connect(server, autocommit=True) as connection:
         connection.execute(f"DROP DATABASE IF EXISTS {name}")
@@ -158,7 +158,7 @@ def external_services() -> Iterator[dict[str, str]]:
 
 
 def _unused(url: str) -> str:
-    """Workers of two panels on one database would take each other's messages."""
+    """Find an empty Redis database; panels sharing one would steal messages."""
     for number in sample(DATABASES, len(DATABASES)):
         own = urlsplit(url)._replace(path=f"/{number}").geturl()
         with redis.Redis.from_url(own) as connection:
@@ -168,7 +168,7 @@ def _unused(url: str) -> str:
 
 
 def _armed(failpoints: dict[str, str], trigger_dir: Path) -> dict[str, str]:
-    """`MODE@FILE` breaks when the file is there; it is named like its place."""
+    """Build `MODE@FILE` failpoints, which fire while their trigger file exists."""
     written = (
         f"{failpoint}={mode}@{trigger_dir / failpoint}"
         for failpoint, mode in failpoints.items()

@@ -1,10 +1,9 @@
-"""A process that writes lines into an operation, as a worker does, and notes when.
+"""Write events to an operation, as a worker does, and record their times.
 
     python -m tests.bench.writer LINES    # in the environment of the panel
 
-Prints the operation's id, waits for a line on its input, writes, prints for each line
-its number and the moment at which its transaction was committed, and stays until its
-input ends.
+Prints the operation's ID, waits for a line on stdin, writes the events, prints each
+event's number and commit time, and stays alive until stdin closes.
 """
 
 import json
@@ -34,7 +33,7 @@ from clusters.models.operation import OperationKind, OperationState, Via  # noqa
 from etcdpanel.up.console import say as tell  # noqa: E402
 
 LEASE = timedelta(minutes=10)
-# Apart far enough that one look of a stream never finds two.
+# Long enough that one poll of a stream never finds two events.
 PAUSES = (0.03, 0.09)
 
 
@@ -51,17 +50,17 @@ def main(count: int) -> None:
     first = journal.operation.last_event + 1
     tell(json.dumps({first + n: at for n, at in enumerate(committed)}))
     endings.apply_next_move(journal, None, {}, is_complete=True)
-    # Whoever rings the bell would end with this process.
+    # The thread that sends wakeups would die with this process.
     sys.stdin.readline()
 
 
 def noting(committed: list[float]):
-    """Called inside the transaction: the moment after its commit is what counts."""
+    """Return a callback, run in the transaction, that records the commit time."""
     return lambda: transaction.on_commit(lambda: committed.append(time.monotonic()))
 
 
 def claimed() -> Operation:
-    """Running from its first moment, so that no worker takes it."""
+    """Create an operation that is already running, so no worker claims it."""
     operation = Operation.objects.create(
         kind=OperationKind.CREATE,
         cluster_name="bench",

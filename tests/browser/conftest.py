@@ -1,4 +1,4 @@
-"""Chromium, a web process, and somebody who is logged in."""
+"""Browser fixtures: Chromium, a web process and a logged-in user."""
 
 import contextlib
 import os
@@ -26,7 +26,7 @@ CHROMIUM_ARGUMENTS = [
 ]
 ETCD_MINOR_VERSION = "3.6"
 TIMEOUT_MS = 90_000
-# Of one try to load a page: something of its own may come between.
+# Timeout per load attempt; the page's own navigation can interrupt one.
 SCRIPT_TIMEOUT_MS = 20_000
 LOAD_TIMEOUT_SECONDS = 300.0
 
@@ -34,7 +34,7 @@ LOAD_TIMEOUT_SECONDS = 300.0
 @pytest.fixture(scope="session")
 def chromium(tmp_path_factory):
     binary = write_launcher(parts.chromium(), tmp_path_factory.mktemp("chromium"))
-    # Playwright's own loop makes Django believe that the tests are asynchronous.
+    # Playwright's event loop makes Django treat the tests as asynchronous.
     with pytest.MonkeyPatch.context() as patch, sync_playwright() as playwright:
         patch.setitem(os.environ, "DJANGO_ALLOW_ASYNC_UNSAFE", "1")
         browser = playwright.chromium.launch(
@@ -59,18 +59,18 @@ def _server(tmp_path_factory, django_db_setup, django_db_blocker):
 
 @pytest.fixture
 def web(_server, chromium, transactional_db):
-    """The server, running; a test may stop it."""
+    """Yield the running server; restart it afterward if the test stopped it."""
     yield _server
     if _server.process is None:
         _server.start()
 
 
 class Tab:
-    """One tab of somebody who is logged in, and everything it complained about."""
+    """Browser tab with an optional login; it collects page and console errors."""
 
     def __init__(self, chromium, web, user, **options):
         usual = {"viewport": {"width": 1280, "height": 900}, "locale": "en-US"}
-        # Icons that turn would be painted all the time.
+        # Spinning icons would cause constant repaints.
         options = {**usual, "reduced_motion": "reduce", **options}
         self.web = web
         self.has_script = options.get("java_script_enabled", True)
@@ -88,7 +88,7 @@ class Tab:
             self.complaints.append(message.text)
 
     def open(self, path):
-        """Load a page until its scripts run."""
+        """Load a page, retrying until its scripts have run."""
         until(lambda: self._loads(path), LOAD_TIMEOUT_SECONDS)
         return self.page
 
@@ -121,7 +121,7 @@ def tab(chromium, web, ann):
 
 @pytest.fixture
 def tab_with(chromium, web, ann):
-    """More tabs: `tab_with(viewport=…)`, `tab_with(java_script_enabled=False)`."""
+    """Open more tabs: `tab_with(viewport=…)`, `tab_with(java_script_enabled=False)`."""
     tabs = []
 
     def open_tab(**options):
@@ -135,7 +135,7 @@ def tab_with(chromium, web, ann):
 
 @pytest.fixture(scope="session")
 def panel(tmp_path_factory):
-    """The whole panel, with real parts, for those who go a way to its end."""
+    """Start the complete panel with real etcd and Docker, for end-to-end tests."""
     panel = Panel(
         home_of(tmp_path_factory.mktemp("panel")),
         free_port(),

@@ -1,16 +1,16 @@
-"""What people do in forms with a plan."""
+"""Helpers for forms that show a plan preview."""
 
 
 def open_settings(page):
-    """One click shows all that is not asked at first; it may be open already."""
+    """Expand the settings section unless it is already open."""
     settings = page.locator("#settings")
-    # A plan that arrives just before the click opens it, and the click closes it again.
+    # A plan arriving just before the click can open it, and the click then closes it.
     while settings.get_attribute("open") is None:
         settings.locator("> summary").click()
 
 
 def create(page, name):
-    """Press the button that names what it creates."""
+    """Click the "Create NAME" button."""
     page.get_by_role("button", name=f"Create {name}", exact=True).click()
 
 

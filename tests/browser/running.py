@@ -1,4 +1,4 @@
-"""An operation that a test brings forward while a page looks at it."""
+"""An operation that a test advances while a page displays it."""
 
 from django.utils import timezone
 
@@ -9,7 +9,7 @@ from tests import builders
 
 
 class FakeOperation:
-    """What a worker would write, written by the test."""
+    """Operation whose steps and events the test writes in place of a worker."""
 
     def __init__(self, name="demo", **columns):
         builders.cluster_row(name)
@@ -52,7 +52,9 @@ class FakeOperation:
         builders.end(self.operation, state, **columns)
 
     def _write(self, **columns):
-        """As the engine does, so that whoever looks sees that there is news."""
+        """Increment the write counter as the engine does, so that readers see the
+        change.
+        """
         self.operation.refresh_from_db()
         writes = self.operation.writes + 1
         Operation.objects.filter(pk=self.operation.pk).update(writes=writes, **columns)

@@ -1,10 +1,10 @@
-"""Run a browser to which the machine's networks are always the same.
+"""Chromium launcher that hides network changes from the browser.
 
-Chromium drops whatever it loads when an address of the machine comes or goes, as with
-each Docker network and container that some other test makes. It hears of them by
-netlink; a program that may open no such socket is told nothing.
+Chromium aborts its loads whenever the machine gains or loses an address, which happens
+for each Docker network and container that another test creates. It learns of these
+changes through netlink, so a seccomp filter denies it netlink sockets.
 
-Playwright wants one file to start: `steady(binary, folder)` writes it.
+Playwright needs a single executable, which `write_launcher(binary, folder)` writes.
 """
 
 import ctypes
@@ -19,12 +19,12 @@ NUMBER, ARCHITECTURE, FIRST_ARGUMENT = 0, 4, 16
 ALLOW, REFUSE = 0x7FFF0000, 0x00050000
 NO_SUCH_FAMILY = 97
 AF_NETLINK = 16
-# Of a machine: how the kernel names it, and the number of `socket`.
+# Per machine type: the kernel's audit architecture and the `socket` syscall number.
 SYSCALLS_BY_MACHINE = {"x86_64": (0xC000003E, 41), "aarch64": (0xC00000B7, 198)}
 
 
 class Instruction(ctypes.Structure):
-    """One of the kernel's packet filters, which judge calls too."""
+    """One BPF instruction (`struct sock_filter`), as used by seccomp."""
 
     _fields_ = (
         ("code", ctypes.c_uint16),
@@ -35,7 +35,7 @@ class Instruction(ctypes.Structure):
 
 
 class Program(ctypes.Structure):
-    """Instructions and how many they are."""
+    """BPF program (`struct sock_fprog`): instruction count and pointer."""
 
     _fields_ = (
         ("length", ctypes.c_uint16),
@@ -44,7 +44,7 @@ class Program(ctypes.Structure):
 
 
 def write_launcher(binary: Path, folder: Path) -> Path:
-    """A file that starts the binary so."""
+    """Write a script that starts the binary with netlink blocked; return its path."""
     script = folder / "steady-browser"
     script.write_text(f'#!/bin/sh\nexec {sys.executable} {__file__} {binary} "$@"\n')
     script.chmod(0o755)
@@ -52,7 +52,7 @@ def write_launcher(binary: Path, folder: Path) -> Path:
 
 
 def block_netlink() -> None:
-    """For this process and all that it becomes or starts."""
+    """Block netlink sockets for this process and all that it execs or spawns."""
     machine, socket = SYSCALLS_BY_MACHINE[platform.machine()]
     rules = (
         Instruction(LOAD, 0, 0, ARCHITECTURE),

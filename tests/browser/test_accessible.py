@@ -1,7 +1,7 @@
-"""Each page that a superuser can open, judged by axe-core: nothing keeps anybody out.
+"""Accessibility: axe-core checks every page that a superuser can open.
 
-The addresses come from the URL configuration, so a new page is judged without an entry
-here. Only something new that an address asks for needs a sample.
+URLs come from the URL configuration, so new pages are checked automatically. Only a new
+kind of URL parameter needs a sample value here.
 """
 
 import re
@@ -32,11 +32,11 @@ from tests.web.test_role_matrix import ROUTES, routes
 
 URL_PARAMETER = re.compile(r"<(?:\w+:)?(\w+)>")
 API_PREFIXES = ("new", "api/")
-FILE = "<str:file>"  # a download, without a page
+FILE = "<str:file>"  # a download, not a page
 PAGES = [r for r in ROUTES if not r.startswith(API_PREFIXES) and FILE not in r]
 PAGES = [r for r in PAGES if r not in OLD_PATHS.values()]  # the same pages again
 PAGES += ["api/v1/docs/"]
-# Patterns are for lists of models and for what is not there; one is a redirect.
+# Skip regex routes (model lists and the catch-all) and the one redirect.
 ADMIN = ["admin/", "admin/clusters/"]
 ADMIN += [
     route
@@ -46,7 +46,7 @@ ADMIN += [
 
 LIGHT = {"viewport": {"width": 1440, "height": 900}, "color_scheme": "light"}
 DARK = {"viewport": {"width": 390, "height": 844}, "color_scheme": "dark"}
-# What is behind a click is judged, too.
+# Also check collapsed content.
 UNFOLD = "document.querySelectorAll('main details').forEach((d) => { d.open = true; })"
 
 
@@ -57,7 +57,7 @@ def root(web):
 
 @pytest.fixture
 def samples(root, docker, tmp_path):
-    """What addresses ask for, with something to see on each page."""
+    """Create data for every page; return sample values per URL parameter."""
     running = FakeOperation("demo")
     running.plan(("create_member", "etcd1"), ("pull_image", "3.7.4"))
     running.step("3.7.4", "running", progress={"current": 1, "total": 2})
@@ -96,7 +96,7 @@ def samples(root, docker, tmp_path):
 
 
 def addresses(route, samples):
-    """The route with each sample of what it asks for."""
+    """Yield the route's URL for each sample value of its parameters."""
     parameters = URL_PARAMETER.findall(route)
     if "object_id" in parameters:
         row = _first(route)
@@ -111,12 +111,12 @@ def addresses(route, samples):
 
 
 def _first(route):
-    """Some row of the model whose pages in the admin site these are."""
+    """Return any row of the model that this admin route belongs to."""
     return apps.get_model(*route.split("/")[1:3]).objects.first()
 
 
 def pages(user, routes, samples):
-    """Where a browser gets a page of its own, by what it asked for."""
+    """Return one URL per distinct HTML page, after following redirects."""
     client, found = Client(), {}
     client.force_login(user)
     for route in routes:
@@ -129,7 +129,7 @@ def pages(user, routes, samples):
 
 
 def sample_admin_routes(routes, samples):
-    """One of each model and one of each kind: the admin site has few templates."""
+    """Sample routes to cover each model and view kind; the admin has few templates."""
     rows = {}
     for route in routes:
         if any(addresses(route, samples)):
@@ -140,7 +140,7 @@ def sample_admin_routes(routes, samples):
 
 
 def findings(tab, address):
-    """What is serious or critical, with the elements."""
+    """Yield the serious and critical violations with their elements."""
     tab.page.goto(f"{tab.web.url}{address}", wait_until="load")
     tab.page.evaluate(UNFOLD)
     for found in Axe().run(tab.page).response["violations"]:
@@ -155,12 +155,12 @@ def test_no_page_has_serious_accessibility_violations(
     chromium, web, root, samples, look
 ):
     routes = PAGES + ADMIN
-    if is_sampled():  # every fifth page in one look, and others next time
+    if is_sampled():  # every fifth page, varying with the seed
         routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 5 :: 5]
     urls = [*pages(root, routes, samples), "/nothing/here/"]
     assert len(urls) > len(routes) / 2
     tab = Tab(chromium, web, root, **look)
-    found = {}  # each once, with the first page that has it
+    found = {}  # finding -> first page that has it
     for address in urls:
         for finding, page in findings(tab, address):
             found.setdefault(finding, page)

@@ -1,4 +1,4 @@
-"""The page of a cluster as a browser shows it: what to do, whole addresses, logs."""
+"""The cluster page in a browser: next step, unbroken addresses and logs."""
 
 import json
 
@@ -12,7 +12,7 @@ from tests import builders
 from tests.web.test_clusters import record_summary
 
 WIDE, PHONE = {"width": 1440, "height": 900}, {"width": 390, "height": 844}
-# Addresses of which a port is in more than one line.
+# Finds addresses whose port wraps onto a second line.
 WRAPPED_PORTS_JS = """() => [...document.querySelectorAll("#members code")].flatMap((code) => {
   const text = code.lastChild, port = text?.data?.match(/:[0-9]+$/);
   if (!port) return [];
@@ -39,7 +39,7 @@ def lines(count):
 
 @pytest.fixture
 def ill(docker):
-    """Three members, of which the third was killed while repair is paused."""
+    """Create three members, the third of them killed while repair is paused."""
     cluster = builders.cluster_row("demo", hands_off=True)
     builders.end(builders.operation_row("demo"))
     ended = {

@@ -1,4 +1,4 @@
-"""In Chromium, a confirmation runs what the page shows, with and without scripts."""
+"""A confirmation runs the plan shown on the page, with or without JavaScript."""
 
 import pytest
 from playwright.sync_api import expect

@@ -1,4 +1,4 @@
-"""The create form as one types: plan, problems, boxes, the look at the hosts."""
+"""Live updates of the create form: plan, errors, warnings and host checks."""
 
 import pytest
 from playwright.sync_api import expect
@@ -12,13 +12,13 @@ from tests.up.panels import until
 
 pytestmark = [pytest.mark.usefixtures("web", "docker"), pytest.mark.siblings]
 
-# Milliseconds, as in the script of the page.
+# Must match the delays in the page's script.
 TYPING_DELAY_MS = 300
 CHECK_DELAY_MS = 1000
 
 
 class CheckRequestDropper:
-    """Loses as many of a page's looks at the hosts as it is told, and counts them."""
+    """Route handler that aborts a set number of host check requests and counts them."""
 
     def __init__(self, page):
         self.page = page
@@ -26,7 +26,9 @@ class CheckRequestDropper:
         page.route("**/clusters/new/check/**", self.handle)
 
     def goes_on(self):
-        """The page is heard only while something is asked of it."""
+        """Let Playwright process events, which it does only during a call to the
+        page.
+        """
         return self.page.evaluate("true")
 
     def handle(self, route):
@@ -39,7 +41,9 @@ class CheckRequestDropper:
 
 
 class PreviewGate:
-    """Keeps the page's plans back until each is let go, and counts its looks."""
+    """Route handler that holds preview requests until released and counts host
+    checks.
+    """
 
     def __init__(self, page):
         self.page = page
@@ -67,15 +71,13 @@ def page(tab):
 
 @pytest.fixture
 def paused_page(tab):
-    """The page after its first look; its clock goes on only when it is told to."""
+    """Return the page after its first host check, with its clock paused."""
     tab.page.clock.install()
     page = tab.open("/clusters/new/")
     page.clock.pause_at(page.evaluate("Date.now()") + 60_000)
 
     def has_looked():
-        page.clock.run_for(
-            CHECK_DELAY_MS
-        )  # its script may only now set the time of its look
+        page.clock.run_for(CHECK_DELAY_MS)  # the script may only now schedule its check
         return Check.objects.exists()
 
     until(has_looked)
@@ -183,7 +185,9 @@ def test_host_check_survives_dropped_requests(page):
 
 
 def test_half_typed_plan_is_never_checked(paused_page):
-    """More is typed before the look, then before the answer; the last one is slow."""
+    """Typing resumes before the check, then before the preview; the last preview is
+    slow.
+    """
     page, gate = paused_page, PreviewGate(paused_page)
     page.fill("#id_name", "ord")
     page.clock.run_for(TYPING_DELAY_MS)

@@ -1,4 +1,4 @@
-"""Somebody hands over a Compose file and its .env, typed or chosen."""
+"""Importing a Compose file and its .env file, pasted or uploaded."""
 
 import pytest
 from playwright.sync_api import expect

@@ -1,4 +1,4 @@
-"""Stores, tokens and files, from the form to a healthy cluster, in Chromium."""
+"""End-to-end browser tests of discovery modes and Compose import."""
 
 import re
 import urllib.parse
@@ -44,7 +44,7 @@ def tab(chromium, panel):
 
 @pytest.fixture
 def names():
-    """Names that begin alike; whatever is called so is gone afterwards."""
+    """Yield a generator of names with one prefix; remove their containers afterward."""
     prefix = unique("meet")
     yield lambda what: f"{prefix}-{what}"
     remove_containers(prefix)
@@ -69,7 +69,7 @@ def choose(page, title):
 
 
 def put(port, key, value):
-    """As somebody does it with curl, beside the panel."""
+    """Write a v2 key directly to the store, as a user would with curl."""
     body = urllib.parse.urlencode({"value": value}).encode()
     request = urllib.request.Request(
         f"http://127.0.0.1:{port}/v2/keys/{key}", data=body, method="PUT"
@@ -80,7 +80,7 @@ def put(port, key, value):
 
 
 def make_store(tab, name, network):
-    """A store for v2 by the form, on a network that is there."""
+    """Create a v2 store on an existing network through the form; return its port."""
     page = tab.open("/stores/new/")
     page.fill("#id_name", name)
     page.select_option("#id_host", "docker")
@@ -110,7 +110,7 @@ def fill_ports(page, numbers):
 
 
 def assert_all_healthy(page, line):
-    """What the page says is what the real etcdctl says."""
+    """Assert that the members on the page match those that etcdctl lists."""
     page.get_by_role("link", name="Open the cluster").click()
     expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(
         timeout=LONG_TIMEOUT_MS
@@ -123,7 +123,7 @@ def assert_all_healthy(page, line):
 
 
 def fill_discovery_form(tab, name, network, url):
-    """A cluster on a network that is there, with a discovery URL of one's own."""
+    """Fill in the form with an existing network and a user-supplied discovery URL."""
     page = open_docker_form(tab, name)
     open_settings(page)
     choose(page, "Own discovery store, v2")
@@ -138,7 +138,7 @@ def fill_discovery_form(tab, name, network, url):
 def test_members_join_through_a_store_with_a_user_supplied_token(
     tab, names, network, tmp_path
 ):
-    """As tutorials have it: a store on a network, and /v2/keys/discovery/UUID."""
+    """Follow the tutorials: a store on a network, and /v2/keys/discovery/UUID."""
     store, cluster = names("store"), names("orders")
     port = make_store(tab, store, network)
     token = uuid.uuid4().hex
@@ -159,7 +159,7 @@ def test_members_join_through_a_store_with_a_user_supplied_token(
     page = tab.open(f"/stores/{store}/")
     expect(page.locator("#tokens tbody tr").first).to_contain_text("used")
     page.screenshot(path=tmp_path / "store.png", full_page=True)
-    # A used token is refused before anything starts.
+    # A used token is rejected before anything starts.
     page = fill_discovery_form(tab, names("late"), network, url)
     expect(page.locator("#check")).to_contain_text("The hosts are not ready")
     delete_resource(tab, "clusters", cluster, "Delete the cluster and its data")
@@ -174,7 +174,7 @@ def delete_resource(tab, kind, name, button_label):
 
 
 def get_token(page):
-    """It asks again where the panel says so: a token is waited for two seconds."""
+    """Request a token, retrying when told to; the panel waits only two seconds."""
     retry_notice = page.locator("#fresh").get_by_text("Try again in a moment")
     for _ in range(20):
         with page.expect_navigation(wait_until="domcontentloaded"):
@@ -231,7 +231,7 @@ def test_members_find_each_other_through_managed_dns(tab, names):
 
 
 def test_tutorial_compose_file_is_imported_exported_and_deleted(tab, names, tmp_path):
-    """Its ports are those of everybody; here each test has its own."""
+    """The example's well-known ports are replaced with ports unique to this test."""
     cluster = names("imported")
     published = [port for pair in zip(*ports().values(), strict=True) for port in pair]
     fresh = iter(published)

@@ -1,4 +1,4 @@
-"""The bootstrap modes, stores and imports as one chooses and types."""
+"""Interactive forms for bootstrap modes, discovery stores and imports."""
 
 import pytest
 from playwright.sync_api import expect
@@ -28,7 +28,7 @@ def plan(page):
 
 
 def fields(page):
-    """The fields of modes that are to be seen."""
+    """Return the names of the visible discovery fields."""
     shown = page.locator("#discovery [name^='discovery.']:visible")
     return {field.get_attribute("name") for field in shown.all()}
 

@@ -1,4 +1,4 @@
-"""The page of an operation while it runs, breaks off, and ends."""
+"""The operation page while it runs, loses its connection and ends."""
 
 import pytest
 from playwright.sync_api import expect
@@ -89,7 +89,7 @@ def test_lost_connection_is_reported_and_recovered(tab, running, web):
     running.say("and after")
     expect(line(page, "and after")).to_be_visible()
     assert numbers(page) == [1, 2, 3, 4]
-    tab.complaints.clear()  # that a server is away is heard in the console too
+    tab.complaints.clear()  # the outage also logs console errors
 
 
 def test_page_polls_if_the_stream_fails(tab, running):

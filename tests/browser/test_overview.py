@@ -1,4 +1,4 @@
-"""The first page answers at one look: is anything wrong, where, and what do I do?"""
+"""The overview page shows at a glance what is wrong, where, and what to do."""
 
 from datetime import timedelta
 
@@ -29,7 +29,7 @@ pytestmark = pytest.mark.siblings
 
 
 def record_health(cluster, statuses, serving, **overrides):
-    """What a worker keeps; it holds for as long as the test takes."""
+    """Store a health check result that stays fresh for the whole test."""
     spec = cluster.to_spec()
     reports = {
         name: builders.report(spec, name, db_size=310_000_000, **overrides)
@@ -52,7 +52,7 @@ def record_health(cluster, statuses, serving, **overrides):
 
 @pytest.fixture
 def thirty_clusters(docker, web):
-    """Three are ill, and not the first ones by name; some operations failed, too."""
+    """Create 30 clusters, three unhealthy and not first by name, and some failures."""
     for number, name in enumerate(NAMES):
         cluster = builders.cluster_row(name, first_port=10_000 + 20 * number)
         if name == "vault":
@@ -100,7 +100,7 @@ def test_unhealthy_clusters_are_on_top_with_cause_and_next_step(
     assert page.evaluate("document.documentElement.scrollWidth") <= screen["width"]
 
 
-# Nothing of it is cut off by the cell that it stands in.
+# True if the element is not clipped by its table cell.
 FITS_CELL_JS = """(element) => {
   const cell = element.closest("td").getBoundingClientRect();
   const { right, bottom } = element.getBoundingClientRect();

@@ -1,4 +1,4 @@
-"""Every page: at any width, by keyboard, live, and without a script."""
+"""Checks for all pages: widths, keyboard use, live updates and no JavaScript."""
 
 import pytest
 from playwright.sync_api import expect
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.siblings
 
 @pytest.fixture
 def paths(web, docker):
-    """One of each page, with long words on it."""
+    """Return one path per kind of page, each filled with long words."""
     builders.host_row(
         "local", "process", usable=False, versions=(), reason=quote("no etcd " * 9)
     )
@@ -49,9 +49,9 @@ def paths(web, docker):
     ]
 
 
-# So wide at most is a page whose tables are lists: nobody scrolls them sideways.
+# Up to this width, tables are stacked as lists and must not scroll sideways.
 MAX_STACKED_WIDTH = 896
-# What is wider than its place.
+# Finds elements whose content overflows horizontally.
 TOO_WIDE = """() => [...document.querySelectorAll("main *")].filter((element) => {
   const { overflowX, textOverflow } = getComputedStyle(element);
   return overflowX !== "visible" && textOverflow !== "ellipsis"
@@ -74,7 +74,7 @@ def test_nothing_overflows_at_any_width(tab_with, paths, width):
 
 
 def worst_contrast(page):
-    """The worst contrast of text against what is behind it, with the text."""
+    """Return the lowest text contrast ratio on the page, and that text."""
     return page.evaluate(
         """() => {
           const canvas = document.createElement("canvas").getContext("2d");
@@ -154,7 +154,7 @@ def test_escape_closes_a_menu_and_restores_focus(tab, web):
     expect(menu.locator("summary")).to_be_focused()
     page.keyboard.press("Enter")
     page.get_by_text("Log out").click()
-    # The list may have asked just then, and led there by itself: with `?next=/`.
+    # A poll of the list may have redirected first, adding `?next=/`.
     page.wait_for_url("**/accounts/login/**", wait_until="domcontentloaded")
 
 
@@ -197,7 +197,7 @@ def test_ages_advance_without_server_updates(tab, web, docker):
 
 
 def age(page):
-    """How many seconds ago the cluster was looked at, as the page says."""
+    """Return the seconds since the last health check, as shown on the page."""
     return int(page.locator(".heading time").inner_text().removesuffix(" s ago"))
 
 

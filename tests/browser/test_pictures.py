@@ -1,4 +1,4 @@
-"""`make screenshots` takes the pictures that the README shows, and leaves no home."""
+"""`make screenshots` produces the README's images and leaves no home folder."""
 
 import re
 import struct
@@ -13,7 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 def size(image):
-    """Width and height, as the head of a PNG has them."""
+    """Return the width and height from a PNG header."""
     content = image.read_bytes()
     assert content.startswith(b"\x89PNG\r\n\x1a\n")
     return struct.unpack(">II", content[16:24])

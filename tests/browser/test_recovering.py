@@ -1,4 +1,4 @@
-"""The worst day, on a phone at night: all of it on one page, and one button."""
+"""The recovery page on phones and desktops, in light and dark themes."""
 
 import pytest
 

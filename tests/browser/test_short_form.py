@@ -1,4 +1,4 @@
-"""The first screen of the create form: what it asks, and what blocks it."""
+"""The first screen of the create form: its fields and blocking problems."""
 
 import pytest
 from playwright.sync_api import expect
@@ -21,7 +21,7 @@ def page(tab):
 
 
 def is_in_view(page, locator):
-    """The whole of it, without scrolling, once the page has taken its shape."""
+    """Return whether the element is fully visible without scrolling, after layout."""
     expect(locator).to_be_in_viewport(ratio=1)
     return page.evaluate("scrollY") == 0
 
@@ -44,7 +44,7 @@ def test_name_size_host_and_create_are_on_the_first_screen(
     tab = tab_with(viewport=screen, java_script_enabled=has_script)
     page = tab.open("/clusters/new/")
     required = [page.locator("#id_name"), button(page)]
-    if has_script:  # without one, a notice stands above them
+    if has_script:  # otherwise a notice pushes them down
         required += [
             page.get_by_text("7 members"),
             page.locator("#host-choice label").last,

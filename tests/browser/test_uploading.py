@@ -1,4 +1,4 @@
-"""Somebody uploads a snapshot, and sees how far it is."""
+"""Uploading a snapshot in the browser, with a progress display."""
 
 import gzip
 import os
@@ -42,7 +42,7 @@ def test_upload_works_without_javascript(tab_with, file):
 
 def test_progress_is_shown_during_the_upload(tab, file):
     page = tab.open(PATH)
-    # As slow as a line at home: 2 MB take some seconds.
+    # Throttle to a home connection, so that 2 MB take several seconds.
     line = tab.context.new_cdp_session(page)
     line.send("Network.enable")
     speed = {"downloadThroughput": -1, "uploadThroughput": 400_000, "latency": 0}
@@ -55,7 +55,7 @@ def test_progress_is_shown_during_the_upload(tab, file):
 
 
 def test_large_file_of_the_wrong_type_is_rejected_early(tab, tmp_path):
-    """Only its beginning is sent."""
+    """Only the start of the file is sent."""
     other = tmp_path / "disk.img"
     with other.open("wb") as file:
         file.truncate(4 << 30)

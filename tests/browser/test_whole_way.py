@@ -1,4 +1,4 @@
-"""From login to a healthy cluster and to its end, in Chromium, on real parts."""
+"""End-to-end browser tests with real etcd: log in, create and delete a cluster."""
 
 import os
 import socket
@@ -23,7 +23,7 @@ LONG_TIMEOUT_MS = 300_000
 
 
 class PanelAddress:
-    """Where a tab finds the whole panel."""
+    """Base URL of the running panel, in the form that `Tab` expects."""
 
     def __init__(self, panel):
         self.url = f"http://127.0.0.1:{panel.port}"
@@ -52,7 +52,7 @@ def log_in(tab):
 
 
 def wait_for_host_checks(tab):
-    """Wait until the panel has looked at each of its hosts."""
+    """Wait until the panel has checked each of its hosts."""
     page = tab.open("/hosts/")
     for host in ("local", "docker"):
         card = page.locator(f"#hosts [data-key={host}]")
@@ -82,7 +82,7 @@ def shown_members(page):
 
 
 def wait_for_success(page, title):
-    """Watch an operation to its good end."""
+    """Wait until the displayed operation succeeds."""
     expect(page.get_by_role("heading", name=title)).to_be_visible()
     over = page.locator("#operation[data-state=succeeded]")
     expect(over).to_be_visible(timeout=LONG_TIMEOUT_MS)
@@ -91,7 +91,7 @@ def wait_for_success(page, title):
 
 
 def compare_members(page, predicted):
-    """What was planned, what the page shows, and what the real etcdctl says."""
+    """Assert that the plan, the page and etcdctl agree on the members."""
     expect(page.get_by_text("3 of 3 members healthy")).to_be_visible(
         timeout=LONG_TIMEOUT_MS
     )
@@ -150,7 +150,7 @@ def test_log_in_create_and_delete_a_cluster(tab, panel, name, host, tmp_path):
 
 
 def test_rejected_create_shows_the_reason_and_leaves_nothing(tab, panel, name):
-    """The port is taken by a stranger after the plan was shown."""
+    """A foreign process takes the port after the plan was shown."""
     log_in(tab)
     wait_for_host_checks(tab)
     page = fill_in(tab, name, "local")

@@ -1,4 +1,4 @@
-"""The panel's web process alone, on the database of the tests: they play the worker."""
+"""The panel's web process on the test database; tests stand in for the worker."""
 
 import os
 import subprocess
@@ -16,7 +16,7 @@ from tests.up.panels import until
 
 
 class WebServer:
-    """A real server: pages with an event stream hang under Django's live server."""
+    """Uvicorn server; pages with an event stream hang under Django's live server."""
 
     def __init__(self, home: Path, database: dict) -> None:
         self.port = free_port()
@@ -24,7 +24,7 @@ class WebServer:
         self.environment = {
             **{k: v for k, v in os.environ.items() if not k.startswith("ETCDPANEL_")},
             **OFFLINE,
-            **SIMULATED,  # it has no worker
+            **SIMULATED,  # no worker runs
             "ETCDPANEL_HOME": str(home),
             "ETCDPANEL_PORT": str(self.port),
             "ETCDPANEL_SECRET_KEY": settings.SECRET_KEY,

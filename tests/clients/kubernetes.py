@@ -29,7 +29,7 @@ class ApiServer:
         self.token = secrets.token_hex(16)
 
     def request(self, method: str, path: str, body=None) -> tuple[int, bytes]:
-        """Status 0: it did not answer."""
+        """Return the status and body; status 0 means no response."""
         headers = {
             "Authorization": f"Bearer {self.token}",
             "Content-Type": "application/json",

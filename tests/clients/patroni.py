@@ -34,7 +34,7 @@ class Node:
         self.api_port, self.port = free_ports(2)
 
     def request(self, method: str, path: str, body=None) -> int:
-        """The status from Patroni's REST API; 0: it did not answer."""
+        """Return the status from Patroni's REST API; 0 means no response."""
         wire = HTTPConnection("127.0.0.1", self.api_port, timeout=30)
         with suppress(OSError), closing(wire):
             wire.request(method, path, body and json.dumps(body))

@@ -1,4 +1,4 @@
-"""A cluster of the panel that leaves it, on a real engine."""
+"""Helper that runs an exported cluster without the panel, on real Docker."""
 
 import json
 import os
@@ -19,7 +19,7 @@ SECONDS = 60
 
 
 class ExportedCluster:
-    """One cluster of the panel, and the file it is left with."""
+    """A panel-created cluster and its exported Compose file."""
 
     def __init__(self, world, folder, definition):
         self.world = world
@@ -27,7 +27,7 @@ class ExportedCluster:
         self.file = folder / "compose.yml"
 
     def form(self, bootstrap):
-        """As the panel makes it: its names, its labels, its flags."""
+        """Start the members with the names, labels and flags that the panel uses."""
         for member in self.spec.members:
             launch = self.world.launch(
                 member.name,
@@ -49,7 +49,7 @@ class ExportedCluster:
             self.world.raw.stop(self.spec.instance(member), timeout=5)
 
     def container(self, member):
-        """What the container of a member is called that the panel did not make."""
+        """Return the name of a member's container when started from the export."""
         return self.spec.instance(member)
 
     def forget(self):
@@ -75,7 +75,7 @@ class ExportedCluster:
         return done
 
     def etcdctl(self, *arguments):
-        """What it says; asked again when members elect a leader just now."""
+        """Run etcdctl and return its output, retrying during leader elections."""
         version = ".".join(self.spec.version.split(".")[:2])
         endpoints = ",".join(self.spec.endpoint(m) for m in self.spec.voters)
         command_arguments = (
@@ -98,7 +98,7 @@ class ExportedCluster:
         return await_true(answer, SECONDS).stdout
 
     def identities(self):
-        """The cluster's ID and those of its members, as etcd says them."""
+        """Return the cluster ID and the member IDs that etcd reports."""
         response = json.loads(self.etcdctl("member", "list", "--write-out=json"))
         return response["header"]["cluster_id"], {m["ID"] for m in response["members"]}
 
@@ -124,7 +124,7 @@ class ExportedCluster:
         return reading.request
 
     def assert_resumes_and_rebootstraps(self):
-        """Stopped, started by Compose on the same volumes; then from nothing."""
+        """Check that Compose resumes on the same volumes, then from empty ones."""
         self.etcdctl("put", "before", "leaving")
         self.write()
         self.stop()

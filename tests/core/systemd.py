@@ -1,4 +1,4 @@
-"""A unit file as systemd reads and starts it, where no systemd runs."""
+"""Parse and run systemd unit files on a machine without systemd."""
 
 import shlex
 import subprocess
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.meeting.program import Program, clean_environment
 
-# What a unit names is put over the machine's own folders, for this process alone.
+# Bind-mount over the folders that a unit uses, for this process only.
 PRIVATE_MOUNTS = (
     "unshare",
     "--mount",
@@ -17,7 +17,7 @@ PRIVATE_MOUNTS = (
 
 
 class Unit:
-    """One service. `before` come before each command, such as a place of its own."""
+    """One service; `before` prefixes each command, e.g. with `PRIVATE_MOUNTS`."""
 
     def __init__(self, file: Path, *before: str | Path, **environment: str) -> None:
         self.file = file
@@ -32,7 +32,9 @@ class Unit:
         return [line.partition("=")[2] for line in lines if line.startswith(f"{key}=")]
 
     def start(self) -> None:
-        """What comes before the start may fail where the unit says so."""
+        """Run ExecStartPre, allowing failure where prefixed with "-", then
+        ExecStart.
+        """
         for line in self.values("ExecStartPre"):
             done = self._run(line.removeprefix("-"))
             assert line.startswith("-") or done.returncode == 0, done.stderr
@@ -54,12 +56,12 @@ class Unit:
 
 
 def split_command(line: str) -> list[str]:
-    """What systemd makes of a command: no shell, `%%` and `$$` for one of them."""
+    """Split a command as systemd does: no shell, `%%` and `$$` unescaped."""
     return [word.replace("%%", "%").replace("$$", "$") for word in shlex.split(line)]
 
 
 def verify_units(files: list[Path], *before: str | Path) -> str:
-    """What systemd itself says of unit files; nothing of good ones."""
+    """Return the output of `systemd-analyze verify`, empty for valid units."""
     done = subprocess.run(
         [*map(str, before), "systemd-analyze", "verify", *map(str, files)],
         capture_output=True,

@@ -1,4 +1,4 @@
-"""Which addresses are dialled, and the many that are not."""
+"""URL validation: which addresses the panel may connect to."""
 
 import pytest
 from hypothesis import given
@@ -49,7 +49,7 @@ HOSTILE = (
     "http://[fe80::1%25eth0]/",
     "http://::1",
     "http://::ffff:127.0.0.1",
-    # addresses that are nobody's, or a cloud's own
+    # unspecified, reserved, multicast and cloud metadata addresses
     "http://0.0.0.0",
     "http://0.0.0.0:2379",
     "http://0.1.2.3",
@@ -60,13 +60,13 @@ HOSTILE = (
     "http://239.255.255.250:1900",
     "http://240.0.0.1",
     "http://255.255.255.255",
-    # a user before the host
+    # user info before the host
     "http://user@127.0.0.1",
     "http://user:password@store:2379",
     "http://store@169.254.169.254/",
     "http://@store",
     "http://store:2379@evil.example/",
-    # what ends an address for one reader and not for another
+    # delimiters that URL parsers treat differently
     "http://store#@evil.example/",
     "http://store/#fragment",
     "http://store?size=3",
@@ -84,7 +84,7 @@ HOSTILE = (
     "http://store/a b",
     "http://store\x00.example",
     "http://store\x7f",
-    # other alphabets
+    # non-ASCII and punycode
     "http://\uff11\uff12\uff17.0.0.1",
     "http://127。0。0。1",
     "http://ⓛⓞⓒⓐⓛⓗⓞⓢⓣ",
@@ -95,7 +95,7 @@ HOSTILE = (
     "http://store\u202e.example",
     "http://store\u200b.example",
     "http://\uff53tore",
-    # other schemes, and none
+    # other or missing schemes
     "file:///etc/passwd",
     "unix:///var/run/docker.sock",
     "gopher://127.0.0.1:2379/_GET",
@@ -126,7 +126,7 @@ HOSTILE = (
     "http://store:80:80",
     "http://store:2379a",
     "http://store:٣",
-    # host names that are none
+    # invalid hostnames
     "http://a_b",
     "http://-store",
     "http://store-",
@@ -140,7 +140,7 @@ HOSTILE = (
     "http://store;id",
     "http://" + "a" * 64,
     "http://" + ".".join(["a" * 60] * 5),
-    # paths that lead elsewhere
+    # unsafe paths
     "http://store/../v2",
     "http://store/v2/../../x",
     "http://store/./x",

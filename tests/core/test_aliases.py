@@ -1,4 +1,4 @@
-"""Further names of members: which can be had, and what becomes of them."""
+"""Validation and serialization of member aliases."""
 
 import pytest
 

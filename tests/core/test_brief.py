@@ -1,4 +1,4 @@
-"""What is wrong in one line, and what to do next."""
+"""The one-line cause and recommended action for a cluster."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Which release can meet in which mode: twenty cells, five refusals, each its own."""
+"""Bootstrap modes by etcd version: 20 combinations, five unsupported."""
 
 import pytest
 

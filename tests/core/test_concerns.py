@@ -1,4 +1,4 @@
-"""What threatens a cluster whose members answer, by literals."""
+"""Detection of health issues from member reports."""
 
 from dataclasses import replace
 
@@ -14,7 +14,7 @@ MIB = 1024**2
 SPEC = spec(process_host(), cluster_token="etcd-cluster")
 KNOWN = SPEC.predicted_cluster_id()
 FIRST, SECOND, THIRD = (SPEC.endpoint(member) for member in SPEC.members)
-# The leader, which is the first, comes last.
+# The leader (the first member) is listed last.
 ALL = f"{SECOND},{THIRD},{FIRST}"
 
 
@@ -32,7 +32,7 @@ def test_healthy_cluster_has_no_issues():
     assert detect(reports(SPEC)) == ()
 
 
-# The database
+# Database size and alarms
 
 
 def test_full_database_issue_includes_repair_commands():
@@ -148,7 +148,7 @@ def test_revision_regression_is_a_threat():
     )
 
 
-# Who answers
+# Identity of the responding server
 
 
 def classify(reported, own=(KNOWN,), running=("etcd1", "etcd2", "etcd3")):

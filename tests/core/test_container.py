@@ -1,4 +1,4 @@
-"""One description of a container: whoever makes one renders all of it."""
+"""Every container writer renders every field of the shared description."""
 
 from dataclasses import fields, replace
 
@@ -59,8 +59,8 @@ WRITERS = {
     "docker run": docker_run_args,
     "compose": lambda made: build_service(made, "data"),
 }
-# The name of a container and of a network stand beside the body, the service, or are
-# Compose's own; a restart policy stands before the words of `docker run`.
+# These are set outside the create body, the service or the `docker run` arguments, or
+# are chosen by Compose.
 RENDERED_ELSEWHERE = {
     ("engine", "name"),
     ("docker run", "restart"),

@@ -1,4 +1,4 @@
-"""Limits and labels of the members' containers, and another image for them."""
+"""Resource limits, labels and image changes for member containers."""
 
 import pytest
 
@@ -39,7 +39,7 @@ def test_cpu_counts_are_normalized():
 
 
 def refused(*hosts, **asked):
-    """The codes of what stands against a new cluster, by field."""
+    """Return the (field, code) pairs that reject a new cluster."""
     with pytest.raises(SpecError) as error:
         spec(*hosts, **asked)
     return [(problem.field, problem.code) for problem in error.value.problems]
@@ -85,7 +85,7 @@ def test_unset_settings_are_omitted_from_json():
     assert type(asked).from_json(asked.as_json()) == asked
 
 
-# While the cluster runs
+# Changing a running cluster
 
 
 def test_only_given_settings_change():
@@ -116,7 +116,7 @@ def test_memory_limit_must_fit_the_database():
     ("image", "found"),
     [
         ("mirror.test/etcd:v3.6.17", []),
-        ("mirror.test/etcd", []),  # its tag is made of the release
+        ("mirror.test/etcd", []),  # the tag is derived from the version
         ("mirror.test/etcd:v3.7.4", [("image_version_differs", False)]),
         ("mirror.test/etcd:stable", [("image_release_untold", True)]),
         (f"mirror.test/etcd@sha256:{'a' * 64}", [("image_release_untold", True)]),

@@ -1,4 +1,4 @@
-"""The files of the name server that the panel runs."""
+"""Configuration files of the panel-managed name server."""
 
 from clusters.core.dns import Zone, ZoneMember
 from clusters.core.dns.coredns import corefile, zone_file

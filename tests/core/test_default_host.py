@@ -1,4 +1,4 @@
-"""Which host a request gets that names none, and what is said when there is none."""
+"""Choice of the default host, and the error if none is usable."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A member's last lines are explained by a table; real logs are in the next file."""
+"""Log diagnosis on synthetic lines; see also test_diagnosis_of_real_logs."""
 
 import json
 
@@ -191,7 +191,7 @@ def test_grpc_retries_are_not_the_exit_cause():
 
 
 def test_last_attempt_per_address_wins():
-    """A store that dies while it is dialled resets; then nobody is there."""
+    """A store that dies mid-dial resets the connection, then refuses new ones."""
     reset = grpc_dial_error("error reading server preface: connection reset by peer")
     refused = grpc_dial_error("dial tcp: connect: connection refused")
     assert explain_log([reset]).code == "discovery_wants_tls"

@@ -1,4 +1,4 @@
-"""What real binaries of four lines write when they fail is explained."""
+"""Diagnosis of failure logs from real binaries of four etcd minor versions."""
 
 import os
 import shutil
@@ -48,7 +48,7 @@ class Run:
         return [f"--{key}={value}" for key, value in given.items()]
 
     def lines(self, environment=None, heard=lambda _: False, **changes):
-        """What it writes until it ends, or until something has been heard."""
+        """Return the log once the process exits or `heard` accepts it."""
         log = self.folder / "log"
         with log.open("wb") as file:
             process = subprocess.Popen(
@@ -172,7 +172,7 @@ def test_data_folder_is_not_writable(run):
         assert run.explained().code == "data_not_writable"
         return
     with tempfile.TemporaryDirectory() as public:
-        # Root may write everywhere, so etcd runs as nobody, from where it may run.
+        # Root can write anywhere, so run etcd as nobody from a folder it can access.
         Path(public).chmod(0o755)
         etcd = shutil.copy(run.command[0], public)
         data = Path(public, "data")
@@ -268,7 +268,7 @@ def test_cluster_id_mismatch(three):
         kept = [f for f in flags if "--initial-cluster-token" not in f]
         three.make(member, flags=(*kept, f"--initial-cluster-token={token}"))
         three.start(member)
-    # Before the others listen, the first one says that nobody does.
+    # Until the others listen, the first member logs only connection errors.
     until(
         lambda: member_log(three, first),
         lambda lines: "cluster ID mismatch" in str(lines),

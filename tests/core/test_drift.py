@@ -1,4 +1,4 @@
-"""How a cluster differs from its definition, by literals."""
+"""Drift between a running cluster and its spec."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""How a member ended, in a person's words."""
+"""Human-readable descriptions of how a member exited."""
 
 import pytest
 

@@ -63,7 +63,7 @@ def test_only_3_4_gets_the_zap_logger_flag(version, needs_it):
 
 
 def test_everything_is_a_flag_with_its_value():
-    """An unknown ETCD_* variable is only warned about; an unknown flag is fatal."""
+    """etcd only warns about an unknown ETCD_* variable; an unknown flag is fatal."""
     for flag in flags(spec(options={"metrics": "basic"})):
         assert flag.startswith("--")
         assert "=" in flag

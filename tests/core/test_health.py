@@ -11,7 +11,7 @@ SPEC = spec(cluster_token="etcd-cluster")
 STARTED = MemberStatus.STARTED
 
 
-# Has it formed?
+# Cluster formation
 
 
 def test_cluster_is_formed_when_all_serve_and_list_each_other():
@@ -95,7 +95,7 @@ def test_formation_waits_for_a_member_without_ids():
     assert isinstance(check_formation(SPEC, reports(SPEC, etcd2=silent)), NotYet)
 
 
-# One member in one word
+# Member status
 
 
 @pytest.mark.parametrize(

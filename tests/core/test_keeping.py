@@ -1,4 +1,4 @@
-"""What the rule lets go, whatever there is."""
+"""Snapshot retention: which snapshots are deleted."""
 
 from functools import partial
 
@@ -55,7 +55,7 @@ def test_hourly_snapshots_thin_out_to_hourly_daily_weekly():
 
 
 def test_pruning_every_hour_keeps_the_same_coverage():
-    """What one hour drops, a later one does not miss."""
+    """Pruning never deletes a snapshot that a later run would keep."""
     kept = []
     for hour in range(60 * 24):
         kept.append(Taken(key=str(hour), at=NOW + hour * HOUR))

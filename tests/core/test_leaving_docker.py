@@ -1,4 +1,4 @@
-"""Members go on without the panel in containers like those that the panel made."""
+"""Exported members run without the panel in equivalent containers."""
 
 import os
 import subprocess
@@ -24,12 +24,12 @@ from tests.meeting.program import Program, await_true
 from tests.parts import compose_binary, etcd_dir
 from tests.ports import free_ports
 
-# With the name of a member before it, longer than the 64 characters of a host name.
+# With a member name in front, this exceeds the 64-character hostname limit.
 DOMAIN = "etcd.production.eu-central-1.compute.internal.example-company.test"
 
 
 class Shell(ExportedCluster):
-    """The lines, run by a shell."""
+    """The exported commands, run by a shell."""
 
     def start(self):
         self.shell("\n".join(export_commands(self.spec)))
@@ -47,11 +47,11 @@ class Shell(ExportedCluster):
         assert done.returncode == 0, done.stderr
 
     def end(self):
-        """Its containers are removed with all else that the test made."""
+        """Do nothing: the containers are removed with the test's other resources."""
 
 
 class Compose(Shell):
-    """The file, started by the line that it names."""
+    """The exported Compose file, started with its suggested command."""
 
     def start(self):
         self.write()
@@ -64,7 +64,7 @@ class Compose(Shell):
 
 
 class Units(ExportedCluster):
-    """The units, each started as systemd would."""
+    """The exported units, started as systemd would."""
 
     def start(self):
         self.units = []
@@ -87,7 +87,7 @@ def world(request):
 
 @pytest.fixture(params=[Shell, Compose, Units])
 def export_cluster(request, world, tmp_path):
-    """Makes a cluster that leaves in one of the ways."""
+    """Factory for a cluster that uses one of the export formats."""
     made = []
 
     def leaves(definition):
@@ -100,13 +100,13 @@ def export_cluster(request, world, tmp_path):
 
 
 def settings(exported, name):
-    """All that the engine was told for a container, but for whose it is."""
+    """Return a container's Docker settings, except for its labels."""
     seen = exported.world.raw.inspect_container(name)
     config, host = seen["Config"], seen["HostConfig"]
     mounts = [(m["Type"], m["Name"], m["Destination"]) for m in seen["Mounts"]]
-    # Data is a mount or a bind, and Compose has a network of its own.
+    # Data may be a mount or a bind, and Compose uses its own network.
     ignored = {"Binds", "Mounts", "NetworkMode"}
-    if isinstance(exported, Units):  # systemd starts it again, and has it removed
+    if isinstance(exported, Units):  # systemd restarts and removes it
         ignored |= {"RestartPolicy", "AutoRemove"}
     return {
         **{key: value or None for key, value in host.items() if key not in ignored},

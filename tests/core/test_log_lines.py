@@ -1,7 +1,7 @@
-"""Log lines of real members of each line of etcd, read for people.
+"""Parsing real log lines of each etcd minor version for display.
 
-`tests/data/logs` holds what binaries wrote as they started and failed; 3.4 writes text
-unless it is started with --logger=zap.
+`tests/data/logs` holds the output of binaries that started and failed. 3.4 logs plain
+text unless started with --logger=zap.
 """
 
 from pathlib import Path

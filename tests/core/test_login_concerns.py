@@ -1,4 +1,4 @@
-"""Authentication is no fault: what is said depends on the login that the panel has."""
+"""Authentication notices depend on the panel's credentials; none is a fault."""
 
 import pytest
 
@@ -24,7 +24,7 @@ def test_no_issue_without_authentication():
 
 @pytest.mark.parametrize("is_let_in", [True, False])
 def test_cluster_is_healthy_if_the_panel_has_credentials(is_let_in):
-    """Nor if a busy member has not answered it yet."""
+    """This also holds while a busy member has not answered yet."""
     found = auth_issue(wants_login=True, has_login=True, is_authenticated=is_let_in)
     assert found.code == "logged_in"
     summary = summarize_health(member_states(["started"] * 3, 3), (found,))

@@ -1,4 +1,4 @@
-"""What a person can do about a member whose data is gone."""
+"""Remedies for a member that lost its data."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What a request must fulfil about how its members meet, field by field."""
+"""Validation of a request's discovery settings, field by field."""
 
 import pytest
 
@@ -167,7 +167,7 @@ def test_processes_reach_a_store_of_processes():
     assert problems("discovery_v2", PROCESS_STORE, at=process_host()) == []
 
 
-# URLs of one's own
+# Custom URLs
 
 
 @pytest.mark.parametrize(
@@ -231,7 +231,7 @@ def test_public_service_and_its_token_url_are_validated(given, found):
     assert problems("discovery_public", **given) == found
 
 
-# Definitions
+# Specs
 
 
 def drafted(mode, *stores, at=None, **asked):
@@ -283,13 +283,13 @@ def test_member_names_must_cover_proxies_too():
 
 
 def test_duplicate_names_are_rejected_up_front():
-    """A v3 store does not notice, and the cluster dies."""
+    """A v3 store does not detect them, and the cluster fails."""
     with pytest.raises(SpecError) as error:
         drafted("discovery_v3", V3, member_names=("a", "b", "a"))
     assert error.value.code == "member_name_twice"
 
 
-# Identities
+# IDs
 
 
 def test_v2_ids_derive_from_the_full_url():
@@ -321,7 +321,7 @@ def test_ids_are_unknown_without_a_token_and_for_proxies():
     assert made.predicted_member_id(made.voters[0]) != 0
 
 
-# What the database keeps
+# Serialization
 
 
 def test_specs_and_requests_round_trip_in_every_mode():

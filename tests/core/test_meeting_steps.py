@@ -1,4 +1,4 @@
-"""Plans of every mode, as they print."""
+"""Rendered plans for every bootstrap mode."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What to do next about a cluster: one act for each verdict, as the panel can do it."""
+"""The recommended action for each cluster state."""
 
 import pytest
 
@@ -16,7 +16,7 @@ SPACE = "Compact and defragment the database"
 
 
 def cluster(*statuses, processes=False, **given):
-    """Three voters; those that are not named are started and serve."""
+    """Build a three-voter situation; started voters without a cause serve."""
     candidate = builders.process_host() if processes else builders.host_candidate()
     spec = builders.spec(candidate)
     assert spec.in_containers == (candidate.kind != HostKind.PROCESS)
@@ -157,7 +157,7 @@ def test_unfinished_delete_is_retried_first():
     assert (found.offer, str(found.words)) == (ActionKind.RETRY, "Retry the delete")
 
 
-# What threatens it beside
+# Health issues
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Every way in which an operation goes on or ends, as one table."""
+"""Table of every way an operation continues or ends."""
 
 import pytest
 
@@ -36,7 +36,8 @@ TAKES_BACK = {"paused_by": "ann", "rolls_back_turn": True}
 _CANCELLED_UPGRADE = "back to failed", "succeeded", "back to cancelled"
 _ONE_BACK = "back to paused", "succeeded", "back to paused"
 
-# The kind, how it stands, and what follows when a step failed, all are done, some left.
+# Operation kind, state, and the transition if a step failed, all are done, or some
+# remain.
 CASES = [
     ("create", FIRST, "back to rejected", "succeeded", "goes on"),
     ("create", TOUCHED, "back to failed", "succeeded", "goes on"),

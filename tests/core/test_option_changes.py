@@ -1,4 +1,4 @@
-"""In how many rounds other options reach the members."""
+"""The number of restart rounds needed to change etcd options."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Values of options as etcd reads its flags and variables."""
+"""Option values are parsed as etcd parses its flags and variables."""
 
 import subprocess
 
@@ -71,7 +71,7 @@ def test_a_zero_that_means_the_default_is_not_set():
 
 
 def _etcd_error_line(name, written):
-    """etcd reads every flag before it finds that the last is none."""
+    """etcd parses every flag before it rejects the unknown last one."""
     command = [parts.etcd_dir("3.7") / "etcd", f"{OPTIONS[name].flag}={written}"]
     done = subprocess.run(
         [*command, "--no-such-flag"], capture_output=True, text=True, check=False

@@ -22,7 +22,7 @@ def problem_message(values, version=NEWEST):
 
 
 def with_compatible_timing(option, value):
-    """A heartbeat is judged beside an election timeout that suits it."""
+    """Pair a heartbeat interval or election timeout with a compatible value."""
     suited = {"heartbeat_interval": 50_000, "election_timeout": 10_000}
     if option.name == "heartbeat_interval":
         return {option.name: value, "election_timeout": suited["heartbeat_interval"]}
@@ -122,7 +122,7 @@ def test_documented_values_are_accepted_by_panel_and_etcd(values, tmp_path):
     assert found(values) == []
     ((name, value),) = values.items()
     command = [parts.etcd_dir("3.7") / "etcd", f"{OPTIONS[name].flag}={value}"]
-    # Flags are read before the address is found to be none.
+    # etcd parses the option flag before it rejects the invalid URL.
     wrong = [f"--data-dir={tmp_path}", "--listen-client-urls=here"]
     done = subprocess.run(
         [*command, *wrong], capture_output=True, text=True, check=False

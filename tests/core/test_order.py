@@ -52,7 +52,7 @@ def planned(planner, definition, world):
 
 
 def prerequisites(plan, key):
-    """Everything that must be done before a step, near or far."""
+    """Return all direct and transitive prerequisites of a step."""
     needs = {step.key: set(step.needs) for step in plan}
     found, open_keys = set(), [key]
     while open_keys:

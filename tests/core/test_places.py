@@ -1,4 +1,4 @@
-"""What can be said of a place without a look at it."""
+"""Offline validation of backup destinations."""
 
 import pytest
 

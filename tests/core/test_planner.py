@@ -1,4 +1,4 @@
-"""Plans are compared as they print; what waits for what is in test_order."""
+"""Rendered create, removal and repair plans; see also test_step_order."""
 
 import pytest
 
@@ -48,7 +48,7 @@ def stopped(*members):
 
 
 def observed_running(**given):
-    """An engine on which the whole cluster runs."""
+    """Build an observation in which the complete cluster is running."""
     found = {"instances": running(), "volumes": volumes(), "network": "a-net", **given}
     return observed_cluster(observed_host(**found))
 
@@ -125,7 +125,7 @@ def test_the_panel_joins_an_existing_network_too():
 
 
 def test_create_resumes_a_partial_create():
-    """Network and data of all, etcd1 runs, etcd2 was made, etcd3 is not there."""
+    """Network and volumes exist; etcd1 runs, etcd2 is created, etcd3 is missing."""
     instances = [*running("etcd1"), instance("a-etcd2", RunState.CREATED)]
     world = observed_cluster(
         observed_host(network="a-net", volumes=volumes(), instances=instances)
@@ -182,7 +182,7 @@ def test_removal_removes_resources_then_the_cluster_row():
 
 
 def test_removal_follows_the_spec_not_observations():
-    """An engine that does not answer now is cleared when it comes back."""
+    """An engine that is unreachable now is cleaned up when it returns."""
     assert plan_removal(spec(), observed_cluster()) == plan_removal(
         spec(), observed_running()
     )
@@ -209,7 +209,7 @@ def test_the_panel_leaves_the_network_that_it_removes():
 
 
 def test_an_existing_network_is_neither_removed_nor_left():
-    """It may be the panel's own, or serve another cluster of the panel."""
+    """It may be the panel's own network or be shared with another cluster."""
     definition = spec(network="theirs", size=1)
     plan = plan_removal(definition, observed_running(panel_inside=True))
     kinds = [step.kind for step in plan]
@@ -334,7 +334,7 @@ def test_repair_downloads_a_missing_release_first():
 
 
 def test_the_last_member_is_started_but_not_awaited():
-    """It cannot serve without the others, and they are gone for good."""
+    """It cannot serve without the others, which are permanently lost."""
     world = observed_running(instances=stopped("etcd3"), volumes=volumes("etcd3"))
     assert lines(plan_repair(spec(), world)) == [
         "start_member etcd3@docker: stopped, but its data is intact",

@@ -1,4 +1,4 @@
-"""Words of the kernel and of etcd about processors, most of which are not here."""
+"""Diagnosis of CPU architecture errors, from recorded kernel and etcd text."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Sizes, durations, options and versions as people write them."""
+"""Parsing of user-entered sizes, durations, options and versions."""
 
 import pytest
 

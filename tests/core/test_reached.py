@@ -1,4 +1,4 @@
-"""Whether the data of a cluster went back, by literals."""
+"""Detection of revision regressions with the revision watermark."""
 
 import pytest
 

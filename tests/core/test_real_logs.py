@@ -1,8 +1,8 @@
-"""Every message of the decision list, said by real members of four lines.
+"""Diagnosis of every known cause, provoked on four etcd minor versions.
 
-Each scene makes a member fail, wait or go wrong; all scenes of a line play side by
-side, a few at a time. What they say must lead to the right cause, with the right names
-and numbers in it.
+Each scenario makes a member fail, wait or misbehave. The scenarios of one version run
+in parallel, a few at a time. The log must yield the right cause, with the right names
+and numbers.
 """
 
 import secrets
@@ -38,7 +38,7 @@ CASES = [
 
 @pytest.fixture(scope="module")
 def heard(request, tmp_path_factory):
-    """Play what was asked for of one line when the first of it is wanted."""
+    """Run a version's selected scenarios when the first one is requested."""
     played = {}
     wanted = {
         (item.callspec.params["line"], item.callspec.params["scene"].name)
@@ -58,7 +58,7 @@ def heard(request, tmp_path_factory):
 
 
 def run_scenarios(line, names, folder):
-    """What became of each scene; one that went wrong is told by the test of it."""
+    """Return a future per scenario, so that each failure surfaces in its own test."""
     with ExitStack() as stack, ThreadPoolExecutor(MAX_PARALLEL) as threads:
         stores = Stores(Harness(line, folder, stack))
 

@@ -1,4 +1,4 @@
-"""Where members go whose hosts are away, and what stands against it."""
+"""Relocating members from unreachable hosts, and its validation."""
 
 from dataclasses import replace
 
@@ -15,7 +15,7 @@ CANDIDATES = {
 
 
 def make_relocation(*away, hosts=(), spec=None, **given):
-    """A cluster on the hosts one, two and three, with a network that spans them."""
+    """Build a relocation for a cluster on hosts one to three with an overlay."""
     there = [CANDIDATES[name] for name in ("one", "two", "three")]
     spec = spec or builders.spec(*there, network="overlay")
     offers = {

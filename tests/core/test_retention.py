@@ -1,4 +1,4 @@
-"""How much history is kept, as etcd reads it."""
+"""Validation of etcd's auto-compaction retention."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Each request that can not be built, with the field, the code and the sentence."""
+"""Invalid cluster requests, with the field, code and message of each error."""
 
 import pytest
 
@@ -71,7 +71,7 @@ BAD = {
         "With 4 members, the quorum is 3 and the cluster survives no more failures "
         "than with 3 (1). Choose 3 or 5, or accept “size_even”.",
     ),
-    # What runs
+    # Bootstrap mode, version, image and options
     "a bootstrap mode nobody knows": bad(
         {"bootstrap": "magic"},
         "bootstrap: bootstrap_unknown",

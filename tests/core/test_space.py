@@ -1,4 +1,4 @@
-"""When a database will be full, and when nobody can tell."""
+"""Forecasting when a database reaches its quota."""
 
 import pytest
 
@@ -7,11 +7,11 @@ from tests import builders
 
 MB = 1_000_000
 QUOTA = 2_000 * MB
-BEGIN = 1_767_225_600  # 2026 begins
+BEGIN = 1_767_225_600  # 2026-01-01
 
 
 def grown(*sizes, every=DAY.every):
-    """Samples of so many MB, one after the other."""
+    """Build evenly spaced samples from sizes in MB."""
     moments = (BEGIN + number * every for number in range(len(sizes)))
     return [
         Sample(at, size * MB, size * MB)
@@ -20,7 +20,7 @@ def grown(*sizes, every=DAY.every):
 
 
 def test_steady_growth_is_extrapolated():
-    day = grown(*range(100, 388))  # a MB in five minutes
+    day = grown(*range(100, 388))  # 1 MB every five minutes
     left = seconds_until_full(day, QUOTA)
     assert left == (2_000 - 387) * DAY.every
 

@@ -1,4 +1,4 @@
-"""What a request must fulfil whose members meet by SRV records."""
+"""Validation of requests that use DNS SRV discovery."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Subnets that overlap nothing, and addresses that lie inside."""
+"""Allocation of non-overlapping subnets and of addresses within them."""
 
 from ipaddress import IPv4Address, IPv4Network
 

@@ -69,7 +69,7 @@ def test_quoted_text_keeps_non_latin_characters():
 
 
 def test_nested_texts_are_translated_on_display():
-    """Django's own catalogue stands in: it has these words in every language."""
+    """Uses Django's own catalog, which has these strings in every language."""
     text = say("Yes")
     both = say("{one}, {two}", one=text, two=say("{word}", word="Yes"))
     with translation.override("zh-hans"):

@@ -1,4 +1,4 @@
-"""Which address members are given to meet, and whose token is whose."""
+"""Building the discovery config: store choice, addresses and tokens."""
 
 import pytest
 
@@ -53,7 +53,7 @@ def build_config(mode, *stores, at=None, network="", **discovery):
     )
 
 
-# Where members reach a managed store
+# Addresses of a managed store
 
 DOCKER, PROCESS = HostKind.DOCKER, HostKind.PROCESS
 OTHER = "docker-2"
@@ -62,27 +62,27 @@ OTHER = "docker-2"
 @pytest.mark.parametrize(
     ("kind", "bind", "at", "network", "address", "attached"),
     [
-        # Beside it, on a network of their own: its container comes there for a while.
+        # Same engine, separate network: the store's container is attached temporarily.
         (DOCKER, "127.0.0.1", "docker", "", BY_NAME, True),
         (DOCKER, "0.0.0.0", "docker", "", BY_NAME, True),
         (DOCKER, "10.0.0.5", "docker", "", BY_NAME, True),
-        # On its own network they are together already.
+        # Members on the store's network need no attachment.
         (DOCKER, "127.0.0.1", "docker", "meet-net", BY_NAME, False),
         (DOCKER, "10.0.0.5", "docker", "meet-net", BY_NAME, False),
         # On another existing network.
         (DOCKER, "127.0.0.1", "docker", "theirs", BY_NAME, True),
-        # On another engine only a published port helps, and not loopback's.
+        # From another engine, only a port published beyond loopback works.
         (DOCKER, "127.0.0.1", OTHER, "", "", False),
         (DOCKER, "0.0.0.0", OTHER, "", "", False),
         (DOCKER, "10.0.0.5", OTHER, "", "http://10.0.0.5:23790", False),
         (DOCKER, "127.0.0.1", OTHER, "meet-net", BY_NAME, False),
-        # Processes of this machine dial what is published here.
+        # Local processes connect to the published port.
         (DOCKER, "127.0.0.1", "local", "", "http://127.0.0.1:23790", False),
         (DOCKER, "0.0.0.0", "local", "", "http://127.0.0.1:23790", False),
         (DOCKER, "10.0.0.5", "local", "", "http://10.0.0.5:23790", False),
         (PROCESS, "127.0.0.1", "local", "", "http://127.0.0.1:23790", False),
         (PROCESS, "0.0.0.0", "local", "", "http://127.0.0.1:23790", False),
-        # A process that listens on loopback is out of every container's reach.
+        # No container can reach a process that listens on loopback.
         (PROCESS, "127.0.0.1", "docker", "", "", False),
         (PROCESS, "0.0.0.0", "docker", "", "", False),
         (PROCESS, "10.0.0.5", "docker", "", "http://10.0.0.5:23790", False),
@@ -116,7 +116,7 @@ def test_members_reach_an_external_store_at_its_own_address(url, at, address):
     assert attach_host(there, request(hosts=(at,)), chosen) == ""
 
 
-# Which store
+# Store selection
 
 
 def test_a_store_on_the_same_host_that_is_ready_comes_first():
@@ -157,7 +157,7 @@ def test_url_of_another_origin_matches_no_store(origin):
     assert find_store_by_url(f"{origin}/v2/keys/t", discovery_stores(store())) is None
 
 
-# Tickets of each mode
+# Discovery config per mode
 
 
 def test_static_bootstrap_has_an_empty_config():

@@ -1,4 +1,4 @@
-"""Where an operation can stand still: between the turns of two members."""
+"""Rolling operations can pause only between two members' turns."""
 
 import pytest
 
@@ -13,7 +13,7 @@ CAUSE = say("requested")
 
 @pytest.fixture
 def plan():
-    """What restarts etcd1 and etcd2, with steps before and after that are nobody's."""
+    """A plan that restarts etcd1 and etcd2, between two cluster-wide steps."""
     first, second, _third = builders.spec(size=3).members
     pull = Step(kind=StepKind.PULL_IMAGE, target="3.6.17", host=first.host, cause=CAUSE)
     kept = Step(kind=StepKind.COMMIT_VERSION, target="a", cause=CAUSE)
@@ -40,20 +40,20 @@ def test_steps_are_grouped_into_one_turn_per_member(course):
 @pytest.mark.parametrize(
     ("begun", "done", "is_between", "turns"),
     [
-        (0, 0, False, [None, "etcd2", None]),  # the image is still to come
+        (0, 0, False, [None, "etcd2", None]),  # the image is not pulled yet
         (1, 1, True, [None, "etcd2", None]),
         (2, 1, False, ["etcd2", "etcd1", "etcd2"]),
         (2, 2, False, ["etcd2", "etcd1", "etcd2"]),
         (3, 3, True, [None, "etcd1", "etcd2"]),
         (4, 4, False, ["etcd1", None, "etcd1"]),
-        (5, 5, False, [None, None, "etcd1"]),  # all but the definition is done
+        (5, 5, False, [None, None, "etcd1"]),  # only the spec update remains
         (6, 6, False, [None, None, "etcd1"]),
     ],
 )
 def test_progress_identifies_the_gaps_between_turns(
     course, begun, done, is_between, turns
 ):
-    """The turn that is under way, the next one, and the one that began last."""
+    """`turns` lists the current, the next and the most recently started turn."""
     now = course(begun, done)
     found = (now.active_turn, now.next, now.latest)
     assert now.is_between_turns == is_between
@@ -70,7 +70,7 @@ def test_member_with_two_turns_is_changed_after_the_second(plan):
 
 
 def test_member_named_like_the_cluster_gets_no_cluster_steps(plan):
-    """What is done to the whole cluster has no host."""
+    """Cluster-wide steps have no host."""
     assert all(turn.member != "a" for turn in split_into_turns(plan, {"a", "etcd1"}))
 
 

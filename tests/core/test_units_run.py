@@ -1,4 +1,4 @@
-"""Units of processes: systemd takes them, and members wait for one another."""
+"""Exported process units pass systemd's checks and wait for a quorum."""
 
 import shutil
 import socket
@@ -16,7 +16,7 @@ from tests.ports import free_ports
 
 @pytest.fixture
 def place(tmp_path):
-    """Where etcd is the program and /var/lib the folder that a unit names."""
+    """Command prefix that mounts etcd and /var/lib where the units expect them."""
     data = tmp_path / "lib"
     data.mkdir()
     return (*PRIVATE_MOUNTS, etcd_dir("3.6"), data)
@@ -41,7 +41,7 @@ def write_units(definition, folder):
 
 
 class NotifySocket:
-    """What a member tells the systemd that started it."""
+    """Socket that receives a member's sd_notify messages."""
 
     def __init__(self, path):
         self.path = path
@@ -71,7 +71,7 @@ def test_member_reports_ready_only_once_there_is_a_quorum(files, place, tmp_path
     ]
     try:
         units[0].start()
-        # It has asked for votes in vain: more than an election's time has gone by.
+        # A failed election shows that an election timeout has passed.
         units[0].program.await_answer(
             lambda: "is starting a new election" in units[0].program.output
         )

@@ -1,4 +1,4 @@
-"""One cluster in words: each verdict is written out."""
+"""The health summary of a cluster, with its exact messages."""
 
 import pytest
 from hypothesis import given
@@ -136,7 +136,7 @@ def test_unchecked_cluster_is_unknown(statuses):
     assert summary_fields(statuses, 0)[:2] == ("unknown", "Not checked yet.")
 
 
-# What threatens it beside
+# Health issues
 
 
 def test_threat_comes_first_and_degrades_a_healthy_cluster():

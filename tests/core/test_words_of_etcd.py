@@ -1,4 +1,4 @@
-"""What the causes look for is written by an etcd: its binary has the words."""
+"""The log patterns of the causes occur in a real etcd binary."""
 
 import re
 from functools import cache
@@ -10,12 +10,12 @@ from tests import parts
 
 LINES = ("3.4", "3.5", "3.6", "3.7")
 PLAIN = re.compile(r"[\w ,:/#'-]+")
-# Said by the operating system, by Go, or by a store of another program.
+# Messages from the operating system, Go or a third-party store.
 OTHERS = ()
 
 
 def literal_patterns():
-    """Each alternative that is nothing but words."""
+    """Yield each regex alternative that is plain text."""
     for cause in ALL_CAUSES:
         if "(" in cause.regex.replace("(?:", ""):
             continue

@@ -1,4 +1,4 @@
-"""Names, and the records that one zone needs."""
+"""DNS name validation and the records that a zone needs."""
 
 from dataclasses import replace
 

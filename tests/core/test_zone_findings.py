@@ -1,4 +1,4 @@
-"""What is said of a zone, mistake by mistake."""
+"""Findings for each kind of mistake in a DNS zone."""
 
 from dataclasses import replace
 
@@ -28,7 +28,7 @@ ADDRESSES = {"n1.ex.test": ("10.213.7.11",), "n2.ex.test": ("10.213.7.12",)}
 
 
 def peers(*ends, name=PEERS):
-    """SRV records from ("n1.ex.test", 2380) or ("n1.ex.test", 2380, priority)."""
+    """Build SRV records from (target, port) or (target, port, priority)."""
     return tuple(
         SrvRecord(name=name, target=end[0], port=end[1], priority=sum(end[2:]))
         for end in ends
@@ -46,7 +46,7 @@ CORRECT_ZONE = ObservedZone(
 
 
 def observed_zone(*ends, addresses=(), **fields):
-    """The right zone, with other SRV records of peers and more or other addresses."""
+    """Return the correct zone with other peer SRV records and extra addresses."""
     return replace(
         CORRECT_ZONE,
         srv={**CORRECT_ZONE.srv, PEERS: peers(*ends)},

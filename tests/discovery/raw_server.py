@@ -1,4 +1,4 @@
-"""A server that says exactly the bytes a test gave it, good HTTP or not."""
+"""A server that sends exactly the bytes a test gives it, valid HTTP or not."""
 
 import socket
 import threading
@@ -9,13 +9,13 @@ from dataclasses import dataclass, field
 from tests.ports import free_port
 
 LOOPBACK = "127.0.0.1"
-# What a handler gets: the connection, the request that was read, and whether to end.
+# A handler gets the connection, the raw request and the shutdown event.
 Handler = Callable[[socket.socket, bytes, threading.Event], None]
 
 
 @dataclass(kw_only=True)
 class RawServer:
-    """`asked` has every request as it came; `connections` counts who dialled."""
+    """A running server; `asked` holds the raw requests, `connections` a count."""
 
     port: int
     handle: Handler
@@ -64,7 +64,7 @@ def http_response(
 
 
 def replies_with(reply: bytes) -> Handler:
-    """The same to every request, over one connection as often as it is asked."""
+    """Return a handler that sends `reply` to every request, with keep-alive."""
 
     def handle(connection, _request, _is_over):
         connection.sendall(reply)
@@ -81,7 +81,7 @@ def replies_and_closes(reply: bytes) -> Handler:
 
 
 def replies_slowly(reply: bytes, pause: float = 0.05) -> Handler:
-    """One byte at a time, for ever: the last one is repeated."""
+    """Return a handler that sends one byte at a time, repeating the last forever."""
 
     def handle(connection, _request, is_over):
         rest = reply
@@ -93,7 +93,7 @@ def replies_slowly(reply: bytes, pause: float = 0.05) -> Handler:
 
 
 def replies_endlessly(reply: bytes) -> Handler:
-    """The reply, and then a body without an end."""
+    """Return a handler that sends `reply` and then an endless body."""
 
     def handle(connection, _request, is_over):
         connection.sendall(reply)
@@ -122,7 +122,7 @@ def raw_server(handle: Handler) -> Iterator[RawServer]:
 
 
 def _request(connection: socket.socket) -> bytes:
-    """One request with its body; empty when the other side is done."""
+    """Read one request with its body; return b"" once the client has closed."""
     read = b""
     while b"\r\n\r\n" not in read:
         piece = connection.recv(4096)

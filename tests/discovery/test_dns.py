@@ -1,4 +1,4 @@
-"""What real name servers say, well or badly."""
+"""Zone lookups against working and misbehaving name servers."""
 
 import socket
 import threading
@@ -35,9 +35,9 @@ from tests.ports import free_port
 
 LOOPBACK = "127.0.0.1"
 SUBNET = "10.213.7.0/24"
-# Beside a server that stays silent on purpose.
+# For servers that deliberately do not respond.
 SHORT_TIMEOUT = 0.2
-# A question is asked twice, and one server may cost 20 s in all.
+# Each query is sent twice, so one server may take 20 s in total.
 TIMEOUT = 10.0
 
 
@@ -288,7 +288,7 @@ def test_system_name_servers_are_the_default():
 
 @contextmanager
 def udp_server(reply, port=0):
-    """A server over UDP alone that sends what `reply` makes of each message."""
+    """Run a UDP-only server that responds with `reply(message)`."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
         listener.bind((LOOPBACK, port or free_port()))
         is_over = threading.Event()
@@ -369,7 +369,7 @@ def test_missing_tcp_support_is_reported():
 
 
 def correct_response(query):
-    """The answer of a server that knows the zone."""
+    """Build the response of a server that knows the zone."""
     question = query.question[0]
     name = question.name.to_text(omit_final_dot=True)
     kind = question.rdtype.name
@@ -451,7 +451,7 @@ def test_record_count_is_capped():
 
 @contextmanager
 def coredns(tmp_path, zone, text):
-    """The panel's own files, but for the port."""
+    """Run CoreDNS with the panel's own files, on a free port."""
     port = free_port()
     (tmp_path / "zone").write_text(text)
     content = corefile(zone.domain, str(tmp_path / "zone"))

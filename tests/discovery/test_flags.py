@@ -1,4 +1,4 @@
-"""The flags of bootstrap modes, as text and as real binaries take them."""
+"""Flags of each bootstrap mode, as text and against real binaries."""
 
 import subprocess
 
@@ -88,7 +88,7 @@ def test_proxy_flags_use_discovery_or_an_initial_cluster():
 
 
 def accepts_flags(flags, line):
-    """Whether this etcd reads the flags: its help of 3.7 names some that it refuses."""
+    """Return whether etcd accepts the flags; 3.7's help lists some it rejects."""
     done = subprocess.run(
         [etcd_dir(line) / "etcd", *flags, "--version"], capture_output=True, check=False
     )

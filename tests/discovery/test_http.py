@@ -1,4 +1,4 @@
-"""Questions over HTTP to what is slow, endless, or no server at all."""
+"""HTTP requests to slow, endless or non-HTTP servers."""
 
 import socket
 import ssl

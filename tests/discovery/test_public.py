@@ -1,4 +1,4 @@
-"""The public service: its own server, and everything that may stand in its place."""
+"""Public discovery client, against the real server and faulty substitutes."""
 
 import re
 import threading

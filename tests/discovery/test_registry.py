@@ -1,4 +1,4 @@
-"""What members write about themselves, as it is read."""
+"""Parsing the registrations that members write to a discovery store."""
 
 import pytest
 from hypothesis import given

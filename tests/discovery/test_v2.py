@@ -1,4 +1,4 @@
-"""Private v2 stores: real ones of each line, and what only looks like one."""
+"""v2 store client, against real stores and faulty substitutes."""
 
 import threading
 

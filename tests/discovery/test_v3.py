@@ -1,4 +1,4 @@
-"""Stores of v3 discovery: real ones of each line, with TLS, logins and faults."""
+"""v3 store client, against real stores with TLS, authentication and faults."""
 
 import threading
 from dataclasses import replace
@@ -244,14 +244,14 @@ def test_a_user_of_the_registry_may_do_everything(line):
         panel.remove_registration("t", "1")
         assert panel.inspect("t") == ObservedToken(size="3")
         panel.delete_token("t")
-        # Its login is forgotten when it starts again.
+        # A restart invalidates the auth token.
         store.kill()
         store.start()
         assert panel.inspect("t") is None
 
 
 def test_probe_succeeds_if_the_version_is_admin_only(locked, monkeypatch):
-    """As etcd 3.4.45, 3.5.28 and 3.6.11 do with a user who has all rights needed."""
+    """etcd 3.4.45, 3.5.28 and 3.6.11 do this to a user with all needed rights."""
 
     def refuse(panel, client):
         raise RpcCallError("PERMISSION_DENIED", "etcdserver: permission denied")
@@ -329,7 +329,7 @@ def test_wrong_ca_is_rejected(secure, tmp_path):
 
 def test_certificate_for_another_name_is_rejected():
     with v3_store("3.6", tls=True) as store:
-        # etcd reads its certificate anew for each connection.
+        # etcd rereads its certificate for each connection.
         made = make_certificates(store.certificates.folder, "other.example")
         failure = error_of(store, StoreAccess(ca=made.ca.read_text()))
         assert failure.code == "store_certificate"
@@ -386,7 +386,7 @@ def test_a_store_that_was_started_again_answers_at_once():
     with v3_store("3.6") as store, V3Store((store.url,), timeout=TIMEOUT) as panel:
         panel.write_size("lasting", 3)
         store.kill()
-        # A look that comes before gRPC has seen the end of the connection says so.
+        # A lookup fails with another message until gRPC notices the closed connection.
         await_true(lambda: is_connection_refused(panel))
         for _ in range(20):
             with pytest.raises(Unavailable, match="no program is listening") as outage:

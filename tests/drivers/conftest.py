@@ -1,4 +1,4 @@
-"""The hosts of the contract suite: pretended, of processes, of containers."""
+"""Fixtures for the driver contract tests: fake, process and Docker hosts."""
 
 import tempfile
 from collections.abc import Callable, Iterator
@@ -32,8 +32,8 @@ COREDNS = "coredns/coredns:1.15.0"
 
 @pytest.fixture
 def world() -> Iterator[World]:
-    """A pretended engine of its own."""
-    # Not tmp_path: the path of a socket may have no more than some 100 characters.
+    """Start a fake Docker engine for one test."""
+    # Not tmp_path: a socket path is limited to about 100 characters.
     with tempfile.TemporaryDirectory() as folder, World(f"{folder}/socket") as world:
         yield world
 
@@ -93,7 +93,7 @@ def docker_host(which: str, stack: ExitStack) -> HostSetup:
 
 @pytest.fixture
 def process_site(tmp_path: Path) -> Iterator[Site]:
-    """A site for one member that is a process of the newest etcd."""
+    """Return a one-member site on a process host with the newest etcd."""
     place = process_host(tmp_path, NEWEST)
     site = Site(place, build_cluster_spec(place, 1), place.open())
     yield site
@@ -102,7 +102,7 @@ def process_site(tmp_path: Path) -> Iterator[Site]:
 
 @pytest.fixture
 def make_site(place: HostSetup) -> Iterator[Callable[[int], Site]]:
-    """Make a site for a cluster of so many members; it is cleared in the end."""
+    """Return a factory for sites of a given size, cleaned up after the test."""
     sites: list[Site] = []
 
     def make(size: int) -> Site:
@@ -116,7 +116,7 @@ def make_site(place: HostSetup) -> Iterator[Callable[[int], Site]]:
 
 @pytest.fixture
 def site(make_site: Callable[[int], Site]) -> Site:
-    """A site for one member, with its network."""
+    """Return a one-member site whose network exists."""
     alone = make_site(1)
     alone.make_network()
     return alone
@@ -124,7 +124,7 @@ def site(make_site: Callable[[int], Site]) -> Site:
 
 @pytest.fixture
 def subnet_site(make_site):
-    """A site for one member, on a network whose subnet was chosen."""
+    """Return a one-member site on a network with an explicit subnet."""
     site = make_site(1)
     if site.place.in_containers:
         create_network_on_free_subnet(site.driver, site.spec.network_name, site.labels)

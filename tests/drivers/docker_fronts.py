@@ -1,4 +1,4 @@
-"""What a driver may meet at an engine's address: silence, a cut, TLS, other servers."""
+"""Stand-ins for a Docker endpoint: hung sockets, proxies, TLS and stub servers."""
 
 import json
 import socket
@@ -17,7 +17,7 @@ from tests.ports import free_port
 
 
 def get_facts(address: str, **settings) -> HostFacts:
-    """What a driver of its own says of the engine at the address."""
+    """Return the facts that a new driver reports for the engine at the address."""
     driver = DockerDriver(address, **{"repository": REPOSITORY, **settings})
     try:
         return driver.facts()
@@ -26,7 +26,7 @@ def get_facts(address: str, **settings) -> HostFacts:
 
 
 def get_unusable_facts(address: str, **settings) -> HostFacts:
-    """The same for one that can not be used, which must say why."""
+    """Return the facts of an engine, asserting that it is unusable and says why."""
     facts = get_facts(address, **settings)
     assert not facts.usable
     assert facts.reason
@@ -35,7 +35,7 @@ def get_unusable_facts(address: str, **settings) -> HostFacts:
 
 @contextmanager
 def unresponsive_socket(path: Path) -> Iterator[str]:
-    """An engine that hangs: it accepts every connection and never answers."""
+    """Serve a hung engine: accept every connection and never respond."""
     with socket.socket(socket.AF_UNIX) as server:
         server.bind(str(path))
         server.listen(16)
@@ -43,7 +43,7 @@ def unresponsive_socket(path: Path) -> Iterator[str]:
 
 
 class EngineProxy:
-    """Passes connections on to an engine's socket, until it is cut."""
+    """Proxy that forwards connections to an engine's socket until `cut` is called."""
 
     def __init__(self, server: socket.socket, engine: str) -> None:
         self._server = server
@@ -54,7 +54,7 @@ class EngineProxy:
         self._start(self._accept)
 
     def cut(self) -> None:
-        """The engine dies: what is open breaks, and nothing listens any more."""
+        """Simulate an engine crash: break open connections and stop listening."""
         self._is_cut = True
         for one in (self._server, *tuple(self._open)):
             with suppress(OSError):
@@ -72,7 +72,7 @@ class EngineProxy:
         while not self._is_cut:
             try:
                 client, _ = self._server.accept()
-            except OSError:  # it was cut, or one client hung up while it was greeted
+            except OSError:  # cut, or a client hung up during the handshake
                 continue
             engine = socket.socket(socket.AF_UNIX)
             engine.connect(self._engine)
@@ -93,7 +93,7 @@ class EngineProxy:
 
 @contextmanager
 def unix_proxy(path: Path, engine: str) -> Iterator[EngineProxy]:
-    """An engine at another socket, which can be cut from it."""
+    """Proxy an engine on another Unix socket; the proxy can be cut."""
     server = socket.socket(socket.AF_UNIX)
     server.bind(str(path))
     server.listen(16)
@@ -106,7 +106,7 @@ def unix_proxy(path: Path, engine: str) -> Iterator[EngineProxy]:
 
 @contextmanager
 def tcp_proxy(engine: str) -> Iterator[str]:
-    """HOST:PORT of this machine, as an engine has it that was told to listen so."""
+    """Proxy an engine over plain TCP on loopback and yield HOST:PORT."""
     port = free_port()
     front = EngineProxy(socket.create_server(("127.0.0.1", port)), engine)
     try:
@@ -119,8 +119,10 @@ def tcp_proxy(engine: str) -> Iterator[str]:
 def tls_proxy(
     folder: Path, engine: str, *, requires_client_cert: bool = True
 ) -> Iterator[str]:
-    """tcp://HOST:PORT with TLS; the client's certificates are in `folder`, and are
-    needed when the engine `requires_client_cert` for them."""
+    """Proxy an engine over TLS and yield tcp://HOST:PORT.
+
+    The client certificates are written to `folder`.
+    """
     make_certificates(folder)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(folder / "server.pem", folder / "server-key.pem")
@@ -136,7 +138,7 @@ def tls_proxy(
 
 
 def make_certificates(folder: Path) -> None:
-    """An authority, and what it signed for the engine and for its client."""
+    """Create a CA and sign a server and a client certificate with it."""
     _openssl(folder, "req -x509 -nodes -subj /CN=ca -keyout ca-key.pem -out ca.pem")
     for name, file, extra in (
         ("server", "server", "subjectAltName=IP:127.0.0.1"),
@@ -161,7 +163,7 @@ def _openssl(folder: Path, arguments: str) -> None:
 
 @contextmanager
 def stub_server(body: dict | str) -> Iterator[str]:
-    """A server that gives one answer to everything: an old engine, or none at all."""
+    """Serve one body for every GET, to imitate an old engine or another server."""
     text = body if isinstance(body, str) else json.dumps(body)
 
     class Handler(BaseHTTPRequestHandler):

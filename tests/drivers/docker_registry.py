@@ -1,4 +1,4 @@
-"""Registries of images on loopback: Debian's real one, and ones that fail."""
+"""Image registries on loopback: Debian's real registry and failing fakes."""
 
 import gzip
 import hashlib
@@ -40,7 +40,7 @@ ERRORS = {
 
 @contextmanager
 def real_registry(folder: Path) -> Iterator[str]:
-    """HOST:PORT of a registry that answers; stopped at the end."""
+    """Run a real registry and yield its HOST:PORT."""
     port = free_port()
     config = folder / "registry.yml"
     config.write_text(CONFIG.format(folder=folder / "images", port=port))
@@ -69,7 +69,7 @@ def _wait_for_url(url: str) -> None:
 
 
 def publish_image(world: DockerWorld, registry: str, megabytes: int = 8) -> str:
-    """Push an etcd with a layer that no engine has seen; it stays only there."""
+    """Push an etcd image with a random new layer, then delete the local copy."""
     box = world.stranger()
     world.raw.put_archive(box, "/tmp", _tar(os.urandom(megabytes * 1_000_000)))
     repository = f"{registry}/coreos/etcd"
@@ -93,11 +93,12 @@ def _tar(content: bytes) -> bytes:
 
 
 class FailingRegistry(ThreadingHTTPServer):
-    """Serves one image of one random layer, in the way that `mode` says.
+    """Registry that serves one image with a random layer, as `mode` selects.
 
-    slow: all of it, in twelve parts, the last when `go_on` is set; stalling: half of
-    the layer, then nothing more; silent: nothing, with the connection open; missing,
-    denied, limited, broken: an error instead.
+    slow: the layer in twelve parts, the last once `go_on` is set.
+    stalling: half of the layer, then nothing.
+    silent: no response, with the connection open.
+    missing, denied, limited, broken: an error response.
     """
 
     daemon_threads = True
@@ -135,7 +136,7 @@ class FailingRegistry(ThreadingHTTPServer):
         return f"127.0.0.1:{self.server_port}/coreos/etcd:v3.6.17"
 
     def handle_error(self, request, client_address) -> None:
-        """An engine that hangs up in the middle is what these tests want."""
+        """Ignore errors: these tests expect the engine to disconnect midway."""
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -143,7 +144,7 @@ class _Handler(BaseHTTPRequestHandler):
     server: FailingRegistry
 
     def parse_request(self) -> bool:
-        """Newer engines try TLS first, and go on when they are told that it is none."""
+        """Reject TLS handshakes, so that newer engines fall back to HTTP."""
         if self.raw_requestline.startswith(b"\x16"):
             self.wfile.write(b"HTTP/1.0 400 Bad Request\r\n\r\n")
             self.close_connection = True
@@ -199,7 +200,7 @@ class _Handler(BaseHTTPRequestHandler):
         self.end_headers()
 
     def log_message(self, *args) -> None:
-        """Nothing on the test's output."""
+        """Suppress request logging."""
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""A real Docker engine for a test, and nothing left on it afterwards."""
+"""Access to a real Docker engine for a test, with cleanup afterwards."""
 
 import pickle
 import secrets
@@ -30,14 +30,14 @@ sys.stdout.buffer.write(pickle.dumps(probe(sys.argv[1], float(sys.argv[2]))))
 
 @contextmanager
 def docker_driver(which: str) -> Iterator["TrackingDriver"]:
-    """A driver of the old or the new engine; what it made is removed at the end."""
+    """Yield a driver for the old or new engine, and remove its objects afterwards."""
     with docker_world(which) as world:
         yield world.driver
 
 
 @contextmanager
 def docker_world(which: str, **settings) -> Iterator["DockerWorld"]:
-    """An engine, a driver for it, and a client for what others do on it."""
+    """Yield an engine with a driver and a raw client for external changes."""
     url = engine(which)
     with network_of(which):
         world = DockerWorld(url, **settings)
@@ -48,7 +48,7 @@ def docker_world(which: str, **settings) -> Iterator["DockerWorld"]:
 
 
 class TrackingDriver(DockerDriver):
-    """The driver under test, which notes the names of what it makes."""
+    """Docker driver that records the names of the objects it creates."""
 
     def __init__(self, url: str, **settings) -> None:
         super().__init__(url, **{"repository": REPOSITORY, **settings})
@@ -87,7 +87,7 @@ class EngineConnection(EtcdConnection):
 
 
 class DockerWorld:
-    """One engine; names that begin with `name` belong to the test."""
+    """A Docker engine on which objects prefixed with `name` belong to the test."""
 
     def __init__(self, url: str, **settings) -> None:
         self.url = url
@@ -102,7 +102,7 @@ class DockerWorld:
         return {f"{LABEL}.installation": self.name, f"{LABEL}.cluster": self.name}
 
     def launch(self, member: str = "etcd1", **changes) -> LaunchSpec:
-        """One member of a cluster of its own, unless its flags say otherwise."""
+        """Build the Launch of a single-member cluster, unless `flags` is overridden."""
         client_port, peer_port = free_ports(2)
         fields = {
             "name": f"{self.name}-{member}",
@@ -120,7 +120,7 @@ class DockerWorld:
         return LaunchSpec(**{**fields, **changes})
 
     def create(self, launch: LaunchSpec) -> ObservedInstance:
-        """The member's network and volume too, where they are missing."""
+        """Create a member, and its network and volume if they are missing."""
         if self.driver.find_network(launch.network) is None:
             self.driver.create_network(launch.network, self.labels)
         self.driver.create_volume(launch.volume, self.labels)
@@ -132,7 +132,7 @@ class DockerWorld:
         return self.driver.find_instance(launch.name)
 
     def stranger(self, name: str = "", **host_config) -> str:
-        """A container that someone else made: its id."""
+        """Create a container that the panel does not own and return its ID."""
         body = {
             "Image": f"{REPOSITORY}:v3.6.17",
             "Cmd": ["/usr/local/bin/etcd"],
@@ -144,7 +144,7 @@ class DockerWorld:
     def clear(self) -> None:
         self.driver.close()
         for container in self.raw.containers(all=True):
-            # One that is being removed by somebody else may have no name any more.
+            # A container that another process is removing may have no name.
             if any(self._is_mine(name.strip("/")) for name in container["Names"] or ()):
                 self.raw.remove_container(container["Id"], force=True, v=True)
         for volume in self.raw.volumes()["Volumes"] or ():
@@ -170,7 +170,7 @@ INITIAL_NETWORK_NAMESPACE = _network_namespace()
 
 
 def flags(member: str, *others: str, token: str = "etcd-cluster") -> tuple[str, ...]:
-    """The flags of a member whose cluster it forms with the others."""
+    """Return the etcd flags of a member that forms a cluster with `others`."""
     cluster = ",".join(f"{name}=http://{name}:2380" for name in (member, *others))
     return (
         f"--name={member}",

@@ -1,4 +1,4 @@
-"""A mirror of etcd's releases on loopback, good or bad as a test wants it."""
+"""Mirror of etcd releases on loopback, with configurable faults."""
 
 import hashlib
 import io
@@ -15,7 +15,7 @@ UNLIMITED = 1 << 40
 
 
 def build_archive(version: str, programs: dict[str, bytes], folder: str = "") -> bytes:
-    """An archive as etcd's releases are, for this machine."""
+    """Build an archive in the layout of an etcd release for this platform."""
     folder = folder or f"etcd-v{version}-{SUFFIX.partition('.')[0]}"
     made = io.BytesIO()
     with tarfile.open(fileobj=made, mode="w:gz", compresslevel=1) as archive:
@@ -27,14 +27,16 @@ def build_archive(version: str, programs: dict[str, bytes], folder: str = "") ->
 
 
 def build_etcd_archive(folder: Path) -> bytes:
-    """A real etcd, of a folder that is named after its version."""
+    """Archive the real etcd binaries in a folder named after their version."""
     names = ("etcd", "etcdctl")
     return build_archive(folder.name, {n: (folder / n).read_bytes() for n in names})
 
 
 class Mirror:
-    """Serves what `add` was given. `most` bytes of an archive come, then the server
-    hangs up, or waits when it `stalls`."""
+    """HTTP server for the archives passed to `add`.
+
+    After `most` bytes of an archive it disconnects, or hangs if `stalls` is set.
+    """
 
     def __init__(self, port: int) -> None:
         self.files: dict[str, bytes] = {}
@@ -70,7 +72,7 @@ class Mirror:
 
 def _handler(mirror: Mirror) -> type[BaseHTTPRequestHandler]:
     class Handler(BaseHTTPRequestHandler):
-        """Answers out of the mirror's files."""
+        """Handler that serves the mirror's files."""
 
         def do_GET(self) -> None:
             mirror.asked.append(self.path)
@@ -93,6 +95,6 @@ def _handler(mirror: Mirror) -> type[BaseHTTPRequestHandler]:
                 mirror.going_on.wait(60)
 
         def log_message(self, *_: object) -> None:
-            """Quiet."""
+            """Suppress request logging."""
 
     return Handler

@@ -1,4 +1,4 @@
-"""Hosts on which drivers are tested, and clusters that are built on them by hand."""
+"""Hosts for driver tests, and clusters built on them with only a driver."""
 
 import json
 import secrets
@@ -32,27 +32,27 @@ PROBE_SECONDS = 2.0
 WRITE_SECONDS = 60.0
 RESOLVE_SECONDS = 2.0
 INSTALLATION = "0d5b8a52-contract"
-# Elections are ten times as quick as by default, on a machine that may be busy.
+# Faster elections than by default, but slow enough for a busy machine.
 FAST_ELECTIONS = {"heartbeat_interval": 50, "election_timeout": 500}
 
 
 def by_host_kind(test: Mapping[str, Any]) -> tuple[Any, ...]:
-    """Of the contract each test runs on each kind of host, be it old or new."""
+    """Return the sampling key that runs each test on each kind of host, old or new."""
     others = [value for name, value in test.items() if name != "place"]
     return test["place"].partition("-")[0], *others
 
 
 @dataclass
 class HostSetup:
-    """One kind of host: how to get a driver of it, and what its members run."""
+    """A kind of host: its driver factory and the etcd that its members run."""
 
     kind: HostKind
     version: str
     open: Callable[[], Driver]
     write: Callable[[str], int]
     image: str = ""
-    folder: Path | None = None  # of a host of processes
-    name_server: str = ""  # the image of one, where services can run
+    folder: Path | None = None  # process hosts only
+    name_server: str = ""  # image, if the host can run services
     resolver: Callable[[str], Any] = lambda server: Resolver((server,), RESOLVE_SECONDS)
     connect: Callable[..., Connection] = EtcdConnection
 
@@ -63,7 +63,7 @@ class HostSetup:
 
 @dataclass
 class Site:
-    """A cluster that a test builds step by step, with a driver and nothing else."""
+    """A cluster that a test builds step by step, using only a driver."""
 
     place: HostSetup
     spec: ClusterSpec
@@ -115,7 +115,7 @@ class Site:
             self.driver.create_network(self.spec.network_name, self.labels)
 
     def make(self, member: MemberSpec, **changes: Any) -> str:
-        """Create one member with its volume; answers the id of its instance."""
+        """Create a member and its volume, and return the instance ID."""
         self.driver.create_volume(self.spec.volume(member), self.labels)
         self.driver.create_instance(self.launch(member, **changes))
         return self.id_of(member)
@@ -135,7 +135,7 @@ class Site:
         return self.access(member.name).client.address
 
     def build(self) -> dict[str, MemberReport]:
-        """The whole cluster; answers what each member says once it has formed."""
+        """Create and start all members, and return their reports once they serve."""
         self.make_network()
         for member in self.spec.members:
             self.make(member)
@@ -144,7 +144,9 @@ class Site:
         return {m.name: self.await_service(m) for m in self.spec.members}
 
     def await_service(self, member: MemberSpec) -> MemberReport:
-        """Until it answers a linearizable read and knows every other by name."""
+        """Wait until the member serves linearizable reads and knows all peers by
+        name.
+        """
         ends = monotonic() + FORM_SECONDS
         while True:
             report = self.etcd.probe(member.name, PROBE_SECONDS)
@@ -161,7 +163,7 @@ class Site:
         )
 
     def await_exit_code(self, member: MemberSpec) -> Any:
-        """A process ends a moment before whoever waits for it notes its code."""
+        """Wait for the exit code, which is recorded shortly after the process exits."""
         return until(
             lambda: self.driver.find_instance(self.spec.instance(member)),
             lambda seen: seen is not None and seen.exit_code is not None,
@@ -171,7 +173,7 @@ class Site:
         return "\n".join(self.driver.log_tail(self.spec.instance(member), 20))
 
     def clear(self) -> None:
-        """Leave nothing behind, whatever the test did."""
+        """Remove the cluster's instances, volumes and network."""
         for seen in self.driver.find_all(self.installation):
             if seen.labels.get(f"{LABEL}.cluster") == self.spec.name:
                 self.driver.remove_instance(seen.id)
@@ -185,7 +187,7 @@ class Site:
 
 
 def build_cluster_spec(place: HostSetup, size: int) -> ClusterSpec:
-    """A definition with names and ports that nothing else has."""
+    """Build a cluster spec with a unique name and free ports."""
     ports = iter(free_ports(2 * size))
     members = tuple(
         MemberSpec(
@@ -233,7 +235,7 @@ def free_subnet(driver):
 
 
 def create_network_on_free_subnet(driver, name, labels):
-    """On a subnet that nobody has; another suite may take one just before it does."""
+    """Create a network on a free subnet, retrying if another suite takes it first."""
     while True:
         try:
             return driver.create_network(name, labels, free_subnet(driver))
@@ -243,7 +245,7 @@ def create_network_on_free_subnet(driver, name, labels):
 
 
 def put(endpoint: str) -> int:
-    """Write a key to a real member; answers the revision it got."""
+    """Write a key to a real member and return the revision."""
     from clusters.etcd.compat import open_client
 
     host, _, port = endpoint.rpartition(":")
@@ -253,7 +255,7 @@ def put(endpoint: str) -> int:
 
 
 def put_by_etcdctl(endpoint: str) -> int:
-    """The same by a process of its own, where this one can not reach the member."""
+    """Write a key with etcdctl, for members that this process cannot reach."""
     etcdctl = parts.etcd_dir("3.6") / "etcdctl"
     options = [f"--endpoints={endpoint}", f"--command-timeout={WRITE_SECONDS:.0f}s"]
     command = [etcdctl, *options, "-w=json", "put", "greeting", "hi"]
@@ -264,7 +266,7 @@ def put_by_etcdctl(endpoint: str) -> int:
 def until(
     poll: Callable[[], Any], condition: Callable[[Any], bool], seconds: float = 60.0
 ) -> Any:
-    """Look again until it holds; answers what was seen then."""
+    """Poll until the condition holds and return the last value."""
     ends = monotonic() + seconds
     while not condition(seen := poll()):
         assert monotonic() < ends, seen

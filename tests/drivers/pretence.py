@@ -1,4 +1,4 @@
-"""What the server of the pretended world does with a verb: faults, and the log."""
+"""Call dispatcher of the fake engine: fault injection and the call log."""
 
 import threading
 from collections.abc import Iterator
@@ -51,7 +51,7 @@ STALL_SECONDS = 600.0
 
 
 class LostResponseError(Exception):
-    """It was done, but the answer is lost."""
+    """The call was executed, but its response is dropped."""
 
 
 @dataclass
@@ -73,7 +73,7 @@ class Fault:
 
 @dataclass
 class PullBehavior:
-    """How the pull of one image goes."""
+    """Simulated course of one image pull."""
 
     layers: int = 3
     seconds: float = 0.0
@@ -82,7 +82,7 @@ class PullBehavior:
 
 
 class Dispatcher:
-    """One world; every access to the engine is under the lock."""
+    """State of one fake world. All engine access holds the lock."""
 
     def __init__(self) -> None:
         self.engine = Engine()
@@ -100,10 +100,10 @@ class Dispatcher:
         if seconds > 0:
             threading.Event().wait(seconds)
 
-    # Verbs of a driver
+    # Driver calls
 
     def ask(self, verb: str, args: list[Any]) -> Any:
-        """Do one verb, unless a fault is in the way of it or of its answer."""
+        """Execute a call, applying any fault injected for it or its response."""
         with self.lock:
             target = self._target(verb, args)
         self.wait(self.seconds)
@@ -122,7 +122,7 @@ class Dispatcher:
         return answer
 
     def _hang(self, seconds: float) -> None:
-        """So long, or until the tests let it go."""
+        """Block for the given time or until a test calls `let_go`."""
         call = threading.Event()
         self.hanging.add(call)
         call.wait(seconds)
@@ -139,7 +139,7 @@ class Dispatcher:
         return getattr(self.engine, verb)(*args)
 
     def pull(self, reference: str) -> Iterator[dict[str, Any]]:
-        """Yield the progress of a pull; the image is there after the last layer."""
+        """Yield the progress of a pull, and add the image after the last layer."""
         self.ask("pull_image", [reference])
         behavior = self.offers.get(reference)
         if behavior is None or behavior.code:
@@ -188,7 +188,7 @@ class Dispatcher:
         return instance.name if instance else named
 
     def _peer_url(self, identity: int) -> str:
-        """IDs are others in each run."""
+        """Return a member's peer URL, which unlike its ID is stable across runs."""
         for volume in self.engine.volumes.values():
             for name, known in volume.data.ids.items() if volume.data else ():
                 if known == identity:
@@ -197,7 +197,7 @@ class Dispatcher:
 
 
 def _caller(args: list[Any]) -> dict[str, str]:
-    """Who asks, as far as the labels of what is made tell."""
+    """Return the caller's operation and fence from the labels in the arguments."""
     holders = [arg.get("labels", arg) for arg in args if isinstance(arg, dict)]
     labels = holders[0] if holders else {}
     return {key: labels.get(f"{LABEL}.{key}", "") for key in ("operation", "fence")}

@@ -1,4 +1,4 @@
-"""What tests may do to the pretended world; `World` in world.py is the other end."""
+"""Test controls of the fake engine; the client is `World` in world.py."""
 
 import secrets
 from typing import Any
@@ -9,7 +9,7 @@ from tests.drivers.pretended_things import Instance, Volume
 
 
 class Control:
-    """The hand of the tests: faults, crashes, strangers, and what happened."""
+    """Commands that inject faults, crashes and foreign objects and read the log."""
 
     def __init__(self, dispatcher: Dispatcher) -> None:
         self.pretence = dispatcher

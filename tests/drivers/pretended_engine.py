@@ -1,4 +1,4 @@
-"""A pretended Docker engine: what it has, and the verbs with Docker's own refusals."""
+"""Fake Docker engine: instances, volumes and Docker's error codes."""
 
 import secrets
 from datetime import UTC, datetime
@@ -27,9 +27,9 @@ CLIENT, PEER = 2379, 2380
 
 
 class Engine(VersionLayer):
-    """Everything that is on it. Not thread-safe: the server holds a lock."""
+    """Complete fake engine. Not thread-safe: the server holds a lock."""
 
-    # Looking
+    # Queries
 
     def facts(self) -> dict[str, Any]:
         etcd = [image for image in self.images if "etcd" in image]
@@ -124,10 +124,10 @@ class Engine(VersionLayer):
             return instance and True
         return False if self.probe(endpoint, timeout)["reachable"] else None
 
-    # Changing
+    # Changes
 
     def pull_image(self, reference: str) -> None:
-        """Whether and how it goes on is for the server to say."""
+        """Do nothing: `Dispatcher.pull` simulates the pull."""
 
     def create_volume(self, name: str, labels: dict[str, str]) -> None:
         if name in self.volumes:
@@ -137,7 +137,7 @@ class Engine(VersionLayer):
     def restore_volume(
         self, name: str, labels: dict[str, str], flags: list[str], copy: str
     ) -> None:
-        """Whole at once, as on a process host."""
+        """Create a restored volume atomically, as on a process host."""
         if name in self.volumes:
             raise name_taken_error(name)
         self.volumes[name] = Volume(
@@ -154,7 +154,7 @@ class Engine(VersionLayer):
         return (2 if data.formed else 1, data.revision) if data else None
 
     def rescue(self, name: str) -> dict[str, Any]:
-        """What a member that does not run has in its volume."""
+        """Return an offline snapshot of a stopped member's volume."""
         volume = self.volumes.get(name)
         if volume is None or volume.data is None:
             raise FakeEngineError("volume_missing", "no such volume")
@@ -221,10 +221,10 @@ class Engine(VersionLayer):
         if instance.state == "running":
             self.end(instance, [], 0)
 
-    # What members do
+    # Member behavior
 
     def run(self, instance: Instance) -> None:
-        """Start its etcd; it may end in the same moment."""
+        """Start the instance's etcd, which may exit immediately."""
         instance.state, instance.exit_code = "running", None
         instance.started = monotonic()
         instance.started_at = datetime.now(UTC).isoformat()
@@ -263,7 +263,7 @@ class Engine(VersionLayer):
         return error and {"lines": [fatal(error)], "exit_code": 1}
 
     def _begin(self, instance: Instance, volume: Volume) -> str | None:
-        """Give a member its first data; otherwise etcd's words why not."""
+        """Initialize a member's data, or return etcd's error message."""
         if parse_flags(instance.flags).get("initial-cluster-state") == "existing":
             return self.join(instance)
         others = [data for _, data in self.running() if data is not None]
@@ -291,7 +291,7 @@ class Engine(VersionLayer):
         }
 
     def at(self, endpoint: str) -> Instance | None:
-        """The member with data that answers at an endpoint."""
+        """Return the running member with data that listens at the endpoint."""
         found = self._listening(endpoint)
         return found if found and any(i is found for i, _ in self.running()) else None
 

@@ -1,4 +1,4 @@
-"""How pretended members find one another: by a registry, or by SRV records."""
+"""Discovery of fake members through a registry or SRV records."""
 
 import json
 from typing import Any
@@ -29,19 +29,19 @@ _DUPLICATE_LINES = (
 
 
 def uses_discovery(flags: list[str]) -> bool:
-    """Whether such a member asks others whom it belongs to."""
+    """Return whether the flags make a member discover its cluster."""
     given = parse_flags(flags)
     return any(way in given for way in _DISCOVERY_FLAGS)
 
 
 class DiscoveryLayer(ServiceLayer):
-    """Members that wait for one another. Nothing moves but when somebody looks."""
+    """Discovery simulation, which advances only when the engine is called."""
 
     def __init__(self) -> None:
         super().__init__()
         self.registry = Registry()
 
-    # Verbs of a client of the store
+    # Calls of a discovery store client
 
     def registry_probe(self) -> dict[str, Any]:
         self._check_store()
@@ -71,11 +71,11 @@ class DiscoveryLayer(ServiceLayer):
         if self.registry.stopped:
             raise FakeEngineError("store_unreachable", "connection refused")
 
-    # What members do
+    # Member behavior
 
     def meet(self) -> None:
-        """Let every member that waits take its next step."""
-        # A second round, so that those who came first learn of who came last.
+        """Advance every member that is waiting for discovery."""
+        # Two rounds, so that the first members learn about the last ones.
         for _ in range(2):
             for instance in self.instances.values():
                 if self._waits(instance):
@@ -101,7 +101,10 @@ class DiscoveryLayer(ServiceLayer):
             self._by_registry(instance, given)
 
     def _reaches_store(self, instance: Instance, given: dict[str, str]) -> bool:
-        """A store that is a container here must run on a network of the member's."""
+        """Return whether the member can reach the store.
+
+        A store that is a container on this engine must run on one of its networks.
+        """
         if self.registry.stopped:
             return False
         where = given.get("discovery") or given.get("discovery-endpoints", "")
@@ -153,7 +156,7 @@ class DiscoveryLayer(ServiceLayer):
         self.volumes[instance.volume].data = data
 
     def _by_records(self, instance: Instance, given: dict[str, str]) -> None:
-        """As etcd does it: every target is a member, and one of them is itself."""
+        """Bootstrap like etcd: every SRV target is a member, and one must be itself."""
         domain, service = given["discovery-srv"], given.get("discovery-srv-name", "")
         end = f"-{service}" if service else ""
         answers = [self.records_at(server) for server in instance.name_servers]
@@ -182,7 +185,7 @@ class DiscoveryLayer(ServiceLayer):
 def _registration_error(
     found: Token, own_id: str, given: dict[str, str], instance: Instance
 ) -> str | None:
-    """In etcd's own words; v2 and v3 do not say the same."""
+    """Return etcd's registration error, if any. The v2 and v3 messages differ."""
     is_v2, others = "discovery" in given, found.registered
     if found.size is None:
         return "100: Key not found" if is_v2 else "discovery: size key not found"

@@ -1,4 +1,4 @@
-"""The etcd that a pretended engine runs: identities, quorum and what a member says."""
+"""Simulated etcd members: IDs, quorum and status reports."""
 
 import hashlib
 import json
@@ -16,7 +16,7 @@ def parse_flags(flags: list[str]) -> dict[str, str]:
 
 
 def bootstrap(flags: list[str]) -> Data | str:
-    """The data of a first start, or etcd's own words why there is none."""
+    """Return the data of a first start, or etcd's error message."""
     given = parse_flags(flags)
     name, initial = given.get("name", "default"), {}
     for entry in given.get("initial-cluster", "").split(","):
@@ -31,13 +31,13 @@ def bootstrap(flags: list[str]) -> Data | str:
 
 
 def dump_snapshot(data: Data) -> str:
-    """A snapshot of it, without the checksum."""
+    """Serialize the data as a snapshot without a checksum."""
     known = (data.revision, data.compacted, data.other_hash, data.users)
     return json.dumps(known).encode().hex()
 
 
 def restore_snapshot(flags: list[str], copy: str) -> Data:
-    """What etcd's tool makes of a snapshot; the last 32 bytes are its checksum."""
+    """Restore a snapshot like etcdutl. Its last 32 bytes are the checksum."""
     content, trailer = bytes.fromhex(copy)[:-32], bytes.fromhex(copy)[-32:]
     if hashlib.sha256(content).digest() != trailer:
         raise FakeEngineError("restore_failed", "expected another sha256")
@@ -50,7 +50,7 @@ def restore_snapshot(flags: list[str], copy: str) -> Data:
 def build_data(
     given: dict[str, str], initial: dict[str, list[str]], token: str
 ) -> Data:
-    """What a member writes down once it knows every other."""
+    """Build the data that a member stores once it knows all its peers."""
     name = given.get("name", "default")
     ids = {peer: member_id(urls, token) for peer, urls in initial.items()}
     return Data(
@@ -64,19 +64,19 @@ def build_data(
 
 
 def fatal(error: str) -> str:
-    """A last line as etcd writes it."""
+    """Format a fatal log line in etcd's format."""
     return json.dumps({"level": "fatal", "msg": "discovery failed", "error": error})
 
 
 def already_bootstrapped(data: Data, others: list[Data]) -> str | None:
-    """A member that lost its data may not come back as if nothing had been."""
+    """Return etcd's error if a member that lost its data bootstraps again."""
     known = any(d.cluster_id == data.cluster_id and d.formed for d in others)
     message = f"member {data.member_id:x} has already been bootstrapped"
     return message if known else None
 
 
 def mark_formed(running: list[tuple[Instance, Data]], since: float, now: float) -> None:
-    """Members that make a quorum for long enough have formed their cluster."""
+    """Mark clusters as formed once a quorum has been running long enough."""
     for instance, data in running:
         peers = peers_of(instance, data, running)
         ready = [p for p, _ in peers if now - p.started >= since]
@@ -87,7 +87,7 @@ def mark_formed(running: list[tuple[Instance, Data]], since: float, now: float) 
 def peers_of(
     instance: Instance, data: Data, running: list[tuple[Instance, Data]]
 ) -> list[tuple[Instance, Data]]:
-    """Running voters of the same cluster on the same network, itself among them."""
+    """Return the running voters of the cluster on this network, including itself."""
     return [
         (other, known)
         for other, known in running
@@ -103,7 +103,7 @@ def report(
     running: list[tuple[Instance, Data]],
     volumes: dict[str, Volume],
 ) -> dict[str, Any]:
-    """What a probe of a running member brings."""
+    """Return the probe result of a running member."""
     if not data.formed:
         return {"reachable": False, "error": "deadline exceeded"}
     peers = peers_of(instance, data, running)
@@ -139,7 +139,7 @@ def leader_of(data: Data, peers: list[tuple[Instance, Data]]) -> int:
 
 
 def list_members(data: Data, volumes: dict[str, Volume]) -> list[dict[str, Any]]:
-    """The member list; whoever has not started has no name."""
+    """Return the member list. Members that never started have no name."""
     started = {
         volume.data.member_id: volume.data
         for volume in volumes.values()

@@ -1,4 +1,4 @@
-"""Who is a member of a pretended cluster, and how that changes."""
+"""Membership and maintenance calls of a fake cluster."""
 
 import secrets
 from typing import Any
@@ -20,7 +20,7 @@ NO_CLUSTER_INFO = "could not retrieve cluster information from the given URLs"
 
 
 class MembershipLayer(DiscoveryLayer):
-    """etcd's calls about members, and the start of who joins."""
+    """etcd's membership calls, and the first start of a joining member."""
 
     def member_list(self, endpoint: str) -> list[dict[str, Any]]:
         return list_members(self._asked(endpoint), self.volumes)
@@ -111,7 +111,7 @@ class MembershipLayer(DiscoveryLayer):
             one.alarmed = [known for known in one.alarmed if known != identity]
 
     def join(self, instance: Instance) -> str | None:
-        """Give a member that was added its data; otherwise etcd's words why not."""
+        """Initialize the data of an added member, or return etcd's error message."""
         given = parse_flags(instance.flags)
         urls = given["initial-advertise-peer-urls"].split(",")
         initial_cluster = given["initial-cluster"].split(",")
@@ -143,14 +143,16 @@ class MembershipLayer(DiscoveryLayer):
         return NO_CLUSTER_INFO
 
     def running(self) -> list[tuple[Instance, Data]]:
-        """The members that run and have data."""
+        """Return the running members that have data."""
         raise NotImplementedError
 
     def at(self, endpoint: str) -> Instance | None:
         raise NotImplementedError
 
     def _asked(self, endpoint: str) -> Data:
-        """The data of a voter that sees a quorum; only such a one may be asked."""
+        """Return the data of the member at the endpoint; it must be a voter with
+        quorum.
+        """
         instance = self.at(endpoint)
         data = instance and self.volumes[instance.volume].data
         if data is None or data.member_id in data.learners:
@@ -163,7 +165,7 @@ class MembershipLayer(DiscoveryLayer):
         return data
 
     def _known(self, endpoint: str) -> Data:
-        """The data of a member that runs; it needs no quorum to tell what it has."""
+        """Return the data of a running member. No quorum is required."""
         instance = self.at(endpoint)
         data = instance and self.volumes[instance.volume].data
         if data is None:
@@ -176,7 +178,7 @@ class MembershipLayer(DiscoveryLayer):
         return [i for i, one in peers if one.member_id not in data.learners]
 
     def _all_data(self, data: Data) -> list[Data]:
-        """What every member knows, also one that learns it when it starts again."""
+        """Return the data of all members of the cluster, including stopped ones."""
         stored = [v.data for v in self.volumes.values() if v.data is not None]
         return [one for one in stored if one.cluster_id == data.cluster_id]
 

@@ -1,4 +1,4 @@
-"""What a pretended engine has, and its verbs for networks, images and addresses."""
+"""State of the fake engine, and its network, image and address calls."""
 
 import hashlib
 import ipaddress
@@ -15,7 +15,7 @@ PRELOADED_IMAGES = (
 
 
 class NetworkLayer:
-    """The things of the engine, and who is on which network."""
+    """The engine's objects and their network attachments."""
 
     def __init__(self) -> None:
         self.images = dict.fromkeys(PRELOADED_IMAGES, "")
@@ -27,10 +27,10 @@ class NetworkLayer:
         self.disk_free = DISK_FREE
         self.clock_ahead = 0.0
         self.form_seconds = 0.0
-        self.deaths: dict[str, dict[str, Any]] = {}  # of members, at their next starts
+        self.deaths: dict[str, dict[str, Any]] = {}  # by member, for its next starts
         self.panel_networks: set[str] | None = None  # None: not in a container
 
-    # Looking
+    # Queries
 
     def find_image(self, reference: str) -> dict[str, str] | None:
         if reference not in self.images:
@@ -67,7 +67,7 @@ class NetworkLayer:
     def is_inside(self, network: str) -> bool | None:
         return None if self.panel_networks is None else network in self.panel_networks
 
-    # Changing
+    # Changes
 
     def create_network(
         self, name: str, labels: dict[str, str], subnet: str = ""
@@ -117,7 +117,7 @@ class NetworkLayer:
         if instance.network == network:
             instance.network = ""
 
-    # What the other verbs need
+    # Helpers for other calls
 
     def by_id(self, instance_id: str) -> Instance | None:
         found = (i for i in self.instances.values() if i.id == instance_id)
@@ -136,7 +136,7 @@ class NetworkLayer:
             raise FakeEngineError("network_missing", f"network {name} not found")
 
     def check_image_and_network(self, config: dict[str, Any]) -> None:
-        """The image and the network of what is to be made."""
+        """Raise unless the image and network of a new container exist."""
         self.check_network(config["network"])
         seen = [self.find_image(reference) for reference in self.images]
         known = {s[key] for s in seen if s for key in ("id", "reference", "pinned")}
@@ -146,7 +146,7 @@ class NetworkLayer:
             )
 
     def check_address(self, instance: Instance) -> None:
-        """A fixed address can be had on a network whose subnet was chosen, once."""
+        """Raise unless the fixed address is free and within an explicit subnet."""
         network = self.networks.get(instance.network)
         if not instance.address or network is None:
             return

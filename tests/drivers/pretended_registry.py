@@ -1,4 +1,4 @@
-"""A pretended discovery registry: tokens, their sizes, and who registered."""
+"""Fake discovery registry: tokens, their sizes and registrations."""
 
 import secrets
 from dataclasses import dataclass, field
@@ -13,17 +13,17 @@ _PREFIX = "/_etcd/registry"
 @dataclass
 class Token:
     size: str | None = None
-    # By member id, in the order in which they came: name and peer URLs.
+    # Name and peer URLs by member ID, in order of registration.
     registered: dict[str, tuple[str, list[str]]] = field(default_factory=dict)
 
 
 class Registry:
-    """One store for all tokens of a world, v2, v3 and public alike."""
+    """Store for all tokens of a world: v2, v3 and public."""
 
     def __init__(self) -> None:
         self.tokens: dict[str, Token] = {}
         self.stopped = False
-        self.held: set[str] = set()  # instances that are kept from registering
+        self.held: set[str] = set()  # instances blocked from registering
 
     def token(self, path: str) -> Token | None:
         return self.tokens.get(path_of(path))
@@ -48,13 +48,13 @@ class Registry:
         self.tokens.pop(path_of(path), None)
 
     def create_token(self, size: int) -> str:
-        """As the public service answers: a path of 32 hexadecimal digits."""
+        """Create a token like the public service: a path of 32 hex digits."""
         path = f"/{secrets.token_hex(16)}"
         self.write_size(path, str(size))
         return path
 
 
 def path_of(where: str) -> str:
-    """The key of a token, whichever way it is written: a URL, a path, a bare token."""
+    """Normalize a token URL, path or bare token to its key."""
     path = urlsplit(where).path.rstrip("/").removeprefix(_V2_KEYS)
     return path if path.startswith("/") else f"{_PREFIX}/{path}"

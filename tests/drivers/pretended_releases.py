@@ -1,4 +1,4 @@
-"""How members of a pretended cluster agree on a release, and who may start."""
+"""Cluster version negotiation and downgrades in a fake cluster."""
 
 from clusters.core.releases import Version
 from tests.drivers.pretended_membership import MembershipLayer
@@ -13,7 +13,7 @@ def get_minor_version(written: str) -> str:
 
 
 class VersionLayer(MembershipLayer):
-    """etcd's calls about releases."""
+    """etcd's version and downgrade calls."""
 
     def member_releases(self, endpoint: str) -> dict[str, str]:
         instance, data = self._one(endpoint)
@@ -25,7 +25,7 @@ class VersionLayer(MembershipLayer):
         }
 
     def member_downgrade(self, line: str, endpoint: str) -> None:
-        """To no line: nobody makes room any more."""
+        """Enable a downgrade to a minor version, or cancel it if `line` is empty."""
         _, data = self._one(endpoint)
         self.agree(data)
         major, minor = map(int, data.cluster_version.split("."))
@@ -38,7 +38,7 @@ class VersionLayer(MembershipLayer):
         self.agree(data)
 
     def too_old(self, instance: Instance, data: Data) -> str | None:
-        """Why a release may not start with this data."""
+        """Return etcd's error if this version is too old for the data."""
         mine, works_as = get_minor_version(instance.version), data.cluster_version
         return TOO_OLD if works_as and mine < works_as else None
 
@@ -50,7 +50,7 @@ class VersionLayer(MembershipLayer):
         return instance, data
 
     def agree(self, data: Data) -> None:
-        """Only when all are there do they work as the oldest of them can."""
+        """Set the cluster version to the oldest member's, once all members run."""
         there = [i for i, one in self.running() if one.cluster_id == data.cluster_id]
         if len(there) < len(data.initial):
             return

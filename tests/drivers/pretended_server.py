@@ -1,4 +1,4 @@
-"""The socket of the pretended world: one line of JSON in, one or more out."""
+"""Socket server of the fake engine: one JSON line in, one or more out."""
 
 import json
 import socketserver
@@ -13,7 +13,7 @@ from tests.drivers.pretended_things import FakeEngineError
 
 
 class Server(socketserver.ThreadingUnixStreamServer):
-    """Answers each connection in a thread of its own."""
+    """Server that handles each connection in its own thread."""
 
     daemon_threads = True
     request_queue_size = 128
@@ -24,14 +24,14 @@ class Server(socketserver.ThreadingUnixStreamServer):
         super().__init__(str(path), Handler)
 
     def begin_anew(self) -> None:
-        """What still hangs in the world before is let go, and changes that one."""
+        """Start a new world. Hanging calls are released and affect only the old one."""
         if hasattr(self, "control"):
             self.control.let_go()
         self.pretence = Dispatcher()
         self.control = Control(self.pretence)
 
     def keep(self, name: str) -> None:
-        """Remember what there is and can be had, and what was done for it."""
+        """Save the engine state, call log and pullable images under a name."""
         now = self.pretence
         with now.lock:
             self.kept[name] = deepcopy((now.engine, now.log, now.offers))
@@ -44,7 +44,7 @@ class Server(socketserver.ThreadingUnixStreamServer):
 
 
 class Handler(socketserver.StreamRequestHandler):
-    """One question."""
+    """Handler for one call."""
 
     server: Server
 
@@ -53,7 +53,7 @@ class Handler(socketserver.StreamRequestHandler):
         if not line:
             return
         call = json.loads(line)
-        # The caller may have been killed while it waited: what is done stays done.
+        # The caller may have been killed while waiting; the call still takes effect.
         with suppress(LostResponseError, BrokenPipeError, ConnectionResetError):
             try:
                 self._answer({"ok": self._reply(call)})
@@ -80,5 +80,5 @@ class Handler(socketserver.StreamRequestHandler):
 def serve(path: Path) -> None:
     draft = path.with_name(f"{path.name}.new")
     with Server(draft) as server:
-        draft.rename(path)  # it is there when it listens, and not before
+        draft.rename(path)  # appears only once it is listening
         server.serve_forever()

@@ -1,4 +1,4 @@
-"""Containers of a pretended engine that are no members, and the DNS they serve."""
+"""Service containers of the fake engine and the DNS records they serve."""
 
 import secrets
 from typing import Any
@@ -10,11 +10,11 @@ FIRST_PORT = 49152
 
 
 class ServiceLayer(NetworkLayer):
-    """Name servers: those that run here, and those of others."""
+    """Name servers, both containers on this engine and external ones."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.zones: dict[str, list[str]] = {}  # lines that other servers know
+        self.zones: dict[str, list[str]] = {}  # records of external servers
         self._next_port = FIRST_PORT
 
     def create_service(self, service: dict[str, Any]) -> None:
@@ -50,14 +50,14 @@ class ServiceLayer(NetworkLayer):
         return f"{self.address_on(instance.network, instance)}:{port}"
 
     def dns_look(self, server: str) -> list[str]:
-        """All records of a name server, as lines of a zone file."""
+        """Return all records of a name server as zone file lines."""
         lines = self.records_at(server)
         if lines is None:
             raise FakeEngineError("dns_unreachable", f"{server} does not answer")
         return lines
 
     def records_at(self, server: str) -> list[str] | None:
-        """None when nothing answers there."""
+        """Return the server's records, or None if it is unreachable."""
         host, _, _ = server.partition(":")
         if host in self.zones:
             return self.zones[host]

@@ -1,10 +1,10 @@
-"""What a pretended engine has: networks, volumes, instances and their data."""
+"""Objects of the fake engine: networks, volumes, instances and member data."""
 
 from dataclasses import dataclass, field
 
 
 class FakeEngineError(Exception):
-    """The engine says no."""
+    """The fake engine rejected a call."""
 
     def __init__(self, code: str, message: str) -> None:
         self.code = code
@@ -13,7 +13,7 @@ class FakeEngineError(Exception):
 
 @dataclass
 class Data:
-    """What a member keeps in its volume from its first start on."""
+    """Data that a member stores in its volume from its first start."""
 
     member_id: int
     cluster_id: int
@@ -26,13 +26,13 @@ class Data:
     compacted: int = 0
     learners: set[int] = field(default_factory=set)
     alarms: list[str] = field(default_factory=list)
-    db_size: int = 0  # beyond what is in use
-    alarmed: list[int] = field(default_factory=list)  # IDs, also of who has left
-    cluster_version: str = ""  # the line by which all members work together
-    downgrade_target: str = ""  # the line below, while a downgrade is under way
-    other_hash: int = 0  # of one whose data differ
-    leader: int = 0  # who was told to lead, as long as it can
-    users: dict[str, str] = field(default_factory=dict)  # with any, it wants a login
+    db_size: int = 0  # in addition to the size in use
+    alarmed: list[int] = field(default_factory=list)  # IDs, even of removed members
+    cluster_version: str = ""  # major.minor
+    downgrade_target: str = ""  # major.minor, during a downgrade
+    other_hash: int = 0  # set if the data diverged
+    leader: int = 0  # preferred leader, while it runs
+    users: dict[str, str] = field(default_factory=dict)  # non-empty enables auth
 
     @property
     def voters(self) -> int:
@@ -49,7 +49,7 @@ class Network:
     name: str
     labels: dict[str, str]
     subnet: str = ""
-    is_chosen: bool = False  # somebody named the subnet, so addresses may be fixed
+    is_chosen: bool = False  # explicit subnet, so fixed addresses are allowed
     strangers: dict[str, str] = field(default_factory=dict)  # alias -> container
 
 
@@ -85,16 +85,16 @@ class Instance:
     name_servers: list[str] = field(default_factory=list)
     others: dict[str, list[str]] = field(default_factory=dict)  # networks, aliases
     files: dict[str, str] = field(default_factory=dict)
-    udp: tuple[int, int] | None = None  # of a service: inside, published
+    udp: tuple[int, int] | None = None  # services: internal, published
     is_proxy: bool = False
-    has_registered: bool = False  # in this very life
+    has_registered: bool = False  # since its last start
 
     @property
     def networks(self) -> list[str]:
         return [name for name in (self.network, *self.others) if name]
 
     def names_on(self, network: str) -> list[str]:
-        """What it is called there."""
+        """Return the instance's DNS names on a network."""
         if network == self.network:
             return [self.name, *filter(None, [self.hostname]), *self.aliases]
         return [self.name, *self.others[network]] if network in self.others else []

@@ -1,4 +1,4 @@
-"""What every driver owes the engine; each test is one obligation."""
+"""Contract that every driver must fulfill; each test is one requirement."""
 
 import socket
 from contextlib import suppress
@@ -92,7 +92,7 @@ def test_duplicate_instance_name_is_rejected(site, member):
 def test_creating_a_volume_twice_keeps_the_first(site, member):
     name = site.spec.volume(member)
     site.driver.create_volume(name, site.labels)
-    with suppress(BackendError):  # an engine may take it for done
+    with suppress(BackendError):  # an engine may treat it as a no-op
         site.driver.create_volume(name, {"whose": "another"})
     seen = site.driver.find_volume(name)
     assert seen is not None

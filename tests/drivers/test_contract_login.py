@@ -1,4 +1,6 @@
-"""What real drivers owe clusters with a login of their own: trials and rescues."""
+"""Driver contract for clusters with authentication: test restores and offline
+snapshots.
+"""
 
 from dataclasses import replace
 
@@ -19,7 +21,7 @@ pytestmark = [
     pytest.mark.sampled(rows=[by_host_kind]),
     pytest.mark.parametrize("place", HOST_IDS[1:], indirect=True),
 ]
-# Neither a shell nor etcdctl may read more into it.
+# Special characters that neither a shell nor etcdctl may interpret.
 ROOT = EtcdLogin(user="root", password="a:b $c 'd'")
 WRONG = replace(ROOT, password="x")
 
@@ -36,7 +38,7 @@ def enable_authentication(endpoint):
 
 @pytest.fixture
 def locked(site, member):
-    """A member that holds one key, and wants a login."""
+    """Start a member with one key and authentication, and return the revision."""
     site.make(member)
     site.start(member)
     site.await_service(member)

@@ -1,6 +1,6 @@
-"""What every driver owes the ways in which members meet; each test is one obligation.
+"""Driver contract for discovery: networks, addresses and member files.
 
-A host of processes has neither networks nor containers: there it owes a clear refusal.
+Process hosts have no networks or containers and must reject those calls clearly.
 """
 
 import pytest
@@ -18,7 +18,7 @@ UNKNOWN_ID = "f" * 64
 
 @pytest.fixture
 def other(site):
-    """One more network of a host of containers."""
+    """Yield the name of a second network, created on container hosts only."""
     name = f"{site.spec.name}-other"
     if not site.place.in_containers:
         yield name
@@ -82,7 +82,7 @@ def test_all_member_names_resolve_to_its_address(subnet_site):
     subnet_site.make(member, address=address, hostname=named[1], aliases=named)
     if not subnet_site.place.in_containers:
         return
-    assert driver.address_of(network, "etcd1") == ""  # it does not run yet
+    assert driver.address_of(network, "etcd1") == ""  # not running yet
     subnet_site.start(member)
     names = (*named, subnet_site.spec.instance(member))
     assert {driver.address_of(network, name) for name in names} == {address}
@@ -107,7 +107,7 @@ def test_fixed_address_outside_the_subnet_is_rejected(site, member):
         return
 
     def run():
-        """Engines differ in which of the two they refuse."""
+        """Create and start the member; engines differ in which call fails."""
         site.make(member, address="10.254.1.9")
         site.start(member)
 
@@ -192,7 +192,7 @@ def test_files_can_be_put_before_and_after_the_start(site, member):
     assert folder.startswith("/")
     site.start(member)
     site.await_service(member)
-    driver.put_files(known, {"ca.pem": "another authority"})  # while it runs, too
+    driver.put_files(known, {"ca.pem": "another authority"})  # also while it runs
 
 
 def test_put_files_fails_for_a_missing_instance(site):

@@ -1,4 +1,4 @@
-"""What every driver owes snapshots: data from one, whole or not at all, and a trial."""
+"""Driver contract for snapshots: atomic restore, verification and offline copies."""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
 
 def ignore(_):
-    """Nobody wants to know how far it is."""
+    """Discard the argument, such as a progress report."""
 
 
 def never():
@@ -26,7 +26,7 @@ def never():
 
 @pytest.fixture
 def copied(site, member, tmp_path):
-    """A snapshot of a member that holds one key."""
+    """Return the file and revision of a snapshot with one key."""
     site.make(member)
     site.start(member)
     site.await_service(member)
@@ -114,7 +114,7 @@ def test_verification_reports_contents_and_cleans_up(site, member, copied):
 
 
 def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):
-    """Its own data is not touched, so nothing is lost by trying."""
+    """The member's own data is not modified, so trying loses nothing."""
     site = make_site(3)
     site.build()
     spec = site.spec

@@ -1,4 +1,4 @@
-"""What every driver owes the name server of a cluster; each test is one obligation."""
+"""Driver contract for a cluster's name server; each test is one requirement."""
 
 from contextlib import suppress
 from dataclasses import replace
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
 @pytest.fixture
 def service(subnet_site, request):
-    """The name server of a zone with one member, not made yet."""
+    """Return the Service for a one-member zone, without creating it."""
     if subnet_site.place.kind == "docker":
         parts.coredns_image(request.node.callspec.params["place"].partition("-")[2])
     address = address_in(subnet_site, 2)
@@ -70,7 +70,7 @@ def test_name_server_serves_the_files_it_started_with(subnet_site, service):
 
 
 def query_name_server(site, server):
-    """What a name server says; nothing while it does not answer yet."""
+    """Return the name server's records, or None while it does not respond."""
     with suppress(BackendError):
         return site.place.resolver(server).inspect(zone_of(site))[server]
 

@@ -1,4 +1,4 @@
-"""Which engine is meant: the order of the Docker client, and what is refused."""
+"""Resolving the engine address in the Docker CLI's order, and invalid addresses."""
 
 import hashlib
 import json
@@ -12,7 +12,7 @@ CERTIFICATE_FILES = ("ca.pem", "cert.pem", "key.pem")
 
 
 def write_context(home, name, host, *, files=(), skips=False):
-    """A context as `docker context create` and `docker context use` leave it."""
+    """Write a context as `docker context create` does."""
     folder = hashlib.sha256(name.encode()).hexdigest()
     meta = home / ".docker/contexts/meta" / folder
     meta.mkdir(parents=True)

@@ -1,4 +1,4 @@
-"""One refusal in the words of each Docker Engine, and the real words of two."""
+"""Network error messages of each Docker Engine version, and of two real engines."""
 
 import socket
 

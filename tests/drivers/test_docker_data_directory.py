@@ -1,4 +1,4 @@
-"""Failures while a container's data is copied are not mistaken for a lost engine."""
+"""Errors while copying a container's data are not reported as a lost engine."""
 
 import tarfile
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Whether an engine can be used: what it offers, and otherwise why not and the cure."""
+"""Docker host facts: available versions, or why an engine is unusable and the fix."""
 
 import json
 import os
@@ -55,7 +55,7 @@ def world(request):
 
 @pytest.fixture
 def patient(monkeypatch):
-    """The first look waits for the whole answer of a registry."""
+    """Make the first check wait for the registry's complete response."""
     monkeypatch.setattr(pullable, "FIRST_WAIT_SECONDS", TIMEOUT)
 
 
@@ -77,7 +77,7 @@ def test_engine_reports_its_version_and_etcd_versions(world):
     [
         ({"SystemTime": "2026-11-22T21:30:22.123456789Z"}, 17.123),
         ({"SystemTime": "2026-11-22T23:29:30+02:00"}, -30.0),
-        # A call that took five seconds tells nothing of less.
+        # A call that took five seconds cannot reveal a smaller offset.
         ({"SystemTime": "2026-11-22T21:30:00.1Z"}, 0.0),
         ({"SystemTime": "2026-11-22T21:30:04.9Z"}, 0.0),
         ({"SystemTime": "soon"}, None),
@@ -168,7 +168,7 @@ def test_path_that_is_not_a_socket_is_reported(tmp_path):
 
 
 def test_tls_only_engine_is_reported():
-    """A server in Go answers so when it is asked without TLS."""
+    """This is how a Go server responds to a request without TLS."""
     message = b"Client sent an HTTP request to an HTTPS server.\n"
     reply = http_response(message, "400 Bad Request", "text/plain")
     with raw_server(replies_with(reply)) as server:

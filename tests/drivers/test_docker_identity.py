@@ -1,4 +1,4 @@
-"""The engine at an address may be another one than before: then nothing is done."""
+"""The driver makes no calls if a different engine appears at its address."""
 
 from contextlib import contextmanager
 
@@ -71,7 +71,7 @@ def test_engine_swap_is_detected_before_the_next_call(tmp_path):
 
 
 def test_engine_with_a_changed_api_version_is_still_used(tmp_path):
-    """The other engine stands for the same one with another version of the API."""
+    """The old engine stands in for the same engine with another API version."""
     path = tmp_path / "docker.sock"
     with driver_expecting("new", f"unix://{path}") as driver:
         with unix_proxy(path, engine("new")):

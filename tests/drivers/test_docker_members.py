@@ -1,4 +1,4 @@
-"""Members as containers of a real engine: what is made, and what is refused."""
+"""Members as containers on a real engine: configuration and errors."""
 
 import json
 import socket
@@ -23,7 +23,7 @@ def world(request):
 
 
 def fetch_json(launch, path, question=None):
-    """What the member's client port answers to HTTP, once it serves."""
+    """Return the JSON response of the member's client port, once it serves."""
     url = f"http://127.0.0.1:{launch.client_port}{path}"
     ends_at = time.monotonic() + 60
     while True:

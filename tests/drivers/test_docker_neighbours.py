@@ -1,4 +1,4 @@
-"""What others have on an engine: seen, named, and never touched."""
+"""Foreign objects on a shared engine are found and reported, but never changed."""
 
 import socket
 from contextlib import contextmanager
@@ -24,7 +24,7 @@ def world(request):
 
 @contextmanager
 def another_driver(world):
-    """A second driver of the same engine, made now."""
+    """Yield a new driver for the same engine."""
     driver = DockerDriver(world.url, repository=REPOSITORY)
     try:
         yield driver
@@ -57,7 +57,7 @@ def test_foreign_network_is_rejected_and_left_alone(world):
 
 
 def test_own_network_wins_among_duplicate_names():
-    """Engines before API 1.44 allow two."""
+    """Engines before API 1.44 allow duplicate network names."""
     with docker_world("old") as world:
         name = f"{world.name}-net"
         world.raw.create_network(name, driver="bridge")
@@ -78,7 +78,7 @@ def test_network_in_use_is_kept_and_its_users_are_named(world):
 
 
 def test_foreign_volume_keeps_its_labels(world):
-    """The engine answers a second create as if it had made the volume."""
+    """The engine reports success when an existing volume is created again."""
     name = f"{world.name}-data"
     world.raw.create_volume(name, labels={"owner": "someone"})
     world.driver.create_volume(name, world.labels)
@@ -116,7 +116,7 @@ def test_only_containers_of_the_installation_are_listed(world):
 
 
 def test_names_on_a_network_are_listed_with_their_owners(world):
-    """Aliases of stopped containers too: they are taken when those start."""
+    """Aliases of stopped containers count, since those may start again."""
     running, stopped = world.launch("etcd1"), world.launch("etcd2")
     world.run(running)
     world.create(stopped)
@@ -172,7 +172,7 @@ def test_a_panel_outside_of_containers_uses_the_published_port(world):
 
 
 def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
-    """Its own container is one of the engine here, known by its id as it would be."""
+    """A container on the engine stands in for the panel's own, matched by ID."""
     panel = world.run(world.launch("panel"))
     network = f"{world.name}-members"
     world.driver.create_network(network, world.labels)
@@ -209,7 +209,7 @@ def test_panel_on_the_host_network_counts_as_outside(world, monkeypatch):
     [
         ("/var/lib/docker/containers/{id}/hostname /etc/hostname rw", True),
         ("/data/containers/{id}/userdata/hosts /etc/hosts rw", True),
-        # On the engine's own host, which is in no container
+        # On the engine's host, outside any container
         ("/ /var/lib/docker/containers/{id}/mounts/shm rw", False),
         ("/ /etc/hostname rw", False),
     ],

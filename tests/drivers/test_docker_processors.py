@@ -1,4 +1,4 @@
-"""An image for another processor: an engine takes it, the kernel does not run it."""
+"""Images for another CPU architecture, which Docker accepts but cannot run."""
 
 import hashlib
 import io
@@ -25,7 +25,7 @@ def world(request):
 
 
 def elf_header(number, *, order="<"):
-    """The header of an ELF file, which is all that the kernel looks at first."""
+    """Build an ELF header, the only part that the kernel checks first."""
     mark = b"\x7fELF\x02" + (b"\x01" if order == "<" else b"\x02") + b"\x01"
     return mark.ljust(16, b"\0") + struct.pack(f"{order}HHI", 2, number, 1) + bytes(100)
 
@@ -41,7 +41,7 @@ def archive(files):
 
 
 def load_image(world, content, architecture):
-    """As `docker load` of what was saved on another machine; its reference."""
+    """Load an image as `docker load` does and return its reference."""
     layer = archive({PROGRAM: content})
     digest = f"sha256:{hashlib.sha256(layer).hexdigest()}"
     config = {

@@ -1,4 +1,4 @@
-"""Pulling an image: from a real registry, and from registries that fail."""
+"""Image pulls from a real registry and from failing ones."""
 
 import time
 
@@ -29,7 +29,7 @@ def world(request):
 
 @pytest.fixture(params=["old", "new"])
 def hasty(request):
-    """A world that takes a short silence for a stall."""
+    """Yield a Docker world with a short stall timeout."""
     with docker_world(request.param, stall_seconds=STALL_SECONDS) as world:
         yield world
 
@@ -39,7 +39,7 @@ def never():
 
 
 def warm_up(world):
-    """The first question asks the engine who it is too; no pull is timed with that."""
+    """Make the first call, which also identifies the engine, before timing a pull."""
     world.driver.find_image(f"127.0.0.1:{free_port()}/nothing:v1")
 
 

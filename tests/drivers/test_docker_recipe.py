@@ -1,7 +1,7 @@
-"""What the engine is sent for a member, byte for byte.
+"""The exact container configuration that is sent to Docker for a member.
 
-Running members are known by what they were made of: a change here is a change of every
-member that is made from now on, and must be meant.
+Running members are recognized by their configuration. A change here affects every
+member created afterwards and must be deliberate.
 """
 
 import json
@@ -44,7 +44,7 @@ def test_limits_and_custom_labels_are_sent_only_if_set():
 
 
 def body(**changes):
-    """What is sent for the member above, with what differs in its host settings."""
+    """Return the expected request body, with optional DNS and endpoint settings."""
     dns, endpoint = changes.get("dns", []), changes.get("endpoint", {})
     return {
         "Image": "quay.io/coreos/etcd:v3.6.17",

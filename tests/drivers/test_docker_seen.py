@@ -1,4 +1,4 @@
-"""What an engine's lists say, also of what is dying."""
+"""Parsing of Docker's container lists, including dead containers."""
 
 import pytest
 
@@ -15,7 +15,7 @@ def test_nameless_container_is_named_by_its_id(names):
 
 
 class Engine:
-    """Answers with a list."""
+    """Stub client that returns a fixed container list."""
 
     def containers(self):
         port = {"PublicPort": 23_791, "Type": "tcp", "IP": "127.0.0.1"}

@@ -1,4 +1,4 @@
-"""Containers that are no members: how they are confined, and how their files get in."""
+"""Service containers: their confinement and the delivery of their files."""
 
 import io
 import tarfile
@@ -39,7 +39,7 @@ def world(request):
 
 @pytest.fixture
 def service(world):
-    """A name server on a network of its own, not made yet."""
+    """Return a name server Service on its own network, without creating it."""
     network = f"{world.name}-net"
     create_network_on_free_subnet(world.driver, network, world.labels)
     return ServiceSpec(
@@ -64,7 +64,7 @@ def start_service(world, service):
 
 
 def files_in(world, container, folder):
-    """What is below a folder of a container: kind and mode, by path."""
+    """Return (is directory, mode, UID) by path for a folder in a container."""
     content, _ = world.raw.get_archive(container, folder)
     with tarfile.open(fileobj=io.BytesIO(b"".join(content))) as archive:
         return {m.name: (m.isdir(), m.mode & 0o777, m.uid) for m in archive}
@@ -116,7 +116,7 @@ def test_file_volumes_are_removed_with_the_container(world, service):
 
 
 def test_files_are_delivered_at_the_start(world, service):
-    """The panel was killed in between; whoever takes over starts it."""
+    """The panel was killed after creating it, and another worker starts it."""
     made = create_service(world, service)
     assert made.state == RunState.CREATED
     with docker_driver_of(world) as another:
@@ -126,7 +126,7 @@ def test_files_are_delivered_at_the_start(world, service):
 
 
 def test_service_without_its_files_exits(world, service):
-    """So that one that runs has its files."""
+    """This guarantees that a running service has its files."""
     made = create_service(world, service)
     world.driver.start_instance(made.id)
     seen = until(
@@ -152,7 +152,7 @@ def test_engine_outage_during_the_start_is_reported(world, service, tmp_path):
 
 
 def test_containerized_panel_uses_the_container_address(world, service, monkeypatch):
-    """Its own container is one of the engine here, known by its id as it would be."""
+    """A container on the engine stands in for the panel's own, matched by ID."""
     panel = world.run(world.launch("panel", network=service.network))
     start_service(world, service)
     monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel.id,))
@@ -173,7 +173,7 @@ def test_ports_of_a_remote_engine_are_unreachable(world, service, monkeypatch):
 
 
 def test_name_server_responds_after_a_restart(world, service):
-    """At another port: the engine chooses one at each start."""
+    """The port changes: the engine picks one at each start."""
     made = start_service(world, service)
     world.raw.stop(made.id, timeout=1)
     assert world.driver.published_udp(service.name, 53) == ""

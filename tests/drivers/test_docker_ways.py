@@ -1,4 +1,4 @@
-"""The ways to a real engine: plain, over TLS, and by the contexts of the client."""
+"""Connections to a real engine: plain TCP, TLS and Docker contexts."""
 
 import pytest
 
@@ -27,7 +27,7 @@ def world(request):
 
 @pytest.fixture
 def home(tmp_path, monkeypatch):
-    """A person who has a Docker client, and no variables set."""
+    """Return an empty home folder, with all Docker variables unset."""
     for name in ("HOST", "CONTEXT", "CONFIG", "CERT_PATH", "TLS", "TLS_VERIFY"):
         monkeypatch.delenv(f"DOCKER_{name}", raising=False)
     monkeypatch.setenv("HOME", str(tmp_path))
@@ -35,13 +35,13 @@ def home(tmp_path, monkeypatch):
 
 
 def keep_certificates(folder, *names):
-    """Leave only these of the client's certificates."""
+    """Delete all client certificates except the given ones."""
     for name in set(CERTIFICATE_FILES) - set(names):
         (folder / name).unlink()
 
 
 def use_tls_context(home, url, folder, *names, name="lab", skips=False):
-    """A context for the engine, with copies of these certificates."""
+    """Create and select a context with copies of the given certificates."""
     write_context(home, name, url, files=names, skips=skips)
     use_context(home, name)
     for kept in (home / ".docker/contexts/tls").rglob("*.pem"):
@@ -65,7 +65,7 @@ def test_address_without_a_scheme_uses_tcp(world, home, monkeypatch):
 
 
 def test_tls_ignores_ca_bundle_and_proxy_variables(world, tmp_path, monkeypatch):
-    """REQUESTS_CA_BUNDLE names the web's authorities; the engine has its own."""
+    """REQUESTS_CA_BUNDLE holds the public CAs; the engine has its own."""
     bundle = "/etc/ssl/certs/ca-certificates.crt"
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", bundle)
     monkeypatch.setenv("HTTPS_PROXY", "http://127.0.0.1:1")

@@ -1,4 +1,4 @@
-"""What engines say, old and new, and the codes and sentences made of it."""
+"""Translation of Docker and registry error messages into codes and texts."""
 
 import docker.errors
 import pytest

@@ -1,4 +1,4 @@
-"""Releases of etcd are downloaded through the SOCKS proxy of the environment."""
+"""etcd releases are downloaded through the SOCKS proxy set in the environment."""
 
 import os
 import select
@@ -17,7 +17,7 @@ from tests.ports import free_port
 
 
 class Socks5(socketserver.StreamRequestHandler):
-    """CONNECT without authentication (RFC 1928), to ports on loopback."""
+    """SOCKS5 proxy to loopback ports: CONNECT without authentication (RFC 1928)."""
 
     def handle(self):
         _, methods = self.rfile.read(2)

@@ -1,4 +1,4 @@
-"""Who lost its lease between the acts of one change stops before the last."""
+"""A worker that loses its lease during a change stops before the final action."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from clusters.drivers.process.folders import FolderStore
 
 
 class LeaseLostError(Exception):
-    """As the engine says that a lease is lost."""
+    """Stand-in for the engine's lost-lease error."""
 
 
 def lose_lease():

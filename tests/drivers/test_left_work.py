@@ -1,4 +1,4 @@
-"""What a killed restore leaves on an engine holds no volume for good."""
+"""Helper containers left by a killed restore do not block removing a volume."""
 
 import secrets
 

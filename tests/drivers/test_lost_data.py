@@ -1,4 +1,4 @@
-"""Data that somebody removed, emptied or locked away, as each kind of host tells it."""
+"""How each kind of host reports removed, emptied or unreadable member data."""
 
 import os
 import shutil
@@ -20,7 +20,7 @@ NOBODY = 65_534
 
 @contextmanager
 def unprivileged_user():
-    """Whoever is root may."""
+    """Drop root privileges, since root can read everything."""
     user = os.geteuid()
     if user == 0:
         os.seteuid(NOBODY)
@@ -32,7 +32,7 @@ def unprivileged_user():
 
 @pytest.fixture
 def home():
-    """A folder that such a one may enter; those of pytest are for their user alone."""
+    """Yield a world-accessible folder; pytest's folders are private to its user."""
     with tempfile.TemporaryDirectory() as folder:
         Path(folder).chmod(0o777)
         yield Path(folder)
@@ -40,7 +40,7 @@ def home():
 
 @pytest.fixture
 def written(home):
-    """A driver of processes, and the volume of a member that has run."""
+    """Yield a process driver and the volume folder of a member that has run."""
     with unprivileged_user():
         driver = ProcessDriver(home / "host")
         driver.create_volume(VOLUME, {"whose": "ours"})
@@ -82,7 +82,7 @@ def test_unreadable_folder_is_not_reported_as_missing(written, inside):
 
 @pytest.fixture(params=["old", "new"])
 def contained(request):
-    """A member that was made on an engine, and the folder of its volume."""
+    """Yield a site, its member's container ID and the folder of its volume."""
     with ExitStack() as stack:
         place = docker_host(request.param, stack)
         site = Site(place, build_cluster_spec(place, 1), place.open())
@@ -100,7 +100,7 @@ def test_emptied_or_removed_docker_volume_holds_no_data(contained):
     assert not site.driver.holds_data(known)
     (folder / "member/wal").mkdir(parents=True)
     assert site.driver.holds_data(known)
-    # What is left by an etcd that was started on nothing, and ended by itself.
+    # The state left by an etcd that started without data and exited.
     (folder / "member/wal").rmdir()
     assert not site.driver.holds_data(known)
     shutil.rmtree(folder.parent)

@@ -1,4 +1,4 @@
-"""The pretended world does what Docker would, counts it, and fails as it is told."""
+"""The fake engine behaves like Docker, logs calls and injects faults."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""Pretended members that meet: in a registry, by SRV records, and extra ones."""
+"""Discovery of fake members: registry, SRV records and proxies."""
 
 import json
 
@@ -40,7 +40,7 @@ def registry(world):
 
 @pytest.fixture
 def run(driver):
-    """Start a member with some flags; answers where it is asked."""
+    """Return a function that starts a member and returns its endpoint."""
 
     def start(name, *flags, host="", **changes):
         client_port, peer_port = free_ports(2)
@@ -215,7 +215,7 @@ def test_store_container_must_share_the_member_network(driver, etcd, registry, r
     driver.connect_instance(NET, store, ("store",))
     assert etcd.probe(end, 1).serves
     driver.disconnect_instance(NET, store)
-    assert etcd.probe(end, 1).serves  # it is needed for the first start alone
+    assert etcd.probe(end, 1).serves  # only the first start needs the store
 
 
 def test_member_that_lost_its_data_cannot_bootstrap_again(
@@ -316,7 +316,7 @@ def test_name_server_responds_only_while_running(driver, world):
 
 def test_fixed_address_must_be_free_and_in_the_subnet(driver, run):
     run_with_srv(run, "a", "10.9.0.11")
-    assert driver.address_of(NET, "a.ex.test") == ""  # it ended at once
+    assert driver.address_of(NET, "a.ex.test") == ""  # it exited at once
     driver.create_network("n2", {}, "10.8.0.0/24")
     static = "--initial-cluster={0}=http://{0}:2380"
     run("c", static.format("c"), network="n2", address="10.8.0.9")

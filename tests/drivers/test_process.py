@@ -1,4 +1,4 @@
-"""Members as processes: started once, found again, ended, whatever happens to us."""
+"""Member processes are started once, found again and stopped despite worker crashes."""
 
 import json
 import os
@@ -24,7 +24,7 @@ from tests.drivers.place import Site, build_cluster_spec, until
 from tests.freezing import freeze, is_stopped
 
 REPO = Path(__file__).resolve().parents[2]
-# A worker of its own: says when it is ready, starts the instance when told so, stays.
+# Worker script: prints "ready", starts the instance on input, then stays alive.
 STARTER = """
 import sys
 from pathlib import Path
@@ -40,7 +40,7 @@ except BackendError as refusal:
     print(refusal.code, flush=True)
 sys.stdin.readline()
 """
-# Stops when it has the member's lock: before its last look, or right before the fork.
+# Freezes the worker holding the member's lock, before its last check or the fork.
 SELF_FREEZE = """
 import os
 import signal
@@ -63,7 +63,7 @@ def pid_of(site):
 
 
 def find_etcd_processes(site):
-    """The processes that have this member's data folder on their command line."""
+    """Return the processes with this member's data folder on their command line."""
     data = f"--data-dir={site.driver.data_dir(site.spec.volume(site.spec.members[0]))}"
     return [
         process
@@ -75,7 +75,7 @@ def find_etcd_processes(site):
 
 @pytest.fixture
 def starter(process_site):
-    """Makes workers that are ready to start an instance; none outlives the test."""
+    """Return a factory for workers ready to start an instance; all are killed later."""
     workers = []
 
     def make(instance_id, script=STARTER):
@@ -101,7 +101,7 @@ def trigger_start(worker):
 
 
 def finish(worker):
-    worker.kill()  # a dead one does not mind
+    worker.kill()  # harmless if already dead
     worker.wait()
     worker.stdin.close()
     worker.stdout.close()
@@ -168,7 +168,7 @@ def test_worker_killed_during_a_start_leaves_no_orphan(process_site, member, sta
 
 @pytest.fixture(params=["write_json", "_fork"])
 def sleeper(process_site, member, starter, request):
-    """A worker that was frozen while it starts the member."""
+    """Return a worker that is frozen while starting the member."""
     worker = starter(
         process_site.make(member), SELF_FREEZE.format(act=request.param) + STARTER
     )
@@ -236,7 +236,7 @@ def test_foreign_process_with_a_reused_pid_is_left_alone(running, member):
     os.kill(record["pid"], signal.SIGKILL)
     running.await_exit(member)
     with subprocess.Popen(["sleep", "60"]) as foreign:
-        # In the first moment after a fork there is no command line to be told by.
+        # Right after a fork the process has no command line to identify it.
         until(psutil.Process(foreign.pid).cmdline, bool)
         record["pid"] = foreign.pid
         (folder / "pid.json").write_text(json.dumps(record))
@@ -281,7 +281,7 @@ def test_a_zombie_of_another_worker_counts_as_ended(process_site, member, starte
     worker = starter(instance_id)
     trigger_start(worker)
     assert worker.stdout.readline() == b"started\n"
-    freeze(worker.pid)  # its thread can not reap
+    freeze(worker.pid)  # so that it cannot reap
     pid = pid_of(process_site)
     os.kill(pid, signal.SIGKILL)
     seen = process_site.await_exit(member)
@@ -329,7 +329,7 @@ def test_start_fails_with_advice_if_etcd_was_uninstalled(process_site, member):
 
 
 def test_open_file_limit_is_raised_for_members(tmp_path):
-    """An older etcd does not raise its soft limit by itself."""
+    """Older etcd versions do not raise their own soft limit."""
     paths = process_host(tmp_path, "3.5.1")
     site = Site(paths, build_cluster_spec(paths, 1), paths.open())
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)

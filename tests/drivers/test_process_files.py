@@ -1,4 +1,4 @@
-"""The folders of a host of processes: whole or not at all, and never outside."""
+"""Folders of a process host: changes are atomic and stay inside its root."""
 
 import os
 import shutil

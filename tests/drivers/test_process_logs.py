@@ -1,4 +1,4 @@
-"""The logs of members that are processes: nothing is lost, nothing grows for ever."""
+"""Logs of member processes are complete and bounded in size."""
 
 import pytest
 

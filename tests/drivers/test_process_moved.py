@@ -1,4 +1,4 @@
-"""A home of processes that was moved, renamed or copied: a member has its own data."""
+"""Members use their own data after the home folder is moved, renamed or copied."""
 
 import errno
 import json
@@ -32,14 +32,14 @@ def member(process_site):
 
 @pytest.fixture
 def written(process_site, member):
-    """A member that runs, and has a key."""
+    """Start a member, write a key and return the revision."""
     process_site.build()
     return put(process_site.endpoint(member))
 
 
 @pytest.fixture
 def elsewhere(process_site, tmp_path):
-    """The same cluster, as a panel sees it whose home is at another place."""
+    """Yield the same cluster as seen by a panel with a different home folder."""
     host = process_host(tmp_path / "moved", NEWEST)
     host.folder.parent.mkdir()
     site = Site(host, process_site.spec, host.open())
@@ -116,7 +116,7 @@ def test_new_panel_at_the_old_path_does_not_block_members(
 def test_moved_home_works_if_the_old_path_is_unreadable(
     process_site, member, written, elsewhere, monkeypatch
 ):
-    """From the home of another user, say."""
+    """For example, the old location is in another user's home folder."""
     kill(process_site, member)
     shutil.move(process_site.place.folder, elsewhere.place.folder)
     is_dir = Path.is_dir
@@ -149,7 +149,7 @@ def written_at(folder):
 
 
 def test_file_flags_point_to_the_new_location(process_site, member, elsewhere):
-    """Those of a discovery store's TLS."""
+    """These are the TLS files for a discovery store."""
     instance = process_site.spec.instance(member)
     key = Path(process_site.driver.files_dir(instance)) / "key"
     flags = process_site.launch(member).flags
@@ -185,7 +185,7 @@ def test_member_of_a_moved_home_still_matches_its_plan(process_site, member, els
 
 
 def build_create_job(site, member, **changes):
-    """The step that makes a member, as a worker gets it."""
+    """Build the job that a worker gets for creating a member."""
     return Job(
         spec=replace(site.spec, **changes),
         step=member_step(member, StepKind.CREATE_MEMBER, NOTHING),

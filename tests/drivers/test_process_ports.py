@@ -1,4 +1,4 @@
-"""Ports of this machine, tried as etcd would bind them."""
+"""Detection of busy local ports by binding them as etcd would."""
 
 import os
 import socket
@@ -44,7 +44,7 @@ def test_port_in_time_wait_is_free():
         port = server.getsockname()[1]
         client = socket.create_connection(("127.0.0.1", port))
         served, _ = server.accept()
-        served.close()  # the side that closes first lingers
+        served.close()  # the first to close is in TIME_WAIT
         client.close()
     assert taken_ports("127.0.0.1", [port]) == {}
 

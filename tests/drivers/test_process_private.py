@@ -1,4 +1,4 @@
-"""Files that a member of a host of processes alone may read."""
+"""Private files of a member on a process host."""
 
 import pytest
 

@@ -1,7 +1,7 @@
-"""The pretended world: a server of its own, and the hand of the tests in it.
+"""The fake world: a fake Docker engine in its own process, controlled by tests.
 
-`with World(socket) as world:` starts it; `MemoryDriver(world.socket)` is its client.
-It outlives every worker, counts what is done, and fails as it is told.
+`with World(socket) as world:` starts it, and `MemoryDriver(world.socket)` is its
+client. It outlives every worker, logs calls and injects faults on request.
 """
 
 import json
@@ -21,7 +21,7 @@ ANY = "*"
 
 
 class World:
-    """A pretended engine and what a test may do to it."""
+    """Handle that starts a fake engine and controls it."""
 
     def __init__(self, path: str | Path) -> None:
         self.socket = str(path)
@@ -44,49 +44,49 @@ class World:
         self._process.wait()
 
     def begin_anew(self) -> None:
-        """Forget everything: the next test has a world of its own."""
+        """Reset all state for the next test."""
         self._send_control("begin_anew")
 
     def keep(self, name: str) -> None:
-        """Remember all that there is under a name."""
+        """Save the current state under a name."""
         self._send_control("keep", name)
 
     def put_back(self, name: str) -> None:
-        """The same things again, in a world without faults."""
+        """Restore a saved state, without any injected faults."""
         self._send_control("put_back", name)
 
-    # Faults, for the verbs of a driver. A target is the name of the thing.
+    # Faults of driver calls. The target is the name of the affected object.
 
     def refuse(
         self, verb: str, target: str = ANY, code: str = "refused", *, times: int = 1
     ) -> None:
-        """Say no, before anything is done."""
+        """Reject the call before it takes effect."""
         self._send_control("add_fault", "refuse", verb, target, times, code)
 
     def drop_answer(self, verb: str, target: str = ANY, *, times: int = 1) -> None:
-        """Do it and hang up: the caller never learns that it was done."""
+        """Execute the call but disconnect, so that the caller gets no response."""
         self._send_control("add_fault", "drop", verb, target, times, None)
 
     def hang(
         self, verb: str, seconds: float, target: str = ANY, *, times: int = 1
     ) -> None:
-        """Wait before it is done, even when the caller is gone by then."""
+        """Delay the call; it takes effect even if the caller is gone by then."""
         self._send_control("add_fault", "hang", verb, target, times, seconds)
 
     def hanging(self) -> int:
-        """How many calls hang at this moment."""
+        """Return the number of calls that are hanging."""
         return self._send_control("hanging")
 
     def let_go(self) -> None:
-        """Let all that hang be done now."""
+        """Release all hanging calls."""
         self._send_control("let_go")
 
     def heal(self) -> None:
-        """Forget all faults that are left."""
+        """Clear all remaining faults."""
         self._send_control("heal")
 
     def delay(self, seconds: float) -> None:
-        """Answer every later call only after so long."""
+        """Delay every later call by this many seconds."""
         self._send_control("delay", seconds)
 
     def stop_engine(self) -> None:
@@ -98,54 +98,54 @@ class World:
     # Members
 
     def crash(self, instance: str, exit_code: int = 137) -> None:
-        """End its etcd; it comes back by itself if its restart policy says so."""
+        """Kill the instance's etcd, which restarts if its restart policy says so."""
         self._send_control("crash", instance, exit_code)
 
     def die_on_start(
         self, instance: str, lines: list[str], *, exit_code: int = 1, times: int = 1
     ) -> None:
-        """Let its next starts end at once, with these last words."""
+        """Make the instance's next starts exit immediately with these log lines."""
         self._send_control("die_on_start", instance, lines, exit_code, times)
 
     def wipe(self, volume: str) -> None:
-        """Lose the data of a volume; the volume stays."""
+        """Delete a volume's data but keep the volume."""
         self._send_control("wipe", volume)
 
     def form_after(self, seconds: float) -> None:
-        """Let a cluster form only so long after its quorum has started."""
+        """Delay cluster formation by this long after a quorum has started."""
         self._send_control("form_after", seconds)
 
     def fill(self, instance: str, size: int) -> None:
-        """Let the file of its database be larger than what is in it."""
+        """Make the database file `size` bytes larger than the space in use."""
         self._send_control("fill", instance, size)
 
     def differ(self, instance: str) -> None:
-        """Let a member hold other data than the rest, without a word."""
+        """Make a member's data silently diverge from the others'."""
         self._send_control("differ", instance)
 
     def set_users(self, instance: str, users: dict[str, str]) -> None:
-        """Passwords by user; the cluster of the member wants a login if there are."""
+        """Set passwords by user. Any user enables authentication on the cluster."""
         self._send_control("set_users", instance, users)
 
     def raise_alarm(self, instance: str, member_id: int) -> None:
-        """Of a member; its cluster keeps it, also when the member has left."""
+        """Raise an alarm for a member; it persists even after the member is removed."""
         self._send_control("raise_alarm", instance, member_id)
 
     def write(self, endpoint: str) -> int:
-        """Write something to a member; answers the new revision."""
+        """Write to a member and return the new revision."""
         return self._send_control("write", endpoint)
 
     # Discovery and DNS
 
     def stop_registry(self) -> None:
-        """The discovery store goes away: members wait, and looks are refused."""
+        """Make the discovery store unreachable: members wait and queries fail."""
         self._send_control("stop_registry")
 
     def start_registry(self) -> None:
         self._send_control("start_registry")
 
     def hold_registration(self, instance: str) -> None:
-        """Keep a member from registering; it runs and waits."""
+        """Block a member from registering; it keeps running and waiting."""
         self._send_control("hold_registration", instance)
 
     def let_register(self, instance: str) -> None:
@@ -154,11 +154,11 @@ class World:
     def register(
         self, path: str, size: str | None = None, names: Sequence[str] = ()
     ) -> None:
-        """Somebody else writes the size of a token, and members register in it."""
+        """Set a token's size and register members, as an external client would."""
         self._send_control("register", path, size, list(names))
 
     def serve_zone(self, server: str, lines: Sequence[str]) -> None:
-        """Let somebody's name server (its address) answer these lines of a zone."""
+        """Make an external name server at this address serve these zone lines."""
         self._send_control("serve_zone", server, list(lines))
 
     # Images
@@ -178,10 +178,10 @@ class World:
         stall: bool = False,
         code: str = "",
     ) -> None:
-        """How a pull goes: so many layers in so long, a stall at half, or a refusal."""
+        """Make an image pullable: in layers over time, stalling halfway, or failing."""
         self._send_control("offer_image", reference, layers, seconds, stall, code)
 
-    # Strangers, and the machine
+    # Foreign objects and host state
 
     def add_network(
         self, name: str, labels: dict[str, str] | None = None, subnet: str = ""
@@ -197,7 +197,7 @@ class World:
         self._send_control("add_instance", name, network, labels or {})
 
     def remove(self, name: str) -> None:
-        """Somebody removes an instance, a volume or a network by hand."""
+        """Remove an instance, volume or network behind the panel's back."""
         self._send_control("remove", name)
 
     def take_alias(self, network: str, alias: str, owner: str) -> None:
@@ -210,30 +210,34 @@ class World:
         self._send_control("free_disk", size)
 
     def set_clock(self, ahead: float) -> None:
-        """By how many seconds the clock of the engine is ahead."""
+        """Set how many seconds the engine's clock is ahead."""
         self._send_control("set_clock", ahead)
 
     def put_panel_inside(self) -> None:
-        """From now on the panel runs in a container of this engine."""
+        """Run the panel in a new container on this engine from now on."""
         self._send_control("put_panel_inside")
 
-    # What happened
+    # Call log and state
 
     def calls(self) -> list[dict[str, Any]]:
-        """Every call that changes things, in order: verb, target, caller, outcome."""
+        """Return all mutating calls in order, with method, target, caller and
+        outcome.
+        """
         return self._send_control("calls")
 
     def counts(self) -> Counter[tuple[str, str]]:
-        """How often each verb was done to each target."""
+        """Count the successful calls by method and target."""
         done = [call for call in self.calls() if call["outcome"] == "done"]
         return Counter((call["verb"], call["target"]) for call in done)
 
     def things(self) -> dict[str, list[str]]:
-        """The names of all instances, volumes and networks."""
+        """Return the names of all instances, volumes and networks."""
         return self._send_control("things")
 
     def labels(self) -> dict[str, dict[str, dict[str, str]]]:
-        """The labels of all things by kind and name, also while the engine is away."""
+        """Return all labels by object kind and name, even while the engine is
+        stopped.
+        """
         return self._send_control("labels")
 
     def _send_control(self, verb: str, *args: Any) -> Any:

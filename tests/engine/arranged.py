@@ -1,4 +1,4 @@
-"""What tests begin with, made once and put back for each of them."""
+"""Cache of initial test states, each built once and restored for later tests."""
 
 import sqlite3
 
@@ -6,7 +6,7 @@ from django.db import connection, transaction
 
 
 class StateCache:
-    """The rows, the snapshot files and the world of each beginning, by its name."""
+    """Database rows, snapshot files and fake world of each initial state, by name."""
 
     def __init__(self, world):
         self._world = world
@@ -14,8 +14,10 @@ class StateCache:
         self._files = {}
 
     def begin(self, name, make, snapshots):
-        """Do what `make` does, or put back what it has done before under that name:
-        instead of all that there is."""
+        """Run `make` and save the result, or restore the state saved under `name`.
+
+        Restoring replaces all existing state.
+        """
         if name in self._rows:
             self._rows[name].put_back()
             self._world.put_back(name)
@@ -34,7 +36,7 @@ class StateCache:
 
 
 class SqliteBackup:
-    """All rows that there are, in a database of their own."""
+    """Copy of all rows in a separate in-memory SQLite database."""
 
     def __init__(self):
         connection.ensure_connection()
@@ -50,7 +52,7 @@ class SqliteBackup:
 
 
 class PostgresBackup:
-    """All rows that there are, as the server copies them."""
+    """Copy of all rows, made with PostgreSQL's COPY."""
 
     def __init__(self):
         self._kept = {}
@@ -61,9 +63,9 @@ class PostgresBackup:
                     self._kept[table] = b"".join(rows)
 
     def put_back(self):
-        """Numbers that were given out since then are not given out again."""
+        """Restore the rows. Sequences are not reset, so IDs are not reused."""
         with transaction.atomic(), connection.cursor() as cursor:
-            # In any order: no foreign key is looked at.
+            # Disable foreign key checks, so that table order does not matter.
             cursor.execute("SET LOCAL session_replication_role = replica")
             cursor.execute(f"TRUNCATE {', '.join(self._kept)}")
             for table, rows in self._kept.items():

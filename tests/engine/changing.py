@@ -1,4 +1,4 @@
-"""What tests of changed clusters share."""
+"""Helpers for tests that change a running cluster."""
 
 import pytest
 
@@ -10,7 +10,9 @@ from tests.engine.conftest import ACTOR
 
 
 def get_rejection_codes(kind, member="", *, accept=(), confirm="", **change_request):
-    """The codes by which the door says no, with nothing written."""
+    """Return the error codes of a rejected change, asserting that no rows were
+    added.
+    """
     rows = Operation.objects.count(), Member.objects.count()
     wanted = ChangeRequest(kind=kind, member=member, **change_request)
     with pytest.raises(SpecError) as error:

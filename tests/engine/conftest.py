@@ -1,4 +1,4 @@
-"""A pretended world, its host, and a worker that is this very process."""
+"""Fixtures for engine tests: a fake world, its host and an in-process worker."""
 
 import shutil
 import tempfile
@@ -22,8 +22,8 @@ ACTOR = Actor(user=None, via=Via.COMMAND)
 
 @pytest.fixture(scope="session")
 def shared_world():
-    """Its process is started once; no test sees what another has made."""
-    folder = tempfile.mkdtemp(prefix="ep-")  # a socket's path must be short
+    """Start the fake world's process once; `world` resets it for each test."""
+    folder = tempfile.mkdtemp(prefix="ep-")  # socket paths must be short
     with World(Path(folder) / "world") as world:
         yield world
     shutil.rmtree(folder)
@@ -31,7 +31,7 @@ def shared_world():
 
 @pytest.fixture(autouse=True)
 def _own_home(settings, tmp_path):
-    """No test finds the snapshots of another."""
+    """Give each test its own home folder, so that snapshots are not shared."""
     settings.PANEL_HOME = tmp_path
 
 
@@ -39,7 +39,7 @@ def _own_home(settings, tmp_path):
 def world(shared_world, settings, monkeypatch):
     shared_world.begin_anew()
     settings.PANEL_MEMORY_SOCKET = shared_world.socket
-    settings.PANEL_BOOTSTRAP_SECONDS = 120  # who waits for a deadline sets another
+    settings.PANEL_BOOTSTRAP_SECONDS = 120  # timeout tests override this
     monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
     wiring._driver.cache_clear()
     yield shared_world
@@ -55,7 +55,10 @@ def host(world, transactional_db):
 
 @pytest.fixture
 def create(host):
-    """Ask for a cluster of three (or as the test says); the operation waits."""
+    """Return a function that requests a cluster (three members by default).
+
+    The operation is not run.
+    """
 
     def ask(name="a", **wanted):
         request = ClusterRequest(name=name, hosts=("world",), **wanted)
@@ -66,7 +69,7 @@ def create(host):
 
 @pytest.fixture
 def create_store(host, finish):
-    """A managed store for v2 discovery that serves already."""
+    """Return a function that creates a running managed store, v2 by default."""
 
     def ask(name="meet", protocol="v2"):
         version = "3.5.36" if protocol == "v2" else ""
@@ -82,7 +85,7 @@ def create_store(host, finish):
 
 @pytest.fixture
 def store(arrange, create_store):
-    """The store `meet` for v2 discovery."""
+    """Return a running v2 discovery store named `meet`."""
     arrange("store", create_store)
     watch_stores.observe_stores()
     return Store.objects.get()
@@ -90,7 +93,7 @@ def store(arrange, create_store):
 
 @pytest.fixture
 def finish():
-    """Be the worker until the operation is over."""
+    """Return a function that runs an operation to its end in this process."""
 
     def go_on(operation):
         for _ in range(200):
@@ -121,7 +124,7 @@ def state_cache(shared_world):
 
 @pytest.fixture
 def arrange(state_cache, host, settings):
-    """Begin with what `make` makes, instead of all that there is."""
+    """Return a function that replaces all state with the cached result of `make`."""
 
     def ask(name, make):
         state_cache.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
@@ -134,8 +137,10 @@ def arrange(state_cache, host, settings):
 
 @pytest.fixture
 def form(arrange, create, finish):
-    """Begin with three members that serve, named `a`, or as the test says; the panel
-    has just looked at them."""
+    """Return a function that provides a running, just observed cluster.
+
+    By default it is named `a` and has three members.
+    """
 
     def ask(**wanted):
         def make():
@@ -151,13 +156,13 @@ def form(arrange, create, finish):
 
 @pytest.fixture
 def cluster(form):
-    """Three members that serve, named `a`."""
+    """Return a running cluster `a` with three members."""
     return form()
 
 
 @pytest.fixture
 def change(finish):
-    """Ask for a change and see it through; `done.state` says how it ended."""
+    """Return a function that requests a change, runs it and returns its progress."""
 
     def ask(kind, member="", *, accept=(), confirm="", **change_request):
         operation = actions.change_members(

@@ -1,8 +1,8 @@
-"""One failpoint at work: arrange, break, heal, and compare with an undisturbed run.
+"""Failpoint runs: set up, inject a fault, recover, and compare with a clean run.
 
-What a step of a kind does to the pretended world is learned from an undisturbed run,
-so that nothing of it is written down twice. The world outlives every worker; its log
-says what was done, and how often.
+The calls that each kind of step makes are learned from a fault-free run, so they are
+not listed twice. The fake world outlives every worker, and its log shows which calls
+were made and how often.
 """
 
 import os
@@ -81,7 +81,7 @@ CHANGE_BY_STEP = {
     StepKind.STOP_MEMBER: "stop",
     StepKind.MOVE_LEADER: "lead",
 }
-# They leave snapshots on the disk, which is not put back.
+# These leave snapshot files on disk, which the state cache does not restore.
 CHANGES_WITH_FILES = {
     "snapshot",
     "prove",
@@ -127,7 +127,7 @@ REPEATABLE_STEPS = {
     StepKind.TAKE_OFFLINE_SNAPSHOT,
     StepKind.VERIFY_SNAPSHOT,
 }
-# What was asked is done by then, and a retry would be refused, or do it once more.
+# The request is fulfilled by then; a retry would be rejected or repeat it.
 NO_RETRY_NEEDED = {
     (StepKind.TAKE_SNAPSHOT, "after_call"),
     (StepKind.TAKE_SNAPSHOT, "after_record"),
@@ -140,10 +140,10 @@ NO_RETRY_NEEDED = {
     (StepKind.COMMIT_DATA, "after_intent"),
     (StepKind.COMMIT_DATA, "after_record"),
 }
-# Until all members are written down as they are, a retry makes each anew once more; and
-# it begins with a copy of its own.
+# Until the members' new state is committed, a retry recreates each of them again, and
+# it takes its own snapshot first.
 REPEATED_ON_RETRY = {
-    # A retry of Free space defragments every member again.
+    # A retry of free_space defragments every member again.
     *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
     StepKind.RESTORE_DATA,
@@ -159,20 +159,22 @@ DNS_IMAGE = "coredns/coredns:1.15.0"
 FOREIGN_NAME = "somebody"
 CALL_BORDERS = {"before_call", "after_call"}
 LOCKED_SECONDS = 0.15
-# By course: the same in every world.
+# Results of fault-free runs by scenario key; the same in every world.
 BASELINES = {}
 
 
 def get_scenario_key(kind):
-    """What is arranged for a step of the kind: kinds that share it come in the same
-    operation, so that one undisturbed run tells of all."""
+    """Return the key of the scenario that contains a step of this kind.
+
+    Kinds with the same key occur in the same operation and share one clean run.
+    """
     groups = (REGISTRY_STEPS, DNS_STEPS, REPLACEMENT_STEPS, REMOVAL_STEPS)
     own = kind if kind in {StepKind.REMOVE_OLD_DATA, StepKind.AWAIT_MEMBER} else None
     return own, CHANGE_BY_STEP.get(kind), *(kind in group for group in groups)
 
 
 def get_exclusion_reason(kind, border, mode):
-    """Why a combination can not exist; nothing when it does."""
+    """Return why a combination is impossible, or "" if it is possible."""
     if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"
     if mode != "drop":
@@ -185,11 +187,11 @@ def get_exclusion_reason(kind, border, mode):
 
 
 def run_in_child(work):
-    """Start a forked process, as a worker's pool does; its pid."""
+    """Run `work` in a forked process, like a worker pool, and return its PID."""
     pid = os.fork()
     if pid == 0:
         for conn in connections.all(initialized_only=True):
-            conn.connection = None  # the parent's: neither used nor closed
+            conn.connection = None  # the parent's: do not use or close
         try:
             work()
         finally:
@@ -202,7 +204,7 @@ def wait_for_status(pid):
 
 
 class FailpointRuns:
-    """All that the runs of one test share: a world, a database, and strangers in it."""
+    """Runs for one kind of step, sharing a world, a database and foreign objects."""
 
     def __init__(self, kind, world, folder, helpers):
         self.kind, self.world, self.folder = kind, world, folder
@@ -214,8 +216,11 @@ class FailpointRuns:
         self.calls = steps[kind]
 
     def _learn(self):
-        """The name in an undisturbed run, what the steps of each kind call, what is
-        done in all, and what is there then."""
+        """Run without faults and return the baseline.
+
+        That is the cluster name, the calls by step kind, all effects and the resulting
+        objects.
+        """
         operation = self.begin()
         name = operation.cluster_name
         before = len(self.world.calls())
@@ -227,7 +232,7 @@ class FailpointRuns:
 
     @contextmanager
     def _record_step_calls(self):
-        """One call after another, so that the log tells which step made it."""
+        """Serialize the steps, so that each logged call can be attributed to one."""
         one_by_one, original = threading.Lock(), execute._apply
         steps = defaultdict(list)
 
@@ -249,7 +254,7 @@ class FailpointRuns:
     # Arrange
 
     def begin(self):
-        """An operation that waits, in whose course a step of the kind comes."""
+        """Return a pending operation that contains a step of this kind."""
         if CHANGE_BY_STEP.get(self.kind) in CHANGES_WITH_FILES:
             self._begin()
         else:
@@ -300,7 +305,7 @@ class FailpointRuns:
         return operation
 
     def _change(self, name):
-        """The last member leads first, so that the same is done in each run."""
+        """Request the change, first fixing the leader so that all runs are alike."""
         sweep.check_clusters()
         wanted = CHANGE_BY_STEP[self.kind]
         first = "etcd1" if wanted == "lead" else "etcd3"
@@ -331,7 +336,7 @@ class FailpointRuns:
             return restore
         assert self.finish(restore).state == "succeeded"
         cluster.refresh_from_db()
-        del cluster.earlier["snapshot"]  # so that only its volumes lead back
+        del cluster.earlier["snapshot"]  # so that undo must use the volumes
         cluster.save(update_fields=["earlier"])
         return actions.undo_restore(ACTOR, name, confirm=name)
 
@@ -372,11 +377,10 @@ class FailpointRuns:
             return {"version": NEWEST}
         return {"version": OLD}
 
-    # Break, and heal
+    # Fault injection and recovery
 
     def go(self, border, mode):
-        """Break one run there, let others go on, and look whether all is as it was to
-        be."""
+        """Inject a fault at the border, recover, and check the result."""
         operation = self.begin()
         before = len(self.world.calls())
         getattr(self, f"_{mode}")(operation, border)
@@ -428,7 +432,7 @@ class FailpointRuns:
         self.world.heal()
 
     def _database(self, operation, border):
-        """Shorter patience on SQLite: a second of its own would hide the outage."""
+        """Lock the database. A short SQLite busy timeout keeps the outage visible."""
         self._arm(border, f"database:{LOCKED_SECONDS}")
         if connection.vendor == "sqlite":
             with connection.cursor() as cursor:
@@ -439,14 +443,14 @@ class FailpointRuns:
         self._finish(operation)
 
     def _hang(self, operation, border):
-        """Frozen, heartbeat and all, until another has finished its work."""
+        """Freeze a worker, including its heartbeat, until another finishes the work."""
         fifo = self.folder / operation.cluster_name
         os.mkfifo(fifo)
         pid = run_in_child(lambda: self._sleep(operation, border, fifo))
         gate = _open_fifo(fifo, pid)
         try:
             _freeze(pid)
-            # So much time has passed; it may not be told by this machine's clock.
+            # Expire the lease by the database's clock, not this machine's.
             expired = Operation.objects.filter(pk=operation.pk)
             assert expired.update(lease_until=Now() - timedelta(seconds=1))
             assert run.advance_operation(operation.pk)
@@ -462,7 +466,9 @@ class FailpointRuns:
         assert (calls, rows) == before, "it did something after its lease"
 
     def _sleep(self, operation, border, fifo):
-        """In the child: nobody is between the fence and its call when it freezes."""
+        """Run in the child, freezing only while no step is between fence check and
+        call.
+        """
         still = threading.RLock()
         hang, attempt = failpoints.MODES["hang"], a_slice.execute_step
 
@@ -494,7 +500,7 @@ class FailpointRuns:
         progress = self.finish(operation)
         assert progress.state == "succeeded", progress
 
-    # What must hold
+    # Assertions
 
     def _check_succeeded(self, operation, calls):
         name = operation.cluster_name
@@ -517,8 +523,11 @@ class FailpointRuns:
         assert states == (["used"] if self.kind in REGISTRY_STEPS else [])
 
     def _check_errored(self, operation, calls):
-        """Nothing was done twice, and the way out led where it leads: what was to be
-        made is taken back by a delete, and what was begun else is ended by a retry."""
+        """Check that no call was repeated unexpectedly and that recovery worked.
+
+        A failed create is removed by a delete; any other operation is finished by a
+        retry.
+        """
         name = operation.cluster_name
         assert operation.state == "errored"
         done = count_effects(calls, name)
@@ -553,9 +562,9 @@ class FailpointRuns:
 
 
 def count_effects(calls, name):
-    """What was called how often, with names, tokens and IDs as in every other run.
+    """Count calls, with names, tokens and IDs normalized across runs.
 
-    Whoever compacts again is told that nothing was left to do.
+    A repeated compaction is rejected as already done and does not count.
     """
     return Counter(
         (call["verb"], _normalize(call["target"], name), call["outcome"])
@@ -565,13 +574,13 @@ def count_effects(calls, name):
 
 
 def _normalize(target, name):
-    """With names, tokens, IDs and marks of volumes as in every other run."""
+    """Replace names, tokens, IDs and volume suffixes with placeholders."""
     chosen = r"[0-9a-f-]{32,}|\d{15,}|(?<=-data-)[0-9a-f]{6}$"
     return re.sub(chosen, "#", target.replace(name, "…"))
 
 
 def assert_log_complete(operation):
-    """Numbers without a gap; the end is said once, and last."""
+    """Assert that events are numbered without gaps and end with one final event."""
     rows = Event.objects.filter(operation=operation).order_by("number")
     lines = list(rows.values_list("number", "code"))
     assert [number for number, _ in lines] == list(range(1, len(lines) + 1))
@@ -589,21 +598,21 @@ def assert_ports_allocated_once():
 
 
 def _open_fifo(fifo, pid):
-    """The pipe at which a child hangs; AssertionError when it ended before."""
+    """Open the FIFO at which a child hangs; fail if the child exited first."""
     pause = threading.Event()
     while True:
         try:
             return os.open(fifo, os.O_WRONLY | os.O_NONBLOCK)
-        except OSError:  # nobody reads yet
+        except OSError:  # no reader yet
             ended, _ = os.waitpid(pid, os.WNOHANG)
             assert not ended, "the border was not passed"
             pause.wait(0.005)
 
 
 def _freeze(pid):
-    """Stop a process at a moment when it holds nothing of the database.
+    """Stop a process at a moment when it holds no database locks.
 
-    A frozen process keeps its locks, which only the database could take from it.
+    A frozen process keeps its locks, and only the database could release them.
     """
     pause = threading.Event()
     while True:

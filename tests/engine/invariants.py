@@ -1,4 +1,4 @@
-"""What must hold whatever happened: checked by the tests that break things."""
+"""Invariants that fault injection tests check, whatever has happened."""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -16,7 +16,7 @@ FINAL_EVENT_PREFIX = "operation_"
 
 
 def check_invariants(world):
-    """What holds at every moment, between two slices of work."""
+    """Check the invariants that hold between any two slices of work."""
     assert_one_instance_per_member(world)
     assert_no_orphans(world)
     assert_ports_allocated_once()
@@ -27,7 +27,7 @@ def check_invariants(world):
 
 
 def check_idle_invariants(world):
-    """The same, and what holds once nothing is under way any more."""
+    """Check all invariants, including those that need all operations to be over."""
     check_invariants(world)
     assert_operations_ended_in_time()
     assert_healthy_clusters_serve()
@@ -43,7 +43,7 @@ def assert_one_instance_per_member(world):
 
 
 def assert_no_orphans(world):
-    """It belongs to a definition, or to an operation that has not ended."""
+    """Assert that every object belongs to a cluster or an active operation."""
     known = {
         *Cluster.objects.values_list("name", flat=True),
         *Operation.objects.filter(state__in=ACTIVE_STATES).values_list(
@@ -61,8 +61,10 @@ def assert_no_orphans(world):
 
 @contextmanager
 def consistent_read() -> Iterator[None]:
-    """What is read within is of one moment: a killed worker's last commit may become
-    visible while others read."""
+    """Read from one database snapshot.
+
+    Otherwise a killed worker's last commit may become visible between two reads.
+    """
     with transaction.atomic():
         if connection.vendor == "postgresql":
             with connection.cursor() as cursor:
@@ -72,7 +74,7 @@ def consistent_read() -> Iterator[None]:
 
 @consistent_read()
 def assert_ports_allocated_once():
-    """To the member that is to listen there, and to nobody when it has gone."""
+    """Assert that port leases match the ports of existing members exactly."""
     allocated = list(PortLease.objects.values_list("host", "port", "member"))
     wanted = [
         (host, port, pk)
@@ -87,7 +89,7 @@ def assert_ports_allocated_once():
 
 @consistent_read()
 def assert_logs_complete():
-    """Numbers count up from one, and the end is said once, at the end."""
+    """Assert that events count up from 1 and a final event comes once, last."""
     lines: dict[object, list[tuple[int, str]]] = {}
     rows = Event.objects.order_by("operation", "number")
     for pk, number, code in rows.values_list("operation", "number", "code"):
@@ -109,7 +111,7 @@ def assert_logs_complete():
 
 
 def assert_no_repeated_calls(world):
-    """Of what carries labels: they name the operation and its fence."""
+    """Assert that no labeled call was repeated within one operation and fence."""
     done = Counter(
         (call["verb"], call["target"], call["operation"], call["fence"])
         for call in world.calls()
@@ -126,7 +128,7 @@ def assert_no_internal_errors():
 
 
 def assert_actors_recorded():
-    """The first line of a log says who asked for it, or why the panel began it."""
+    """Assert that each log starts with its requester or the panel's reason."""
     for operation in Operation.objects.all():
         first = operation.events.order_by("number").first()
         assert first is not None, operation
@@ -136,7 +138,7 @@ def assert_actors_recorded():
 
 
 def assert_healthy_clusters_serve():
-    """After a look: each member, asked once more, answers a linearizable read."""
+    """Assert that all members of healthy clusters serve linearizable reads."""
     for cluster in Cluster.objects.filter(observation__status="healthy"):
         spec = cluster.to_spec()
         reports = probe_members(spec, wiring.build_backends(spec))
@@ -155,7 +157,10 @@ def assert_operations_ended_in_time():
 
 
 def assert_no_unrequested_data_loss(before, world, by_hand):
-    """Whoever lost a volume was deleted or taken back; the volumes that are there."""
+    """Assert that only deletes, clean-ups and rollbacks removed volumes.
+
+    Return the remaining volumes.
+    """
     now = set(world.labels()["volumes"])
     for volume in before - now - by_hand:
         removals = StepRecord.objects.filter(

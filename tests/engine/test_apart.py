@@ -1,4 +1,4 @@
-"""A look that fails keeps the panel from no other."""
+"""A failing health check does not prevent the other checks."""
 
 import pytest
 from django.db import DataError, OperationalError
@@ -9,12 +9,12 @@ from clusters.models import Cluster, Host
 
 @pytest.fixture
 def other(host):
-    """A second host, which is looked at after the first."""
+    """Return a second host, which is checked after the first."""
     return Host.objects.create(name=f"{host.name}-2", kind=host.kind)
 
 
 def break_check(monkeypatch, function_name, first, error):
-    """What fails at one; answers the names of the others that were looked at."""
+    """Make the check of `first` raise; return a list of the other names checked."""
     seen = []
 
     def look(row, *_):

@@ -1,4 +1,4 @@
-"""What the panel does to a cluster by itself, and when it does not."""
+"""Automatic member replacement, space reclamation and clean-up."""
 
 from datetime import datetime, timedelta
 
@@ -17,7 +17,7 @@ def lose_member(world, name="a-etcd2"):
 
 
 def an_hour_later():
-    """All that was seen, was seen for an hour."""
+    """Backdate all observations, as if their state had lasted an hour."""
     Observation.objects.update(since=Now() - timedelta(hours=1))
 
 
@@ -93,7 +93,7 @@ def test_nothing_is_done_while_repair_is_paused(cluster, world):
 
 
 def a_day_later():
-    """As if the old data had been set aside so long ago."""
+    """Backdate the cluster's old data by a day."""
     cluster = Cluster.objects.get()
     for old in cluster.old_data:
         since = datetime.fromisoformat(old["since"])

@@ -1,4 +1,4 @@
-"""Who answers at the ports of members: only the cluster's own etcd counts."""
+"""Cluster ID check: only the cluster's own etcd counts at a member's port."""
 
 from dataclasses import replace
 
@@ -16,7 +16,7 @@ OTHER_CLUSTER_ID = 0xABC
 
 @pytest.fixture
 def override_probe(monkeypatch):
-    """What is heard at client ports, changed by a function of port and answer."""
+    """Return a function that rewrites probe results with `changed(port, report)`."""
     probe = FakeConnection.probe
 
     def change(changed):
@@ -89,7 +89,9 @@ def test_foreign_process_at_an_exited_members_port_is_reported(
 
 
 def test_name_lookup_timeout_is_not_a_foreign_process(cluster, world, override_probe):
-    """A panel in a container dials names, which end with their containers."""
+    """A containerized panel connects by name, and names vanish with their
+    containers.
+    """
     Cluster.objects.update(hands_off=True)
     first = cluster.to_spec().members[0]
     world.die_on_start("a-etcd1", ["listen: address already in use"], times=1)
@@ -124,7 +126,7 @@ def test_manually_restored_cluster_is_healthy_once_accepted(cluster, override_pr
     assert line.startswith("accept the cluster ID abc: ")
     with pytest.raises(ConflictError):
         actions.accept_cluster_id(ACTOR, "a", cluster_id="def")
-    for _ in range(2):  # twice is once
+    for _ in range(2):  # idempotent
         accepted = actions.accept_cluster_id(ACTOR, "a", cluster_id="abc")
         assert accepted.etcd_id == "abc"
     assert queries.cluster_page("a").found_id == ""

@@ -1,4 +1,4 @@
-"""What follows when writes stay blocked, or a disk is too full to defragment."""
+"""Operations when writes stay blocked or the disk is too full to defragment."""
 
 from datetime import timedelta
 

@@ -54,7 +54,7 @@ def test_stalled_pull_is_cancelled_promptly(create, finish, world):
     worker = start_in_a_thread(operation)
     until(lambda: operation.steps.filter(kind="pull_image", state="running"))
     actions.cancel_operation(ACTOR, operation.pk)
-    worker.join(20)  # the pull itself gives up after 30
+    worker.join(20)  # the pull itself times out after 30 s
     assert not worker.is_alive()
     assert finish(operation).state == "cancelled"
     assert world.things() == NOTHING
@@ -71,7 +71,7 @@ def test_deleting_a_cluster_that_is_being_created_cancels_the_create(
 def test_delete_during_a_failing_create_overrides_keep(
     create, finish, world, monkeypatch
 ):
-    """The member fails, and before that is the end somebody asks for the end of all."""
+    """The delete arrives after a member failed, just before the operation ends."""
     world.die_on_start("a-etcd2", ["panic: out of range"], times=99)
     operation = create(keep_on_failure=True)
     settle = endings.apply_next_move

@@ -1,4 +1,4 @@
-"""The preflight of a definition that is not written yet."""
+"""Preflight checks of a cluster definition that is not saved yet."""
 
 import pytest
 
@@ -18,7 +18,7 @@ EXPLICIT_PORTS = {
 
 @pytest.fixture
 def check(host):
-    """What a worker finds out about a request."""
+    """Return a function that runs the preflight for a request and returns its view."""
 
     def look(**wanted):
         request = ClusterRequest(name="a", hosts=("world",), **wanted)
@@ -67,9 +67,9 @@ def test_foreign_volume_and_missing_image_are_reported(check, world):
 
 def test_downloadable_binary_is_only_a_note(db, settings):
     settings.PANEL_ETCD_RELEASES = "http://127.0.0.1:1"
-    # A name of its own, for drivers are kept as long as the process.
+    # A unique name, because drivers are cached for the life of the process.
     builders.host_row("fetching", "process", versions=(), pullable=("3.7.4",))
-    ports = tuple(free_ports(6))  # for it looks at those of this machine
+    ports = tuple(free_ports(6))  # it checks this machine's real ports
     request = ClusterRequest(
         name="a",
         hosts=("fetching",),
@@ -192,7 +192,9 @@ def test_create_never_starts_on_leftover_data(create, finish, world):
 
 
 def test_retry_accepts_the_data_of_its_earlier_attempt(create, finish, world):
-    """Kept for inspection, with its data, and without the instance."""
+    """The attempt was kept for inspection; its data remains but its instances do
+    not.
+    """
     world.die_on_start("a-etcd2", ["no"])
     failed = create(keep_on_failure=True)
     finish(failed)

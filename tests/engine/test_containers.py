@@ -1,4 +1,4 @@
-"""The members of a cluster get other limits, labels or another image, in turn."""
+"""Rolling changes of the members' resource limits, labels and image."""
 
 import pytest
 

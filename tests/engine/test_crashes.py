@@ -1,4 +1,4 @@
-"""A worker that dies, a bug, a lost answer: what each of them costs."""
+"""Operations under worker crashes, bugs, lost responses and outages."""
 
 import os
 
@@ -27,8 +27,8 @@ def advance_with_failpoint(operation, failpoint, mode):
 
 def test_repeated_crashes_end_in_needs_operator(create, world):
     operation = create()
-    # Steps beside it may get done meanwhile, and each of them starts the count anew:
-    # there are not more of them than the plan has.
+    # Parallel steps may finish meanwhile, and each resets the crash count. The size of
+    # the plan limits how often.
     for _ in range(run.MAX_CRASHES * 20):
         status = advance_with_failpoint(operation, "create_network.before_call", "kill")
         takeover.release_abandoned_operations()
@@ -68,7 +68,7 @@ def test_lost_response_does_not_repeat_the_call(create, finish, world, verb):
 
 
 def test_name_taken_by_a_pending_call_is_waited_for(create, finish, world):
-    """As an engine does it while the call of a killed worker is still under way."""
+    """An engine does this while a killed worker's call is still in progress."""
     world.refuse("create_instance", code="name_taken")
     assert finish(create()).state == "succeeded"
 

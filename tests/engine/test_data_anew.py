@@ -1,4 +1,4 @@
-"""Data that were emptied or restored under a cluster, whose IDs all stayed the same."""
+"""Detection of data that was wiped or restored while all IDs stayed the same."""
 
 from dataclasses import replace
 
@@ -14,7 +14,7 @@ from tests.engine.conftest import ACTOR
 
 @pytest.fixture
 def written(create, finish, world):
-    """A cluster of one with keys in it, which the panel has seen."""
+    """Return an observed one-member cluster that has keys."""
     finish(create(size=1))
     cluster = Cluster.objects.get(name="a")
     for _ in range(3):
@@ -34,7 +34,7 @@ def get_health(cluster):
 
 
 def restart_empty(world):
-    """Its engine starts it again by itself, as an empty etcd with the same IDs."""
+    """Wipe and crash the member, which restarts as an empty etcd with the same IDs."""
     world.wipe("a-etcd1-data")
     world.crash("a-etcd1")
 
@@ -45,7 +45,7 @@ def test_data_reset_is_reported_until_accepted(written, world):
     health = get_health(written)
     assert (health.state, health.code) == ("degraded", "data_anew")
     assert "from revision 4 " in health.what
-    for _ in range(9):  # soon it is beyond what was lost
+    for _ in range(9):  # passes the lost revision
         world.write(endpoint(written))
     assert get_health(written).code == "data_anew"
     assert sweep.check_clusters() == 0, "there is nothing to repair"
@@ -53,7 +53,7 @@ def test_data_reset_is_reported_until_accepted(written, world):
     with pytest.raises(ConflictError):
         actions.accept_cluster_id(ACTOR, "a", cluster_id="def")
     assert queries.cluster_page("a").went_back
-    for _ in range(2):  # twice is once
+    for _ in range(2):  # idempotent
         assert actions.accept_cluster_id(ACTOR, "a").etcd_id == stored_id
         assert not queries.cluster_page("a").went_back
     assert get_health(written).state == "healthy"

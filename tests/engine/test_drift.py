@@ -1,4 +1,4 @@
-"""What somebody changed by hand is shown as a plan, and left alone."""
+"""Manual changes are reported as drift and not reverted."""
 
 from clusters import queries
 from clusters.engine import sweep, wiring

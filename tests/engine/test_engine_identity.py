@@ -1,4 +1,4 @@
-"""Another real engine at the address of a host: told, left alone, and then accepted."""
+"""A different real engine at a host's address is reported and unused until accepted."""
 
 import pytest
 
@@ -15,7 +15,7 @@ from tests.up.panels import NEVER
 
 @pytest.fixture
 def at(tmp_path, transactional_db):
-    """A host whose members are on the old engine, and its address."""
+    """Create a host with a cluster and yield the path of its socket."""
     path = tmp_path / "docker.sock"
     host = builders.host_row(address=f"unix://{path}", looked_at=False)
     Host.objects.update(image_repository=REPOSITORY)
@@ -27,7 +27,7 @@ def at(tmp_path, transactional_db):
 def check_host():
     watch.observe_host(Host.objects.get())
     (view,) = queries.host_list()
-    NEVER.wait(connection._VERIFY_INTERVAL)  # so that the next look is a new one
+    NEVER.wait(connection._VERIFY_INTERVAL)  # so the next check verifies the ID
     return view
 
 

@@ -1,4 +1,4 @@
-"""How one attempt at a step answers what the world outside does."""
+"""Retry delays of a step whose backend is unavailable."""
 
 import pytest
 

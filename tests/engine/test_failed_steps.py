@@ -1,4 +1,4 @@
-"""A step that failed is not forgotten, whatever its worker comes to."""
+"""A step's failure is preserved across worker crashes, retries and cancellation."""
 
 import os
 from datetime import timedelta
@@ -53,7 +53,7 @@ def test_quorum_timeout_survives_a_worker_crash(create, finish, settings, world)
 
 @pytest.fixture
 def left(create, monkeypatch, world):
-    """An attempt that ended by a mistake of the panel, and what it left."""
+    """Return a create that ended in an internal error, and the objects it left."""
     operation = create()
     monkeypatch.setitem(failpoints._ARMED, "start_member.before_call", "raise")
     with pytest.raises(failpoints.InjectedError):
@@ -63,7 +63,7 @@ def left(create, monkeypatch, world):
 
 @pytest.fixture
 def refused(left, host, world):
-    """A retry of it that will stop at its checks."""
+    """Return a retry of that create which its preflight will reject."""
     world.free_disk(0)
     watch.observe_host(host)
     return actions.retry_operation(ACTOR, left[0].pk)

@@ -1,7 +1,6 @@
-"""Whatever breaks at any border of any step costs time, and nothing else.
+"""A fault at any border of any step delays an operation but does no damage.
 
-The matrix is generated from the kinds of steps: a new one is covered on the day it is
-written.
+The matrix is generated from StepKind, so new kinds are covered automatically.
 """
 
 from collections import Counter
@@ -14,15 +13,15 @@ from clusters.engine import failpoints
 from tests.engine.failpoint_runs import FailpointRuns, get_exclusion_reason
 from tests.sampling import is_full_run
 
-# A run has one database, a whole run both: what does not meet the database in its own
-# way is not repeated on PostgreSQL then.
+# A full run uses both databases. On PostgreSQL it repeats only the modes whose behavior
+# depends on the database.
 IS_REPEATED = connection.vendor == "postgresql" and is_full_run()
 MODES = ("kill", "database") if IS_REPEATED else tuple(failpoints.MODES)
 passed: Counter[tuple[str, str]] = Counter()
 
 
 def borders(kind, mode):
-    """Where a mode can strike a step of a kind."""
+    """Return the borders of a step kind at which a mode applies."""
     return [b for b in failpoints.BOUNDARIES if not get_exclusion_reason(kind, b, mode)]
 
 
@@ -37,7 +36,7 @@ def combinations():
 
 @pytest.fixture(scope="module", autouse=True)
 def _table(request):
-    """What was passed, in one piece, when all is over."""
+    """Print the table of passed combinations after the module's tests."""
     yield
     reporter = request.config.pluginmanager.getplugin("terminalreporter")
     capture = request.config.pluginmanager.getplugin("capturemanager")
@@ -50,7 +49,7 @@ def _table(request):
 
 
 def table():
-    """Kinds of steps by modes: the borders that were passed, of those that exist."""
+    """Yield a table of passed and possible borders by step kind and mode."""
     yield f"{'step':20}" + "".join(f"{mode:>10}" for mode in MODES)
     for kind in StepKind:
         cells = [f"{passed[kind, mode]}/{len(borders(kind, mode))}" for mode in MODES]

@@ -1,4 +1,4 @@
-"""A place that breaks when a file is there breaks once, whoever passes it."""
+"""A failpoint fires once per process, or once each time its trigger file appears."""
 
 import os
 import signal
@@ -47,7 +47,7 @@ def test_failpoint_without_a_trigger_file_fires_once(monkeypatch):
     ("mode", "ends"), [("kill", 0), ("kill:group", -signal.SIGKILL)]
 )
 def test_kill_mode_kills_the_process_or_its_group(mode, ends):
-    """A parent that waits for its child, as a worker for one of its pool."""
+    """The parent waits for its child, as a worker does for a pool process."""
     lines = (
         "import os, sys",
         "from clusters.engine import failpoints",

@@ -1,6 +1,6 @@
-"""An engine that is broken on purpose does not pass the matrix.
+"""Mutation tests: a deliberately broken engine fails the failpoint matrix.
 
-Each mutant lacks one of the promises that the matrix is there for.
+Each mutant removes one of the guarantees that the matrix checks.
 """
 
 import pytest
@@ -53,7 +53,7 @@ def test_resuming_without_observing_repeats_the_call(kind, make_runs, monkeypatc
     attempt = execute._attempt
 
     class Blind(StepHandler):
-        """Sees nothing of what an attempt before did."""
+        """Handler whose first observation misses what an earlier attempt did."""
 
         def __init__(self, handler):
             self.apply, self.verify = handler.apply, handler.verify

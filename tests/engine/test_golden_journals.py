@@ -1,8 +1,8 @@
-"""A panel that was replaced in the middle of an operation goes on with it.
+"""An upgraded panel resumes operations that an earlier version planned.
 
-`tests/data/journals/` has operations as earlier panels left them: planned, with nothing
-done yet. Whoever changes what a plan means keeps these ending well, or raises
-PLAN_VERSION. `ETCDPANEL_TEST_RECORD=yes` writes those that are not there yet.
+`tests/data/journals/` holds operations from earlier versions, planned but not started.
+A change to the meaning of plans must keep them succeeding or raise PLAN_VERSION.
+`ETCDPANEL_TEST_RECORD=yes` records the missing files.
 """
 
 import json
@@ -57,7 +57,7 @@ def mode(request):
 
 @pytest.fixture
 def planned(create, create_store, world, monkeypatch, mode):
-    """An operation whose plan is frozen and whose worker then went."""
+    """Return a function that creates a planned operation whose worker has left."""
     for image in ("quay.io/coreos/etcd:v3.5.36", "coredns/coredns:1.14.0"):
         world.offer_image(image)
     if mode == "discovery_v2":
@@ -75,7 +75,7 @@ def planned(create, create_store, world, monkeypatch, mode):
 
 @pytest.fixture
 def journal(mode, planned):
-    """The file of a mode."""
+    """Return the journal file of a bootstrap mode, recording it if requested."""
     file = FOLDER / f"create-{mode}-1.json"
     if os.environ.get("ETCDPANEL_TEST_RECORD") and not file.exists():
         operation = planned()
@@ -100,7 +100,7 @@ def _rows(model):
 
 
 def load_operation(journal):
-    """The operation as this panel finds it, on its own host and store."""
+    """Load a recorded operation onto this test's host and return it."""
     text = journal.read_text()
     for row in serializers.deserialize("json", text, ignorenonexistent=True):
         if isinstance(row.object, Member | PortLease):

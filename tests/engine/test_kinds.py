@@ -1,4 +1,4 @@
-"""A new kind of operation is a row, a planner and what its steps do."""
+"""A new operation kind needs only a rules entry, a planner and step handlers."""
 
 from dataclasses import replace
 
@@ -26,7 +26,7 @@ def plan_greeting(spec, observed):
 
 
 class Greet(StepHandler):
-    """A pretended step that notes whom it greeted."""
+    """Fake step handler that records the members it greeted."""
 
     def __init__(self):
         self.greeted = []

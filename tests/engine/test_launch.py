@@ -1,4 +1,4 @@
-"""The hash by which a running member is known; another one means a member made anew."""
+"""The hash that identifies a member's configuration; a change recreates the member."""
 
 from dataclasses import replace
 from types import SimpleNamespace

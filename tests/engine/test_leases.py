@@ -1,4 +1,4 @@
-"""Only who holds the lease may act; that it is lost is noticed before a call."""
+"""Only the lease holder may act, and a lost lease is detected before each call."""
 
 import os
 from dataclasses import replace
@@ -64,7 +64,7 @@ def test_commit_with_a_lost_response_is_not_repeated(create):
     operation.claim("one", LEASE)
     journal = Journal(operation, LEASE)
     journal.write([LINE])
-    journal._writes -= 1  # as if the answer to the commit had never come
+    journal._writes -= 1  # as if the commit's response was lost
     journal.write([LINE])
     assert operation.events.filter(code="x").count() == 1
 
@@ -149,7 +149,7 @@ def test_postgres_detects_a_lost_remote_owner_immediately(create):
         sweep.enqueue_due_operations(lambda pk: None)
         assert Operation.objects.get(pk=operation.pk).owner
     on_postgres = connection.vendor == "postgresql"
-    if on_postgres:  # its server notices a moment after the client has gone
+    if on_postgres:  # the server notices the disconnect with a delay
         until(lambda: is_lock_released(operation.pk, operation.fence))
     else:
         assert not is_lock_released(operation.pk, operation.fence)
@@ -158,7 +158,7 @@ def test_postgres_detects_a_lost_remote_owner_immediately(create):
 
 
 def test_lost_database_connection_is_not_a_crash(create):
-    """Three crashes are poison; a server that restarts ends nobody's process."""
+    """Three crashes stop an operation, so a database restart must not count as one."""
     operation = create()
     with LivenessLock() as presence:
         operation.claim(current_owner(), LEASE, presence.acquire)
@@ -170,7 +170,7 @@ def test_lost_database_connection_is_not_a_crash(create):
 
 
 def test_expired_lease_of_a_live_worker_is_not_a_crash(create, monkeypatch):
-    """As when somebody holds the database, or the machine slept."""
+    """For example, the database was locked or the machine was suspended."""
     operation = create()
     held = Operation.objects.filter(pk=operation.pk)
     monkeypatch.setattr(run, "_advance", lambda journal: None)
@@ -189,7 +189,7 @@ def test_lost_remote_lock_is_a_crash_unless_the_db_restarted(
     with LivenessLock() as presence:
         operation.claim("another-machine|1|2|3.00", LEASE, presence.acquire)
     _await_unlocked(operation)
-    if restarted:  # the server began after the lease was renewed last
+    if restarted:  # the server started after the last lease renewal
         monkeypatch.setattr(
             presences.wiring, "get_lease_duration", lambda: timedelta(days=9999)
         )
@@ -201,7 +201,7 @@ def test_lost_remote_lock_is_a_crash_unless_the_db_restarted(
 
 
 def _await_unlocked(operation):
-    """Its server notices a moment after the client has gone."""
+    """Wait until PostgreSQL notices that the client has disconnected."""
     if connection.vendor == "postgresql":
         until(lambda: is_lock_released(operation.pk, operation.fence))
 

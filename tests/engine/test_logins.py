@@ -1,4 +1,4 @@
-"""The panel's own login to a cluster that wants one: tried, kept and used."""
+"""The panel's credentials for a cluster with authentication: test, storage and use."""
 
 import json
 from datetime import timedelta
@@ -22,7 +22,7 @@ USERS = {"root": "hunter2"}
 
 @pytest.fixture(autouse=True)
 def place(settings, tmp_path, monkeypatch):
-    """A home of its own, and a worker that hears the bell at once."""
+    """Use a separate home folder and run credential tests synchronously."""
     settings.PANEL_HOME = tmp_path
     monkeypatch.setattr(desk, "enqueue_credentials_test", logins.run_credential_test)
     return tmp_path / "snapshots"
@@ -92,7 +92,7 @@ def test_credentials_are_rejected_if_authentication_is_off(cluster):
 
 
 def test_untestable_credentials_are_stored_only_if_accepted(locked, world):
-    """For a recovery, which needs the login when no member takes one any more."""
+    """A recovery needs credentials when no member is left to test them."""
     for name in ("etcd1", "etcd2", "etcd3"):
         world.remove(f"a-{name}")
     problem = get_problem()

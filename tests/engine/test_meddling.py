@@ -1,4 +1,4 @@
-"""What others do to a cluster while its members get another release in turn."""
+"""External changes to a cluster during a rolling upgrade."""
 
 import pytest
 
@@ -22,7 +22,9 @@ __all__ = ["begin", "pause_at"]
 
 @pytest.fixture
 def halfway(arrange, begin, pause_at):
-    """etcd2 has the new release, etcd3 and the leader etcd1 have not."""
+    """Return an upgrade paused after etcd2; etcd3 and the leader etcd1 are still
+    old.
+    """
 
     def make():
         pause_at("stop_member etcd2")
@@ -66,7 +68,7 @@ def test_upgrade_continues_after_a_member_restart(halfway, world):
 
 @pytest.mark.parametrize("then", [NEW, OLD])
 def test_mixed_versions_can_be_upgraded_or_reverted(halfway, change, then):
-    """Whatever became of who has led them there."""
+    """This works regardless of how the operation that mixed the versions ended."""
     rows = Operation.objects.filter(pk=halfway.pk)
     rows.update(state="errored", paused_at=None)
     observe_cluster()

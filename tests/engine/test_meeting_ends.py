@@ -1,4 +1,4 @@
-"""What becomes of a token at every end: used, burnt, or as fresh as before."""
+"""State of a discovery token after each outcome: used, revoked or still fresh."""
 
 import threading
 
@@ -23,7 +23,7 @@ PUBLIC = {"bootstrap": "discovery_public", "version": "3.6.17"}
 
 @pytest.fixture
 def short(settings):
-    """Members get some seconds to meet."""
+    """Shorten the bootstrap timeout to a few seconds."""
     settings.PANEL_BOOTSTRAP_SECONDS = 5
 
 
@@ -36,7 +36,7 @@ def own_token_request(url=OWN_TOKEN_URL):
 
 
 def advance_in_thread(operation):
-    """Let another thread be the worker for one slice."""
+    """Run one slice of the operation in another thread."""
 
     def go():
         from django.db import connection
@@ -93,7 +93,7 @@ def test_srv_discovery_works_for_every_size(create, finish, world, size):
     assert "a-dns" in world.things()["instances"]
 
 
-# Ends of tokens
+# Token state by outcome
 
 
 def test_failed_create_revokes_its_token_and_retry_gets_a_new_one(
@@ -122,7 +122,7 @@ def test_own_token_stays_fresh_after_a_rejection(create, store, finish, world):
 
 
 def test_issued_token_stays_fresh_after_a_rejection(create, store, finish, world):
-    """It may be brought again: nothing was done with it."""
+    """The token can be reused because nothing was done with it."""
     given = DiscoveryToken.objects.create(
         mode="discovery_v2", store=store, place="meet", size=3, address=OWN_TOKEN_URL
     )
@@ -183,7 +183,7 @@ def test_early_cancel_keeps_an_own_token_fresh(create, store, finish, world):
     assert token().state == "fresh"
 
 
-# Stores that die
+# Store outages
 
 
 @pytest.mark.parametrize("asked", [V2, V3])
@@ -220,7 +220,7 @@ def test_store_outage_during_discovery_times_out(
 def test_store_outage_after_registration_is_harmless(
     create, finish, world, monkeypatch
 ):
-    """The registry says nothing any more, but every member serves."""
+    """The registry stops responding, but every member serves."""
     from clusters.discovery.memory import MemoryRegistry
 
     look = MemoryRegistry.inspect

@@ -1,4 +1,4 @@
-"""A member that is down is explained on its cluster's page, by its own last lines."""
+"""The cluster page explains why a member is down, based on its log."""
 
 import io
 import json
@@ -40,7 +40,7 @@ def row_of(cluster, member="etcd2"):
 
 @pytest.fixture
 def reads(monkeypatch):
-    """The names of the instances whose logs were read."""
+    """Record the names of the instances whose logs are read."""
     names = []
     read = MemoryDriver.log_tail
 
@@ -126,7 +126,7 @@ def test_diagnosis_is_cleared_when_the_member_recovers(cluster, world):
 
 @pytest.fixture
 def real(transactional_db, settings):
-    """A cluster of one member on a real Docker engine."""
+    """Yield a pending create of a one-member cluster on a real Docker engine."""
     settings.PANEL_BOOTSTRAP_SECONDS = 120
     name = unique("w")
     host = Host.objects.create(
@@ -136,7 +136,7 @@ def real(transactional_db, settings):
         image_repository=REPOSITORY,
     )
     watch.observe_host(host)
-    # The panel's own choice may be that of another panel beside this test.
+    # Automatic ports could collide with another panel running in parallel.
     client, peer = free_ports(2)
     wanted = ClusterRequest(
         name=name,
@@ -152,7 +152,7 @@ def real(transactional_db, settings):
 
 
 def damage(container):
-    """Write over the head of its database, as a broken disk would."""
+    """Overwrite the start of the member's database, as a failing disk would."""
     container.stop(timeout=5)
     archive = io.BytesIO()
     with tarfile.open(fileobj=archive, mode="w") as tar:

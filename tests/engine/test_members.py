@@ -1,4 +1,4 @@
-"""Members come and go, lead, stop and start."""
+"""Adding, removing, stopping and starting members, and moving the leader."""
 
 from datetime import timedelta
 
@@ -75,7 +75,7 @@ def test_new_member_gets_another_port_if_it_is_taken(cluster, change, world):
     }
 
 
-# Half-way
+# Failures and cancellation midway
 
 
 def test_member_that_cannot_start_is_rolled_back(cluster, change, world):
@@ -130,7 +130,7 @@ def test_retry_repeats_the_same_request(cluster, change, world, finish):
     assert names() == ["etcd1", "etcd2", "etcd3", "etcd4"]
 
 
-# Leading, stopping, starting
+# Leadership, stop and start
 
 
 def test_leadership_moves_to_the_requested_member(cluster, change):
@@ -171,7 +171,7 @@ def test_breaking_the_quorum_requires_the_cluster_name(cluster, change):
     assert change("start", "etcd3").state == "succeeded"
 
 
-# What stands against it
+# Validation errors
 
 
 def test_invalid_removals_are_rejected(cluster, change, world, create, finish):
@@ -216,12 +216,12 @@ def test_store_cannot_be_resized(create_store, change):
     assert get_rejection_codes("resize", size=3) == ["store_has_one_member"]
 
 
-# By hand
+# Manual membership changes
 
 
 @pytest.fixture
 def etcdctl(cluster, world):
-    """Its calls about members, as somebody types them."""
+    """Return a membership client that stands in for manual etcdctl calls."""
     watch.observe_cluster(cluster)
     endpoint = queries.cluster_page("a").endpoints[0]
     return PretendedMembership(world.socket, endpoint)
@@ -279,7 +279,7 @@ def test_alarms_of_a_removed_member_are_cleared(cluster, change, world):
     assert world.counts()["disarm", str(third)] == 1
 
 
-# All of them in turn
+# Rolling operations
 
 
 def test_rolling_restart_restarts_the_leader_last(cluster, change, world):

@@ -1,4 +1,4 @@
-"""A new kind of operation is a row, a planner and the handlers of its steps."""
+"""A new operation kind can bring its own step kind and handler."""
 
 import pytest
 
@@ -16,7 +16,7 @@ from tests.engine.conftest import ACTOR
 
 @pytest.fixture
 def ring_bell(monkeypatch):
-    """A kind of step as if it stood in the list of all."""
+    """Return a new step kind, registered as if it were a member of StepKind."""
     kind = str.__new__(StepKind, "ring_bell")
     kind._name_, kind._value_ = "RING_BELL", "ring_bell"
     monkeypatch.setitem(StepKind._value2member_map_, "ring_bell", kind)

@@ -1,4 +1,4 @@
-"""Data of an earlier cluster on a real engine is found before anything is made."""
+"""Preflight finds an earlier cluster's data on a real engine."""
 
 import secrets
 
@@ -28,7 +28,7 @@ def name():
 
 @pytest.fixture
 def left(engine, name, transactional_db):
-    """A volume as a cluster of this panel would have left it."""
+    """Yield a volume labeled as if a cluster of this panel had left it."""
     mark = "io.etcdpanel"
     labels = {
         f"{mark}.installation": Installation.mark(),

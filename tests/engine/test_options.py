@@ -1,4 +1,4 @@
-"""The members of a cluster get other etcd options, one after the other."""
+"""Rolling changes of a cluster's etcd options."""
 
 import pytest
 
@@ -13,13 +13,13 @@ NEW_OPTIONS = {"snapshot_count": 5000}
 
 
 def get_spec_hashes(world):
-    """What each member was made of, as a hash."""
+    """Return the configuration hash of each instance, by name."""
     labels = world.labels()["instances"]
     return {name: found["io.etcdpanel.spec"] for name, found in labels.items()}
 
 
 def get_recreated(world, before):
-    """Who was made anew since then, in order."""
+    """Return the instances created since call number `before`, in order."""
     calls = world.calls()[before:]
     return [c["target"] for c in calls if c["verb"] == "create_instance"]
 

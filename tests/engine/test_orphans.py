@@ -1,4 +1,4 @@
-"""What belongs to no cluster is reported, and removed only where that is safe."""
+"""Objects of no known cluster are reported, and removed only if that is safe."""
 
 from datetime import timedelta
 
@@ -16,7 +16,7 @@ IMAGE = "quay.io/coreos/etcd:v3.7.4"
 
 @pytest.fixture
 def stray(world, host):
-    """An instance with this panel's labels, of a cluster that nobody knows."""
+    """Return a function that adds a panel-labeled instance of an unknown cluster."""
 
     def add(name="gone-etcd1", cluster="gone"):
         labels = {
@@ -30,7 +30,7 @@ def stray(world, host):
 
 @pytest.fixture
 def unstarted(host, world):
-    """One that was made, and whose cluster went before it was started."""
+    """Create an instance whose cluster was deleted before it started."""
     labels = object_labels(
         installation=Installation.mark(), cluster="gone", operation="x", fence=1
     )

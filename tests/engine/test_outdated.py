@@ -1,4 +1,4 @@
-"""A panel restored from its backup changes nothing by an outdated definition."""
+"""A panel restored from a backup makes no changes based on an outdated definition."""
 
 import pytest
 from django.db import connection
@@ -50,14 +50,14 @@ def driver(cluster, host):
 
 @pytest.fixture
 def on_host(driver):
-    """Every instance with its state, and every volume."""
+    """Return a function that lists all instances with their state, and all volumes."""
     mark = Installation.mark()
     return lambda: (*driver.find_all(mark), *driver.find_volumes(mark))
 
 
 @pytest.fixture
 def ask(cluster, finish):
-    """Request an operation by name."""
+    """Return a function that requests an operation by name."""
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     snapshot = Snapshot.objects.get().pk
 
@@ -81,7 +81,10 @@ def ask(cluster, finish):
 
 @pytest.fixture
 def forget(ask, finish):
-    """Run operations, then restore the database; answers the forgotten definition."""
+    """Return a function that runs operations, then restores the database.
+
+    It returns the definition that the restore discarded.
+    """
 
     def run_and_forget(*names):
         backup = back_up()

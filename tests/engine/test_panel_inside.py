@@ -1,4 +1,4 @@
-"""A panel in a container of the engine: on the networks of its clusters, and back."""
+"""A containerized panel joins the networks of its clusters, and rejoins them."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""An operation stands still between two members, and a person says how it goes on."""
+"""Pausing a rolling operation between members, then resuming or rolling back."""
 
 import os
 from datetime import timedelta
@@ -29,7 +29,7 @@ SLOW_ELECTIONS = {"options": {"heartbeat_interval": 1500, "election_timeout": 15
 
 @pytest.fixture
 def begin(arrange, create, finish, world):
-    """An operation that waits for a worker; etcd1 leads, so it comes last."""
+    """Return a function that requests a change; etcd1 leads, so it changes last."""
 
     def make():
         for release in (OLD, NEW):
@@ -55,7 +55,7 @@ def begin(arrange, create, finish, world):
 
 @pytest.fixture
 def pause_at(monkeypatch):
-    """Ask for a pause as soon as such a step has begun."""
+    """Return a function that requests a pause once the given step has begun."""
 
     def prepare(step):
         def begin_and_ask(self, records, lines, *, touching):
@@ -75,7 +75,7 @@ def observe_cluster():
 
 
 def run_until_paused(operation):
-    """Be the worker until it stands still or is over."""
+    """Run the operation until it is paused or over."""
     for _ in range(200):
         Operation.objects.filter(pk=operation.pk).update(next_run_at=Now())
         run.advance_operation(operation.pk)
@@ -86,7 +86,7 @@ def run_until_paused(operation):
 
 
 def member_versions():
-    """What etcd1, etcd2 and etcd3 run."""
+    """Return the versions that etcd1, etcd2 and etcd3 run."""
     observe_cluster()
     return [member.version for member in queries.cluster_page("a").members]
 
@@ -168,7 +168,7 @@ def test_paused_operation_can_be_cancelled(begin, pause_at, kind, world):
 
 
 def test_a_restart_is_cancelled_between_two_members(begin, monkeypatch):
-    """Before the leader, whom nobody touches then."""
+    """The cancel comes before the leader's turn, so the leader is not touched."""
     operation = begin("restart")
     assert queries.operation_progress(operation.pk).can_cancel
     begun = Journal.begin
@@ -277,7 +277,7 @@ def test_cancel_during_a_member_rollback_rolls_back_all(begin, world, monkeypatc
 
 
 def test_two_round_option_change_rolls_back_one_round(begin, pause_at):
-    """The members must not elect anew again and again meanwhile."""
+    """Rolling back only one round avoids repeated elections meanwhile."""
     operation = begin("configure", **SLOW_ELECTIONS)
     first, then = (dict(o) for o in two_rounds(operation))
     assert first != then
@@ -294,7 +294,7 @@ def test_two_round_option_change_rolls_back_one_round(begin, pause_at):
 
 
 def two_rounds(operation):
-    """The options of both, once it is planned."""
+    """Plan the operation and return the options of both rounds."""
     actions.pause_operation(ACTOR, operation.pk)
     run_until_paused(operation)
     actions.resume_operation(ACTOR, operation.pk)

@@ -1,4 +1,6 @@
-"""Places that fail in part, lack features, or are shared with another panel."""
+"""Backup destinations that partly fail, lack features or are shared with another
+panel.
+"""
 
 import shutil
 import subprocess
@@ -36,7 +38,7 @@ def home(db, settings, tmp_path):
 
 @pytest.fixture
 def nas(home, tmp_path):
-    """A folder that is a place of this panel, as another panel would open it."""
+    """Add a folder destination and return it as another panel would open it."""
     (tmp_path / "nas").mkdir()
     where = DestinationAddress(address=str(tmp_path / "nas"))
     actions.add_destination(

@@ -1,4 +1,4 @@
-"""Snapshots are copied to other places, brought back, and deleted there, too."""
+"""Snapshots are copied to backup destinations, fetched back and deleted there."""
 
 import shutil
 from datetime import timedelta
@@ -27,7 +27,7 @@ def home(settings, tmp_path):
 
 @pytest.fixture
 def add(home, tmp_path):
-    """Add a folder as a place."""
+    """Return a function that adds a folder as a destination."""
 
     def ask(name="nas", passphrase=""):
         folder = tmp_path / name
@@ -53,7 +53,9 @@ def take(cluster, home, finish):
 
 
 def sync_destinations():
-    """What the scheduler and a worker do."""
+    """Maintain the catalog and sync all due destinations, as scheduler and worker
+    do.
+    """
     wiring.get_snapshot_catalog().maintain()
     while due := places.get_due_destinations():
         for destination in due:
@@ -184,7 +186,7 @@ def test_failing_destination_does_not_block_the_others(take, add):
     sync_destinations()
     assert queries.destination_row("away").code == "folder_missing"
     assert queries.destination_row("nas").copies == 1
-    assert places.get_due_destinations() == ()  # the other one is tried again later
+    assert places.get_due_destinations() == ()  # the failed one is retried later
 
 
 def test_only_one_worker_syncs_a_destination(take, add):

@@ -1,4 +1,4 @@
-"""Ports are lent by a create and settled by a worker, at the same moment."""
+"""A create allocates ports while a worker is saving its own."""
 
 import threading
 from datetime import timedelta
@@ -15,7 +15,7 @@ LEASE = timedelta(seconds=30)
 
 @pytest.fixture
 def settling(create):
-    """A worker, on a thread of its own, that writes down the ports of a."""
+    """Return a worker thread, not yet started, that saves the ports of cluster `a`."""
     operation = create("a", size=1)
     operation.claim("me", LEASE)
     journal, cluster = Journal(operation, LEASE), Cluster.objects.get(name="a")
@@ -31,7 +31,7 @@ def settling(create):
 
 
 def test_create_and_worker_do_not_deadlock(create, settling, caplog):
-    """The create holds the host and wants a port; the worker holds the port."""
+    """The create locks the host and needs a port; the worker locks that port."""
     create("b", size=1)
     wanted = Member.objects.get(cluster__name="a").client_port
     other_member = Member.objects.get(cluster__name="b")

@@ -1,4 +1,4 @@
-"""A cluster that has lost its majority with the hosts, and hosts that come back."""
+"""Recovery of a cluster that lost its quorum with its hosts, and hosts that return."""
 
 import pytest
 
@@ -26,7 +26,7 @@ def other_world(tmp_path_factory):
 
 @pytest.fixture
 def other(other_world, transactional_db):
-    """A second machine, with nothing in common with the first."""
+    """Return a second host with a separate fake engine."""
     other_world.begin_anew()
     host = Host.objects.create(name="other", kind="memory", address=other_world.socket)
     watch.observe_host(host)
@@ -34,7 +34,7 @@ def other(other_world, transactional_db):
 
 
 def make_unreachable(world):
-    """The machine is gone for the panel, and what runs there runs on."""
+    """Make the host unreachable for the panel while its members keep running."""
     world.stop_engine()
     sweep.check_hosts()
     sweep.check_clusters()
@@ -48,7 +48,7 @@ def make_reachable(world):
 
 @pytest.fixture
 def away(cluster, world, other, finish):
-    """All members were on one machine, and there is a snapshot of them."""
+    """Snapshot a single-host cluster, then make its host unreachable."""
     write_keys(world, "a", 5)
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     write_keys(world, "a", 3)
@@ -107,7 +107,7 @@ def test_stale_members_are_kept_while_repair_is_paused(away, finish):
 
 
 def test_two_hosts_with_the_same_engine_lose_no_member(away, other_world, finish):
-    """Somebody wrote the address anew, and the old host has the same engine now."""
+    """The old host's address was edited and now points to the new host's engine."""
     recover(finish)
     Host.objects.filter(name="world").update(address=other_world.socket)
     before = other_world.things()
@@ -189,8 +189,10 @@ HOSTS = ("one", "two", "three")
 
 @pytest.fixture
 def spread(world, tmp_path, transactional_db, finish):
-    """Three members on three hosts, each a door of its own to one world. A machine that
-    goes away takes its door and its member along."""
+    """Create three members on three hosts, each a symlink to the same fake engine.
+
+    Losing a host removes its symlink and its member.
+    """
     for name in (*HOSTS, "four"):
         socket_link = tmp_path / name
         socket_link.symlink_to(world.socket)

@@ -1,4 +1,4 @@
-"""What is in the way is named, and nothing is left behind."""
+"""A rejected or failed create names the cause and leaves nothing behind."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Members whose data is intact come back by themselves; an empty one never does."""
+"""Members with intact data are restarted automatically; empty ones never are."""
 
 from datetime import timedelta
 
@@ -142,12 +142,12 @@ def test_quorum_is_evaluated_from_member_reports(cluster, world):
     assert "0 of 3 members serving, 2 needed" in health.what
 
 
-# Clusters that met in other ways
+# Other bootstrap modes
 
 
 @pytest.fixture
 def named(create, finish):
-    """Met by records, on a network with a name server of its own."""
+    """Return a cluster bootstrapped by DNS SRV, with its own name server."""
     zone = DiscoveryRequest(domain="ex.test")
     made = create(bootstrap="dns_srv", version="3.7.4", discovery=zone)
     assert finish(made).state == "succeeded"
@@ -173,7 +173,7 @@ def test_removed_name_server_is_recreated(world, finish):
 def test_name_server_is_recreated_from_an_earlier_image(world, finish, settings):
     settings.PANEL_DNS_IMAGE = "coredns/coredns:99.0.0"
     world.keep_image(OLD_DNS_IMAGE)
-    assert sweep.check_clusters() == 0  # the one that runs stays as it is
+    assert sweep.check_clusters() == 0  # the running one is left as is
     world.remove("a-dns")
     assert run_repair(finish) == [("create_dns", "a-dns"), ("start_dns", "a-dns")]
     assert sweep.check_clusters() == 0

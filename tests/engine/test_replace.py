@@ -1,4 +1,4 @@
-"""A member whose data is lost gets a successor."""
+"""Replacement of a member whose data is lost."""
 
 import pytest
 
@@ -11,7 +11,7 @@ from tests.engine.conftest import ACTOR
 
 
 def lose_member(world, name="a-etcd2"):
-    """Its container and its data are removed by hand."""
+    """Remove a member's container and volume, then observe the cluster."""
     world.remove(name)
     world.remove(f"{name}-data")
     watch.observe_cluster(Cluster.objects.get(name="a"))
@@ -49,7 +49,7 @@ def test_definition_is_updated_after_each_change(cluster, world, finish):
     member = Member.objects.get(cluster=cluster, name="etcd2")
     assert (member.role, member.volume) == ("voter", "a-etcd2-data-2")
     assert int(member.etcd_id, 16)
-    assert cluster.generation == 4  # it left, joined, and votes
+    assert cluster.generation == 4  # leave, join, promote
     assert [old["volume"] for old in cluster.old_data] == ["a-etcd2-data"]
 
 
@@ -73,7 +73,7 @@ def test_a_second_replacement_gets_a_volume_of_its_own(cluster, world, finish):
         assert f"a-etcd2-data-{number}" in world.things()["volumes"]
 
 
-# What stands against it
+# Validation errors
 
 
 def get_rejection_codes(member="etcd2", **options):

@@ -46,7 +46,7 @@ def succeed(finish):
 
 @pytest.fixture
 def bumps(monkeypatch):
-    """The `--bump-revision` of each restored volume; fake members ignore it."""
+    """Record the `--bump-revision` of each restored volume; fake members ignore it."""
     seen, original = [], MemoryDriver.restore_volume
 
     def record(driver, request, *rest):

@@ -1,4 +1,4 @@
-"""Who asks twice, or for two things at once, is told what is going on."""
+"""Repeated and conflicting restore, undo and recovery requests."""
 
 import pytest
 
@@ -52,7 +52,7 @@ def test_second_concurrent_restore_is_rejected(restore, finish):
 
 
 def test_restore_preempts_only_automatic_snapshots(restore, finish):
-    """What a person began is not cut off; what the panel did gives way."""
+    """A snapshot that a user started blocks the restore; the panel's is cancelled."""
     manual_snapshot = actions.take_snapshot(ACTOR, "a")
     assert get_conflict_message(restore).startswith(
         "(command) started snapshot of a at "
@@ -102,7 +102,7 @@ def test_recovery_is_idempotent_with_a_key(cluster, world, finish):
 
 
 def test_restore_and_undo_are_rejected_if_a_host_is_unreachable(restore, world, finish):
-    """It would wait for that host for an hour."""
+    """Otherwise the operation would wait an hour for that host."""
     assert finish(restore()).state == "succeeded"
     world.stop_engine()
     sweep.check_hosts()

@@ -1,4 +1,4 @@
-"""Snapshots that are tried, and clusters that begin or go on with one."""
+"""Snapshot verification, restore as new or in place, and recovery."""
 
 import json
 
@@ -22,7 +22,7 @@ def place(settings, tmp_path):
 
 @pytest.fixture
 def taken(cluster, world, finish):
-    """A snapshot, after which something more was written."""
+    """Return a snapshot of five writes, after which three more were made."""
     write_keys(world, "a", 5)
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     write_keys(world, "a", 3)
@@ -36,7 +36,7 @@ def write_keys(world, name, times):
 
 
 def get_revision(name):
-    """What its members hold now."""
+    """Return the cluster's current revision, asserting that all members serve."""
     sweep.check_clusters()
     spec = Cluster.objects.get(name=name).to_spec()
     reports = probe_members(spec, wiring.build_backends(spec))
@@ -73,7 +73,7 @@ def test_uploaded_snapshot_is_verified_without_a_cluster(taken, world, finish):
 
 
 def test_verification_detects_altered_data(taken, world, finish, place):
-    """Its checksum is right: only the members tell."""
+    """The checksum is valid; only the hash from the members reveals the change."""
     wiring.get_snapshot_catalog().folder.change(taken.key, proof={})
     manifest = next(place.rglob("*.json"))
     stored_manifest = json.loads(manifest.read_text())
@@ -117,7 +117,7 @@ def test_restore_in_place_can_be_undone_and_redone(taken, world, finish):
     again = Cluster.objects.get()
     assert again.etcd_id not in {before.etcd_id, cluster.etcd_id}
     assert queries.cluster_page("a").verdict.state == "healthy"
-    # And forth again: nothing is lost by going back.
+    # A second undo redoes the restore, so undoing loses nothing.
     assert finish(actions.undo_restore(ACTOR, "a", confirm="a")).state == "succeeded"
     assert get_revision("a") == taken.revision
 
@@ -179,7 +179,9 @@ def lose_members(world, *members):
 def test_recovery_keeps_all_data_of_the_last_member(
     cluster, world, finish, is_restarted
 ):
-    """It answers if it ran on; restarted, it waits for the others for ever."""
+    """It responds if it kept running; once restarted, it waits for its peers
+    forever.
+    """
     write_keys(world, "a", 5)
     before = get_revision("a")
     lose_members(world, "etcd1", "etcd2")

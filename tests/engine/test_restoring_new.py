@@ -37,7 +37,7 @@ def ports(name):
 
 
 def test_the_default_version_is_the_one_that_wrote_the_snapshot(taken):
-    """As stored before an upgrade: `create` has the upgrade's target."""
+    """Mimic a snapshot taken before an upgrade: `create` has the target version."""
     taken.manifest["create"] |= {"version": "3.7.4", "image": "own.test/etcd:v3.7.4"}
     taken.save()
     cluster = restore(taken).cluster
@@ -70,7 +70,7 @@ def test_bad_settings_create_nothing(taken):
 
 @pytest.mark.parametrize("lacking", [{"ports": None}, {"operation": ""}])
 def test_a_deleted_cluster_gets_its_free_ports_back(taken, finish, delete, lacking):
-    """Older manifests have no ports, and another panel has not the operation."""
+    """Older manifests have no ports, and another panel does not have the operation."""
     assert finish(delete()).state == "succeeded"
     Snapshot.objects.update(manifest=taken.manifest | lacking)
     assert finish(restore(taken, size=1)).state == "succeeded"

@@ -1,4 +1,4 @@
-"""Retention, the disk cap and the snapshot folder never cost a needed snapshot."""
+"""Retention, the disk cap and folder changes never delete a needed snapshot."""
 
 import errno
 import shutil
@@ -28,7 +28,7 @@ def home(settings, tmp_path):
 
 @pytest.fixture
 def stored(cluster, home):
-    """Store a snapshot of `a` that is so many hours old."""
+    """Return a function that stores a snapshot of `a` of a given age in hours."""
 
     def store(hours, reason="scheduled", **known):
         at = f"{timezone.now() - timedelta(hours=hours):%Y-%m-%dT%H:%M:%SZ}"

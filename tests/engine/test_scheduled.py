@@ -1,4 +1,4 @@
-"""Snapshots that the panel takes by itself: when, and what they never do."""
+"""Scheduled snapshots: timing, preemption and retention."""
 
 from datetime import timedelta
 from functools import partial
@@ -25,7 +25,7 @@ def home(settings, tmp_path):
 
 @pytest.fixture
 def old(cluster, home):
-    """A cluster that has served for a while, and has no snapshot yet."""
+    """Return a two-hour-old cluster without snapshots."""
     Cluster.objects.update(created_at=timezone.now() - 2 * HOUR)
     sweep.check_clusters()
     return Cluster.objects.get()

@@ -1,4 +1,4 @@
-"""A process that is asked to end gives its operation back at the next border."""
+"""A worker that is shutting down releases its operation at the next step border."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from clusters.models.step import OPEN_STEP_STATES, StepState
 
 @pytest.fixture
 def asked(monkeypatch):
-    """Make it asked to end as soon as something holds."""
+    """Return a function that requests a shutdown once a condition holds."""
 
     def when(is_asked):
         monkeypatch.setattr(shutdown, "_stop_checks", [])

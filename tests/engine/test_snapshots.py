@@ -1,4 +1,4 @@
-"""Snapshots of pretended members: what is kept, what is said, and what is left over."""
+"""Snapshots of fake members: files, manifests, errors and cleanup."""
 
 import hashlib
 import json
@@ -16,7 +16,7 @@ from tests.engine.conftest import ACTOR
 
 @pytest.fixture
 def place(settings, tmp_path):
-    """The folder of all snapshots, in a home of its own."""
+    """Return the snapshot folder of a separate home."""
     settings.PANEL_HOME = tmp_path
     return tmp_path / "snapshots"
 
@@ -129,7 +129,7 @@ def test_pin_and_delete_are_applied_to_the_folder(take, place):
     assert json.loads(next(place.rglob("*.json")).read_text())["pinned"]
     Snapshot.objects.all().delete()
     wiring.get_snapshot_catalog().maintain()
-    assert Snapshot.objects.get().pinned  # the folder is the truth
+    assert Snapshot.objects.get().pinned  # the folder is authoritative
     actions.delete_snapshot(ACTOR, row.pk)
     assert queries.snapshot_total().count == 0
     wiring.get_snapshot_catalog().maintain()
@@ -165,7 +165,7 @@ def test_partial_files_are_deleted_or_completed(place, take):
 
 
 def test_divergent_member_is_flagged_until_replaced(take, world, finish):
-    """It answers like the others, so only the comparison tells."""
+    """It responds like the others, so only the hash comparison reveals it."""
     world.differ("a-etcd3")
     take()
     sweep.check_clusters()

@@ -1,4 +1,4 @@
-"""The watch keeps how a database grows, in few rows."""
+"""Health checks record database growth in a bounded number of rows."""
 
 import time
 from datetime import UTC, datetime, timedelta
@@ -15,7 +15,7 @@ MAX_SAMPLES = sum(each.kept // each.every for each in (DAY, MONTH))
 
 
 def observe_after(cluster, minutes):
-    """As if the last look had been so long ago."""
+    """Observe the cluster as if the last check had been `minutes` ago."""
     rows = Observation.objects.filter(cluster=cluster)
     rows.update(seen_at=timezone.now() - timedelta(minutes=minutes))
     watch.observe_cluster(cluster)
@@ -35,7 +35,7 @@ def test_health_check_records_a_sample(cluster, world):
 def test_checks_within_five_minutes_write_one_sample(cluster):
     observe_after(cluster, 6)
     before = list(SpaceSample.objects.values())
-    observe_after(cluster, 6)  # as another worker that was the first, too
+    observe_after(cluster, 6)  # like a racing worker
     watch.observe_cluster(cluster)
     assert list(SpaceSample.objects.values()) == before
 

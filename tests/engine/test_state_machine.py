@@ -1,7 +1,7 @@
-"""Anything that people, workers and engines do, in any order.
+"""Stateful test: user requests, worker crashes and engine faults in any order.
 
-`ETCDPANEL_TEST_STORIES=2000` tells that many stories, other ones each time; without it
-they are few and always the same.
+`ETCDPANEL_TEST_STORIES=2000` runs that many random examples. Without it, a few fixed
+ones run.
 """
 
 import os
@@ -70,7 +70,7 @@ NUMBER = st.integers(min_value=0, max_value=20)
 PAUSE_ACTIONS = st.sampled_from(
     [actions.pause_operation, actions.resume_operation, actions.roll_back_member]
 )
-# No create passes more borders than that in one slice.
+# A create passes at most this many step borders in one slice.
 BORDERS = st.integers(min_value=1, max_value=70)
 MAX_ROUNDS = 100
 
@@ -92,7 +92,7 @@ def newest(name):
 
 
 def die_at(number):
-    """Kill this process at the so-manieth border that it passes."""
+    """Kill this process at the nth step border that it passes."""
     left = [number]
 
     def reach(kind, border):
@@ -107,7 +107,7 @@ def die_at(number):
 
 
 class PanelMachine(RuleBasedStateMachine):
-    """A panel, its people, its workers, and the engine under it."""
+    """State machine of a panel with its users, workers and Docker engine."""
 
     def __init__(self):
         super().__init__()
@@ -136,7 +136,7 @@ class PanelMachine(RuleBasedStateMachine):
             self.world.__exit__()
             shutil.rmtree(self.folder)
 
-    # People
+    # User requests
 
     @initialize(managed=st.booleans(), mode=MODES)
     def begin(self, managed, mode):
@@ -195,7 +195,7 @@ class PanelMachine(RuleBasedStateMachine):
 
     @rule(name=CLUSTERS, kind=st.sampled_from(["restart", "configure"]), left=NUMBER)
     def change_all(self, name, kind, left):
-        """One after the other; whoever does not come back may be left to a person."""
+        """Request a rolling change, which may pause if a member fails."""
         options = {"snapshot_count": 5000 + left} if kind == "configure" else {}
         change_request = ChangeRequest(
             kind=kind, options=options, pause_on_failure=left % 2 == 1
@@ -216,7 +216,7 @@ class PanelMachine(RuleBasedStateMachine):
 
     @rule(name=CLUSTERS)
     def enable_auto_replace(self, name):
-        """Whoever is lost then has been lost for long."""
+        """Enable automatic replacement and make lost members due for it."""
         self._ask(lambda: actions.change_cluster(ACTOR, name, {"replace_after": 1}))
         long_ago = Now() - timedelta(hours=1)
         Observation.objects.filter(status="lost").update(since=long_ago)
@@ -229,31 +229,31 @@ class PanelMachine(RuleBasedStateMachine):
         try:
             act()
         except PanelError:
-            return  # a refusal is an answer
+            return  # rejections are expected
 
     # Workers
 
     @rule(number=NUMBER)
     def work(self, number):
-        """A worker takes one operation and goes on with it for a slice."""
+        """Run one slice of one operation."""
         if operation := self._waiting(number):
             run.advance_operation(operation.pk)
 
     @rule(number=NUMBER, border=BORDERS)
     def die(self, number, border):
-        """A worker is killed in the middle of its work."""
+        """Kill a worker in the middle of a slice."""
         if operation := self._waiting(number):
 
             def work():
                 die_at(border)
                 run.advance_operation(operation.pk)
 
-            connections.close_all()  # SQLite's locks do not outlive a fork well
+            connections.close_all()  # SQLite locks are not fork-safe
             wait_for_status(run_in_child(work))
 
     @rule(number=NUMBER)
     def die_elsewhere(self, number):
-        """A worker of another machine took one, and was never heard of again."""
+        """Simulate a remote worker that claims an operation and disappears."""
         operation = self._waiting(number)
         if operation and operation.claim("elsewhere|1|2|3.00", timedelta(seconds=30)):
             late = Now() - timedelta(seconds=1)
@@ -275,17 +275,17 @@ class PanelMachine(RuleBasedStateMachine):
         sweep.check_clusters()
 
     def _waiting(self, number):
-        """One of those that wait; nobody waits for its time in a story."""
+        """Make all active operations due and return one of them."""
         active = Operation.objects.filter(state__in=ACTIVE_STATES)
         active.update(next_run_at=Now())
         rows = list(active.order_by("created_at"))
         return rows[number % len(rows)] if rows else None
 
-    # The engine, and whoever else is at it
+    # Engine faults and external changes
 
     @rule(verb=DRIVER_METHODS, answers=st.booleans())
     def fail_once(self, verb, answers):
-        """The engine says no, or does it and is not heard."""
+        """Make the engine reject a call, or execute it and drop the response."""
         (self.world.refuse if answers else self.world.drop_answer)(verb)
 
     @rule(whole=st.booleans())
@@ -294,7 +294,7 @@ class PanelMachine(RuleBasedStateMachine):
 
     @rule(number=NUMBER, how=st.sampled_from(["crash", "remove", "lose"]))
     def harm(self, number, how):
-        """An instance ends, or goes by hand, alone or together with its data."""
+        """Crash or remove an instance, optionally with its data."""
         names = self.world.things()["instances"]
         if not names:
             return
@@ -315,7 +315,7 @@ class PanelMachine(RuleBasedStateMachine):
         self.world.start_engine()
         self.world.start_registry()
 
-    # What holds
+    # Invariants
 
     @invariant()
     def invariants_hold(self):
@@ -328,7 +328,7 @@ class PanelMachine(RuleBasedStateMachine):
         self.is_sound = True
 
     def run_until_idle(self):
-        """Heal, and run until nothing is left to do."""
+        """Clear all faults and run until no work is left."""
         self.heal()
         for _ in range(MAX_ROUNDS):
             if self._waiting(0):
@@ -345,7 +345,7 @@ class PanelMachine(RuleBasedStateMachine):
         invariants.check_idle_invariants(self.world)
 
     def delete_all_clusters(self):
-        """Whatever became of a cluster, a delete ends well and leaves nothing."""
+        """Assert that every cluster can be deleted, leaving nothing behind."""
         stores_last = Cluster.objects.order_by("serves", "name")
         for name in stores_last.values_list("name", flat=True):
             actions.delete_cluster(ACTOR, name, confirm=name)
@@ -366,7 +366,7 @@ PROFILE = settings(
 
 @pytest.fixture
 def impatient(monkeypatch):
-    """What takes minutes elsewhere takes no time in a story."""
+    """Shorten timeouts and delays that normally take minutes."""
     monkeypatch.setattr(slices, "MAX_SLICE_SECONDS", 1.0)
     monkeypatch.setattr(limits, "DEFAULT_STEP_TIMEOUT", timedelta(seconds=2))
     soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=2)}

@@ -1,4 +1,4 @@
-"""Stores and their tokens as workers find them, and tokens that scripts ask for."""
+"""Health checks of discovery stores, and tokens that scripts request."""
 
 from datetime import timedelta
 
@@ -21,13 +21,13 @@ V3 = {"bootstrap": "discovery_v3", "version": "3.7.4"}
 
 @pytest.fixture
 def impatient(monkeypatch):
-    """Whoever asks for a token waits for a moment only: no worker hears a bell here."""
+    """Shorten the wait for a token, since no worker receives tasks here."""
     monkeypatch.setattr("clusters.actions.discovery_tokens.MAX_WAIT_SECONDS", 0.05)
 
 
 @pytest.fixture
 def served(monkeypatch):
-    """The bell of a token is a worker that is there at once."""
+    """Run token tasks synchronously."""
     ring = "clusters.actions.discovery_tokens.enqueue_token_request"
     monkeypatch.setattr(ring, token_writing.process_token)
 
@@ -37,7 +37,7 @@ def check_store(name="meet"):
     return queries.store_page(name)
 
 
-# How stores are
+# Store health
 
 
 def test_new_store_is_usable_immediately(create_store):
@@ -139,7 +139,7 @@ def test_timed_out_token_request_is_never_written(world):
 
 @pytest.fixture
 def written_while(monkeypatch):
-    """Let something happen to the token just after its key was written."""
+    """Return a function that updates the token row right after its key is written."""
 
     def meanwhile(**changes):
         write = MemoryRegistry.write_size
@@ -275,7 +275,7 @@ def test_external_registrations_are_recorded(world):
 
 @pytest.mark.usefixtures("store", "served")
 def test_later_external_registrations_are_recorded(world):
-    """The first that registers makes it used; the others come after."""
+    """The first registration marks the token as used; the others come later."""
     token = actions.new_token(ACTOR, size=3)
     world.register(token.address, "3", ["x"])
     check_store()

@@ -1,4 +1,4 @@
-"""All members get another release of etcd, one after the other."""
+"""Rolling upgrades and downgrades of etcd."""
 
 import pytest
 
@@ -17,7 +17,7 @@ OLD, NEW, NEWEST = "3.5.36", "3.6.17", "3.7.4"
 
 @pytest.fixture
 def begin(form, world):
-    """A cluster of some release; the engine can get all others."""
+    """Return a function that forms a cluster of a version; all others are pullable."""
 
     def ask(version=OLD, **wanted):
         for release in ("3.4.45", "3.5.30", "3.6.10", OLD, NEW, NEWEST):
@@ -67,7 +67,7 @@ def test_default_target_is_the_next_version_on_the_path(begin, change):
 def test_check_with_a_stale_cluster_row_reports_no_drift(begin, change):
     cluster = begin()
     assert change("upgrade", version=NEW).state == "succeeded"
-    watch.observe_cluster(cluster)  # still with the old release
+    watch.observe_cluster(cluster)  # row has the old version
     assert queries.cluster_page("a").drift == ()
 
 
@@ -90,7 +90,7 @@ def test_a_downgrade_that_fails_leaves_the_newer_release(begin, change, world):
 
 
 def test_no_rollback_once_the_cluster_version_has_changed(begin, finish, monkeypatch):
-    """The last one serves, and only then does somebody cancel."""
+    """The cancel arrives after the last member serves."""
     begin()
     change_request = ChangeRequest(kind="upgrade", version=NEW)
     operation = actions.change_members(ACTOR, "a", change_request)

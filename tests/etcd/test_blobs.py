@@ -1,4 +1,4 @@
-"""Messages of a snapshot are read as etcd's own stubs read them."""
+"""Snapshot stream messages are parsed like etcd's own stubs parse them."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Whom a connection trusts, told by a server whose certificate a test made."""
+"""Fetching a server's certificate, and loading the system's root CAs."""
 
 import socket
 import ssl
@@ -14,7 +14,7 @@ from tests.ports import free_port
 
 @contextmanager
 def server(made):
-    """Shows its certificate to whoever comes, and says nothing."""
+    """Run a server that completes the TLS handshake and sends nothing."""
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(made.cert("server"), made.key("server"))
     with socket.create_server(("127.0.0.1", free_port())) as listener:

@@ -1,4 +1,4 @@
-"""What a probe says of real members, and how long it takes to say so."""
+"""Status probes of real members: their results and their latency."""
 
 import os
 import signal
@@ -91,10 +91,10 @@ def test_unresponsive_port_times_out_at_the_deadline():
 
 
 def test_dropped_connection_is_reported_as_unavailable():
-    """As behind a firewall that drops what comes for a port that nobody publishes."""
+    """Like a firewall that drops packets for an unpublished port."""
     with socket.create_server(("127.0.0.1", free_port()), backlog=0) as server:
         address = server.getsockname()
-        with socket.create_connection(address):  # more than this one are dropped
+        with socket.create_connection(address):  # further ones are dropped
             report = probe(f"127.0.0.1:{address[1]}", 0.4)
     assert (report.reachable, report.error) == (False, "unavailable")
 
@@ -293,9 +293,9 @@ def test_members_with_auth_serve_despite_several_alarms(site_with):
         site.start(member)
     for member in members:
         site.await_service(member)
-    # More than fits anywhere: the size of each database depends on when it was written.
+    # Larger than the quota, because each database's size depends on write timing.
     request = etcdrpc.PutRequest(key=b"k", value=b"x" * MIB)
-    for number, member in enumerate(members, 1):  # each raises one of its own
+    for number, member in enumerate(members, 1):  # each raises its own alarm
         with open_client("127.0.0.1", member.client_port, TIMEOUT) as client:
             until(partial(alarms_after, client, request), partial(le, number))
     enable_auth(members[0])
@@ -381,7 +381,7 @@ def test_twenty_threads_probe_at_once(site_with):
 
 
 def test_grpc_is_loaded_only_in_forked_children(site_with):
-    """A process that has used gRPC may hang in a fork of it."""
+    """A process that has used gRPC can hang after a fork."""
     site = site_with("3.7", 1)
     site.build()
     endpoint = site.spec.endpoint(site.spec.members[0])

@@ -1,4 +1,4 @@
-"""The etcd3 package works with today's libraries, and only through its one door."""
+"""etcd3 works with current libraries and is imported only through `compat`."""
 
 import subprocess
 import sys

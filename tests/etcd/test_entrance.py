@@ -1,5 +1,4 @@
-"""A cluster that has its own login on: the panel is let in with its own, and says what
-is wrong with it."""
+"""Clusters with authentication: using credentials and reporting bad ones."""
 
 import hashlib
 from dataclasses import replace
@@ -34,7 +33,7 @@ def _no_token_is_known():
 
 
 def start_with_auth(site):
-    """The endpoint of the first member, whose cluster wants a login by now."""
+    """Start the cluster, enable authentication and return the first endpoint."""
     site.build()
     member = site.spec.members[0]
     endpoint = site.spec.endpoint(member)
@@ -144,7 +143,7 @@ def test_auth_token_is_cached_and_renewed_when_invalid(site_with, line):
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_token_from_before_a_restore_is_replaced(site_with, line, monkeypatch):
-    """etcd waits for the entry of its log that gave the token, which never comes."""
+    """etcd waits for the log entry that issued the token, which never arrives."""
     endpoint = start_with_auth(site_with(line, 1))
     assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
     ((key, token),) = entrance._tokens.items()
@@ -156,7 +155,7 @@ def test_token_from_before_a_restore_is_replaced(site_with, line, monkeypatch):
     entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
     began = monotonic()
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
-    assert monotonic() - began < 10  # of the 30 s that this call has
+    assert monotonic() - began < 10  # the call's timeout is 30 s
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])

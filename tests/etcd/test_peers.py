@@ -14,7 +14,7 @@ def listening(port=0):
 
 
 def start_responder(server, after=0.0):
-    """Whoever asks is answered, also who was given up before and asks again."""
+    """Respond to every connection, including retries after a timeout."""
 
     def answer():
         threading.Event().wait(after)
@@ -77,7 +77,7 @@ def test_a_port_that_is_bound_later_is_found():
 
 
 def test_closed_connection_is_retried():
-    """As the proxy of an engine does for a container that does not listen yet."""
+    """Docker's proxy does this for a container that is not listening yet."""
     with listening() as server:
 
         def hang_up_first():

@@ -1,4 +1,4 @@
-"""Extra members of older releases: v2 proxies, found out by one question."""
+"""Detection of v2 proxies, the extra members of older releases."""
 
 import json
 import urllib.error
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.sampled(rows=())
 
 @pytest.fixture(params=["3.4", "3.5"])
 def formed(request):
-    """Three members that met in a store, the store, and the URL of their token."""
+    """Three members formed by v2 discovery, their store and their token URL."""
     with v2_store() as store:
         url = store.discovery_url(store.new_token(3))
         discovery_flags = (
@@ -48,7 +48,7 @@ def request_json(member, path, method="GET", body=None):
 
 
 def request_json_with_retries(member, path, *how):
-    """The same, asked again while members elect a leader or fall behind."""
+    """Retry the request while members elect a leader or catch up."""
 
     def said():
         with suppress(OSError):
@@ -66,7 +66,7 @@ def test_probe_distinguishes_proxies_from_members(formed):
     assert probe(endpoint_of(proxy), 1).reachable is False  # it speaks no gRPC
     assert (
         request_json_with_retries(proxy, "/health")["health"] == "true"
-    )  # a member's, passed on
+    )  # forwarded from a member
 
 
 def test_proxy_forwards_requests_and_has_no_member_folder(formed):

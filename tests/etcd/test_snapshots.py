@@ -1,4 +1,4 @@
-"""A copy of a real member's database: whole, checked, and never waited for in vain."""
+"""Streaming snapshots from real members: integrity, timeouts and cleanup."""
 
 import json
 import os
@@ -24,7 +24,7 @@ MAX_MIB = 64
 
 
 def start_seeded_member(site):
-    """The endpoint of a member that serves, with a few keys in it."""
+    """Start a member, write a few keys and return its endpoint."""
     site.build()
     endpoint = site.spec.endpoint(site.spec.members[0])
     assert probe(endpoint, 60.0).serves
@@ -71,7 +71,7 @@ def test_saved_snapshot_restores_with_the_same_hash(site_with, line, tmp_path):
 def test_stalled_member_times_out(site_with, tmp_path):
     site = site_with("3.7", 1)
     endpoint = start_seeded_member(site)
-    for number in range(40):  # more than gRPC takes ahead
+    for number in range(40):  # more than gRPC buffers
         put(endpoint, f"large-{number}", "x" * MIB)
     folder = SnapshotFolder(tmp_path / "kept")
     pieces = EtcdSnapshots(endpoint, stall_seconds=1.0).copy(lambda: False)
@@ -119,7 +119,7 @@ def test_canceled_snapshot_stops_and_leaves_no_files(site_with, tmp_path):
     def until_stopped():
         yield next(pieces)
         stopped.set()
-        threading.Event().wait(1.0)  # a slow disk: the clock looks meanwhile
+        threading.Event().wait(1.0)  # slow disk: the stop is noticed
         yield from pieces
 
     with pytest.raises(Unavailable):

@@ -33,7 +33,7 @@ def activate(endpoint, kind, member_id):
 
 
 def verify(site, login=None):
-    """The outcome of the step, with these stored credentials."""
+    """Run the write check with these stored credentials and return its outcome."""
 
     class Patient(EtcdConnection):
         def probe(self, member, _timeout):

@@ -1,4 +1,4 @@
-"""Each test here says which fault it makes; in the end there is a table of them."""
+"""The `fault` marker, and a summary table of the faults that were tested."""
 
 from collections import defaultdict
 

@@ -1,4 +1,4 @@
-"""Commands as somebody types them, and a worker that is a thread of the test."""
+"""Fixtures that run management commands, and a worker in a test thread."""
 
 import io
 import json
@@ -18,7 +18,7 @@ from tests.engine.conftest import host, shared_world, world  # noqa: F401 (fixtu
 
 
 class FakeTerminal(io.StringIO):
-    """What a person looks at."""
+    """Text stream that claims to be a TTY."""
 
     def isatty(self):
         return True
@@ -32,7 +32,9 @@ def _in_english(monkeypatch):
 
 @pytest.fixture
 def manage(db):
-    """Run a command: its exit code, what it printed, and what it complained of."""
+    """Return a function that runs a command and captures exit code, stdout and
+    stderr.
+    """
 
     def run_command(*arguments, on=io.StringIO):
         out, err = on(), io.StringIO()
@@ -51,7 +53,9 @@ def manage(db):
 
 @pytest.fixture
 def create(manage, host):  # noqa: F811 (the fixture)
-    """`create_cluster a --host world` and what the test adds."""
+    """Return a function that runs `create_cluster a --host world` with extra
+    arguments.
+    """
 
     def ask(*more, name="a", **how):
         return manage("create_cluster", name, "--host", "world", *more, **how)
@@ -61,7 +65,7 @@ def create(manage, host):  # noqa: F811 (the fixture)
 
 @contextmanager
 def worker_thread(begin):
-    """A worker in a thread: it begins when it may, and ends with the test."""
+    """Run a worker thread from when `begin` is set until the context exits."""
     stop = Event()
 
     def work():
@@ -85,7 +89,7 @@ def worker_thread(begin):
 
 @pytest.fixture
 def worker(host, monkeypatch):  # noqa: F811 (the fixture)
-    """Goes on with whatever waits, in a thread, until the test is over."""
+    """Run pending operations and token requests in a thread until the test ends."""
     monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 60.0)
     begin = Event()
     begin.set()
@@ -95,7 +99,7 @@ def worker(host, monkeypatch):  # noqa: F811 (the fixture)
 
 @pytest.fixture
 def late_worker(host, monkeypatch):  # noqa: F811 (the fixture)
-    """Takes nothing before whoever follows an operation was shown that it waits."""
+    """Start the worker only after the waiting command has shown the queued state."""
     notice, begin = following.StallDetector.notice, Event()
 
     def shown(silence, progress):

@@ -1,4 +1,4 @@
-"""`manage.py create_cluster`: what is asked, refused, shown and awaited."""
+"""`manage.py create_cluster`: arguments, errors, output and waiting."""
 
 import json
 import sys
@@ -187,7 +187,7 @@ def test_no_prompt_for_errors_or_json_output(create, monkeypatch):
 
 
 def test_manage_py_never_prompts(host, monkeypatch, capsys):
-    """Scripts of an earlier version, started at a terminal, would wait for ever."""
+    """Otherwise older scripts started from a terminal would wait forever."""
     monkeypatch.setattr(sys, "stdin", FakeTerminal("y\n"))
     command = load_command_class("clusters", "create_cluster")
     arguments = ["create_cluster", "a", "--host", "world", "--size", "4"]
@@ -235,7 +235,7 @@ def test_json_dry_run_has_the_whole_plan(create):
     assert plan["steps"][0]["kind"] == "check_host"
 
 
-# Waiting for the end
+# Waiting for completion
 
 
 def test_wait_prints_each_line_and_then_the_members(create, late_worker):
@@ -343,7 +343,7 @@ def test_ctrl_c_ends_the_waiting_and_not_the_operation(create, monkeypatch):
     assert Operation.objects.get().state == "queued"
 
 
-# The shell around it
+# Environment
 
 
 def test_database_error_is_reported_with_advice(create, monkeypatch):

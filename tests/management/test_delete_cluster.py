@@ -1,4 +1,4 @@
-"""`manage.py delete_cluster`: the name is typed once more, then all of it goes."""
+"""`manage.py delete_cluster`: deletion confirmed by repeating the name."""
 
 import sys
 

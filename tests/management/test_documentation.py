@@ -1,4 +1,4 @@
-"""docs/command-line.md names every command, option and exit code there is."""
+"""docs/command-line.md documents every command, option and exit code."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""`--help`: what a command is for, its options, and examples that one can copy."""
+"""`--help` output: purpose, options and runnable examples."""
 
 import shlex
 
@@ -10,7 +10,7 @@ from tests.management.test_documentation import COMMANDS, hyphened
 
 @pytest.fixture
 def get_help(monkeypatch):
-    """The parser of a command, and its help at a terminal of 80 columns."""
+    """Return a function that gives a command's parser and its help at 80 columns."""
     monkeypatch.setenv("COLUMNS", "80")
 
     def ask(name, program="etcdpanel"):

@@ -1,4 +1,4 @@
-"""`list_clusters`, `list_hosts` and `list_operations`: what is wrong comes first."""
+"""`list_clusters`, `list_hosts` and `list_operations`: order, filters and output."""
 
 import pytest
 
@@ -12,7 +12,7 @@ from tests.queries.conftest import observe  # noqa: F401 (a fixture)
 
 @pytest.fixture
 def three(db, observe):  # noqa: F811 (the fixture)
-    """One that is well, one that lost a member, and one without quorum."""
+    """Create a healthy cluster, a degraded one and one without quorum."""
     for number, (name, serving) in enumerate({"a": 3, "b": 2, "c": 1}.items()):
         builders.cluster_row(name, first_port=20_000 + 100 * number)
         observe(name, serving=serving, status="unstarted")

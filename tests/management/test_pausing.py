@@ -26,7 +26,7 @@ def test_failing_upgrade_is_paused_rolled_back_resumed_and_cancelled(
     again = manage("resume_operation", "a", "--wait", "--json")
     assert again.code == 4
     assert again.json()["paused_by"] == "etcdpanel"
-    assert manage("cancel_operation", "a", "--wait").code == 1  # it had failed before
+    assert manage("cancel_operation", "a", "--wait").code == 1  # it had already failed
     assert Operation.objects.first().code == "member_exited"
 
 

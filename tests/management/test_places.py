@@ -1,4 +1,4 @@
-"""Places for copies on the command line."""
+"""Commands for backup destinations."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""`manage.py reconcile`: operations go on without broker and worker."""
+"""`manage.py reconcile`: running operations without a broker or worker."""
 
 import json
 import os
@@ -50,7 +50,7 @@ def test_forever_runs_until_a_signal(manage, monkeypatch, ended_by):
         assert not is_asked_to_end()
         if found:
             return found.pop(0)
-        os.kill(os.getpid(), ended_by)  # it listens by now
+        os.kill(os.getpid(), ended_by)  # handler is installed by now
         return 0
 
     monkeypatch.setattr(actions, "reconcile_once", once)

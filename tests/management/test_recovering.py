@@ -1,4 +1,4 @@
-"""A recovery on the command line says what moves, and what came of it."""
+"""`recover_cluster`: reports which members move and the result."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from tests.drivers.world import World
 
 @pytest.fixture
 def away(create, worker, manage, world, settings, tmp_path):
-    """The only machine of a cluster is gone, and another one is there."""
+    """Make the cluster's only host unreachable and add a second host."""
     settings.PANEL_HOME = tmp_path / "home"
     assert create("--wait").code == 0
     assert manage("snapshot_cluster", "a", "--wait").code == 0

@@ -1,4 +1,4 @@
-"""The panel's login to a cluster, set from a shell that remembers what is typed."""
+"""`set_login`: the password is read from stdin to keep it out of shell history."""
 
 import io
 

@@ -1,4 +1,4 @@
-"""`manage.py set_role`: what a user may do, from the shell."""
+"""`manage.py set_role`: changing a user's role."""
 
 import pytest
 from django.contrib.auth.models import User

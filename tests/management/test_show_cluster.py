@@ -1,4 +1,4 @@
-"""`manage.py show_cluster`: the verdict and the membership table."""
+"""`manage.py show_cluster`: the health summary and the member table."""
 
 import pytest
 

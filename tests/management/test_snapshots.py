@@ -1,4 +1,4 @@
-"""Snapshots on the command line: what `list_snapshots` prints can be named."""
+"""Snapshot commands, which accept the IDs and names that `list_snapshots` prints."""
 
 from pathlib import Path
 

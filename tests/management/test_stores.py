@@ -1,4 +1,4 @@
-"""The commands of discovery stores and of their tokens."""
+"""Commands for discovery stores and their tokens."""
 
 import io
 import re
@@ -18,7 +18,9 @@ CANARY = "canary-7c1e"
 
 @pytest.fixture
 def meet(manage, host):
-    """`create_store meet --host world` and what the test adds."""
+    """Return a function that runs `create_store meet --host world` with extra
+    arguments.
+    """
 
     def ask(*more, **how):
         arguments = ("create_store", "meet", "--host", "world", "--version", "3.5.36")

@@ -1,4 +1,4 @@
-"""`manage.py export_cluster` and `import_cluster`: clusters to files and from files."""
+"""`manage.py export_cluster` and `import_cluster`."""
 
 import io
 import sys
@@ -13,7 +13,7 @@ from tests.api.test_transfers import PUBLIC, compose
 
 @pytest.fixture
 def file(tmp_path):
-    """A Compose file of three members."""
+    """Write a Compose file with three members and return its path."""
     path = tmp_path / "compose.yml"
     path.write_text(compose())
     return str(path)
@@ -21,7 +21,7 @@ def file(tmp_path):
 
 @pytest.fixture
 def run_import(manage, host, file):
-    """`import_cluster FILE --name shop --host world` and what the test adds."""
+    """Return a function that runs `import_cluster FILE --name shop --host world`."""
 
     def ask(*more, path=file):
         arguments = ("import_cluster", path, "--name", "shop", "--host", "world")

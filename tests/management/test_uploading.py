@@ -1,4 +1,4 @@
-"""A snapshot from elsewhere, taken in by a shell."""
+"""`upload_snapshot`: importing an external snapshot file."""
 
 import fcntl
 import io

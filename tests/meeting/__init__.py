@@ -1,1 +1,1 @@
-"""Real places where members meet, each started by a test and ended with it."""
+"""Real discovery services and name servers that tests start and stop."""

@@ -1,4 +1,4 @@
-"""A network of a Docker engine with chosen addresses, and etcd containers on it."""
+"""A Docker bridge network with fixed addresses, and etcd containers on it."""
 
 import random
 import secrets
@@ -17,7 +17,7 @@ REPOSITORY = "quay.io/coreos/etcd"
 
 @dataclass(kw_only=True)
 class Bridge:
-    """What listens on `gateway` is reached by every container of the network."""
+    """A network whose containers can all reach services listening on `gateway`."""
 
     name: str
     subnet: str
@@ -31,7 +31,7 @@ class Bridge:
     def run_etcd(
         self, line: str, name: str, *flags: str, address: str = "", dns: str = ""
     ) -> str:
-        """A member that other containers know by its name: the container's name."""
+        """Start a member with `name` as its alias and return the container name."""
         version = etcd_dir(line).name
         container = f"{self.name}-{name.partition('.')[0]}"
         fixed = {"IPAMConfig": {"IPv4Address": address}} if address else {}
@@ -52,12 +52,12 @@ class Bridge:
         return self.client.logs(container).decode(errors="replace")
 
     def await_healthy(self, seconds: float = 60.0) -> None:
-        """Until the etcdctl in each container says so of its own member."""
+        """Wait until etcdctl in each container reports its member healthy."""
         for container in self.made:
             await_true(lambda one=container: self._is_healthy(one), seconds)
 
     def etcdctl(self, container: str, *arguments: str) -> tuple[int, str]:
-        """Its exit code and what it said, run inside the container."""
+        """Run etcdctl in the container and return its exit code and output."""
         command = ["/usr/local/bin/etcdctl", *arguments]
         exec_id = self.client.exec_create(
             container, command, environment={"ETCDCTL_API": "3"}
@@ -66,8 +66,11 @@ class Bridge:
         return self.client.exec_inspect(exec_id)["ExitCode"], output
 
     def clear(self) -> None:
-        """Remove its containers. Before their name server goes: the engine waits some
-        seconds for answers that a member still wants from it."""
+        """Remove the containers.
+
+        Call this before stopping their name server, or Docker waits several seconds for
+        pending DNS queries.
+        """
         for container in self.made:
             self.client.remove_container(container, force=True, v=True)
         self.made.clear()
@@ -80,7 +83,7 @@ class Bridge:
 
 @contextmanager
 def bridge(which: str = "old") -> Iterator[Bridge]:
-    """On the old or the new engine; this thread is in the engine's network inside."""
+    """Create a bridge on the old or new engine and enter its network namespace."""
     url = engine(which)
     with (
         network_of(which),

@@ -1,4 +1,4 @@
-"""An authority and what it signed, for a server and its clients in a test."""
+"""A test CA with server and client certificates."""
 
 import ipaddress
 import subprocess
@@ -10,7 +10,7 @@ KEY = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 
 @dataclass(frozen=True, kw_only=True)
 class Certificates:
-    """Files in one folder; `client` is for those whom a server asks who they are."""
+    """Certificate files in one folder; `client` is for mutual TLS."""
 
     folder: Path
 
@@ -26,7 +26,7 @@ class Certificates:
 
 
 def make_certificates(folder: Path, *hosts: str) -> Certificates:
-    """`server` is valid for these addresses and names; `client` is a client's."""
+    """Create a CA, a `server` certificate for these hosts and a `client` one."""
     made = Certificates(folder=folder)
     folder.mkdir(parents=True, exist_ok=True)
     _openssl(

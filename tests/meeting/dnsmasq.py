@@ -1,4 +1,4 @@
-"""A person's own name server as a container, at a static address of a network."""
+"""An external name server in a container with a static address."""
 
 import secrets
 from collections.abc import Iterable, Iterator
@@ -14,7 +14,7 @@ from tests.parts import dnsmasq_image, engine
 
 @dataclass(kw_only=True)
 class Dnsmasq:
-    """What runs it; `asked` is what it logged of each question."""
+    """A dnsmasq container; `asked` returns its logged queries."""
 
     name: str
     address: str
@@ -44,7 +44,7 @@ def dnsmasq_container(
     *,
     domain: str,
 ) -> Iterator[Dnsmasq]:
-    """On the old or the new engine, on a network with a subnet that was chosen."""
+    """Run dnsmasq on the old or new engine, on a network with a fixed subnet."""
     with closing(docker.APIClient(engine(which), version="auto", timeout=60)) as client:
         name = f"meeting-dns-{secrets.token_hex(4)}"
         endpoint = {"IPAMConfig": {"IPv4Address": address}}

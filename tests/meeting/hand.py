@@ -1,4 +1,4 @@
-"""Members that a person starts by hand, beside the panel, as processes."""
+"""etcd processes started outside the panel, as a user would by hand."""
 
 import shutil
 import socket
@@ -17,14 +17,14 @@ from tests.parts import etcd_dir
 from tests.ports import free_ports
 
 FORM_SECONDS = 60.0
-# etcd binds its ports before it looks for others.
+# etcd binds its ports before it starts discovery.
 BIND_SECONDS = 3.0
 TRIES = 3
 
 
 @dataclass(kw_only=True)
 class ManualMember:
-    """One etcd on ports of its own; it advertises what it listens on."""
+    """An etcd process on free ports that advertises its listen addresses."""
 
     name: str
     host: str
@@ -43,7 +43,7 @@ class ManualMember:
 
 @dataclass(kw_only=True)
 class ManualCluster:
-    """Starts members of one version, one by one; all of them end with the test."""
+    """Members of one version, started one by one and stopped with the test."""
 
     version: str
     folder: Path
@@ -55,7 +55,7 @@ class ManualCluster:
         return ",".join(member.client_url for member in self.members)
 
     def add(self, name: str, *flags: str) -> ManualMember:
-        """A member that is not started yet, so that others may be told of it."""
+        """Define a member without starting it, so that others can refer to it."""
         client_port, peer_port = free_ports(2)
         program = Program([], self.folder / f"{name}.log")
         member = ManualMember(
@@ -81,7 +81,7 @@ class ManualCluster:
         return member
 
     def start(self, name: str, *flags: str) -> ManualMember:
-        """A member that listens; another suite may take a port just before it does."""
+        """Start a member, retrying if another suite takes its port first."""
         for _ in range(TRIES):
             member = self.add(name, *flags)
             member.program.start()
@@ -91,7 +91,7 @@ class ManualCluster:
         return member
 
     def await_healthy(self, seconds: float = FORM_SECONDS) -> None:
-        """Until `etcdctl endpoint health` of the same version says so of each."""
+        """Wait until `etcdctl endpoint health` passes for every member."""
         for member in self.members:
             member.program.await_answer(lambda m=member: self._is_healthy(m), seconds)
 
@@ -108,8 +108,10 @@ class ManualCluster:
         return done.stdout
 
     def await_listed(self, count: int) -> None:
-        """Until so many are listed as started: in older releases each member lists as
-        many as it has heard of."""
+        """Wait until `count` members are listed as started.
+
+        In older releases a member lists only the peers it already knows of.
+        """
         await_true(
             lambda: self.etcdctl("member", "list").count("started") == count,
             FORM_SECONDS,
@@ -120,7 +122,7 @@ class ManualCluster:
             member.program.kill()
 
     def forget(self, name: str) -> None:
-        """End a member and remove what it holds."""
+        """Kill a member and remove its data."""
         member = next(member for member in self.members if member.name == name)
         member.program.kill()
         shutil.rmtree(self.folder / name, ignore_errors=True)
@@ -140,7 +142,7 @@ class ManualCluster:
 
 
 def _has_its_ports(member: ManualMember) -> bool:
-    """False when somebody else has them; a proxy without a store binds none."""
+    """Return False if the ports are taken; a proxy without a store binds none."""
     ends_at = time.monotonic() + BIND_SECONDS
     while member.program.exit_code is None and time.monotonic() < ends_at:
         with socket.socket() as probe:
@@ -152,7 +154,7 @@ def _has_its_ports(member: ManualMember) -> bool:
 
 @contextmanager
 def manual_cluster(line: str, *, host: str = LOOPBACK) -> Iterator[ManualCluster]:
-    """No member yet: the test starts each with flags of its own."""
+    """Yield an empty cluster; the test starts each member with its own flags."""
     with tempfile.TemporaryDirectory(prefix="etcdpanel-meeting-") as folder:
         ready = ManualCluster(
             version=etcd_dir(line).name, folder=Path(folder), host=host
@@ -167,7 +169,7 @@ def manual_cluster(line: str, *, host: str = LOOPBACK) -> Iterator[ManualCluster
 def started_manual_cluster(
     line: str, *flags: str, size: int = 3, host: str = LOOPBACK
 ) -> Iterator[ManualCluster]:
-    """Members hand1, hand2, …, all with these flags, healthy when it is entered."""
+    """Yield healthy members hand1, hand2, …, all started with these flags."""
     with manual_cluster(line, host=host) as ready:
         for number in range(1, size + 1):
             ready.start(f"hand{number}", *flags)

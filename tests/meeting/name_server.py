@@ -1,4 +1,4 @@
-"""A person's own name server: it knows one zone, which may change and fail."""
+"""An external name server for one zone, with editable records and failures."""
 
 import socketserver
 import struct
@@ -29,14 +29,14 @@ SOA = "ns.{zone} hostmaster.{zone} 1 60 60 60 1"
 
 
 class ServerBehavior(StrEnum):
-    """What the server does with every question."""
+    """The server's response to every query."""
 
     ANSWERS = "answers"
     SILENT = "silent"
     SERVFAIL = "servfail"
     NXDOMAIN = "nxdomain"
     REFUSED = "refused"
-    TRUNCATED = "truncated"  # over UDP nothing but the wish for TCP
+    TRUNCATED = "truncated"  # over UDP, only the TC flag
 
 
 RCODES = {
@@ -48,8 +48,10 @@ RCODES = {
 
 @dataclass(kw_only=True)
 class NameServer:
-    """`records` and `behavior` may be changed while it runs. `asked` has each question
-    as (TYPE, name, "udp" or "tcp"), names in lower case without the last dot.
+    """A name server whose `records` and `behavior` can change while it runs.
+
+    `asked` holds each query as (TYPE, name, "udp" or "tcp"), with the name in lowercase
+    and without the trailing dot.
     """
 
     domain: str
@@ -63,7 +65,7 @@ class NameServer:
         return sum(asked[:2] == (kind, name) for asked in self.asked)
 
     def reply(self, wire: bytes, transport: str) -> bytes | None:
-        """The answer to one message; None: nothing is sent."""
+        """Return the response to one message, or None to send nothing."""
         query = dns.message.from_wire(wire)
         question = query.question[0]
         name = question.name.to_text(omit_final_dot=True).lower()
@@ -98,7 +100,7 @@ class NameServer:
         return [one for one in self.records if one.name.lower() == name]
 
     def _knows(self, name: str) -> bool:
-        """A name exists when a record is at it, or below it."""
+        """Return whether a record exists at or below the name."""
         below = f".{name}"
         return any(
             one.name.lower() == name or one.name.lower().endswith(below)
@@ -128,8 +130,10 @@ def name_server(
     *,
     also: tuple[str, int] | None = None,
 ) -> Iterator[NameServer]:
-    """It knows one zone, over UDP and TCP, on a free port of loopback and at `also`:
-    a container asks port 53 of its bridge's gateway."""
+    """Serve one zone over UDP and TCP on a free loopback port and at `also`.
+
+    Containers query port 53 of their bridge's gateway.
+    """
     server = NameServer(
         domain=domain.rstrip(".").lower(),
         address=LOOPBACK,
@@ -153,7 +157,7 @@ def _text(record: Record) -> str:
 
 
 class _Udp(socketserver.ThreadingUDPServer):
-    """One thread a question, so that none waits for another."""
+    """UDP server with one thread per query."""
 
     name_server: NameServer
     max_packet_size = 4096
@@ -163,7 +167,7 @@ class _Udp(socketserver.ThreadingUDPServer):
 
 
 class _Tcp(socketserver.ThreadingTCPServer):
-    """The same, for answers that do not fit."""
+    """TCP server for responses that are too large for UDP."""
 
     name_server: NameServer
     allow_reuse_address = True

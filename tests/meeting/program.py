@@ -1,4 +1,4 @@
-"""A real program that a test started and ends by its pid."""
+"""Subprocesses that a test starts and stops by PID."""
 
 import os
 import signal
@@ -16,7 +16,7 @@ Answer = TypeVar("Answer")
 
 TIMEOUT = 60.0
 NEVER = Event()
-# What a person's shell may hold and a program would obey.
+# Variables from the user's shell that would affect the programs.
 ETCD_ENV_PREFIXES = ("ETCD_", "ETCDCTL_")
 
 
@@ -30,7 +30,7 @@ def clean_environment() -> dict[str, str]:
 
 
 def await_true(condition: Callable[[], Answer], seconds: float = TIMEOUT) -> Answer:
-    """The first true answer; fails when time is over."""
+    """Poll until the result is truthy and return it; fail on timeout."""
     ends_at = time.monotonic() + seconds
     while not (answer := condition()):
         assert time.monotonic() < ends_at, "it did not happen in time"
@@ -39,7 +39,7 @@ def await_true(condition: Callable[[], Answer], seconds: float = TIMEOUT) -> Ans
 
 
 class Program:
-    """One process: it can be stopped, killed, frozen and started again."""
+    """A process that can be stopped, killed, frozen and restarted."""
 
     def __init__(
         self, command: Sequence[str | Path], log: Path, **environment: str
@@ -55,7 +55,7 @@ class Program:
 
     @property
     def exit_code(self) -> int | None:
-        """None while it runs."""
+        """Return the exit code, or None while the process runs."""
         return self._started.poll()
 
     @property
@@ -63,7 +63,7 @@ class Program:
         return self.log.read_text(errors="replace") if self.log.exists() else ""
 
     def start(self) -> None:
-        """Again too: what it wrote the last time stays in its folder and its log."""
+        """Start or restart the process, keeping its data and appending to its log."""
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
                 self.command,
@@ -74,14 +74,14 @@ class Program:
             )
 
     def stop(self) -> None:
-        """Ask it to end, and wait until it has."""
+        """Send SIGTERM and wait for the process to exit."""
         self._end(signal.SIGTERM)
 
     def kill(self) -> None:
         self._end(signal.SIGKILL)
 
     def freeze(self) -> None:
-        """Its ports still accept connections, and nothing is ever answered."""
+        """Suspend the process: its ports accept connections but never respond."""
         freeze(self.pid)
 
     def thaw(self) -> None:
@@ -90,7 +90,7 @@ class Program:
     def await_answer(
         self, condition: Callable[[], Answer], seconds: float = TIMEOUT
     ) -> Answer:
-        """The first true answer; fails when the program ends or time is over."""
+        """Poll for a truthy result; fail if the process exits or time runs out."""
         ends_at = time.monotonic() + seconds
         while not (answer := condition()):
             assert self.exit_code is None, self._words()
@@ -111,7 +111,7 @@ class Program:
     def _end(self, how: signal.Signals) -> None:
         if self._process is None or self.exit_code is not None:
             return
-        self.thaw()  # a frozen one hears no other signal than KILL
+        self.thaw()  # a frozen process reacts only to SIGKILL
         os.kill(self.pid, how)
         try:
             self._process.wait(TIMEOUT)
@@ -122,7 +122,7 @@ class Program:
 
 @dataclass(kw_only=True)
 class Server:
-    """What a test uses through a port: a program, and how to see that it answers."""
+    """A program that serves on a port and has a health check."""
 
     program: Program
 
@@ -135,7 +135,7 @@ class Server:
         return self.program.output
 
     def start(self) -> None:
-        """Again too, with what it holds; it answers when this returns."""
+        """Start or restart the server, keeping its data, and wait until healthy."""
         self.program.start()
         self.program.await_answer(self._is_healthy)
 
@@ -146,7 +146,7 @@ class Server:
         self.program.kill()
 
     def freeze(self) -> None:
-        """It accepts connections and never answers, until `thaw`."""
+        """Suspend the server until `thaw`; it still accepts connections."""
         self.program.freeze()
 
     def thaw(self) -> None:

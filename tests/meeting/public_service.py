@@ -1,4 +1,4 @@
-"""The public discovery service: its own server, and one that only pretends to be it."""
+"""The public discovery service: its real server and a fake that fails."""
 
 import http.client
 import secrets
@@ -21,15 +21,18 @@ from tests.ports import free_port
 
 @dataclass(kw_only=True)
 class PublicService(Server):
-    """discovery.etcd.io's server. `url` is what it puts before each token; this
-    machine reaches it at `panel_url`, which differs where `url` is for containers."""
+    """The server of discovery.etcd.io.
+
+    `url` is the prefix of its tokens. This machine reaches it at `panel_url`, which
+    differs when `url` is meant for containers.
+    """
 
     url: str
     panel_url: str
     port: int
 
     def new(self, size: int | str = 3) -> str:
-        """The URL of a new token, as a person gets it with curl."""
+        """Request a new token and return its URL."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         address = f"{self.panel_url}/new?size={size}"
         with opener.open(address, timeout=TIMEOUT) as answer:
@@ -48,8 +51,11 @@ class PublicService(Server):
 def public_service(
     store: Store, *, listen: str = LOOPBACK, host: str = ""
 ) -> Iterator[PublicService]:
-    """In front of a v2 store. `listen` may be the gateway of a bridge, or 0.0.0.0;
-    `host` is the address in the URLs of its tokens, `listen` unless it is said."""
+    """Run the service in front of a v2 store.
+
+    `listen` may be a bridge's gateway or 0.0.0.0. `host` is the address in token URLs
+    and defaults to `listen`.
+    """
     with tempfile.TemporaryDirectory(prefix="etcdpanel-meeting-") as folder:
         port = free_port()
         url = f"http://{host or listen}:{port}"
@@ -73,24 +79,24 @@ def public_service(
 
 
 class FakeResponse(StrEnum):
-    """What a pretended service says to every /new."""
+    """The fake service's response to every /new request."""
 
     TOKEN = "token"  # as the real one
     UNAVAILABLE = "unavailable"  # 503, as the real one did for months
     NO_STORE = "no-store"  # 400: its store is down
-    HTML = "html"  # 200, a page of a portal
-    REDIRECT = "redirect"  # to an address of its own that would answer
+    HTML = "html"  # 200, a captive portal
+    REDIRECT = "redirect"  # to a working URL on the same server
     FOREIGN = "foreign"  # a token of another service
     BAD_TOKEN = "bad-token"  # not 32 hexadecimal digits
     EMPTY = "empty"  # 200 and nothing
-    ENDLESS = "endless"  # 200 and a body without an end
+    ENDLESS = "endless"  # 200 and an endless body
     CUT = "cut"  # closes the connection
     SILENT = "silent"  # accepts and never answers
 
 
 @dataclass(kw_only=True)
 class FakeService:
-    """`answer` may be changed while it runs; `asked` has each METHOD and path."""
+    """A fake whose `answer` can be changed; `asked` logs each method and path."""
 
     url: str
     port: int
@@ -102,7 +108,7 @@ class FakeService:
 def fake_service(
     answer: FakeResponse | str = FakeResponse.UNAVAILABLE,
 ) -> Iterator[FakeService]:
-    """A service that fails in one way. Every path fails so, /health too."""
+    """Run a service that fails the same way on every path, including /health."""
     over = threading.Event()
 
     class Handler(_FakeHandler):
@@ -129,14 +135,14 @@ def fake_service(
 
 
 class _Server(ThreadingHTTPServer):
-    """Says nothing of clients that went away."""
+    """HTTP server that ignores client disconnects."""
 
     def handle_error(self, request: object, client_address: object) -> None:
         pass
 
 
 class _FakeHandler(BaseHTTPRequestHandler):
-    """Each request is noted, then answered in the way that the service has now."""
+    """Handler that records each request and sends the configured response."""
 
     service: FakeService
     is_over: threading.Event
@@ -174,7 +180,7 @@ class _FakeHandler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def _pour(self) -> None:
-        """Slower than a disk, quicker than any limit: it must be cut by the reader."""
+        """Send an endless body at a moderate rate; the reader must cut it off."""
         self.send_response(200)
         self.end_headers()
         while not self.is_over.wait(0.01):

@@ -1,4 +1,4 @@
-"""A resolver of one's own for processes of this machine, which have no --dns."""
+"""A private resolv.conf for local processes, which have no --dns option."""
 
 import ctypes
 import errno
@@ -20,10 +20,10 @@ RESOLV_CONF = Path("/etc/resolv.conf")
 
 @contextmanager
 def resolver_of(*name_servers: str) -> Iterator[None]:
-    """Name servers at port 53, such as `name_server(also=("127.0.53.1", 53))`.
+    """Use name servers on port 53, e.g. `name_server(also=("127.0.53.1", 53))`.
 
-    Only this thread sees them, with the processes that it starts inside: in a mount
-    namespace of its own /etc/resolv.conf is another file.
+    Only this thread and the processes it starts are affected: /etc/resolv.conf is
+    replaced in a private mount namespace.
     """
     folder = Path.cwd()
     with (
@@ -41,12 +41,15 @@ def resolver_of(*name_servers: str) -> Iterator[None]:
             yield
         finally:
             await_true(lambda: _try_enter_namespace(home.fileno()))
-            os.chdir(folder)  # entering a namespace leads to its root
+            os.chdir(folder)  # setns changes to the root folder
 
 
 def _try_enter_namespace(namespace: int) -> bool:
-    """The kernel refuses until threads that were started inside are gone for good,
-    which is a moment after they were joined."""
+    """Enter the namespace and return whether that worked.
+
+    The kernel refuses until threads started inside have fully exited, shortly after
+    they are joined.
+    """
     try:
         _call("setns", namespace, CLONE_NEWNS)
     except OSError as error:

@@ -1,7 +1,7 @@
-"""Discovery stores that a person runs: etcds of one member, as processes.
+"""External discovery stores: single-member etcd processes.
 
-Nothing here passes through the panel's own code, so that what the panel writes into a
-store, and reads from it, can be compared with what is there.
+Nothing here uses the panel's store clients, so tests can independently verify what the
+panel reads and writes.
 """
 
 import json
@@ -32,15 +32,15 @@ from tests.ports import free_ports
 
 LOOPBACK = "127.0.0.1"
 EVERYWHERE = "0.0.0.0"
-# Elections are ten times as quick as by default, on a machine that may be busy.
+# Short election timers that still work on a busy machine.
 FAST_ELECTIONS = ("--heartbeat-interval=50", "--election-timeout=500")
 
 
 @dataclass(kw_only=True)
 class Store(Server):
-    """`url` is where this machine reaches it, `member_url` where members do.
+    """A store that this machine reaches at `url` and members at `member_url`.
 
-    `access` is what a person who may use it hands to the panel.
+    `access` holds the credentials that a user would give the panel.
     """
 
     protocol: StoreProtocol
@@ -54,7 +54,7 @@ class Store(Server):
     root_password: str = field(default="", repr=False)
 
     def new_token(self, size: int | str | None = 3, token: str = "") -> str:
-        """A token in the store, written without the panel; None: no size key."""
+        """Create a token without the panel; `size=None` writes no size key."""
         token = token or str(uuid.uuid4())
         if size is None:
             return token
@@ -65,18 +65,18 @@ class Store(Server):
         return token
 
     def discovery_url(self, token: str) -> str:
-        """What members of v2 discovery are started with."""
+        """Return the --discovery URL for a token."""
         return f"{self.member_url}{V2_KEYS}{REGISTRY}/{token}"
 
     def register(self, token: str, member_id: str, value: str) -> None:
-        """As a member does; `value` is NAME=PEER_URL."""
+        """Register as a member would; `value` is NAME=PEER_URL."""
         if self.protocol == StoreProtocol.V2:
             self._ask_v2(f"{REGISTRY}/{token}/{member_id}", "PUT", value=value)
         else:
             self.etcdctl("put", f"{REGISTRY}/{token}/members/{member_id}", value)
 
     def size(self, token: str) -> str | None:
-        """The text of its size key; None when there is none."""
+        """Return the value of the token's size key, or None."""
         key = f"{REGISTRY}/{token}/_config/size"
         if self.protocol == StoreProtocol.V3:
             return self.keys(key).get(key)
@@ -87,7 +87,7 @@ class Store(Server):
             return None
 
     def registrations(self, token: str) -> dict[str, str]:
-        """Member ID: NAME=PEER_URL, of all who registered."""
+        """Return all registrations as {member ID: "NAME=PEER_URL"}."""
         if self.protocol == StoreProtocol.V3:
             prefix = f"{REGISTRY}/{token}/members/"
             found = self.keys(prefix)
@@ -100,13 +100,13 @@ class Store(Server):
         return {node["key"].rpartition("/")[2]: node["value"] for node in nodes}
 
     def keys(self, prefix: str = "") -> dict[str, str]:
-        """What the v3 keyspace holds under a prefix."""
+        """Return the v3 keys and values under a prefix."""
         answer = self.etcdctl("get", "--prefix", prefix, "--print-value-only=false")
         lines = answer.splitlines()
         return dict(zip(lines[::2], lines[1::2], strict=True))
 
     def etcdctl(self, *arguments: str) -> str:
-        """By the owner of the store, root where it has users."""
+        """Run etcdctl against the store, as root if authentication is enabled."""
         flags = [f"--endpoints={self.url}", f"--command-timeout={TIMEOUT:.0f}s"]
         if self.certificates:
             made = self.certificates
@@ -156,8 +156,10 @@ class Store(Server):
 def v2_store(
     line: str = "3.5", *, listen: str = LOOPBACK, host: str = ""
 ) -> Iterator[Store]:
-    """An etcd with --enable-v2. It always listens on loopback, and on `listen` too;
-    members find it at `host`, which is `listen` unless something else is said."""
+    """Run an etcd with --enable-v2, listening on loopback and on `listen`.
+
+    Members reach it at `host`, which defaults to `listen`.
+    """
     with _folder() as folder:
         store = _new_store(folder, StoreProtocol.V2, line, listen=listen, host=host)
         store.program.command.append("--enable-v2")
@@ -175,8 +177,11 @@ def v3_store(
     listen: str = LOOPBACK,
     host: str = "",
 ) -> Iterator[Store]:
-    """An etcd without v2. `auth` is a user with rights on the registry and nothing
-    else; `client_certs` asks every client for a certificate (and includes `tls`)."""
+    """Run an etcd without the v2 API.
+
+    `auth` adds a user with rights on the registry only. `client_certs` requires client
+    certificates and implies `tls`.
+    """
     with _folder() as folder:
         scheme = "https" if tls or client_certs else "http"
         store = _new_store(

@@ -1,4 +1,4 @@
-"""The real parts with which other tests meet do what those tests rely on."""
+"""The discovery test helpers behave as other tests expect."""
 
 import json
 import urllib.error
@@ -29,7 +29,7 @@ ENGINES = ("old", "new")
 
 
 def zone(address):
-    """Three members of a cluster, at addresses 11, 12 and 13 of a network."""
+    """Build records for three members at host addresses 11, 12 and 13."""
     names = [f"n{number}.{DOMAIN}" for number in (1, 2, 3)]
     return [
         *(
@@ -53,7 +53,7 @@ def texts(answer):
 
 
 def count_started(network):
-    """How many its first member lists as started."""
+    """Return how many members the first member lists as started."""
     _, listed = network.etcdctl(network.made[0], "member", "list")
     return listed.count("started")
 
@@ -260,7 +260,7 @@ def test_containers_form_a_cluster_by_the_records_of_a_name_server(which, server
 
 @pytest.mark.parametrize("which", ENGINES)
 def test_the_image_of_coredns_is_shaped_like_the_official_one(which):
-    """Without the capability that its program is marked with it does not even run."""
+    """Its binary does not run without the capability set on the file."""
     image = coredns_image(which)
     with bridge(which) as network:
         config = network.client.inspect_image(image)["Config"]

@@ -1,4 +1,4 @@
-"""What must never be true is refused by the database, whoever writes it."""
+"""Database constraints reject invalid rows regardless of who writes them."""
 
 import pytest
 from django.db import IntegrityError, transaction
@@ -24,7 +24,7 @@ FINAL_STATES = sorted(set(OperationState.values) - set(ACTIVE_STATES))
 
 
 def get_integrity_error(write):
-    """Run it in a savepoint; the name of the constraint is in what is returned."""
+    """Run `write` in a savepoint and return the error, which names the constraint."""
     with pytest.raises(IntegrityError) as error, transaction.atomic():
         write()
     return str(error.value)

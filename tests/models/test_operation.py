@@ -150,7 +150,7 @@ def test_an_earlier_claim_of_the_same_owner_writes_nothing(held):
 
 
 def test_leases_ignore_the_local_clock(held, monkeypatch):
-    """A worker whose clock is an hour ahead does not take over what others hold."""
+    """A worker whose clock is an hour ahead does not take over others' leases."""
     late = timezone.now() + timedelta(hours=1)
     monkeypatch.setattr(timezone, "now", lambda: late)
     assert held.held().exists()
@@ -169,7 +169,7 @@ def test_releasing_a_dead_owner_counts_one_crash(held):
 
 
 def test_released_operation_can_be_enqueued_immediately(held):
-    """Who was rung for it a moment ago may be the one that died."""
+    """The previous task message may have gone to the worker that died."""
     change(held, rung_at=timezone.now())
     assert Operation.release_left(held.pk, "me", 1)
     held.refresh_from_db()
@@ -187,7 +187,7 @@ def test_finished_operation_is_not_released(held):
     assert not Operation.release_left(held.pk, "me", 1)
 
 
-# New ones
+# New operations
 
 
 def test_new_operation_records_actor_and_request(docker, ann):

@@ -62,7 +62,7 @@ def test_events_are_numbered_up_to_the_reserved_number():
 
 @pytest.mark.django_db(transaction=True)
 def test_concurrent_writers_leave_no_gaps():
-    """Each takes its number under the operation's row lock, as every writer does."""
+    """Each writer reserves its numbers under the operation's row lock."""
     operation = operation_row()
 
     def write(_):
@@ -113,7 +113,8 @@ def test_step_record_round_trips():
 
 def test_first_observation_sets_since_to_now(docker):
     cluster = cluster_row()
-    before = timezone.now() - timedelta(milliseconds=1)  # SQLite counts no less
+    # SQLite has millisecond precision
+    before = timezone.now() - timedelta(milliseconds=1)
     Observation.keep("healthy", {"serving": 3}, cluster=cluster)
     row = Observation.objects.get(cluster=cluster)
     assert (row.status, row.facts) == ("healthy", {"serving": 3})

@@ -1,4 +1,4 @@
-"""What the database keeps of a store's secrets, and what is left without a key."""
+"""Encryption of a store's secrets in the database, and behavior without the key."""
 
 import pytest
 from django.core.management import call_command

@@ -1,4 +1,4 @@
-"""Stores and tokens: what the database refuses, whoever writes it."""
+"""Database constraints of discovery stores and tokens."""
 
 import pytest
 from django.db import IntegrityError, transaction

@@ -1,1 +1,1 @@
-"""The pictures of the README, taken of a panel that exists only for them."""
+"""README screenshots, taken from a temporary panel."""

@@ -1,4 +1,4 @@
-"""`python -m tests.pictures [FOLDER]` takes them; without a folder for the README."""
+"""`python -m tests.pictures [FOLDER]`: take screenshots, by default for the README."""
 
 import os
 import shutil
@@ -28,13 +28,13 @@ def main() -> None:
 
 
 def use_home(home: str) -> None:
-    """Start Django on an empty home, whatever panel the shell is set up for."""
+    """Set up Django on an empty home, ignoring the shell's ETCDPANEL_ variables."""
     for name in [name for name in os.environ if name.startswith("ETCDPANEL_")]:
         del os.environ[name]
     os.environ.update(OFFLINE)
     os.environ["ETCDPANEL_HOME"] = home
     os.environ["DJANGO_SETTINGS_MODULE"] = "etcdpanel.settings"
-    # Playwright's own loop makes Django believe that this program is asynchronous.
+    # Playwright's event loop makes Django treat this program as asynchronous.
     os.environ["DJANGO_ALLOW_ASYNC_UNSAFE"] = "1"
     import django
 

@@ -1,4 +1,4 @@
-"""Opens the pages in Chromium, light and dark, and keeps what it sees."""
+"""Screenshots of the pages in Chromium, in the light and dark themes."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,7 +15,7 @@ from tests.browser.web import WebServer
 from tests.pictures import scene
 from tests.up.panels import until
 
-# Of each picture: the page, and how much of it.
+# Screenshot name -> (path, height in pixels).
 PAGES = {
     "clusters": ("/", 480),
     "cluster": ("/clusters/metrics/", 740),
@@ -32,11 +32,11 @@ CONTEXT_OPTIONS = {
 
 
 def take_screenshots(home: Path, chromium: Path, folder: Path) -> Iterator[Path]:
-    """Answer each picture as soon as it is there."""
+    """Take the screenshots and yield each file once it is written."""
     call_command("migrate", verbosity=0)
     scene.fill()
     web = WebServer(home, connection.settings_dict)
-    web.environment["ETCDPANEL_LOG_LEVEL"] = "ERROR"  # it has no broker
+    web.environment["ETCDPANEL_LOG_LEVEL"] = "ERROR"  # no broker runs
     web.prepare()
     try:
         web.start()

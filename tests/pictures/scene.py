@@ -1,4 +1,4 @@
-"""What the pictures show: clusters as a worker would have found them."""
+"""Sample hosts, clusters and health check results for the screenshots."""
 
 from datetime import timedelta
 from typing import NamedTuple
@@ -17,7 +17,9 @@ MB = 1_000_000
 
 
 class SampleCluster(NamedTuple):
-    """One cluster; its first members serve, the others are as `rest` says."""
+    """Sample cluster: the first `serving` members serve, the others have status
+    `rest`.
+    """
 
     name: str
     version: str = "3.7.4"
@@ -56,12 +58,14 @@ def fill() -> None:
 
 
 def refresh() -> None:
-    """All was seen just now: older observations are shown as unknown."""
+    """Mark all observations as current; stale ones are shown as unknown."""
     Observation.objects.update(seen_at=Now())
 
 
 def complete_check(name: str) -> bool:
-    """Play the worker that checks the hosts; False while the page asks for no check."""
+    """Complete the pending host check as a worker would; return whether there was
+    one.
+    """
     lines = (
         say("3 members of etcd 3.7.4 fit: 41 GB of disk space are free."),
         say("All ports are free."),

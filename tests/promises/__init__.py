@@ -1,1 +1,1 @@
-"""What programs and stored data of an earlier panel rely on still holds."""
+"""Backward compatibility with the clients and stored data of earlier releases."""

@@ -1,7 +1,7 @@
-"""What a program misses when one description of the REST interface follows another.
+"""Detection of breaking changes between two OpenAPI schemas.
 
-What a program sends must still be taken: requests may become wider. What it reads must
-still come: answers may say more, and say nothing in another form.
+Requests that were valid must stay valid, but more may be accepted. Responses may gain
+fields, but existing fields must stay and keep their types.
 """
 
 from collections.abc import Iterator
@@ -10,7 +10,8 @@ from typing import Any
 Schema = dict[str, Any]
 Bounds = tuple[tuple[str, int], ...]
 
-# Which way a bound may not move: a smaller most and a greater least both refuse more.
+# Direction in which a bound may not move: a lower maximum or higher minimum rejects
+# more.
 BOUNDS: Bounds = (
     *(("maximum", -1), ("maxLength", -1), ("maxItems", -1)),
     *(("minimum", 1), ("minLength", 1), ("minItems", 1)),
@@ -18,19 +19,19 @@ BOUNDS: Bounds = (
 
 
 def find_breaking_changes(old_schema: Schema, new_schema: Schema) -> list[str]:
-    """A line for each thing that was promised then and is not kept now."""
+    """Return one line for each breaking change between the two schemas."""
     comparison = _Comparison(old_schema, new_schema)
     return [*comparison.shapes(), *comparison.paths()]
 
 
 class _Comparison:
-    """Two descriptions side by side, each with shapes that its calls share."""
+    """Comparison of two OpenAPI documents, each with its component schemas."""
 
     def __init__(self, old_schema: Schema, new_schema: Schema) -> None:
         self.then, self.now = old_schema, new_schema
 
     def shapes(self) -> Iterator[str]:
-        """Generated clients have classes of these names."""
+        """Yield removed component names; generated clients name classes after them."""
         for name in self.then["components"]["schemas"]:
             if name not in self.now["components"]["schemas"]:
                 yield f"shape {name}: gone"
@@ -99,7 +100,7 @@ class _Comparison:
     def taken(
         self, where: str, old_schema: Schema, new_schema: Schema
     ) -> Iterator[str]:
-        """What a program sends: everything that was right then is right now."""
+        """Yield the changes that reject a request value that used to be valid."""
         before, today = _by_type(self.then, old_schema), _by_type(self.now, new_schema)
         for kind, old in before.items():
             new = today.get(kind) or today.get("anything")
@@ -115,7 +116,7 @@ class _Comparison:
     def given(
         self, where: str, old_schema: Schema, new_schema: Schema
     ) -> Iterator[str]:
-        """What a program reads: it comes, and in no form that did not come then."""
+        """Yield the changes that drop a response value or change its type."""
         before, today = _by_type(self.then, old_schema), _by_type(self.now, new_schema)
         for kind in sorted(today.keys() - before.keys()):
             if "anything" not in before:
@@ -134,7 +135,7 @@ class _Comparison:
             yield from self._inside(where, old, new, self.given)
 
     def _inside(self, where: str, old: Schema, new: Schema, compare) -> Iterator[str]:
-        """Properties of an object, and what a list or a mapping holds."""
+        """Compare an object's properties and the items of a list or mapping."""
         for name, schema in old.get("properties", {}).items():
             if name not in new.get("properties", {}):
                 yield f"{where}.{name}: gone"
@@ -146,12 +147,12 @@ class _Comparison:
 
 
 def _parameters(call: Schema) -> dict[str, Schema]:
-    """By place and name."""
+    """Return an operation's parameters, keyed by location and name."""
     return {f"{each['in']} {each['name']}": each for each in call.get("parameters", ())}
 
 
 def _by_type(document: Schema, schema: Schema) -> dict[str, Schema]:
-    """The forms that a value may have: `string`, `null`, `object` and so on."""
+    """Return a value's schemas by type: `string`, `null`, `object` and so on."""
     if "$ref" in schema:
         name = schema["$ref"].rpartition("/")[2]
         return _by_type(document, document["components"]["schemas"][name])
@@ -159,7 +160,7 @@ def _by_type(document: Schema, schema: Schema) -> dict[str, Schema]:
         if key in schema:
             forms = [_by_type(document, each) for each in schema[key]]
             together = {kind: each for form in forms for kind, each in form.items()}
-            # Two objects side by side are a form that nobody compares here yet.
+            # Alternatives of the same type, such as two objects, are not supported yet.
             assert len(together) == sum(map(len, forms)), schema
             return together
     kinds = schema.get("type", "anything")
@@ -167,7 +168,7 @@ def _by_type(document: Schema, schema: Schema) -> dict[str, Schema]:
 
 
 def _new_restrictions(where: str, old: Schema, new: Schema) -> Iterator[str]:
-    """How a field refuses what it took, or reads silence otherwise."""
+    """Yield a field's new restrictions and any change of its default."""
     yield from _lost_values(where, old, new)
     if "enum" in new and "enum" not in old:
         yield f"{where}: only {new['enum']}, was any"
@@ -182,7 +183,7 @@ def _new_restrictions(where: str, old: Schema, new: Schema) -> Iterator[str]:
 
 
 def _lost_values(where: str, old: Schema, new: Schema) -> Iterator[str]:
-    """A description that names no values any more has lost none."""
+    """Yield removed enum values. A schema that dropped its enum has lost none."""
     for value in old.get("enum", ()):
         if value not in new.get("enum", [value]):
             yield f"{where}: {value!r} gone"

@@ -30,7 +30,7 @@ def _defined_in(module: Any) -> list[str]:
 
 
 def parameters(value: Any) -> Parameters:
-    """Empty for anything but a function or a Celery task."""
+    """Describe the parameters of a function or Celery task; [] for anything else."""
     function = value.run if isinstance(value, Task) else value
     if not inspect.isroutine(function):
         return []
@@ -46,7 +46,7 @@ def parameters(value: Any) -> Parameters:
 
 
 def find_breaking_changes(promised: Exports, today: Exports) -> list[str]:
-    """The changes that would break an import or a call."""
+    """Return the changes that would break an import or a call."""
     broken = [f"{name}: gone" for name in promised if name not in today]
     for name in sorted(promised.keys() & today.keys()):
         broken += [f"{name} {each}" for each in _changes(promised[name], today[name])]

@@ -1,4 +1,4 @@
-"""What a script may write on the command line: read from the parsers themselves."""
+"""The command-line interface, read from the parsers, and its breaking changes."""
 
 import argparse
 from typing import Any
@@ -12,7 +12,7 @@ DJANGO = {"--help", "--skip-checks"}
 
 
 def command_line() -> Spec:
-    """Every command of the product with its arguments, and what exit codes mean."""
+    """Return every command with its arguments, and the exit codes."""
     names = sorted(name for name, app in get_commands().items() if app == "clusters")
     return {
         "commands": {name: _arguments(name) for name in names},
@@ -21,7 +21,7 @@ def command_line() -> Spec:
 
 
 def _arguments(name: str) -> Spec:
-    """By flag, or by place for what has none; without those that Django adds."""
+    """Return a command's arguments by flag or position, without Django's own."""
     parser = load_command_class("clusters", name).create_parser("manage.py", name)
     own = [
         action
@@ -53,7 +53,7 @@ def _describe_action(action: argparse.Action) -> Spec:
 
 
 def find_breaking_changes(old: Spec, new: Spec) -> list[str]:
-    """A line for each thing that a script misses now."""
+    """Return one line for each change that would break a script."""
     lost = []
     for name, arguments in old.items():
         if name not in new:
@@ -72,7 +72,7 @@ def find_breaking_changes(old: Spec, new: Spec) -> list[str]:
 
 
 def _changes(old: Spec, new: Spec) -> list[str]:
-    """What reads the same words in another way, or no longer."""
+    """Return the changes that reject an argument or parse it differently."""
     found = [
         f"{key} {new[key]}, was {old[key]}"
         for key in ("action", "dest", "nargs", "type", "default")

@@ -1,4 +1,4 @@
-"""Unpacks a recorded home and starts today's panel on it."""
+"""Unpacking of a recorded home and startup of the current panel on it."""
 
 import re
 import shutil
@@ -23,7 +23,7 @@ from tests.up.panels import until
 
 @contextmanager
 def open_home(name: str) -> Iterator[TokenClient]:
-    """At another path than it was recorded at, with the API token from then."""
+    """Start a panel on a moved copy of the home, using the recorded API token."""
     recorded = read_recording(f"{name}.json")
     with lock_home():
         _remove()
@@ -48,7 +48,7 @@ def _remove() -> None:
 
 
 def _date_restore_today(database: Path) -> None:
-    """A restore can be undone for 7 days, and the recording is used for longer."""
+    """Date the recorded restore today, since undo expires after 7 days."""
     now = f'"since": "{datetime.now(UTC).isoformat()}"'
     with closing(sqlite3.connect(database)) as conn, conn:
         conn.create_function("today", 1, lambda v: re.sub('"since": "[^"]+"', now, v))
@@ -60,7 +60,7 @@ def _date_restore_today(database: Path) -> None:
 
 
 def get_fresh_state(panel: TokenClient, name: str) -> str:
-    """The state of a cluster by a new health check, not by a stored one."""
+    """Return a cluster's state from a new health check, not a stored one."""
     requested_at = datetime.now(UTC).isoformat()
 
     def fresh():

@@ -1,4 +1,4 @@
-"""Promise what this checkout has: `python -m tests.promises.record COMMIT`.
+"""Recorder of public interfaces: `python -m tests.promises.record COMMIT`.
 
 Records the REST schema, the commands and the Python exports at a release. Earlier
 recordings stay, and the tests beside this file check all of them.
@@ -13,7 +13,7 @@ import django
 def main(commit: str) -> None:
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "tests.settings")
     django.setup()
-    # Only now: they ask for settings as they are loaded.
+    # Imported late because these modules read settings on import.
     from clusters.api.schema import get_openapi_schema
     from tests.promises import classes, exports, flags, stored
 

@@ -1,9 +1,9 @@
-"""Promise to open what is stored: `python -m tests.promises.record_home NAME`.
+"""Recorder of a panel home: `python -m tests.promises.record_home NAME`.
 
-Makes a home with clusters, a discovery store, tokens, backups and history, stops all of
-it as a person would, and packs it beside the other promises, with what REST told of it.
-Needs GNU cp and tar: etcd allots 64 MB to logs that are nearly empty, and they are
-packed as holes.
+Creates a home with clusters, a discovery store, tokens, backups and history, stops it
+cleanly, and archives it with the other recordings, along with its REST responses. Needs
+GNU cp and tar: etcd preallocates 64 MB for nearly empty logs, which are archived as
+sparse files.
 """
 
 import shutil
@@ -34,9 +34,9 @@ from tests.up.panels import until
 KEYS = {"/shop/greeting": "good morning", "/shop/早": "早上好"}
 LOGIN = {"user": "root", "password": "password of a recorded test cluster"}
 PASSPHRASE = "passphrase of a recorded test destination"
-# What is said of the packaged etcd.
+# Accepts the warning about the packaged etcd release.
 ACCEPT_WARNING = {"accept": ["release_corrupting"]}
-# So long that no leader is elected before the panel gives up.
+# So slow that no leader is elected before the panel times out.
 NO_LEADER = {"heartbeat_interval": 10_000, "election_timeout": 50_000}
 
 
@@ -82,7 +82,7 @@ def _fill(driven: PanelClient) -> None:
     discovery_fields = {"bootstrap": "discovery_v2", "discovery": {"store": "meet"}}
     driven.succeeded(_create(driven, "met", 1, FIRST_PORT + 10, **discovery_fields))
     _change(driven, "POST", "/discovery/tokens/", {"store": "meet", "size": 3})
-    # History: what was deleted, what failed, what was cancelled.
+    # History: one deleted, one failed and one cancelled cluster.
     driven.succeeded(_create(driven, "gone", 1, FIRST_PORT + 12))
     driven.succeeded(driven.delete("gone"))
     assert _ended(
@@ -151,7 +151,7 @@ def _resized_and_restored(driven: PanelClient) -> dict[str, Any]:
 
 
 def _scheduled_snapshot(driven: PanelClient, name: str) -> str:
-    """The first one is due when the cluster is an hour old."""
+    """Backdate the cluster by an hour and return its first scheduled snapshot."""
     with closing(sqlite3.connect(driven.panel.home.database)) as conn, conn:
         conn.execute(
             "UPDATE clusters_cluster SET created_at = datetime(created_at, '-1 hour')"
@@ -194,13 +194,13 @@ def _change(driven: PanelClient, method: str, path: str, body: Any) -> Any:
 
 
 def _remove_token_expiry(database: Any) -> None:
-    """Tokens are good for a year at most, and the promise for longer."""
+    """Remove the expiry: tokens last a year at most, and the recording longer."""
     with closing(sqlite3.connect(database)) as conn, conn:
         conn.execute("UPDATE clusters_apitoken SET expiry = NULL")
 
 
 def _pack(name: str) -> None:
-    """Without the static files, which each panel lays out anew."""
+    """Archive the home without static files, which each panel regenerates."""
     holed = RECORDED_PATH / "packed"
     holed.mkdir()
     copy = ("cp", "--archive", "--sparse=always", RECORDED_PATH / "var", holed)

@@ -1,4 +1,4 @@
-"""Where the promises lie, and how they are read and written."""
+"""Location of the compatibility recordings, and helpers to read and write them."""
 
 import json
 import tarfile
@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 RECORDINGS_DIR = Path(__file__).parents[1] / "data" / "promises"
-# Python 3.11.2, which Debian 12 has, unpacks without a filter.
+# Python 3.11.2 (Debian 12) has no extraction filters.
 SAFE_EXTRACT: Any = {"filter": "data"} if hasattr(tarfile, "data_filter") else {}
 
 
@@ -21,7 +21,7 @@ def write_recording(name: str, content: Any) -> None:
 
 
 def recordings(kind: str) -> list[str]:
-    """The file names of one kind of promise, one for each recorded commit."""
+    """Return the file names of one kind of recording, one per recorded commit."""
     names = sorted(path.name for path in RECORDINGS_DIR.glob(f"{kind}-*.json"))
     assert names, f"no recording of {kind}"
     return names

@@ -1,4 +1,4 @@
-"""A program that was written against an earlier panel finds all it uses in today's."""
+"""The REST API stays compatible with clients written for earlier releases."""
 
 import copy
 
@@ -14,7 +14,7 @@ def test_api_has_no_breaking_changes(recording):
     assert find_breaking_changes(read_recording(recording), get_openapi_schema()) == []
 
 
-# That a broken promise is noticed: a small interface, and what may become of it.
+# Tests of the comparison itself, on a small example schema.
 
 TOOL = {
     "type": "object",
@@ -48,7 +48,7 @@ SMALL = {
 
 @pytest.fixture
 def today():
-    """The small interface, to be changed: its call and its two shapes."""
+    """Return a mutable copy of the example schema: one endpoint, two components."""
     return copy.deepcopy(SMALL)
 
 

@@ -1,4 +1,4 @@
-"""A script that was written against an earlier panel runs on today's."""
+"""The command line stays compatible with scripts written for earlier releases."""
 
 import copy
 import io
@@ -20,7 +20,7 @@ def test_command_line_has_no_breaking_changes(recording):
     assert then["exit_codes"].items() <= today["exit_codes"].items()
 
 
-# Exit codes, each by a command that ends with it
+# Exit codes, each produced by one command
 
 
 def test_exit_code_for_success(manage, db):
@@ -42,7 +42,7 @@ def test_exit_code_for_an_unknown_flag():
 
 
 def test_exit_code_for_a_failure(create, worker, world):
-    world.add_volume("a-etcd1-data")  # somebody else's
+    world.add_volume("a-etcd1-data")  # a foreign volume
 
     assert create("--wait").code == CODES["failed"]
 
@@ -60,7 +60,7 @@ def test_exit_code_for_a_timeout(create):
 
 @pytest.fixture
 def heard():
-    """Whoever starts tests in the background may have them ignore Ctrl-C."""
+    """Restore the default SIGINT handler, which background runs may have disabled."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     yield
     signal.signal(signal.SIGINT, before)
@@ -68,7 +68,7 @@ def heard():
 
 def test_exit_code_for_an_interrupt(create, worker, heard):
     class Impatient(io.StringIO):
-        """Ctrl-C at the first word."""
+        """Stream that raises SIGINT on write."""
 
         def write(self, text):
             signal.raise_signal(signal.SIGINT)
@@ -77,7 +77,7 @@ def test_exit_code_for_an_interrupt(create, worker, heard):
     assert create("--wait", on=Impatient).code == CODES["interrupted"]
 
 
-# That a broken promise is noticed
+# Tests of the comparison itself
 
 SMALL = {
     "saw": {

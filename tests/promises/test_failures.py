@@ -1,4 +1,4 @@
-"""Failed operations of a stored home: those that its first page showed stay on it."""
+"""Migration of a recorded home keeps the same failed operations on the overview."""
 
 import os
 import sqlite3
@@ -22,7 +22,7 @@ FAILED = (
 
 @pytest.fixture
 def database(tmp_path):
-    """What a panel of that time remembered."""
+    """Extract the database of the recorded home."""
     with tarfile.open(HOME) as packed:
         packed.extract("var/panel.sqlite3", tmp_path, **SAFE_EXTRACT)
     return tmp_path / "var/panel.sqlite3"

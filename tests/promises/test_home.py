@@ -1,5 +1,4 @@
-"""A home that an earlier panel left opens whole under today's, with its members, also
-where it was moved or restored to."""
+"""A home from an earlier release opens intact, with its members, even after a move."""
 
 import json
 
@@ -22,20 +21,20 @@ HOMES = sorted(path.name.split(".")[0] for path in RECORDINGS_DIR.glob("home-*.t
 
 @pytest.fixture(scope="module", params=HOMES)
 def left(request):
-    """What REST told of it when it was left."""
+    """Return the REST responses recorded with the home."""
     return read_recording(f"{request.param}.json") | {"home": request.param}
 
 
 @pytest.fixture(scope="module")
 def opened(left):
-    """Today's panel on the home, asked with the token from then."""
+    """Run the current panel on the home, using the recorded API token."""
     with open_home(left["home"]) as driven:
         yield driven
 
 
 @pytest.fixture(scope="module")
 def repaired(opened, left):
-    """Once the panel has brought back all members that it may."""
+    """Wait until the panel has restarted all members that it may repair."""
     for name, cluster in left["clusters"].items():
         if not cluster["hands_off"]:
             until(lambda name=name: get_fresh_state(opened, name) == "healthy")
@@ -83,7 +82,7 @@ def test_members_keep_their_options(repaired, left):
 
 
 def test_cluster_with_paused_repair_is_left_alone(repaired):
-    """Also when the others are back."""
+    """This holds even after the other clusters were repaired."""
     assert get_fresh_state(repaired, "watched") == "no_quorum"
     lines = [
         " ".join(member.cmdline()) for member in find_member_processes(repaired.panel)
@@ -93,7 +92,7 @@ def test_cluster_with_paused_repair_is_left_alone(repaired):
 
 
 def test_member_that_loses_its_data_is_replaced(repaired, left):
-    """Last: from here on the home is not what was left. No other member is touched."""
+    """Runs late because it changes the home. No other member may be touched."""
     shop, before = left["clusters"]["shop"], instances(repaired.panel)
     lose_process(repaired.panel, "shop", "etcd2")
     until(lambda: may_be_replaced(repaired, "shop", "etcd2"))
@@ -114,7 +113,7 @@ def test_member_that_loses_its_data_is_replaced(repaired, left):
 
 
 def test_recorded_cluster_grows_and_shrinks(repaired, left):
-    """After all others: the members are not those that were left."""
+    """Runs last because it changes the cluster's members."""
     for size in (5, 3):
         status, answer = repaired.ask("POST", "/clusters/shop/resize/", {"size": size})
         assert status == 202, answer

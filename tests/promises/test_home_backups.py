@@ -34,7 +34,7 @@ def driven(home):
 
 
 def operate(driven, name, path, body=None):
-    """A repair or a scheduled snapshot may hold the cluster for a moment."""
+    """Run an operation, retrying while a repair or scheduled snapshot conflicts."""
     answers = []
 
     def is_free():

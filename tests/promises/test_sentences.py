@@ -1,4 +1,4 @@
-"""What an earlier panel wrote down is read in today's words, and in Chinese."""
+"""Messages stored by earlier releases still render in English and Chinese."""
 
 import json
 import re
@@ -17,7 +17,7 @@ HOMES = sorted(RECORDINGS_DIR.glob("home-*.tar.xz"))
 
 @pytest.fixture(scope="module", params=HOMES, ids=lambda path: path.name.split(".")[0])
 def sentences(request, tmp_path_factory):
-    """Each sentence of a home's database, whatever table keeps it."""
+    """Return every message in a home's database, from any table."""
     folder = tmp_path_factory.mktemp("home")
     with tarfile.open(request.param) as packed:
         packed.extract("var/panel.sqlite3", folder, **SAFE_EXTRACT)
@@ -37,7 +37,7 @@ def sentences(request, tmp_path_factory):
 
 
 def find_messages(value):
-    """The sentences in a stored value, also those that are values of others."""
+    """Yield the messages in a stored value, including nested ones."""
     if isinstance(value, dict):
         if "text" in value and "params" in value:
             yield value

@@ -1,4 +1,4 @@
-"""Clusters as a worker would have seen them."""
+"""Fixture that stores health check results in place of a worker."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from tests.builders import member_facts, member_states
 
 @pytest.fixture
 def observe():
-    """Keep a look at a cluster of which `serving` members serve."""
+    """Return a function that stores a health check with `serving` serving members."""
 
     def look(name="a", serving=3, leader="etcd1", status="unreachable"):
         cluster = Cluster.objects.get(name=name)

@@ -204,7 +204,7 @@ def test_member_ids_are_predicted_before_the_first_check(docker):
 
 def test_members_show_observed_values_after_a_check(docker, observe):
     cluster_row(token="etcd-cluster")
-    before = timezone.now() - timedelta(milliseconds=1)  # SQLite counts no less
+    before = timezone.now() - timedelta(milliseconds=1)  # SQLite has ms precision
     observe(serving=2, leader="etcd2")
     found = members()
     second = found["etcd2"]
@@ -248,7 +248,7 @@ def test_free_name_uses_the_first_unused_number(docker):
     assert queries.free_name("demo") == "demo-2"
 
 
-# What a deletion removes
+# Removal preview
 
 
 def test_removal_lists_all_resources_to_delete(docker):
@@ -286,7 +286,7 @@ def test_removal_of_an_unknown_cluster_is_not_found(db):
         queries.preview_removal("gone")
 
 
-# Cost
+# Query counts
 
 
 def test_list_query_count_is_constant(docker, observe, django_assert_max_num_queries):

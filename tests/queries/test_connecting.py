@@ -1,4 +1,4 @@
-"""How programs in containers reach a cluster, as it is told everywhere."""
+"""Connection instructions for applications that run in containers."""
 
 from dataclasses import replace
 

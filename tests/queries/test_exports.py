@@ -41,7 +41,7 @@ def test_image_comes_from_the_host_repository():
 
 
 def test_external_dns_export_keeps_the_subnet():
-    """Its addresses need the subnet that the panel's network has."""
+    """Its addresses need the subnet of the panel's network."""
     discovery_config = {"domain": "a.test", "dns": "external", "subnet": "10.9.0.0/24"}
     cluster_row("demo", bootstrap="dns_srv", ticket=discovery_config)
     text = export_cluster("demo", "compose").text

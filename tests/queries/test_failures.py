@@ -1,4 +1,4 @@
-"""Which failed operations the first page shows."""
+"""Failed operations shown on the overview page."""
 
 from datetime import timedelta
 
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.django_db
 
 
 def finished_operation(name, state, minutes=0, **columns):
-    """An operation that began and ended so long ago."""
+    """Create an operation that started and ended `minutes` ago."""
     at = timezone.now() - timedelta(minutes=minutes)
     operation = operation_row(name, state="succeeded", created_at=at, **columns)
     return end(operation, state, finished_at=at)

@@ -1,4 +1,4 @@
-"""An operation by what one would type for it."""
+"""Finding an operation by ID, ID prefix or cluster name."""
 
 import pytest
 
@@ -10,7 +10,9 @@ from tests import builders
 
 @pytest.fixture
 def three(db):
-    """Two operations with almost the same ID, and a newer one of another cluster."""
+    """Create two operations with nearly equal IDs, and a newer one of another
+    cluster.
+    """
 
     def write(pk, cluster):
         return Operation.objects.create(

@@ -1,4 +1,4 @@
-"""Hosts and checks: what a worker saw, as people read it."""
+"""Query results for hosts and preflight checks."""
 
 import uuid
 from datetime import timedelta

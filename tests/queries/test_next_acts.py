@@ -1,4 +1,4 @@
-"""The next act of clusters, from what is stored of them."""
+"""The recommended action for a cluster, derived from its stored state."""
 
 from clusters.core.concern import HealthIssue, IssueCode
 from clusters.core.health import MemberStatus
@@ -13,7 +13,7 @@ STARTED, UNSTARTED = MemberStatus.STARTED, MemberStatus.UNSTARTED
 
 
 def record_health(cluster, *statuses, issues=(), **more):
-    """Its members as a worker keeps them, with the verdict of them."""
+    """Store the member statuses and their health summary, as a worker does."""
     for member, status in zip(
         cluster.members.order_by("ordinal"), statuses, strict=True
     ):

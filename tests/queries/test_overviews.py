@@ -1,4 +1,4 @@
-"""The first page: the worst first, counted by state, sorted, searched and in pages."""
+"""The cluster overview: severity order, counts, sorting, search and pagination."""
 
 from datetime import timedelta
 
@@ -27,7 +27,7 @@ def update_facts(name, **changes):
 
 @pytest.fixture
 def eight(docker, observe):
-    """One cluster in each state, and one whose data is in danger."""
+    """Create one cluster in each state, and one with a no-space alarm."""
     for number, name in enumerate("abcdefgh"):
         cluster_row(name, first_port=20_000 + 20 * number)
     observe("a")
@@ -213,7 +213,7 @@ def test_an_empty_panel_has_one_empty_page(db):
     assert (found.rows, found.total, found.page, found.pages) == ((), 0, 1, 1)
 
 
-# Cost
+# Query counts
 
 
 @pytest.mark.parametrize(

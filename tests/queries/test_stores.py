@@ -1,4 +1,4 @@
-"""Discovery stores and tokens as pages show them."""
+"""Query results for discovery stores and tokens."""
 
 from datetime import timedelta
 

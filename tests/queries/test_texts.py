@@ -1,4 +1,4 @@
-"""Sentences that an earlier version stored are shown in today's words."""
+"""Messages stored by earlier versions are displayed in their current wording."""
 
 import pytest
 from django.utils import translation
@@ -12,7 +12,7 @@ PAIRS = sorted(texts.load_rewordings().items())
 
 @pytest.fixture
 def reworded(monkeypatch):
-    """As after two changes of the same sentence, and one of another."""
+    """Install a mapping in which one message was reworded twice and another once."""
     newer = {"No quorom: {what}": "Quorum is gone: {what}"}
     newer |= {"Quorum is gone: {what}": "{kind} of {cluster}"}
     newer |= {"Log in, please.": "Log in to do this."}

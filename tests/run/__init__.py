@@ -1,1 +1,1 @@
-"""The run of all tests: the suites, how each is run, and when the run is green."""
+"""The test runner: suite definitions, their execution and the overall result."""

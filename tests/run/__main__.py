@@ -1,7 +1,8 @@
-"""Run every suite, some of them side by side: `python -m tests.run [SUITE...]`.
+"""Run all suites, some in parallel: `python -m tests.run [SUITE...]`.
 
-What a suite prints comes out in one piece when it ends; what was left out, and how to
-get that, is said once in the end. With CI=true a skip or an expected failure fails.
+Each suite's output is printed in one piece when it ends. Skipped tests and the commands
+that enable them are summarized at the end. With CI=true, a skip or an expected failure
+fails the run.
 """
 
 import os
@@ -28,7 +29,7 @@ def main(wanted: list[str]) -> int:
         return 2
     chosen = _named(available, wanted) if wanted else available
     began = time.monotonic()
-    # Panels are started hundreds of times: what is compiled once is kept.
+    # Panels start hundreds of times, so cache the bytecode.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     print(f"ETCDPANEL_SEED={sampling.seed()} makes the same choices", flush=True)
     with tempfile.TemporaryDirectory(prefix="etcdpanel-suites-") as name:

@@ -1,14 +1,14 @@
-"""A machine that has Python and make alone, as far as a test can see.
+"""Simulate a machine that has only Python and make.
 
-Its PATH leads to the programs of the system without the real parts, and no address of
-one is known.
+Its PATH has the system's programs except the test dependencies, and no service address
+is configured.
 """
 
 import os
 from pathlib import Path
 
 SYSTEM = ("/usr/bin", "/bin", "/usr/sbin", "/sbin")
-# How the names of the programs begin that are, or belong to, a real part.
+# Name prefixes of the programs that belong to test dependencies.
 DEPENDENCY_PREFIXES = (
     *("chrom", "containerd", "coredns", "ctr", "discovery.etcd.io", "dnsmasq"),
     *("docker", "etcd", "initdb", "pg_", "podman", "postgres", "psql"),
@@ -17,7 +17,7 @@ DEPENDENCY_PREFIXES = (
 
 
 def bare_environment(folder: Path) -> dict[str, str]:
-    """Answer all variables that a process has there; the folder is to last as long."""
+    """Return the complete environment; `folder` must outlive its use."""
     programs, home, bed = (folder / name for name in ("bin", "home", "testbed"))
     for directory in (programs, home, bed):
         directory.mkdir(parents=True)
@@ -32,7 +32,7 @@ def bare_environment(folder: Path) -> dict[str, str]:
 
 
 def _programs() -> list[Path]:
-    """The first of each name counts, as on a PATH."""
+    """Return the system's programs; as on a PATH, the first of each name wins."""
     found: dict[str, Path] = {}
     for folder in SYSTEM:
         for program in sorted(Path(folder).glob("*")):

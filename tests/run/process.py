@@ -1,4 +1,4 @@
-"""Runs a suite as a pytest of its own with its own home: none disturbs another."""
+"""Run each suite in its own pytest process and home, to isolate it."""
 
 import ast
 import json
@@ -20,22 +20,22 @@ from tests.run.bare import bare_environment
 from tests.run.suites import ROOT, Suite
 
 SUITE_TIMEOUT = 3600
-# Tests on a bare machine: the same ones run whole elsewhere.
+# Tests per file on a bare machine; other suites run the same files in full.
 TESTS_PER_FILE = 2
-# Where requests are made from the description of REST: to import what makes them takes
-# a second of each other suite.
+# Only these tests need schemathesis, whose import would cost every other suite a
+# second.
 SCHEMATHESIS_SUITE = "tests/api"
 COUNTED = ("tests", "failures", "errors", "skipped")
 
 
 @dataclass(kw_only=True)
 class Result:
-    """How one suite went."""
+    """The result of one suite."""
 
     suite: Suite
     code: int
     seconds: float = 0
-    busy: float = 0  # seconds of processor, of all its processes
+    busy: float = 0  # CPU seconds of all its processes
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(COUNTED, 0))
     broken: tuple[str, ...] = ()  # the tests that failed
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
@@ -43,7 +43,7 @@ class Result:
 
     @property
     def is_good(self) -> bool:
-        """Whether all passed, the quarantined ones at least on retry."""
+        """Return whether all tests passed, quarantined ones at least on retry."""
         is_strict = os.environ.get("CI") == "true" and not self.suite.on_bare_machine
         if is_strict and self.counts["skipped"]:
             return False
@@ -56,7 +56,7 @@ class Result:
 
 
 def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:
-    """Run it, or only the tests that are named; the folder is made and is its home."""
+    """Run the suite, or only the given tests, with a new `folder` as its home."""
     if suite.on_postgres and parts.postgres_address() is None:
         reason = "PostgreSQL does not answer; get it with: tests/testbed/up postgres"
         counts = dict.fromkeys(COUNTED, 0) | {"tests": 1, "skipped": 1}
@@ -81,12 +81,12 @@ def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:
 def _run(
     command: list[str], environment: dict[str, str], output_file: Path
 ) -> tuple[int, float]:
-    """Answer the exit code and the seconds of processor that it took."""
+    """Run the command and return its exit code and CPU seconds."""
     with output_file.open("wb") as out:
         process = subprocess.Popen(
             command, cwd=ROOT, env=environment, stdout=out, stderr=subprocess.STDOUT
         )
-        # As Ctrl-C does it: fixtures still take back what they made.
+        # SIGINT, like Ctrl-C, lets fixtures clean up.
         end = threading.Timer(SUITE_TIMEOUT, os.kill, (process.pid, signal.SIGINT))
         end.start()
         _, status, used = os.wait4(process.pid, 0)
@@ -122,7 +122,7 @@ def _environment(suite: Suite, folder: Path) -> dict[str, str]:
         environment["ETCDPANEL_TEST_OF_EACH_FILE"] = str(TESTS_PER_FILE)
     environment.pop("ETCDPANEL_DATABASE_URL", None)
     if suite.on_postgres:
-        # Of this run and this thread: others may use the same server.
+        # Unique per run and thread, because the server may be shared.
         name = f"/etcdpanel_{os.getpid()}_{threading.get_native_id()}"
         url = urlsplit(parts.postgres_url())._replace(path=name).geturl()
         environment["ETCDPANEL_DATABASE_URL"] = url
@@ -140,7 +140,7 @@ def _read_report(result: Result, report: Path) -> None:
 
 
 def _reason(skip: ET.Element) -> str:
-    """Of a file that was left out as a whole, the reason stands inside."""
+    """Return the skip reason; for a skipped file it is in the element's text."""
     message = skip.get("message", "")
     if message != "collection skipped":
         return message

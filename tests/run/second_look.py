@@ -1,7 +1,7 @@
-"""Retries the failed tests that tests/quarantine.py names, after all suites have ended.
+"""Retry failed tests listed in tests/quarantine.py after all suites end.
 
-One that passes twice alone is reported as unsteady. A run accepts a few of them. Any
-other failure is final: passing on retry is also what a race looks like.
+A test that passes twice in isolation is reported as flaky, and a run tolerates a few.
+Any other failure is final, because a race also passes on retry.
 """
 
 from collections.abc import Callable
@@ -12,7 +12,7 @@ from tests.run.process import Result, run_suite
 
 MAX_FLAKY = 3
 REQUIRED_PASSES = 2
-# With more failures than that the run has failed, and it is no question of load.
+# More failures than this are not caused by load, so nothing is retried.
 MAX_FAILURES_TO_RETRY = 10
 
 
@@ -34,8 +34,7 @@ def retry_quarantined(
 
 
 def _passes(alone: Result) -> bool:
-    """It was there, it ran, and nothing went wrong. On a bare machine, who says what is
-    missing has done all there is to do."""
+    """Return whether the test ran and passed; a bare machine may skip it."""
     ran = alone.counts["tests"]
     if not alone.suite.on_bare_machine:
         ran -= alone.counts["skipped"]

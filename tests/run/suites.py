@@ -1,4 +1,4 @@
-"""All suites, in the order in which they are begun; some run side by side."""
+"""All suites, in start order; some run in parallel."""
 
 import os
 from dataclasses import dataclass
@@ -10,7 +10,8 @@ from tests.sampling import is_full_run, seed
 ROOT = Path(__file__).resolve().parents[2]
 DATA_LAYERS = ("tests/models", "tests/actions", "tests/queries")
 INTERFACES = ("tests/api", "tests/web", "tests/admin", "tests/management")
-# Where sessions and locks decide. The rest of the engine does not notice its database.
+# Engine tests that depend on database sessions and locks; the others are
+# database-independent.
 _LEASES = tuple(
     f"tests/engine/test_{name}.py"
     for name in (
@@ -19,8 +20,8 @@ _LEASES = tuple(
 )
 LOCKING_TESTS = (*_LEASES, "tests/engine/health/test_concurrency.py")
 
-# Both work on both databases. Each run has one of them on PostgreSQL, if that is there,
-# and the other on SQLite; a whole run has all on both.
+# Both groups work on both databases. Each run uses PostgreSQL, if available, for one
+# and SQLite for the other; a full run uses both for both.
 CHOSEN = DATA_LAYERS if seed() % 2 else LOCKING_TESTS
 ON_POSTGRES = ("tests/engine", *DATA_LAYERS) if is_full_run() else CHOSEN
 POSTGRES_ONLY = CHOSEN if postgres_address() and not is_full_run() else ()
@@ -31,8 +32,8 @@ def _test_files(folder: str) -> tuple[str, ...]:
     return tuple(sorted(files))
 
 
-# Real clusters that lose something, and what brings it back: half of all scenarios, so
-# that no suite is begun first and ends last.
+# Scenarios of loss and recovery: about half of all, split off so that no single suite
+# dominates the run time.
 RECOVERY_SCENARIOS = tuple(
     f"tests/scenarios/test_{name}.py"
     for name in (
@@ -51,26 +52,29 @@ TOP_LEVEL_TESTS = _test_files("tests")
 
 @dataclass(frozen=True, kw_only=True)
 class Suite:
-    """Some test files, and what they need to know."""
+    """A group of test files and the settings they run with."""
 
     name: str
     paths: tuple[str, ...]
     read_only: tuple[str, ...] = ()  # of these paths: collected, but not run
     on_postgres: bool = False
     only_in_test_all: bool = False
-    on_bare_machine: bool = False  # as with Python and make alone
+    on_bare_machine: bool = False  # only Python and make
 
     @property
     def is_enabled(self) -> bool:
-        """Only where all parts are there must their absence be pretended."""
+        """Return whether to run the suite.
+
+        A bare machine is simulated only in CI, where all dependencies are installed.
+        """
         if self.only_in_test_all:
             return is_full_run()
         return not self.on_bare_machine or os.environ.get("CI") == "true"
 
 
-# For two cores: whoever breaks things, or asks a real engine, waits more than it works.
+# Tuned for two cores: fault and real-engine tests mostly wait.
 MAX_PARALLEL = 3
-# The longest first: each worker takes the next one that is left, so all end together.
+# Longest first: each worker takes the next suite, so all finish at about the same time.
 SUITES: tuple[Suite, ...] = (
     Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
     Suite(name="scenarios-recovery", paths=RECOVERY_SCENARIOS),

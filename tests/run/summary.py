@@ -1,4 +1,4 @@
-"""Says in the end how all suites went, what was left out, and what is unsteady."""
+"""The final summary: suite results, skipped tests and flaky tests."""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -10,7 +10,7 @@ INSTALL_HINT = "; get it with: "
 
 
 def is_green(results: list[Result]) -> bool:
-    """Whether every suite is good, and no more tests are unsteady than a run bears."""
+    """Return whether every suite passed with no more than MAX_FLAKY flaky tests."""
     flaky = sum(len(result.flaky) for result in results)
     return all(result.is_good for result in results) and flaky <= MAX_FLAKY
 
@@ -41,7 +41,7 @@ def _totals(results: list[Result]) -> str:
 
 
 def _left_out(title: str, reasons: Counter[str]) -> Iterator[str]:
-    """By the command that gets what is missing: one has many reasons."""
+    """Group skipped tests by the command that installs what they need."""
     commands: Counter[str] = Counter()
     for reason, number in reasons.items():
         commands[reason.partition(INSTALL_HINT)[2] or reason] += number

@@ -1,4 +1,4 @@
-"""Chromium on the pages of a running panel, logged in as a person does."""
+"""Chromium, logged in to a running panel through its login form."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -40,7 +40,7 @@ def logged_in(driven: PanelClient) -> Iterator[Page]:
 
 
 def _ensure_logged_in(page: Page, driven: PanelClient) -> bool:
-    """Log in unless that is done; what was sent may be lost, see `open_page`."""
+    """Return whether logged in, else try; the form may be lost, see `open_page`."""
     open_page(page, driven, "/")
     if LOGIN not in page.url:
         return True
@@ -53,7 +53,7 @@ def _ensure_logged_in(page: Page, driven: PanelClient) -> bool:
 
 
 def open_page(page: Page, driven: PanelClient, path: str) -> Page:
-    """Load a page, though one that is just being loaded may come between."""
+    """Load a page, retrying if another navigation interrupts it."""
     address = f"http://127.0.0.1:{driven.panel.port}{path}"
 
     def loads() -> bool:

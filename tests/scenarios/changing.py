@@ -1,4 +1,4 @@
-"""Ask for a change of a cluster as a script does, and see it through."""
+"""Submit a change to a cluster through the REST API and wait for it."""
 
 
 def submit_and_wait(driven, method, path, body=None):

@@ -1,4 +1,4 @@
-"""Panels of the scenarios: SQLite with the embedded broker, PostgreSQL with Redis."""
+"""Scenario panels: SQLite with the embedded broker, PostgreSQL with Redis."""
 
 import os
 
@@ -20,8 +20,8 @@ from tests.scenarios.panels import (
 from tests.up.panels import Panel
 
 ETCDS = ("3.5", "3.6", "3.7")
-# Workers of two panels on one database of Redis would take each other's messages; the
-# lower numbers are what other tests use at the same time.
+# Panels sharing a Redis database would steal each other's messages. Other tests use the
+# lower numbers concurrently.
 DATABASES = range(16, 64)
 
 
@@ -36,15 +36,14 @@ def environment() -> dict[str, str]:
 
 @pytest.fixture(scope="session")
 def discovery_panel(tmp_path_factory):
-    """One panel for all tests that need nothing special of it, with every line of etcd
-    and all that members may meet by."""
+    """The shared panel, with every etcd minor version and discovery service."""
     with start_discovery_panel(tmp_path_factory.mktemp("met")) as met:
         yield met
 
 
 @pytest.fixture
 def name(discovery_panel):
-    """Of a cluster that goes with its test, whatever became of it."""
+    """A unique cluster name; the cluster is deleted after the test."""
     chosen = unique("scenario")
     yield chosen
     status, answer = discovery_panel.driven.ask(
@@ -82,7 +81,7 @@ def production(tmp_path_factory):
 
 
 def _own_broker() -> str:
-    """A database of Redis that no other test gets meanwhile: they come in turn."""
+    """Return a Redis database for exclusive use, allocated round-robin."""
     number = DATABASES[(free_port() - FIRST) % len(DATABASES)]
     broker = f"{parts.redis_url().rpartition('/')[0]}/{number}"
     _empty(broker)
@@ -95,7 +94,7 @@ def _empty(broker: str) -> None:
 
 
 def driven_panel(folder, outside):
-    """What a fixture yields: a panel with these settings, driven by REST."""
+    """Yield a REST-driven panel with these settings, for use in a fixture."""
     panel = Panel(home_of(folder), free_port(), **environment(), **outside)
     try:
         yield PanelClient(panel.start())

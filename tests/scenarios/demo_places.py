@@ -1,5 +1,4 @@
-"""Where `make demo` may find itself: beside a Docker engine, beside a mirror of etcd's
-releases, or with nothing at all."""
+"""Environments for `make demo`: with Docker, with a release mirror, or bare."""
 
 import os
 import sqlite3
@@ -19,7 +18,7 @@ LABEL = "io.etcdpanel.installation"
 
 
 class Containers:
-    """The old engine, which has the images; nobody else's demo may run on it."""
+    """The old engine, which has the images; no other demo may be running on it."""
 
     words = "containers"
     etcdctl = "3.7"
@@ -36,7 +35,7 @@ class Containers:
         return parts.etcd_dir(self.etcdctl).name
 
     def members(self, panel: Panel) -> set[tuple[str, str]]:
-        """Which containers run for this panel, and since when."""
+        """Return the names and start times of this panel's running containers."""
         return {
             (container.name, container.attrs["State"]["StartedAt"])
             for container in self._mine(panel, "containers")
@@ -68,7 +67,7 @@ class Containers:
 
 
 class Processes:
-    """No engine, and no etcd but the packaged one."""
+    """No Docker engine, and only the packaged etcd."""
 
     words = "processes of this machine"
     etcdctl = "3.5.1"
@@ -98,7 +97,7 @@ class Processes:
 
 
 class Fetched(Processes):
-    """The same beside a mirror that has the newest release."""
+    """No Docker engine, but a mirror with the newest release."""
 
     etcdctl = "3.7"
     corrupts = False
@@ -122,7 +121,7 @@ class Fetched(Processes):
 
 
 def _installation(panel: Panel) -> str | None:
-    """The mark that this panel writes on all it makes."""
+    """Return the installation ID that this panel puts in its labels."""
     if not panel.home.database.exists():
         return None
     with closing(sqlite3.connect(panel.home.database)) as connection:

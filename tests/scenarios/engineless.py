@@ -12,7 +12,7 @@ from tests.up.panels import Panel
 
 @contextmanager
 def engineless_panel(folder: Path, line: str, **more: str) -> Iterator[PanelClient]:
-    """With the etcd of one line, and more settings."""
+    """Run a panel with one etcd minor version and extra settings."""
     wanted = {
         "ETCDPANEL_ETCD_DIRS": str(parts.etcd_dir(line)),
         "ETCDPANEL_ADMIN_PASSWORD": PASSWORD,

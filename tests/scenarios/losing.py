@@ -1,4 +1,4 @@
-"""Members whose data somebody removes by hand, as a failing disk would."""
+"""Remove a member's data outside the panel, as a failing disk would."""
 
 import re
 import shutil
@@ -9,7 +9,7 @@ from tests.up.panels import Panel
 
 
 def lose_process(panel: Panel, name: str, member: str) -> None:
-    """All data of a member that runs as a process, and the member with it."""
+    """Remove a process member's data and kill it."""
     pattern = re.compile(rf"{name}-{member}-data(-\w+)?")
     volumes = panel.home.path / "hosts/local/volumes"
     for folder in [each for each in volumes.iterdir() if pattern.fullmatch(each.name)]:
@@ -20,7 +20,7 @@ def lose_process(panel: Panel, name: str, member: str) -> None:
 
 
 def lose_container(name: str, member: str) -> None:
-    """The same of one that runs on an engine."""
+    """Remove a container member and its volumes."""
     client = engine_client()
     client.containers.get(f"{name}-{member}").remove(force=True)
     for volume in client.volumes.list(filters={"name": f"{name}-{member}-data"}):
@@ -29,13 +29,13 @@ def lose_container(name: str, member: str) -> None:
 
 
 def is_lost(driven: PanelClient, name: str, member: str) -> bool:
-    """The panel has seen it, and offers to replace the member."""
+    """Return whether the panel reports the member lost and recommends replacing."""
     rows = {row["name"]: row for row in driven.members(name)}
     return rows[member]["status"] == "lost" and rows[member]["remedy"] == "replace"
 
 
 def may_be_replaced(driven: PanelClient, name: str, member: str) -> bool:
-    """It is lost, and the others have elected a leader again."""
+    """Return whether the member is lost and the others have a leader again."""
     if not is_lost(driven, name, member):
         return False
     path = f"/clusters/{name}/members/{member}/replace/?dry_run=true"

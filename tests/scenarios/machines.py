@@ -1,8 +1,7 @@
-"""Several machines with a Docker engine each, whose members share one network.
+"""Simulated machines, each with a Docker engine, whose members share one network.
 
-They are one machine in truth: their engines live in one network namespace, and put
-their containers on one bridge. An overlay network would also tell each container the
-names of all others; here a name server does.
+All run on this machine: the engines share a network namespace and attach their
+containers to one bridge. A name server stands in for the DNS of an overlay network.
 """
 
 import io
@@ -33,7 +32,7 @@ PREFIX = "RACK"
 
 
 class Machine(PrivateEngine):
-    """One engine; `number` keeps its addresses apart from those of the others."""
+    """One engine. `number` gives it an address range of its own."""
 
     def __init__(self, folder: Path, network: str, number: int) -> None:
         super().__init__(folder, network)
@@ -49,7 +48,7 @@ class Machine(PrivateEngine):
         return docker.DockerClient(self.url, version="auto", timeout=30)
 
     def join(self) -> None:
-        """Its part of the network that all machines have."""
+        """Create this engine's part of the shared network."""
         pool = docker.types.IPAMPool(
             subnet="10.99.0.0/16",
             iprange=f"10.99.{16 * self.number}.0/20",
@@ -65,7 +64,7 @@ class Machine(PrivateEngine):
         client.close()
 
     def make_image(self, version: str) -> None:
-        """One with the programs of a release, in the repository of test panels."""
+        """Build an image from a release's binaries, in the test panels' repository."""
         packed = io.BytesIO()
         with tarfile.open(fileobj=packed, mode="w") as archive:
             for program in ("etcd", "etcdctl", "etcdutl"):
@@ -78,7 +77,7 @@ class Machine(PrivateEngine):
         client.close()
 
     def die(self) -> None:
-        """As when somebody pulls the plug."""
+        """Kill the engine and its containers, as in a power failure."""
         assert self.process is not None
         self.process.kill()
         self.process.wait()
@@ -90,7 +89,7 @@ class Machine(PrivateEngine):
         (self.folder / "exec/containerd/containerd.pid").unlink(missing_ok=True)
 
     def address_of(self, name: str) -> str:
-        """Of a member on the common network; empty when it is not here."""
+        """Return a member's address on the shared network, or "" if it is not here."""
         if self.process is None or self.process.poll() is not None:
             return ""
         client = self.client()
@@ -106,7 +105,7 @@ class Machine(PrivateEngine):
 
 @contextmanager
 def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Machine]]:
-    """Running, with this etcd; tests/parts.py knows them as rack1, rack2 …"""
+    """Run machines with this etcd version; tests/parts.py calls them rack1, rack2 …"""
     network = f"etcdpanel-racks-{secrets.token_hex(3)}"
     subprocess.run(["ip", "netns", "add", network], check=True)
     with ExitStack() as stack:
@@ -133,7 +132,7 @@ def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Ma
 
 @contextmanager
 def _name_server(there: Sequence[Machine]) -> Iterator[None]:
-    """Tell containers of one machine where those of another are."""
+    """Serve DNS so that containers can resolve those on other machines."""
     over = threading.Event()
     sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     sock.bind((GATEWAY, 53))

@@ -1,4 +1,4 @@
-"""A panel among all that members may meet by, and what a script asks of it."""
+"""A real panel with the services for every bootstrap mode, and request builders."""
 
 import ipaddress
 import os
@@ -28,11 +28,11 @@ from tests.up.panels import Panel
 
 LINES = ("3.4", "3.5", "3.6", "3.7")
 DOMAIN = "grid.test"
-# Of each process of the panel, its members among them.
+# Limit for each process of the panel, including its members.
 MAX_MEMORY = 100 * 1024**3
 KINDS = {"docker": "containers", "local": "processes"}
-# What a member of either kind of store says once nothing but others is missing. It has
-# registered before: a v2 store that dies between the two ends it at once.
+# Logged by a v2 or v3 member once it only waits for peers. Registration is not enough:
+# if a v2 store dies between the two, the member exits at once.
 WAITING_FOR_PEERS = re.compile(
     "found peers from discovery server; waiting for more"
     "|waiting for peers from discovery service"
@@ -40,7 +40,7 @@ WAITING_FOR_PEERS = re.compile(
 
 
 class DiscoveryPanel:
-    """A driven panel, the public service, and the name server of its processes."""
+    """A panel client, a public discovery service and the name server for processes."""
 
     def __init__(
         self, driven: PanelClient, service: PublicService, servers: NameServer
@@ -51,7 +51,7 @@ class DiscoveryPanel:
         self.stores: dict[tuple[str, str], str] = {}
 
     def store(self, host: str, protocol: str) -> str:
-        """The managed store of a host, made when it is first needed."""
+        """Return the name of a host's managed store, creating it on first use."""
         if (host, protocol) not in self.stores:
             name = unique(f"meet{protocol}")
             client, peer = free_ports(2)
@@ -70,10 +70,10 @@ class DiscoveryPanel:
         return self.stores[host, protocol]
 
     def body(self, mode: str, host: str, name: str, **wanted: Any) -> dict[str, Any]:
-        """What a script sends to create a cluster in a mode."""
+        """Build the REST body that creates a cluster in a bootstrap mode."""
         size = wanted.pop("size", 3)
         if "discovery" not in wanted and mode in {"discovery_v2", "discovery_v3"}:
-            self.store(host, mode[-2:])  # it takes its ports first
+            self.store(host, mode[-2:])  # so it takes its ports first
         body = {"name": name, "size": size, "bootstrap": mode, "hosts": [host]}
         count = size + wanted.get("extra_members", 0)
         ports = sorted(free_ports(20))
@@ -94,7 +94,7 @@ class DiscoveryPanel:
                 return {}
 
     def publish(self, body: dict[str, Any]) -> str:
-        """Put the records that the panel would print into the person's own zone."""
+        """Add the cluster's records to the test's zone and return its domain."""
         domain = f"{body['name']}.{DOMAIN}"
         for number, port in enumerate(body["peer_ports"][: body["size"]], 1):
             target = f"etcd{number}.{domain}"
@@ -111,13 +111,13 @@ def version(line: str) -> str:
 
 
 def count_waiting(logs: Iterable[str]) -> int:
-    """How many members say that they wait for others."""
+    """Count the member logs that show a wait for peers."""
     return sum(WAITING_FOR_PEERS.search(log) is not None for log in logs)
 
 
 @contextmanager
 def start_discovery_panel(folder: Path, **environment: str) -> Iterator[DiscoveryPanel]:
-    """A panel whose processes ask a name server of the test's own."""
+    """Run a panel whose processes use the test's own name server."""
     with ExitStack() as stack:
         own = gateway()
         store = stack.enter_context(v2_store("3.5", listen=own))
@@ -152,13 +152,13 @@ def _folders() -> list[str]:
 
 
 def _own_loopback() -> str:
-    """An address of this machine at which no other test has a name server."""
+    """Return a loopback address at which no other test runs a name server."""
     high, low = divmod(free_port(), 256)
     return f"127.53.{high}.{low}"
 
 
 def _with_resolver(folder: Path, resolver: str) -> tuple[str, ...]:
-    """What runs a program with a resolv.conf of its own, and all that it starts."""
+    """Return a command prefix that gives a process tree its own resolv.conf."""
     own = folder / "resolv.conf"
     own.write_text(f"nameserver {resolver}\n")
     swap = f'mount --bind "$0" {RESOLV_CONF.resolve()} && exec "$@"'
@@ -166,10 +166,10 @@ def _with_resolver(folder: Path, resolver: str) -> tuple[str, ...]:
 
 
 def gateway() -> str:
-    """Where containers of any bridge reach this machine, and so does it itself."""
+    """Return an address of this machine that it and all containers can reach."""
     client = engine_client()
     config = client.networks.get("bridge").attrs["IPAM"]["Config"]
     client.close()
-    # Before its first restart, an engine does not tell the gateway that it chose.
+    # Until its first restart, an engine does not report the gateway it chose.
     first = next(ipaddress.ip_network(config[0]["Subnet"]).hosts())
     return config[0].get("Gateway") or str(first)

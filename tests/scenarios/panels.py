@@ -1,4 +1,4 @@
-"""A real panel with a real worker, driven through REST as a script would."""
+"""REST client for a real panel with a real worker, and cleanup helpers."""
 
 import json
 import subprocess
@@ -24,7 +24,7 @@ from tests.prepared import (
 )
 from tests.up.panels import Panel, until
 
-# What the panel itself does not end is ended here.
+# Timeouts for whatever the panel does not limit itself.
 RESPONSE_SECONDS = 120
 NEW_TOKEN = ("create_token", "--user", "admin", "--name", "tests")
 OPERATION_SECONDS = 300.0
@@ -32,7 +32,7 @@ SPARE_PORTS = 4
 
 
 class PanelClient:
-    """A running panel, a token for it, and what a script does with both."""
+    """REST and command-line client of a running panel."""
 
     def __init__(self, panel: Panel) -> None:
         self.panel = panel
@@ -112,8 +112,11 @@ class PanelClient:
         return self.get(f"/clusters/{name}/members/")["results"]
 
     def started(self, name: str, *others: str) -> list[Any]:
-        """The members, once all serve, but for those at the end that are something
-        else: each has a second to answer, and is looked at again every five."""
+        """Wait until all members are started, and return them.
+
+        `others` are the statuses expected of the last members instead. Waiting is
+        needed because health checks run every five seconds with a one-second timeout.
+        """
 
         def all_are():
             members = self.members(name)
@@ -127,15 +130,14 @@ class PanelClient:
 
 
 def ports(count: int = 3) -> dict[str, list[int]]:
-    """Free ports for a cluster of its own; those behind them are for who joins."""
+    """Return free ports for a cluster, with spare ones after them for new members."""
     half = count + SPARE_PORTS
     both = sorted(free_ports(2 * half))
     return {"client_ports": both[:count], "peer_ports": both[half : half + count]}
 
 
 def etcdctl(line: str, endpoint: str) -> dict[str, str]:
-    """Name by ID, as the real etcdctl lists the members; while they have no leader, it
-    is asked again."""
+    """Return member names by ID from the real etcdctl, retrying until it succeeds."""
     members = until(lambda: _listed(line, endpoint))
     return {format(member["ID"], "x"): member["name"] for member in members}
 
@@ -154,7 +156,7 @@ def _listed(line: str, endpoint: str) -> list[Any]:
 
 
 def find_member_processes(panel: Panel, name: str = "") -> list[psutil.Process]:
-    """The member processes that live in this panel's home, or those of one cluster."""
+    """Return the etcd processes in this panel's home, optionally of one cluster."""
     home, own = str(panel.home.path), f"/{name}-" if name else ""
     found = []
     for process in psutil.process_iter(["name", "cmdline"]):
@@ -165,8 +167,10 @@ def find_member_processes(panel: Panel, name: str = "") -> list[psutil.Process]:
 
 
 def find_containers(client: docker.DockerClient, name: str = "") -> list[Any]:
-    """Those with that in their names, also stopped ones; without any that went while
-    they were listed, as those of other tests do."""
+    """Return all containers whose name contains `name`, including stopped ones.
+
+    Containers that other tests remove during the listing are skipped.
+    """
     chosen = {"filters": {"name": name}} if name else {}
     return client.containers.list(all=True, ignore_removed=True, **chosen)
 
@@ -181,14 +185,17 @@ def unique(prefix: str) -> str:
 
 
 def remove_members(panel: Panel) -> None:
-    """Whatever a failed test left of its members."""
+    """Kill any member processes that a failed test left behind."""
     for process in find_member_processes(panel):
         with suppress(psutil.NoSuchProcess):
             process.kill()
 
 
 def remove_containers(prefix: str, which: str = "old") -> None:
-    """With their networks and volumes; the panel may be removing some itself."""
+    """Remove containers, networks and volumes by name prefix.
+
+    The panel may be removing some of them at the same time.
+    """
     client = engine_client(which)
     for container in client.containers.list(all=True, sparse=True):
         names = container.attrs.get("Names") or []

@@ -1,4 +1,4 @@
-"""A slow line to a registry: it passes everything on, and can stand still or be cut."""
+"""Throttling TCP proxy to an image registry, which can also stall."""
 
 import socket
 import threading
@@ -11,7 +11,7 @@ CHUNK_SIZE = 64 * 1024
 
 
 class ThrottledProxy:
-    """Bytes from the registry come at a rate, or not at all while it stands still."""
+    """Proxy that forwards registry responses at a fixed rate, unless stalled."""
 
     def __init__(self, registry: str, bytes_per_second: float) -> None:
         host, _, port = registry.partition(":")
@@ -31,7 +31,7 @@ class ThrottledProxy:
         return f"127.0.0.1:{self.port}/coreos/etcd"
 
     def stall_after(self, count: int) -> None:
-        """From so many more bytes on, nothing comes any more."""
+        """Stall after forwarding `count` more bytes."""
         self.stall_at = self.passed + count
 
     def flow(self) -> None:
@@ -60,7 +60,7 @@ class ThrottledProxy:
             try:
                 registry = socket.create_connection(self.registry, timeout=60)
             except OSError:
-                client.close()  # so that whoever asked asks again
+                client.close()  # so that the client retries
                 continue
             registry.settimeout(None)
             self._open |= {client, registry}

@@ -17,7 +17,7 @@ from tests.ports import free_port
 from tests.scenarios.panels import PanelClient, engine_client, unique
 
 BASE = "etcdpanel/base:bookworm"
-# Stays on the engine between runs, so that the next build finds its layers.
+# Kept on the engine between runs, so that the next build reuses its layers.
 IMAGE = "etcdpanel:scenarios"
 BUILD_SECONDS = 900
 SECONDS = 300
@@ -30,7 +30,7 @@ PIP = {
 
 
 class Compose:
-    """One project of the Compose file on the old engine."""
+    """One Compose project on the old engine."""
 
     def __init__(self, folder: Path) -> None:
         engine = parts.engine("old")
@@ -44,7 +44,7 @@ class Compose:
             **inherited,
             **OFFLINE,
             "DOCKER_HOST": engine,
-            # Of this engine's age; the newer builder would need a plug-in.
+            # Use the legacy builder; BuildKit would need a plugin on this engine.
             "DOCKER_BUILDKIT": "0",
             "BASE_IMAGE": BASE,
             "ETCDPANEL_IMAGE": IMAGE,
@@ -67,7 +67,7 @@ class Compose:
         return done.stdout
 
     def build(self) -> None:
-        """One service's image is everyone's; the one it replaces is removed."""
+        """Build the image that all services share, and remove the one it replaces."""
         before = _image_id()
         self("build", "migrate", seconds=BUILD_SECONDS)
         client = engine_client()
@@ -92,7 +92,7 @@ class Compose:
         return self("ps", "--quiet", service).strip()
 
     def left(self) -> list[str]:
-        """The names of all that this project has on the engine."""
+        """Return the names of this project's containers, networks and volumes."""
         client = engine_client()
         project_filter = {"label": f"com.docker.compose.project={self.project}"}
         found = [
@@ -107,7 +107,7 @@ class Compose:
 
 
 class Stack(PanelClient):
-    """The running stack, and what a script does with it."""
+    """REST and command-line client of the running stack."""
 
     def __init__(self, compose: Compose) -> None:
         self.compose = compose
@@ -122,7 +122,7 @@ class Stack(PanelClient):
 
 
 def _build_override() -> dict:
-    """Packages come from where this machine gets them, which is its own business."""
+    """Return a Compose override that builds with this machine's package index."""
     build = {"network": "host", "args": _package_index()}
     services = ("migrate", "web", "worker", "beat")
     return {"services": {name: {"build": build} for name in services}}
@@ -134,7 +134,7 @@ def _package_index() -> dict[str, str]:
         capture_output=True,
         text=True,
         timeout=60,
-        check=False,  # no pip in this environment: it has no configuration either
+        check=False,  # without pip there is no configuration
     )
     found = {}
     for line in listed.stdout.splitlines():

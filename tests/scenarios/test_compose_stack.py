@@ -1,5 +1,4 @@
-"""The panel in containers: who may do what in it, and how it makes clusters beside
-itself and reaches them by name."""
+"""The Compose stack: privileges of its services, and clusters on the same engine."""
 
 import json
 
@@ -59,7 +58,7 @@ def name(stack):
 
 
 def disconnect_workers(stack, network):
-    """Should the test have failed: with a worker on it, it could not be removed."""
+    """Disconnect workers after a failed test, or the network cannot be removed."""
     client = engine_client()
     for worker in stack.compose.container("worker").split():
         if on_network(worker, network):
@@ -103,7 +102,7 @@ def test_every_service_is_healthy_and_the_first_login_is_in_the_log(compose):
 
 
 def health(compose):
-    """By service; a busy machine may miss a check now and then."""
+    """Return the health by service; a busy machine may fail a check now and then."""
     rows = map(json.loads, compose("ps", "--format", "json").splitlines())
     return {row["Service"]: row["Health"] or row["State"] for row in rows}
 
@@ -113,14 +112,14 @@ def health(compose):
 def test_no_process_of_the_panel_runs_as_root(compose, service):
     samples = []
 
-    # A health check starts as root, and gives that up at once.
+    # A health check starts as root and drops that privilege immediately.
     until(lambda: samples.append(owners(compose, service)) or "root" not in samples[-1])
 
     assert samples[-1]
 
 
 def owners(compose, service):
-    """Whose the processes of a service are, but for the engine's own."""
+    """Return the owners of a service's processes, except docker-init."""
     heading, *rows = compose("top", service).splitlines()
     column = heading.split().index("UID")
     return [row.split()[column] for row in rows if "docker-init" not in row]
@@ -201,7 +200,7 @@ def test_members_can_be_named_like_stack_services(stack, name):
     names = ["postgres", "redis", "web"]
     wanted = {"member_names": names, **ports()}
     stack.succeeded(stack.create(name, "docker", **wanted))
-    # The worker is on both networks, and must not ask a member for its database.
+    # The worker is on both networks and must not resolve `postgres` to a member.
     stack.compose("restart", "worker")
     seen = stack.get(f"/clusters/{name}/")["seen_at"]
     until(lambda: stack.get(f"/clusters/{name}/")["seen_at"] > seen)

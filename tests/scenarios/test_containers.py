@@ -1,5 +1,4 @@
-"""Members of a real engine get limits, labels and another image while somebody
-writes."""
+"""Limits, labels and image of real Docker members change during writes."""
 
 import pytest
 
@@ -33,8 +32,7 @@ def engine():
 
 @pytest.fixture
 def mirrored(engine):
-    """The official images under other names; the tag `stable` does not tell that it is
-    a newer release."""
+    """Tag the official images under other names; `stable` hides a newer version."""
     names = {f"{MIRROR}:v{OLD}": OLD, f"{MIRROR}:stable": NEW}
     for name, version in names.items():
         engine.images.get(f"{REPOSITORY}:v{version}").tag(name)
@@ -78,7 +76,7 @@ def test_limits_labels_and_images_change_while_the_cluster_serves(driven, engine
     assert [each["HostConfig"]["NanoCpus"] for each in made] == [500_000_000] * 3
     assert [each["Config"]["Labels"]["team"] for each in made] == ["payments"] * 3
     assert (done["state"], done["code"]) == ("failed", "image_version_differs")
-    until(lambda: not driven.get(address)["drift"])  # the next look sees the last step
+    until(lambda: not driven.get(address)["drift"])  # cleared by the next health check
     page, rows = driven.get(address), driven.members(name)
     assert {name: page[name] for name in change_request} == change_request
     assert page["image"] == f"{MIRROR}:v{OLD}"

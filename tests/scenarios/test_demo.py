@@ -1,4 +1,4 @@
-"""`make demo` from nothing: a table of three started members, and all of it away."""
+"""`make demo` from scratch: it starts three members and cleans up completely."""
 
 import re
 import time
@@ -35,7 +35,7 @@ def run_command(panel, command):
 
 
 def parse_output(printed):
-    """Name by ID, and an endpoint, as the demo printed them."""
+    """Return member names by ID and an endpoint from the demo's output."""
     endpoint = re.search(r"--endpoints=([^, ]+)", printed)[1]
     return {number: name for name, number in ROW.findall(printed)}, endpoint
 

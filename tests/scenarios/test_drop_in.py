@@ -1,4 +1,4 @@
-"""Scripts that were written for the public service work when their host is changed."""
+"""Scripts for the public discovery service work with only the host changed."""
 
 import subprocess
 from contextlib import contextmanager
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.siblings
 
 @contextmanager
 def store(driven, host, **wanted):
-    """A store for v2 that the panel runs, whose tokens are for anybody."""
+    """Run a managed v2 store that issues tokens anonymously."""
     name = unique("dropin")
     body = {
         "name": name,
@@ -42,7 +42,7 @@ def store(driven, host, **wanted):
 
 
 def curl(*arguments):
-    """It asks again where the panel says so: a token is waited for two seconds."""
+    """Run curl with retries, since the panel waits only two seconds for a token."""
     how = ("--silent", "--show-error", "--fail", "--retry", "20", "--noproxy", "*")
     done = subprocess.run(
         ["curl", *how, *arguments],
@@ -56,7 +56,7 @@ def curl(*arguments):
 
 
 def start_three_members(line, url):
-    """Members that were started by hand with nothing but the URL; their names."""
+    """Start three members manually with only the URL, and return their names."""
     with manual_cluster(line) as members:
         for number in (1, 2, 3):
             members.start(f"hand{number}", f"--discovery={url}")
@@ -65,7 +65,7 @@ def start_three_members(line, url):
 
 
 def all_names(line, endpoint):
-    """None while a member has not told the others its name."""
+    """Return the member names, or None while one has not published its name."""
     found = set(etcdctl(line, endpoint).values())
     return None if "" in found else found
 
@@ -110,7 +110,7 @@ def test_api_token_works_without_an_anonymous_store(embedded):
 
 
 def registered(driven, name, url):
-    """The names that the panel shows under a token, once all three are there."""
+    """Wait until the panel shows three registrations, and return their names."""
 
     def seen():
         driven.ask("POST", f"/discovery/stores/{name}/look/")

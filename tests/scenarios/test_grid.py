@@ -1,4 +1,4 @@
-"""Every mode with every line of releases: exactly fifteen cells form, five refuse."""
+"""Every bootstrap mode with every etcd minor version: 15 form, 5 are rejected."""
 
 import pytest
 
@@ -20,7 +20,7 @@ CELLS = [
 ]
 
 
-# Each mode forms, and is refused, on any host and line.
+# The sample covers each mode and outcome, each host and each minor version.
 @pytest.mark.sampled(rows=[("mode", "wanted"), "host", "line"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("mode", "line", "wanted"), CELLS)
@@ -38,7 +38,7 @@ def test_each_unsupported_combination_has_its_own_reason(discovery_panel):
 
 
 def _try_create(discovery_panel, mode, host, line, name) -> str:
-    """`forms` when three members do, and etcdctl says so too; else the refusal."""
+    """Return "forms" if etcdctl confirms three members, or else the error code."""
     body = discovery_panel.body(mode, host, name, version=version(line))
     status, answer = discovery_panel.driven.ask("POST", "/clusters/", body)
     if status != 202:

@@ -1,8 +1,8 @@
-"""Killing the worker, or one child of it, costs seconds and nothing else.
+"""Operations recover within seconds when the worker or one of its children is killed.
 
-Creates on real etcd are killed at random moments; the seed is printed, so that a
-failure can be repeated. A lease lasts longer than a test may, so that nobody who waits
-for its end is in time.
+Operations on real etcd are killed at random moments; the seed is printed so that a
+failure can be reproduced. The lease outlasts the test, so recovery cannot rely on its
+expiry.
 """
 
 import os
@@ -23,7 +23,7 @@ from tests.up.panels import NEVER, is_monitor, until
 
 KILLS = 10
 RECOVERY_SECONDS = 10.0
-# So many children of a worker take operations.
+# Number of worker child processes that run operations.
 POOL_SIZE = 2
 LEASE = 600
 NEWEST = "3.7"
@@ -58,7 +58,7 @@ def kill_child(driven):
 
 
 def children_of_worker(driven):
-    """None of one that has just gone."""
+    """Return the worker's child processes, or [] if it has just exited."""
     with suppress(KeyError, psutil.NoSuchProcess):
         children = psutil.Process(driven.panel.pids()["worker"]).children()
         return [child for child in children if not is_monitor(child)]
@@ -99,7 +99,7 @@ def test_a_killed_create_finishes_by_itself(
 
 @pytest.fixture(scope="module")
 def losing(embedded):
-    """A cluster of which one member after the other loses its data."""
+    """Yield a cluster that the following tests share and change."""
     name = unique("k")
     version = parts.etcd_dir(NEWEST).name
     embedded.succeeded(embedded.create(name, "local", version=version))
@@ -139,7 +139,7 @@ def test_a_killed_replacement_finishes_by_itself(
 def test_a_killed_resize_finishes_by_itself(
     embedded, losing, dice, kill, attempt, record_property
 ):
-    """Up and down in turn, so that each begins where the last one has ended."""
+    """Alternates between 5 and 3 members, starting where the last run ended."""
     driven, now = embedded, len(embedded.started(losing))
     size = 5 if now == 3 else 3
     body = {"size": size}
@@ -162,7 +162,7 @@ def test_a_killed_resize_finishes_by_itself(
 def test_a_killed_upgrade_finishes_by_itself(
     embedded, losing, dice, kill, attempt, record_property
 ):
-    """Down and up in turn; there is a quorum at each moment."""
+    """Alternates between downgrade and upgrade; the quorum must always hold."""
     driven = embedded
     is_new = driven.get(f"/clusters/{losing}/")["version"].startswith(NEWEST)
     act = "downgrade" if is_new else "upgrade"
@@ -185,7 +185,7 @@ def test_a_killed_upgrade_finishes_by_itself(
 
 @contextmanager
 def track_min_members(panel):
-    """How many members ran at the worst moment, once it is over."""
+    """Yield a list that ends up holding the lowest number of running members."""
     seen, over = [], threading.Event()
 
     def look():
@@ -203,7 +203,7 @@ def track_min_members(panel):
 
 
 def _volatile_fields(members, name):
-    """What changes while a member goes on."""
+    """Return the fields that change while a member keeps running."""
     row = next(row for row in members if row["name"] == name)
     changing = ("is_leader", "raft_index", "db_size", "db_size_in_use", "seen_at")
     return {key: row[key] for key in (*changing, "since")}

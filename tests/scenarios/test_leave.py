@@ -1,4 +1,4 @@
-"""A cluster leaves the panel as a Compose file, goes on, begins anew, comes back."""
+"""An exported Compose file runs with or without the data, and imports again."""
 
 import json
 import os
@@ -14,12 +14,12 @@ from tests.up.panels import until
 pytestmark = pytest.mark.siblings(one_in=2)
 
 LINE = "3.6"
-# With the name of a member before it, longer than a host name may be.
+# With a member name in front, this exceeds the length limit of a host name.
 DOMAIN = "production.eu-central-1.compute.internal.example-company.test"
 
 
 def etcdctl(endpoint, *arguments):
-    """What it says as JSON, or False; see `etcdctl_until_success`."""
+    """Return etcdctl's JSON output, or False if it fails."""
     done = subprocess.run(
         [
             parts.etcd_dir(LINE) / "etcdctl",
@@ -37,7 +37,7 @@ def etcdctl(endpoint, *arguments):
 
 
 def etcdctl_until_success(endpoint, *arguments):
-    """What it says once the members have a leader."""
+    """Retry etcdctl until the members have a leader, and return its output."""
     return until(lambda: etcdctl(endpoint, *arguments))
 
 
@@ -66,7 +66,7 @@ def mode(request):
 
 @pytest.fixture
 def page(discovery_panel, mode, name):
-    """A cluster with a key in it."""
+    """Create a cluster with one key and return its detail."""
     long = {"discovery": {"domain": f"{name}.{DOMAIN}"}} if mode == "dns_srv" else {}
     body = discovery_panel.body(mode, "docker", name, version=version(LINE), **long)
     _, made = discovery_panel.driven.ask("POST", "/clusters/", body)
@@ -78,7 +78,7 @@ def page(discovery_panel, mode, name):
 
 @pytest.fixture
 def text(discovery_panel, name, page):
-    """The file it is exported to."""
+    """Return the cluster's exported Compose file."""
     exported = discovery_panel.driven.get(f"/clusters/{name}/export/?format=compose")
     (text,) = exported["files"].values()
     return text
@@ -86,7 +86,7 @@ def text(discovery_panel, name, page):
 
 @pytest.fixture
 def stopped(discovery_panel, name, page):
-    """The panel watches only, and its containers do not run any more."""
+    """Pause automatic repair and stop the cluster's containers."""
     discovery_panel.driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
     client = engine_client()
     for member in page["members"]:

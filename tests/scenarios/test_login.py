@@ -1,4 +1,4 @@
-"""Clusters whose own authentication is on: backed up, tested, restored, recovered."""
+"""Backup, verification, restore and recovery of clusters with authentication."""
 
 import pytest
 
@@ -24,7 +24,7 @@ def call_member(endpoint, login, call):
 
 
 def keys(driven, name, login):
-    """What each member holds, which is the same on all."""
+    """Return the cluster's keys, asserting that all members have the same."""
 
     def held(client):
         return frozenset(
@@ -45,7 +45,7 @@ def enable_authentication(client):
 
 
 def change_password(client):
-    """The answer to a login is what every later call brings along."""
+    """Authenticate, then change the password with the returned token."""
     auth = etcdrpc.AuthStub(client.channel)
     token = auth.Authenticate(
         etcdrpc.AuthenticateRequest(name="root", password=FIRST.password)
@@ -62,9 +62,9 @@ def set_login(driven, name, login):
 
 
 def wait_for_note(driven, name, code, words=""):
-    """Wait for what the panel says of the login, and that the cluster is well.
+    """Wait until the cluster is healthy and has the given note.
 
-    etcd 3.4 answers nothing while it hashes a new password.
+    etcd 3.4 does not respond while it hashes a new password.
     """
 
     def found():
@@ -77,7 +77,7 @@ def wait_for_note(driven, name, code, words=""):
 
 @pytest.fixture
 def locked(discovery_panel, host, line, name):
-    """A cluster with keys, which lets nobody in without a login."""
+    """Create a cluster with keys and authentication enabled."""
     driven = discovery_panel.driven
     body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)

@@ -1,4 +1,4 @@
-"""The machine with two of three members is gone, and comes back later with old data."""
+"""A machine with two of three members is lost, and later returns with stale data."""
 
 import socket
 import time
@@ -28,7 +28,7 @@ from tests.writes import ContinuousWriter
 __all__ = ["dice"]
 
 LINE = "3.6"
-# Hosts are looked at every 10 s, clusters every 5 s; the rest is for a busy machine.
+# Hosts are checked every 10 s and clusters every 5 s; the rest allows for load.
 OBSERVE_SECONDS = 120.0
 
 
@@ -41,7 +41,7 @@ def racks(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def driven(racks, tmp_path_factory):
-    """A panel that knows both machines; this thread is in their network."""
+    """Yield a panel that knows both machines; this thread is in their namespace."""
     wanted = {
         "ETCDPANEL_ETCD_DIRS": str(parts.etcd_dir(LINE)),
         "ETCDPANEL_ADMIN_PASSWORD": PASSWORD,
@@ -66,7 +66,9 @@ def usable(driven):
 
 @pytest.fixture
 def spread(driven, racks):
-    """Two members on the first machine and one on the second, with keys in them."""
+    """Yield a cluster with keys: two members on the first machine, one on the
+    second.
+    """
     name = unique("spread")
     until(lambda: usable(driven)["docker"], OBSERVE_SECONDS)
     wanted = {"hosts": ["docker", "rack2"], "network": NETWORK, **ports()}
@@ -94,8 +96,10 @@ def state(driven, name):
 def test_recovered_cluster_ignores_a_machine_that_returns(
     driven, racks, spread, are_taken, record_property
 ):
-    """Its old members can not even start while the new ones have their ports. On other
-    ports, two of them together would serve their old data until the panel ends them."""
+    """Stale members cannot start while the new ones hold their ports.
+
+    If the ports differ, the two serve stale data until the panel removes them.
+    """
     name, first = spread, racks[0]
     members = driven.members(name)
     old = [row["endpoint"] for row in members if row["host"] == "docker"]
@@ -144,7 +148,7 @@ def serves_keys(endpoint):
 
 @pytest.fixture
 def kept(driven, racks):
-    """A cluster on one machine, with a snapshot and one more key."""
+    """Yield a single-machine cluster with a snapshot and one newer key."""
     name = unique("kept")
     until(lambda: usable(driven)["rack2"], OBSERVE_SECONDS)
     version = parts.etcd_dir(LINE).name
@@ -164,7 +168,7 @@ def kept(driven, racks):
 def test_killed_restore_on_docker_leaves_nothing_half_done(
     driven, kept, dice, moment, is_cancelled, record_property
 ):
-    """Also when somebody cancels it then: its containers would hold the new volumes."""
+    """Also after a cancel, when its containers could still hold the new volumes."""
     name, snapshot, rack = kept
     body = {"in_place": True, "confirm": name}
     status, answer = driven.ask("POST", f"/snapshots/{snapshot}/restore/", body)

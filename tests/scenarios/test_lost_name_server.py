@@ -1,4 +1,4 @@
-"""The name server of a cluster serves its first start; the cluster outlives it."""
+"""A cluster needs its name server only for the first start."""
 
 import pytest
 
@@ -31,7 +31,7 @@ def test_restarted_members_do_not_need_the_name_server(
     discovery_panel, name, containers
 ):
     formed(discovery_panel, name)
-    # Otherwise the panel brings the name server back.
+    # Otherwise the panel restarts the name server.
     status, answer = discovery_panel.driven.ask(
         "PATCH", f"/clusters/{name}/", {"hands_off": True}
     )

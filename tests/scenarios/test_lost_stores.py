@@ -1,5 +1,8 @@
-"""A store that dies while members wait: they say nothing, so the panel's deadline ends
-it, and a retry with a new token works."""
+"""A store dies during discovery: the create times out, and a retry succeeds.
+
+The members report no error, so only the panel's deadline ends the wait. The retry uses
+a new token.
+"""
 
 import os
 import subprocess
@@ -14,14 +17,15 @@ from tests.up.panels import until
 
 LINES = ("3.6", "3.7")
 SLOW = "slow3"
-# Of waiting for members: enough for two to register, and for three to form afterwards.
+# Bootstrap timeout: long enough for two members to register, and later for three to
+# form.
 DEADLINE = 30
 MODES = {"discovery_v2": ("3.6", v2_store), "discovery_v3": ("3.7", v3_store)}
 
 
 @pytest.fixture(scope="module")
 def late(tmp_path_factory):
-    """The file whose presence keeps members of one name from starting."""
+    """Return the file whose presence delays the start of members named SLOW."""
     return tmp_path_factory.mktemp("late") / "late"
 
 
@@ -38,7 +42,7 @@ def discovery_panel(tmp_path_factory, late):
         yield met
 
 
-# A program and no script: the panel takes no script for an etcd.
+# A compiled program, because the panel does not accept a script as etcd.
 WRAPPER = """package main
 
 import (
@@ -61,7 +65,7 @@ func main() {
 
 
 def _build_delayed_etcd(folder, line, late) -> str:
-    """The real etcd behind a program that lets one member wait."""
+    """Build a wrapper around the real etcd that delays one member."""
     source = folder / "wait.go"
     source.write_text(WRAPPER % (SLOW, late, parts.etcd_dir(line) / "etcd"))
     command = ["go", "build", "-o", folder / "etcd", source]
@@ -82,7 +86,7 @@ def store(mode):
 
 @pytest.fixture
 def place(discovery_panel, mode, store):
-    """The store as one that the panel knows, though it did not make it."""
+    """Register the store with the panel as an external one and return its name."""
     name = unique("place")
     external = {"name": name, "protocol": mode[-2:], "member_url": store.url}
     status, answer = discovery_panel.driven.ask("POST", "/discovery/stores/", external)
@@ -123,7 +127,7 @@ def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
 
 
 def _registered(discovery_panel, operation, count):
-    """The step that waits for members to register, once so many have."""
+    """Return the await_registration step once `count` members have registered."""
     steps = discovery_panel.driven.operation(operation)["steps"]
     return next(
         (

@@ -1,4 +1,4 @@
-"""Define a cluster, watch it come up, see its members, delete it: on real parts."""
+"""Create, inspect and delete a cluster on real processes and containers."""
 
 import pytest
 

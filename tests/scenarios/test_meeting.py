@@ -1,4 +1,4 @@
-"""How members meet on real parts: sizes, proxies, tokens of one's own, wrong zones."""
+"""Discovery with real etcd: sizes, proxies, user-supplied tokens and DNS zones."""
 
 import json
 import os
@@ -52,7 +52,7 @@ def formed(discovery_panel, name, answer):
     return discovery_panel.driven.members(name)
 
 
-# The grid has every mode.
+# test_compatibility.py covers every mode.
 @pytest.mark.sampled(rows=["size"])
 @pytest.mark.parametrize("size", [1, 5])
 @pytest.mark.parametrize("mode", MODES)
@@ -90,7 +90,7 @@ def test_a_fourth_member_on_a_token_for_three_becomes_a_proxy(
 
 
 def proxy_targets(endpoint):
-    """Whom a proxy passes requests on to; it leaves out who did not answer lately."""
+    """Return the endpoints a proxy forwards to, except recently failed ones."""
     address = f"http://{endpoint}/v2/config/local/proxy"
     with suppress(OSError), urllib.request.urlopen(address, timeout=60) as answer:
         return json.load(answer)["endpoints"]
@@ -103,7 +103,7 @@ def healthy(discovery_panel, name):
 
 
 def _command_lines(discovery_panel, name):
-    """Each member process with its command line."""
+    """Yield each member process with its command line."""
     for process in find_member_processes(discovery_panel.driven.panel, name):
         with suppress(psutil.NoSuchProcess):
             yield process, process.cmdline()
@@ -157,7 +157,7 @@ def test_used_token_is_rejected(discovery_panel, mode, name):
 
 
 def token_state(discovery_panel, store, token):
-    """The state of a token, and how many registered by it."""
+    """Return a token's state and its number of registrations."""
     tokens = discovery_panel.driven.get(f"/discovery/tokens/?store={store}")["results"]
     (row,) = [row for row in tokens if token in row["address"]]
     return row["state"], len(row["registrations"])
@@ -209,7 +209,7 @@ def test_wrong_dns_record_is_reported_before_any_start(discovery_panel, name):
 
 @pytest.fixture
 def outer(name):
-    """A network that a person made, with nothing of the panel on it."""
+    """Yield a user-created network without any panel objects."""
     client = engine_client()
     network = client.networks.create(f"{name}-outer")
     yield network.name
@@ -218,14 +218,14 @@ def outer(name):
 
 @pytest.fixture
 def store(outer):
-    """The name of a store that is made on that network, which goes after it."""
+    """Yield a name for a store on that network; the store is removed first."""
     chosen = unique("etcd-discovery")
     yield chosen
     remove_containers(chosen)
 
 
 def put_size(port, path):
-    """As the tutorial does it with curl."""
+    """Set the token's size, as the tutorial does with curl."""
     address = f"http://127.0.0.1:{port}{path}/_config/size"
     put = urllib.request.Request(address, data=b"value=3", method="PUT")
     with suppress(OSError):
@@ -315,7 +315,7 @@ def has_all(store):
 
 
 def files_with(secret: str, folder: Path) -> list[Path]:
-    """Of all that the panel keeps: its database, its logs, its broker's file."""
+    """Return the panel's files (database, logs, broker) that contain the secret."""
     files = [Path(at) / file for at, _, files in os.walk(folder) for file in files]
     contents = {path: read(path) for path in files if path.is_file()}
     assert len(contents) > 5
@@ -323,7 +323,7 @@ def files_with(secret: str, folder: Path) -> list[Path]:
 
 
 def read(path: Path) -> bytes:
-    """Nothing of one that has just gone: the panel goes on beside us."""
+    """Read a file, or return b"" if the running panel has just deleted it."""
     with suppress(FileNotFoundError):
         return path.read_bytes()
     return b""
@@ -331,7 +331,7 @@ def read(path: Path) -> bytes:
 
 @pytest.fixture
 def zone():
-    """A name server of one's own that containers reach, on a bridge of its own."""
+    """Yield an external name server that containers reach on a separate bridge."""
     with (
         bridge() as own,
         name_server("own.test", [], also=(own.gateway, 53)) as server,
@@ -364,7 +364,7 @@ def test_containers_discover_through_an_external_zone(discovery_panel, zone, nam
 
 
 def _record(line):
-    """One line of a zone, as a person types it into a name server."""
+    """Parse one zone file line into a record."""
     name, _, _, kind, *rest = line.split()
     name = name.removesuffix(".")
     if kind == "A":
@@ -374,7 +374,7 @@ def _record(line):
 
 
 def successful(done):
-    """What a command in a container said when it did well."""
+    """Return the output of a container command, or None if it failed."""
     return done.output if done.exit_code == 0 else None
 
 

@@ -1,4 +1,4 @@
-"""A cluster grows and shrinks while somebody writes to it."""
+"""Resizing and restarting a real cluster during writes."""
 
 import pytest
 
@@ -41,12 +41,12 @@ def test_resize_from_one_to_five_and_back_loses_no_write(
     record_property("longest pause", round(writes.longest, 2))
     assert writes.kept
     assert not writes.missing(endpoints(driven, name)[0])
-    # A test restore of the snapshot before the last step has a member of its own.
+    # The test restore of the last safety snapshot briefly runs an extra member.
     until(lambda: _running(driven, name) == 1)
 
 
 def _let_the_last_lead(driven, name):
-    """Whoever leads is among those that go."""
+    """Make the last member the leader, so that shrinking removes the leader."""
     last = driven.members(name)[-1]
     if not last["is_leader"]:
         submit_and_wait(

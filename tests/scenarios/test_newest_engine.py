@@ -1,7 +1,7 @@
-"""The same on the newest Docker Engine, by a panel that lives in that engine's network.
+"""Create and delete a cluster on the newest Docker Engine.
 
-All of the panel runs there: ports are published on that network's loopback, and what
-dials them must have been started in it.
+The whole panel runs in that engine's network namespace: ports are published on its
+loopback, so any process that connects to them must be started there.
 """
 
 import pytest

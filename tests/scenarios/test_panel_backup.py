@@ -62,7 +62,7 @@ def running(driven, name):
 
 
 def definition(driven, name):
-    """Once the cluster is healthy and has no drift."""
+    """Return the cluster's settings once it is healthy and has no drift."""
 
     def healthy():
         page = driven.get(f"/clusters/{name}/")

@@ -1,6 +1,6 @@
-"""What people do to one another, from their doors down to the engine.
+"""Repeated and conflicting user requests, from forms and REST down to the engine.
 
-The engine is pretended; forms, REST and the worker are the real ones.
+The Docker engine is fake; forms, REST and the worker are real.
 """
 
 import pytest
@@ -28,14 +28,14 @@ def browser(ann):
 
 @pytest.fixture
 def program(ann):
-    """A program with a token of the same user."""
+    """Return an API client with a token of the same user."""
     token = actions.create_token("ann", "test")
     return Client(headers={"Authorization": f"Bearer {token}"})
 
 
 @pytest.fixture
 def repairing(create, finish, world):
-    """A cluster that serves but for one member, which the panel brings back."""
+    """Return the pending repair of a cluster with one member down."""
     finish(create())
     world.remove("a-etcd2")
     sweep.check_clusters()

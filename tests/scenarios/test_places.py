@@ -1,5 +1,6 @@
-"""The panel's machine is gone: another panel has nothing but the address of the copies,
-its key and a passphrase."""
+"""A new panel restores a cluster from only a destination's address, key and
+passphrase.
+"""
 
 from contextlib import contextmanager
 
@@ -25,7 +26,7 @@ def destination_body(url):
 
 
 def add_destination(driven, url):
-    """Add the place, and wait until a worker was there."""
+    """Add the destination and wait until a worker has found it usable."""
     status, answer = driven.ask("POST", "/places/", destination_body(url))
     assert status == 201, answer
     until(lambda: driven.get("/places/offsite/")["usable"])

@@ -1,4 +1,4 @@
-"""An image that is not on the engine comes while one looks, or one learns why not."""
+"""Image pulls during a create: live progress, cancellation and errors."""
 
 import json
 import threading
@@ -27,17 +27,17 @@ from tests.up.panels import Panel, until
 VERSION = "3.6.17"
 MEGABYTES = 8
 RATE = 1_000_000
-# So often the line stands still while the layer comes, until that was seen.
+# The proxy stalls this many times during the layer, until the progress is shown.
 STALL_COUNT = 4
 PORTION = MEGABYTES * 1_000_000 // (STALL_COUNT + 1)
-# Who waits for the pull waits for ever; nothing else ends so soon by itself.
+# A cancel that waited for the stalled pull would take far longer than this.
 CANCEL_SECONDS = 2.0
 pytestmark = pytest.mark.siblings
 
 
 @pytest.fixture(scope="module")
 def line(tmp_path_factory):
-    """A slow line to a real registry, which alone has the image."""
+    """Yield a throttled proxy to a real registry, the only source of the image."""
     folder = tmp_path_factory.mktemp("registry")
     with docker_world("old") as world, real_registry(folder) as registry:
         publish_image(world, registry, MEGABYTES)
@@ -73,7 +73,7 @@ def remove_image(reference):
 
 
 def list_leftovers(name, reference):
-    """What the engine has of a cluster, and of the image that it wanted."""
+    """Return what the engine has of a cluster and of its image."""
     client = engine_client()
     things = [
         *find_containers(client),
@@ -86,13 +86,13 @@ def list_leftovers(name, reference):
 
 
 def pull_progress(operation):
-    """The numbers of the step that pulls, as far as there are any."""
+    """Return the progress of the pull step, or {} if there is none yet."""
     steps = [step for step in operation["steps"] if step["kind"] == "pull_image"]
     return steps[0]["progress"] if steps else {}
 
 
 class Stream:
-    """The events of an operation as they arrive, in a thread of their own."""
+    """Reader of an operation's event stream, in its own thread."""
 
     def __init__(self, driven, operation):
         path = f"/api/v1/operations/{operation}/events/"
@@ -117,7 +117,7 @@ class Stream:
                     self.events.append((kind, json.loads(value)))
 
     def current(self):
-        """How many bytes have come, by the last event that says so."""
+        """Return the bytes downloaded according to the latest progress event."""
         numbers = [pull_progress(news).get("current") for news in self.all("progress")]
         return next((number for number in reversed(numbers) if number), 0)
 
@@ -126,7 +126,7 @@ class Stream:
 
 
 def rising(numbers):
-    """The different numbers in the order in which they were seen; they must rise."""
+    """Return the distinct nonzero numbers in order, asserting that they increase."""
     seen = list(dict.fromkeys(number for number in numbers if number))
     assert seen == sorted(seen)
     return seen
@@ -139,8 +139,10 @@ GAUGE = """() => {
 
 
 def watch_progress(driven, line, operation, page):
-    """What REST, the page and the stream show of the pull, as often as the line stands
-    still; each time there must be news in all of them."""
+    """Collect the pull progress from REST, the page and the stream at each stall.
+
+    All three must advance each time.
+    """
     stream = Stream(driven, operation)
     open_page(page, driven, f"/operations/{operation}/")
     sources = {
@@ -170,7 +172,7 @@ def more_than(last, read):
 
 
 def images_of(name, reference):
-    """What the members of a cluster run from, and the digest of the reference."""
+    """Return the images that a cluster's members run, and the reference's digest."""
     client = engine_client()
     members = client.containers.list(filters={"name": f"{name}-etcd"})
     (digest,) = client.images.get(reference).attrs["RepoDigests"]
@@ -211,7 +213,7 @@ def test_stalled_pull_is_cancelled_at_once_and_leaves_nothing(driven, line, name
 
 
 def seconds_to_the_end(driven, progress):
-    """From the cancel to the end, by what the panel wrote down of both."""
+    """Return the seconds from cancel request to finish, by the panel's records."""
     lines = driven.events(progress["id"])
     (requested_at,) = [line["at"] for line in lines if line["code"] == "cancel_asked"]
     end, start = map(datetime.fromisoformat, (progress["finished_at"], requested_at))

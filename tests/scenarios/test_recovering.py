@@ -1,4 +1,4 @@
-"""Most members are gone for good, and then they come back after all."""
+"""Recovery from quorum loss, after which the lost members return."""
 
 import shutil
 import subprocess
@@ -41,7 +41,7 @@ def keys(endpoint):
 
 
 def command_of(driven, name, member):
-    """How a member was started, with its data."""
+    """Return a member's command line, which names its data folder."""
     part = f"/{name}-{member}-data"
     (process,) = [
         p
@@ -52,8 +52,10 @@ def command_of(driven, name, member):
 
 
 def copy_member(command, folder):
-    """A copy of a member's data, and the flags that start it there at other ports: the
-    new members have the old ones."""
+    """Copy a member's data and return an endpoint and command to run the copy.
+
+    It uses other ports because the new members take the old ones.
+    """
     (data,) = [flag.partition("=")[2] for flag in command if "--data-dir=" in flag]
     shutil.copytree(data, folder)
     client, peer = free_ports(2)
@@ -72,7 +74,7 @@ def copy_member(command, folder):
 
 @contextmanager
 def run_manually(commands, log):
-    """By hand, as somebody does it who has found the old disks."""
+    """Run members outside the panel, like someone who found the old disks."""
     with log.open("wb") as written:
         running = [
             subprocess.Popen(command, stdout=written, stderr=written)

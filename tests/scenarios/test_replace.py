@@ -1,4 +1,4 @@
-"""A member loses its data, and the panel puts a new one in its place."""
+"""Replacement of a real member that lost its data."""
 
 import pytest
 
@@ -11,7 +11,7 @@ from tests.up.panels import until
 
 KEYS = 20
 OBSERVE_SECONDS = 60.0
-# How the members of a cluster met; some lines know only some of them.
+# Bootstrap modes tested for each minor version; not all support every mode.
 MODES_BY_VERSION = {
     "3.4": ("static", "discovery_v2"),
     "3.5": ("static", "discovery_v2", "dns_srv"),

@@ -1,6 +1,6 @@
-"""Killing the worker in the middle of a restore, its undo or a recovery costs seconds.
+"""Restore, undo and recovery finish soon after the worker is killed midway.
 
-Whoever reads meanwhile gets all of the old data, all of the new, or no answer.
+Concurrent readers get all of the old data, all of the new data, or an error.
 """
 
 import threading
@@ -22,7 +22,7 @@ __all__ = ["dice"]
 
 MOMENTS = 7
 KEYS = 40
-# Nobody who waits for the end of a lease is in time.
+# Shorter than the lease, so recovery cannot rely on its expiry.
 RECOVERY_SECONDS = 90.0
 READ_SECONDS = 2.0
 
@@ -48,7 +48,7 @@ def write(driven, name, *keys):
 
 
 def read(endpoint):
-    """All keys, as a reader gets them who wants no old answer."""
+    """Return all keys by a linearizable read."""
     client = connected(endpoint)
     try:
         return frozenset(found.key for _, found in client.get_prefix("key-"))
@@ -58,7 +58,7 @@ def read(endpoint):
 
 @contextmanager
 def readers(driven, name):
-    """What every member answers at any time meanwhile."""
+    """Read from all members continuously, and collect the distinct results."""
     seen, over, ports = set(), threading.Event(), endpoints(driven, name)
 
     def look(endpoint):
@@ -81,7 +81,7 @@ def readers(driven, name):
 
 @pytest.fixture
 def kept(driven):
-    """A cluster that has a snapshot, and more keys since."""
+    """Yield a cluster with a snapshot and two newer keys."""
     name = unique("k")
     version = parts.etcd_dir(NEWEST).name
     driven.succeeded(driven.create(name, "local", version=version))
@@ -94,20 +94,20 @@ def kept(driven):
 
 
 def restore(driven, name, snapshot):
-    """Back to the snapshot."""
+    """Return the path, body and change in key count of a restore."""
     path = f"/snapshots/{snapshot}/restore/"
     return path, {"in_place": True, "confirm": name}, -2
 
 
 def undo(driven, name, snapshot):
-    """Forth again, after a restore that nobody disturbed."""
+    """Complete a restore, then return the request that undoes it."""
     path, body, _ = restore(driven, name, snapshot)
     submit_and_wait(driven, "POST", path, body)
     return f"/clusters/{name}/undo-restore/", {"confirm": name}, 2
 
 
 def recover(driven, name, snapshot):
-    """All that the last member has."""
+    """Lose two members, then return the request that recovers the cluster."""
     for member in ("etcd1", "etcd2"):
         lose_process(driven.panel, name, member)
     until(lambda: recommended_action(driven, name) == "recover", 120)
@@ -120,7 +120,7 @@ def recommended_action(driven, name):
 
 
 def wait_for_random_step(driven, operation, dice):
-    """Somewhere between the first step and the last."""
+    """Wait for a random moment between the operation's first and last step."""
     part = dice.random()
 
     def is_there():

@@ -28,7 +28,7 @@ def connect(endpoint):
 
 
 def put(endpoint, key, value=b"1"):
-    """The revision of the write."""
+    """Write a key and return the revision."""
     with connect(endpoint) as client:
         return client.put(key, value).header.revision
 

@@ -1,4 +1,4 @@
-"""Data comes back: real members of each line, in place and beside, and back again."""
+"""Restore in place, restore as new, undo and recovery on each etcd minor version."""
 
 import json
 
@@ -14,7 +14,7 @@ from tests.writes import ContinuousWriter
 
 
 def keys(driven, name):
-    """What each member holds, which is the same on all."""
+    """Return the cluster's keys, asserting that all members have the same."""
     held = {frozenset(_keys(endpoint)) for endpoint in endpoints(driven, name)}
     assert len(held) == 1
     return held.pop()
@@ -38,7 +38,7 @@ def delete_keys(driven, name):
 
 @pytest.fixture
 def kept(discovery_panel, host, line, name):
-    """A snapshot with keys that are deleted afterwards."""
+    """Return a snapshot and its keys, which are then deleted from the cluster."""
     driven = discovery_panel.driven
     body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
@@ -117,7 +117,7 @@ def test_recovery_keeps_all_keys_of_the_last_member(
 
 
 def restart(driven, host, instance):
-    """As a machine does it that comes back: the member waits for the others then."""
+    """Restart a member as after a reboot; it then waits for its peers."""
     if host == "docker":
         client = engine_client()
         client.containers.get(instance).restart(timeout=1)

@@ -24,7 +24,7 @@ def rejected(driven, method, path, body=None):
 
 
 def failed_delete(discovery_panel, host, name):
-    """Delete a cluster for which the panel has no credentials; the path to retry it."""
+    """Try to delete a cluster without credentials, and return the retry path."""
     driven = discovery_panel.driven
     body = discovery_panel.body("static", host, name, size=1, version=version("3.6"))
     submit_and_wait(driven, "POST", "/clusters/", body)

@@ -1,4 +1,4 @@
-"""A snapshot through every door, of real members of each line."""
+"""Manual and scheduled snapshots of real members of each etcd minor version."""
 
 import hashlib
 import json
@@ -54,7 +54,7 @@ def test_downloaded_snapshot_contains_the_written_data(
     result = etcdutl("hashkv", database, "--rev", revision, "-w", "json")
     assert result["hash"] == snapshot["manifest"]["hash_kv"]
 
-    # What is kept outlives the cluster, and makes one like it.
+    # The snapshot outlives the cluster, and its manifest can create a similar one.
     driven.succeeded(driven.delete(name))
     assert not driven.get(f"/snapshots/{snapshot['id']}/")["is_there"]
     status, plan = driven.ask(
@@ -74,7 +74,7 @@ def test_scheduled_snapshot_is_taken_after_an_hour(discovery_panel, line, host, 
     body = discovery_panel.body("static", host, name, size=1, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with sqlite3.connect(driven.panel.home.database, timeout=30) as database:
-        # Nobody waits for an hour.
+        # Backdate the cluster instead of waiting an hour.
         database.execute(
             "UPDATE clusters_cluster SET created_at = datetime('now', '-1 hour')"
             " WHERE name = ?",
@@ -114,7 +114,7 @@ def test_altered_value_is_detected_despite_a_valid_checksum(
 
 
 def tamper_with(file, old, new):
-    """Nobody who has the file alone could tell."""
+    """Replace a value and fix the checksums, so that the file alone looks valid."""
     data = file.read_bytes()[:-32].replace(old, new)
     data += hashlib.sha256(data).digest()
     file.write_bytes(data)

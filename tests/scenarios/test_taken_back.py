@@ -1,4 +1,4 @@
-"""Members that do not come back from a change get again what they had before."""
+"""A change is rolled back when a member does not start with it."""
 
 import pytest
 
@@ -14,7 +14,7 @@ from tests.up.panels import until
 from tests.writes import ContinuousWriter
 
 OLD, NEW = (parts.etcd_dir(line).name for line in ("3.6", "3.7"))
-# etcd reserves as much memory as its quota at its start.
+# At startup, etcd reserves as much memory as its quota.
 WRONG_QUOTA = 2 * MAX_MEMORY
 pytestmark = pytest.mark.siblings
 
@@ -26,7 +26,7 @@ def driven(discovery_panel):
 
 @pytest.fixture
 def begin(driven):
-    """Create a cluster of three; its name."""
+    """Return a function that creates a three-member cluster and returns its name."""
     name = unique("back")
 
     def create(host):
@@ -40,7 +40,7 @@ def begin(driven):
 
 @pytest.fixture
 def no_etcd():
-    """An image whose tag says that it is one."""
+    """Yield an image that is tagged as etcd but does not contain it."""
     client, name = engine_client(), "127.0.0.1:1/wrong/etcd"
     others = [i for i in client.images.list() if i.tags and "etcd" not in i.tags[0]]
     others[0].tag(name, f"v{NEW}")

@@ -1,4 +1,4 @@
-"""A patch of etcd that came out after this panel is one like the others."""
+"""An etcd patch release that is newer than the panel works like any other."""
 
 import io
 import tarfile
@@ -28,7 +28,7 @@ def program(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def repository(program):
-    """A mirror whose only image is tomorrow's; the engine has it."""
+    """Yield a repository whose only image, already on the engine, is that release."""
     path, version = program
     name = f"127.0.0.1:{free_port()}/coreos/etcd"
     client = engine_client()

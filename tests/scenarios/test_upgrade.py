@@ -1,4 +1,4 @@
-"""The data of one cluster goes through all lines of releases while somebody writes."""
+"""One cluster is upgraded and downgraded through all minor versions during writes."""
 
 import pytest
 
@@ -54,7 +54,7 @@ def test_upgrade_and_downgrade_through_all_minor_versions(
 
 
 def change_version_in_browser(browser, driven, name, act, then):
-    """Name a release, look at the plan, and let the members have it."""
+    """Enter a version in the form, submit it and wait for the operation."""
     open_page(browser, driven, f"/clusters/{name}/{act}/")
     browser.fill("#id_version", then)
     browser.click(f"text={act.title()} to {then}")
@@ -63,7 +63,7 @@ def change_version_in_browser(browser, driven, name, act, then):
 
 
 def test_upgrade_can_be_paused_after_the_first_member(discovery_panel, name):
-    """It stands still with members of two releases, also while the panel restarts."""
+    """The upgrade stays paused with mixed versions, even across a panel restart."""
     driven, old, new = discovery_panel.driven, version("3.6"), version("3.7")
     submit_and_wait(
         driven,

@@ -1,4 +1,4 @@
-"""What `etcdctl snapshot save` has written elsewhere becomes a cluster of the panel."""
+"""Uploaded snapshots and data directories are verified and restored as clusters."""
 
 import json
 import subprocess
@@ -17,7 +17,7 @@ from tests.up.panels import until
 
 
 def upload(driven, content, query=""):
-    """The body is the file alone, as `curl --data-binary` sends it."""
+    """Upload a file as the raw request body, like `curl --data-binary`."""
     request = urllib.request.Request(
         f"http://127.0.0.1:{driven.panel.port}/api/v1/snapshots/{query}",
         data=content,
@@ -48,7 +48,9 @@ def test_uploaded_snapshot_is_verified_and_restored(discovery_panel, line, host,
 
 
 def archived_data_directory(line, folder):
-    """Of a stopped member that has key-1 and key-2, after a delete and a compaction."""
+    """Archive a stopped member's data: key-1 and key-2, after a delete and
+    compaction.
+    """
     tools, data = parts.etcd_dir(line), folder / "default.etcd"
     client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
     flags = [

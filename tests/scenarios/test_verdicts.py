@@ -1,6 +1,6 @@
-"""The verdict on real members of which something is wrong that does not end them.
+"""Health summaries of real clusters with faults that members survive.
 
-Each case runs on one line of etcd, chosen by the seed, or on every one.
+Each case runs on one etcd minor version, chosen by the seed, or on all of them.
 """
 
 import http.cookiejar
@@ -29,7 +29,7 @@ from tests.up.panels import until
 LINES = ("3.4", "3.5", "3.6", "3.7")
 MIB = 1024**2
 QUOTA = 16 * MIB
-# A look comes every 5 s.
+# Health checks run every 5 s.
 REPORT_SECONDS = 10.0
 pytestmark = [pytest.mark.sampled(rows=()), pytest.mark.siblings]
 
@@ -41,7 +41,7 @@ def watched(discovery_panel):
 
 @pytest.fixture
 def made(watched):
-    """Make a cluster of processes; it goes with the test."""
+    """Return a factory for process clusters, which are deleted after the test."""
     names = []
 
     def make(line, size=1, **wanted):
@@ -58,7 +58,7 @@ def made(watched):
 
 @pytest.fixture(scope="module")
 def browser(watched):
-    """Pages as somebody who is logged in gets them."""
+    """Return a function that fetches pages as a logged-in user."""
     jar = http.cookiejar.CookieJar()
     opener = urllib.request.build_opener(urllib.request.HTTPCookieProcessor(jar))
     home = f"http://127.0.0.1:{watched.panel.port}"
@@ -68,7 +68,7 @@ def browser(watched):
         request = urllib.request.Request(home + path, body, {"Referer": home})
         return opener.open(request, timeout=60)
 
-    form = get("/")  # which leads to the login
+    form = get("/")  # redirects to the login
     csrf = re.search(r'csrfmiddlewaretoken" value="(\w+)"', form.read().decode())
     login = {"username": "admin", "password": PASSWORD}
     get(form.url.removeprefix(home), csrfmiddlewaretoken=csrf[1], **login)
@@ -80,7 +80,7 @@ def page(driven, name):
 
 
 def wait_for_health(driven, name, condition, seconds=REPORT_SECONDS):
-    """The page of a cluster as soon as its verdict holds."""
+    """Return the cluster's detail once its health summary meets the condition."""
 
     def look():
         found = page(driven, name)
@@ -90,7 +90,7 @@ def wait_for_health(driven, name, condition, seconds=REPORT_SECONDS):
 
 
 def run(line, command):
-    """What the panel advises, as somebody types it, with the etcdctl of that line."""
+    """Run a command line that the panel advises, with this version's etcdctl."""
     program, *arguments = shlex.split(command)
     binary = parts.etcd_dir(line) / program
     done = subprocess.run(
@@ -105,7 +105,7 @@ def etcdctl(line, endpoint, *arguments):
 
 
 def fill(endpoint):
-    """Write to one key until etcd refuses: old revisions are what fills it."""
+    """Overwrite one key until old revisions fill the database."""
     host, _, port = endpoint.rpartition(":")
     request = etcdrpc.PutRequest(key=b"k", value=b"x" * MIB)
     with open_client(host, int(port), 60) as client:
@@ -130,7 +130,7 @@ def test_full_database_is_reported_with_working_commands(watched, made, browser,
         "verdict"
     ]
     assert health["state"] == "degraded"
-    # What was on its way when the quota was reached is still written.
+    # Writes in flight when the quota was reached are still applied.
     full = r"No writes: the database is full \([\d.]+ of 16 MB\)\."
     assert re.fullmatch(full, health["what"])
     assert health["what"] in watched.manage("show_cluster", name)
@@ -183,7 +183,7 @@ def test_authentication_is_not_reported_as_quorum_loss(watched, made, line):
     (member,) = found["members"]
     assert (member["status"], member["is_leader"]) == ("started", True)
     assert member["version"] == parts.etcd_dir(line).name
-    # A repair awaits a member that wants a login, too.
+    # A repair can also wait for a member that requires authentication.
     process_of(watched, name, "etcd1").kill()
     until(lambda: page(watched, name)["operations"][0]["kind"] == "repair")
     repair = page(watched, name)["operations"][0]
@@ -224,7 +224,7 @@ def is_degraded_by(code):
 
 
 def run_foreign_etcd(line, endpoint, folder):
-    """An etcd that has nothing to do with the panel, once it serves there."""
+    """Start an etcd that is unrelated to the panel at the endpoint."""
     peer = f"http://127.0.0.1:{free_port()}"
     command = [
         parts.etcd_dir(line) / "etcd",
@@ -242,7 +242,7 @@ def run_foreign_etcd(line, endpoint, folder):
 
 
 class KillOnExit:
-    """A process that ends with its block."""
+    """Context manager that kills a process on exit."""
 
     def __init__(self, process):
         self.process = process
@@ -302,7 +302,7 @@ def set_repair_paused(driven, name, *, on):
 
 
 def restore(command):
-    """Other data in the folder of a member, as a snapshot of elsewhere brings it."""
+    """Give a member new data with another cluster ID, like a manual restore."""
     (folder,) = (w.partition("=")[2] for w in command if w.startswith("--data-dir="))
     (endpoint,) = (
         w.partition("//")[2] for w in command if w.startswith("--listen-client-urls=")

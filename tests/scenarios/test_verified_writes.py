@@ -25,7 +25,7 @@ def create(discovery_panel, name, host="local", line="3.6", size=3):
 
 
 def accepts(endpoint, key="key"):
-    """Whether a put of 100 KB is accepted; a timeout is retried."""
+    """Return whether a put of 100 KB is accepted, retrying on timeouts."""
     host, _, port = endpoint.rpartition(":")
     request = etcdrpc.PutRequest(key=key.encode(), value=b"x" * 100_000)
 

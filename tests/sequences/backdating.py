@@ -5,7 +5,7 @@ from contextlib import closing
 
 from tests.up.panels import Panel
 
-# Table, column and condition of what the schedule and retention compare with the clock.
+# Table, column and row filter of the timestamps that scheduling and retention use.
 SNAPSHOTS = (
     ("clusters_operation", "created_at", "kind IN ('snapshot', 'prove')"),
     ("clusters_cluster", "created_at", "TRUE"),

@@ -1,4 +1,4 @@
-"""What must hold after every step."""
+"""Invariants that are checked after every step."""
 
 from tests.sequences.etcd import WRITES, Connection, call
 from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
@@ -17,14 +17,16 @@ def check(world: World, *, promises_writes: bool = False) -> None:
 
 
 def check_at_end(world: World) -> None:
-    """Violations that do not keep the rest of the sequence from running."""
+    """Raise the violations that were deferred so that the sequence could finish."""
     if world.deferred:
         raise world.deferred[0]
     world.snapshots.check_labels()
 
 
 def check_keys(world: World) -> None:
-    """On every member that should serve. The caller pauses the writer."""
+    """Check the keys on every member that should serve. The caller pauses the
+    writer.
+    """
     for member, endpoint in world.serving().items():
         found = call(endpoint, Connection.read)
         world.ledger.check(member, found.keys, found.revision)

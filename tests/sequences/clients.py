@@ -10,7 +10,7 @@ from tests.sequences.etcd import WRITES, Connection, prefix_range
 from tests.sequences.ledger import KeyModel, Keys, Write
 
 PAUSE = 0.1
-# After this long without an answer, a client goes on to the next member.
+# A client switches to the next member after this long without a response.
 SECONDS = 3.0
 
 
@@ -72,7 +72,7 @@ class Writer(Client):
         return self.put(WRITES, b"1")
 
     def put(self, prefix: str, value: bytes) -> bool:
-        """Whether it was acknowledged."""
+        """Write a new key and return whether it was acknowledged."""
         with self.paused:
             key = f"{prefix}{next(self._numbers):07}"
             try:
@@ -103,7 +103,7 @@ class Watcher(Client):
         self._must_list = True
 
     def restart(self) -> None:
-        """What a user does to clients after asking to keep the revision."""
+        """List again, as a user's restarted client would after a revision reset."""
         self._must_list = True
 
     def work(self) -> None:

@@ -31,12 +31,12 @@ class Contents:
 
 
 def prefix_range(prefix: str) -> dict[str, bytes]:
-    """The range of a prefix that ends with a slash."""
+    """Return the key range of a prefix that ends with a slash."""
     return {"key": prefix.encode(), "range_end": f"{prefix[:-1]}0".encode()}
 
 
 class Connection:
-    """To one member; logged in if authentication is on. Discard it after an error."""
+    """Connection to one member, authenticated if needed. Discard it after an error."""
 
     def __init__(self, endpoint: str, seconds: float) -> None:
         self.channel = grpc.insecure_channel(endpoint, _OPTIONS)
@@ -80,13 +80,13 @@ class Connection:
 
 
 def call(endpoint: str, work: Callable[[Connection], Result]) -> Result:
-    """Repeat until the member answers: it may be starting, or electing a leader."""
+    """Retry `work` until the member responds; it may be starting or electing."""
     errors = []
 
     def attempt() -> tuple[Result] | None:
         connection = None
         try:
-            # A request forwarded to a dead leader is never answered: begin impatiently.
+            # A request forwarded to a dead leader hangs, so start with a short timeout.
             connection = Connection(endpoint, min(2.0 + len(errors), 15.0))
             connection.options["timeout"] = 30.0
             return (work(connection),)

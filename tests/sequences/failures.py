@@ -1,4 +1,4 @@
-"""How a sequence fails."""
+"""Exceptions that fail a sequence."""
 
 from collections.abc import Collection
 
@@ -15,5 +15,5 @@ class GuaranteeError(SequenceError):
 
 
 def summarize_keys(keys: Collection[str]) -> str:
-    """The number of keys and their range, for a message."""
+    """Format the number and range of keys for a message."""
     return f"{len(keys)} ({min(keys)} to {max(keys)})"

@@ -1,4 +1,4 @@
-"""Where the members run, and how a test kills, freezes or destroys one there."""
+"""Hosts for the members, with methods to kill, freeze or destroy them."""
 
 import os
 import shutil
@@ -30,7 +30,7 @@ class Processes:
         self.releases = self._releases()
 
     def _releases(self) -> dict[str, Path]:
-        """The folder of the binaries of each version, oldest first."""
+        """Return the binaries folder of each version, oldest first."""
         return {folder.name: folder for folder in map(parts.etcd_dir, LINES)}
 
     def settings(self) -> dict[str, str]:
@@ -40,7 +40,7 @@ class Processes:
         }
 
     def kill(self, instance: str) -> None:
-        """`instance` is CLUSTER-MEMBER, or CLUSTER for all of its members."""
+        """Kill one member (CLUSTER-MEMBER) or all members of a cluster (CLUSTER)."""
         pids = self._pids(instance)
         for pid in pids:
             with suppress(ProcessLookupError):
@@ -57,7 +57,9 @@ class Processes:
                 os.kill(pid, signal.SIGCONT)
 
     def destroy(self, instance: str) -> None:
-        """The member and its current volume; frozen first, so nothing restarts it."""
+        """Remove a member and its current volume; freeze it first to prevent a
+        restart.
+        """
         (pid,) = self._pids(instance)
         data = Path(_data_dir(psutil.Process(pid).cmdline()))
         freeze(pid)
@@ -68,7 +70,9 @@ class Processes:
         self.kill("")
 
     def _pids(self, instance: str) -> list[int]:
-        """Only processes whose data is in this run's folder."""
+        """Return the matching PIDs, of processes with data in this run's folder
+        only.
+        """
         volume = f"/volumes/{instance}-" if instance else ""
         found = []
         for process in psutil.process_iter(["cmdline"]):
@@ -119,7 +123,9 @@ class Docker(Processes):
             (mount,) = engine.api.inspect_container(instance)["Mounts"]
 
             def is_removed() -> bool:
-                """Not if the panel recreated the container in between."""
+                """Try the removal; it fails if the panel recreated the container
+                meanwhile.
+                """
                 with suppress(docker.errors.APIError):
                     engine.api.remove_container(instance, force=True)
                 with suppress(docker.errors.APIError):

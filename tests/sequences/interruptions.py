@@ -1,4 +1,4 @@
-"""What can happen to an operation while it runs."""
+"""Interruptions of a running operation: cancel, pause, worker kill and reboot."""
 
 import os
 import signal
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def cancel(world: "World", operation: str) -> None:
-    """Refused once the operation is past the point of no return; it continues then."""
+    """Request a cancel. Past the point of no return the operation continues."""
     world.rest.ask("POST", f"/operations/{operation}/cancel/")
 
 

@@ -1,4 +1,4 @@
-"""What etcd acknowledged, and so what the cluster must hold (guarantees 1 and 2)."""
+"""Model of the acknowledged writes that a cluster must hold (guarantees 1 and 2)."""
 
 from dataclasses import dataclass
 

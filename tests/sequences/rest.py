@@ -1,4 +1,4 @@
-"""The panel under test, as a script sees it through REST."""
+"""REST client for the panel under test."""
 
 import json
 import shutil
@@ -16,7 +16,7 @@ from tests.sequences.failures import SequenceError
 from tests.up.panels import until
 
 OPERATION_SECONDS = 900.0
-# Refusals that change nothing and end by themselves: a background job is running, or
+# Errors that change nothing and clear by themselves: a background job is running, or
 # the panel has not yet observed an election or a member's return.
 TEMPORARY = frozenset(
     {
@@ -29,7 +29,7 @@ TEMPORARY = frozenset(
 
 @dataclass(frozen=True)
 class Outcome:
-    """How a request ended. The state is the operation's, or `refused`."""
+    """Result of a request. The state is the operation's, or `refused`."""
 
     state: str
     code: str = ""
@@ -52,7 +52,7 @@ class Rest(PanelClient):
     """Sends requests and follows their operations to the end."""
 
     def manage(self, *arguments: str) -> str:
-        """In the checkout that the panel runs from."""
+        """Run a management command in the checkout that the panel runs from."""
         command = [*self.panel.prefix, sys.executable, "manage.py", *arguments]
         environment = self.panel.environment
         return subprocess.check_output(command, env=environment, text=True).strip()
@@ -108,7 +108,7 @@ class Rest(PanelClient):
         return outcome
 
     def snapshots(self) -> dict[str, Any]:
-        """All of them by ID, newest first."""
+        """Return all snapshots by ID, newest first."""
         page = self.get("/snapshots/?limit=100")
         rows = page["results"]
         while page["next"]:

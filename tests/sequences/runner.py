@@ -61,7 +61,7 @@ def _steps(run: Run, world: World) -> Iterator[Step]:
 
 
 def _run_step(world: World, step: Step) -> str:
-    """Run and check one step; returns its line of the log."""
+    """Run and check one step, and return its log line."""
     row, started = TABLE[step.name], time.monotonic()
     world.number, world.step = world.number + 1, step
     world.outcome = Outcome("done")

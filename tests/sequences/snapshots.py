@@ -1,4 +1,4 @@
-"""What each snapshot holds, and which ones must still exist (guarantee 3)."""
+"""Model of snapshot contents and required retention (guarantee 3)."""
 
 import subprocess
 import tempfile
@@ -19,7 +19,7 @@ CHECKED_RETENTION = RETENTION - timedelta(hours=12)  # the run itself takes time
 
 @dataclass
 class Snapshot:
-    """One that a step requested or caused. `row` is its first REST representation."""
+    """A snapshot that a step requested or caused. `row` is its first REST response."""
 
     row: Any
     contents: Contents
@@ -68,13 +68,13 @@ class Snapshots:
         }
 
     def new_rows(self) -> list[Any]:
-        """Those listed since the last check, except scheduled ones; newest first."""
+        """Return the unscheduled snapshots added since the last check, newest first."""
         rows = self._rest.snapshots().values()
         new = [row for row in rows if row["id"] not in self._seen]
         return [row for row in new if row.get("reason") != "scheduled"]
 
     def read(self, row: Any) -> Contents:
-        """Download one, restore it with etcdutl and read it: without the panel."""
+        """Download a snapshot, then restore and read it with etcd's own tools."""
         tools = self._tools[minor_version(row["etcd_version"])]
         client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
         with tempfile.TemporaryDirectory(dir=self._folder) as scratch:
@@ -129,7 +129,7 @@ class Snapshots:
 
 
 def retention_problem(snapshot: Snapshot, row: Any) -> str:
-    """What is wrong with a protected snapshot that is now listed as `row`."""
+    """Return the retention violation of a snapshot now listed as `row`, or ""."""
     if row is None or not row["is_here"]:
         return "was deleted"
     if row["sha256"] != snapshot.row["sha256"]:

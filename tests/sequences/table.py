@@ -1,4 +1,4 @@
-"""Every step of a sequence. A new operation adds a function in steps/ and a row."""
+"""Table of all sequence steps; a new operation needs a row and a function in steps/."""
 
 import random
 from collections.abc import Callable, Sequence
@@ -20,7 +20,7 @@ from tests.sequences.world import World
 Condition = Callable[[World], object]
 Arguments = Callable[[World], Sequence[object]]
 
-INTERRUPT_RATE = 0.2  # the share of the steps that can be
+INTERRUPT_RATE = 0.2  # of the interruptible steps
 WORKER = ("kill-worker",)
 ROLLING = (*WORKER, "cancel", "pause")
 RESTORING = (*WORKER, "cancel", "reboot")
@@ -31,15 +31,15 @@ class StepDefinition:
     """One kind of step. Whenever its `needs` are met, the panel must carry it out."""
 
     run: Callable[[World, str], None]
-    kinds: str = ""  # the kinds of the panel's operations that it covers
+    kinds: str = ""  # operation kinds that it covers
     needs: tuple[Condition, ...] = ()
     arguments: Arguments = lambda world: [""]
     weight: int = 2
     interruptions: tuple[str, ...] = ()
-    promises_writes: bool = False  # after success, even if the database was full
+    promises_writes: bool = False  # after success, even if it was full
 
     def choices(self, world: World) -> list[str]:
-        """The arguments that are possible now; none if the step is not."""
+        """Return the arguments that are possible now; none if a condition is unmet."""
         if not all(condition(world) for condition in self.needs):
             return []
         return [str(argument) for argument in self.arguments(world)]
@@ -215,7 +215,7 @@ TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}
 
 
 def choose(world: World, rng: random.Random) -> Step:
-    """A random step among those that are possible now."""
+    """Return a random step among those that are possible now."""
     choices = {name: row.choices(world) for name, row in TABLE.items()}
     names = [name for name in choices if choices[name]]
     (name,) = rng.choices(names, [TABLE[name].weight for name in names])

@@ -83,7 +83,7 @@ def test_malformed_step_is_rejected(word):
 
 
 def test_every_kind_of_operation_has_a_step():
-    """Except the clean-up of old volumes, which nobody can request."""
+    """Except the cleanup of old volumes, which users cannot request."""
     covered = {kind for row in TABLE.values() for kind in row.kinds.split()}
     assert covered == set(OperationKind.values) - {OperationKind.CLEAN_UP}
 

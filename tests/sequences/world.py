@@ -1,4 +1,4 @@
-"""One panel, one cluster with its clients, and what the test knows about them."""
+"""Sequence test state: one panel, one cluster with its clients, and the model."""
 
 import itertools
 import os
@@ -24,7 +24,9 @@ HEADROOM = 24 * MB
 
 
 class World:
-    """What steps act on. Its plain attributes are the model that selects them."""
+    """State that steps act on; its plain attributes are the model used to select
+    steps.
+    """
 
     def __init__(self, rest: Rest, host: Processes, folder: Path, prefix: str) -> None:
         self.rest, self.host, self.folder = rest, host, folder
@@ -50,7 +52,7 @@ class World:
 
     def create(self, megabytes: int) -> None:
         self.quota = self.first_quota = HEADROOM + megabytes * MB * 5 // 4
-        # Its own loopback address: ports that the panel chooses collide with no others.
+        # A unique loopback address keeps the panel's ports from colliding with others.
         address = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(255)}.1"
         body = {
             **ports(),
@@ -86,7 +88,10 @@ class World:
         return f"/clusters/{self.name}/{rest}"
 
     def member(self, position: str) -> str:
-        """By position from 1: names depend on who led when the cluster last shrank."""
+        """Return the member name at a 1-based position.
+
+        Names depend on which member was the leader when the cluster last shrank.
+        """
         return list(self.members)[int(position) - 1]
 
     def instance(self, member: str) -> str:
@@ -121,7 +126,7 @@ class World:
     def change(
         self, action: str, body: Any = None, may_fail: Iterable[str] = ()
     ) -> bool:
-        """POST to the cluster; whether it succeeded."""
+        """POST an action to the cluster and return whether it succeeded."""
         return self.expect(self.request("POST", self.path(action), body), may_fail)
 
     def expect(self, outcome: Outcome, may_fail: Iterable[str] = ()) -> bool:
@@ -145,7 +150,9 @@ class World:
         return snapshot
 
     def require_snapshot(self, keys: Keys, *, is_manual: bool = False) -> Snapshot:
-        """The step succeeded, so the snapshot it requested must hold these keys."""
+        """Require that the successful step made a snapshot with these keys; return
+        it.
+        """
         guarantee = 5 if is_manual else 4
         snapshot = self.record_snapshot(is_manual=is_manual)
         if snapshot is None:

@@ -1,4 +1,4 @@
-"""A file from elsewhere is taken in, or refused as soon as it can be told."""
+"""Uploaded snapshots are accepted, or rejected as early as possible."""
 
 import json
 import os
@@ -28,7 +28,7 @@ def send(root, pieces, capacity=CAPACITY):
 
 
 def upload_error(root, *pieces, capacity=CAPACITY):
-    """The code and the sentence; and nothing stays behind."""
+    """Return the error's code and message, asserting that no files remain."""
     with pytest.raises(SpecError) as refused:
         send(root, pieces, capacity)
     assert leftover_files(root) == set()

@@ -1,4 +1,4 @@
-"""Servers that speak S3 badly: an error, an error inside of a success, and silence."""
+"""Faulty S3 servers: errors, errors with status 200, and timeouts."""
 
 import threading
 from contextlib import contextmanager
@@ -17,7 +17,7 @@ ERROR = b"<?xml version='1.0'?><Error><Code>%s</Code><Message>x</Message></Error
 
 @contextmanager
 def fake_s3(answer):
-    """`answer` gets the method and the path, and gives a status and a body."""
+    """Serve `answer(method, path)`, which returns a status and a body."""
 
     class Handler(BaseHTTPRequestHandler):
         def _any(self):
@@ -71,7 +71,7 @@ def test_s3_errors_get_a_code_and_message(status, body, code, words):
 
 
 def test_upload_fails_on_an_error_with_status_200(monkeypatch):
-    """As S3 does it when the last step fails after it began to answer."""
+    """S3 does this when the last step fails after the response has begun."""
     monkeypatch.setattr(place_stores, "UPLOAD_RETRIES", 0)
 
     def answer(method, path):

@@ -1,4 +1,4 @@
-"""Copies in folders and in the buckets of a real S3 server, open and encrypted."""
+"""Plain and encrypted copies in folders and on a real S3 server."""
 
 import errno
 import json
@@ -37,7 +37,7 @@ def server(tmp_path_factory):
 
 @pytest.fixture(params=["folder", "bucket"])
 def where(request, tmp_path):
-    """An address that nobody has used, with what opens it."""
+    """An unused destination address and its secrets."""
     if request.param == "folder":
         return DestinationAddress(address=str(tmp_path)), DestinationSecrets()
     url = request.getfixturevalue("server")
@@ -63,13 +63,13 @@ def test_copy_can_be_read_by_another_panel(where, passphrase):
 
     destination = open_destination(
         where, passphrase
-    )  # with nothing but address, key and passphrase
+    )  # needs only address, key and passphrase
     assert destination.keys() == {TAKEN.key}
     assert destination.manifest(TAKEN.key) == TAKEN
     assert b"".join(destination.read_chunks(TAKEN.key)) == b"".join(PIECES)
 
     destination.remove(TAKEN.key)
-    destination.remove(TAKEN.key)  # done already is done
+    destination.remove(TAKEN.key)  # idempotent
     assert destination.keys() == frozenset()
 
 
@@ -123,7 +123,7 @@ def test_a_folder_that_is_not_there(tmp_path):
 
 
 def test_files_can_be_decrypted_without_the_panel(tmp_path):
-    """By the two commands that the documentation names, where `age` is installed."""
+    """Uses the documented commands, if `age` is installed."""
     age = shutil.which("age")
     where = (DestinationAddress(address=str(tmp_path)), DestinationSecrets())
     open_destination(where, PASSPHRASE).save(TAKEN, PIECES)
@@ -131,7 +131,7 @@ def test_files_can_be_decrypted_without_the_panel(tmp_path):
     assert encrypted.startswith(b"age-encryption.org/v1\n")
     locked = (tmp_path / "etcdpanel-key.age").read_bytes()
     assert locked.startswith(b"age-encryption.org/v1\n-> scrypt ")
-    if age:  # the passphrase is asked on a terminal: the key stands for it
+    if age:  # the passphrase needs a terminal, so use the key
         key = tmp_path / "key.txt"
         key.write_text(open_destination(where, PASSPHRASE)._identity)
         command = [age, "-d", "-i", str(key), str(tmp_path / f"{TAKEN.key}.db.age")]
@@ -155,7 +155,7 @@ def test_revoked_key_is_reported(server, wrong):
 
 
 def test_aws_environment_variables_are_ignored(server, monkeypatch):
-    """They belong to other programs, and would send copies elsewhere."""
+    """They belong to other programs and would redirect the copies."""
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:1")
     monkeypatch.setenv("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:1")
     monkeypatch.setenv("AWS_SESSION_TOKEN", "another")

@@ -1,4 +1,4 @@
-"""What a file says of itself is what etcd's own tools say of it, and no file harms."""
+"""Reading snapshot contents matches etcdutl and is safe on corrupt files."""
 
 import json
 import struct
@@ -54,7 +54,7 @@ def test_keys_are_counted_across_several_passes(file, monkeypatch):
     assert read(file, sample()).keys == KEYS
 
 
-# What may stand in any field of a page: nothing, all, or what another one has.
+# Values for page fields: zero, the maximum, or ones valid for another field.
 numbers = some.one_of(some.sampled_from([0, 1, 2, 4, 16, 0xFFFF]), some.integers(0, 99))
 heads = some.tuples(some.integers(0, PAGES - 1), numbers, numbers, numbers)
 entries = some.tuples(
@@ -71,7 +71,7 @@ entries = some.tuples(
     some.integers(1, len(database())),
 )
 def test_corrupt_file_is_rejected_or_read(file, heads, entries, bytes_, size):
-    """In no case does it go round in circles, or ask for memory without end."""
+    """Reading must never loop or allocate unbounded memory."""
     content = bytearray(database())
     for page, kind, count, more in heads:
         struct.pack_into("<HHI", content, page * PAGE + 8, kind, count, more)

@@ -1,5 +1,6 @@
-"""Minutes of ordinary work on a real panel while its processes are killed at random.
+"""Soak test: normal work on a real panel while its processes are killed at random.
 
-`make soak`: people submit (people.py), a vandal kills (vandal.py), and afterwards
-nothing is lost, done twice or left over (judge.py).
+`make soak-panel`: simulated users submit requests (users.py), a fault injector kills
+processes (fault_injector.py), and rules check afterward that nothing was lost,
+duplicated or left over (rules.py).
 """

@@ -1,4 +1,4 @@
-"""A person's script: sends a request until it is answered, and notes what was said."""
+"""REST client that retries each request until it gets a response, and records it."""
 
 import http.client
 import json
@@ -10,7 +10,7 @@ from typing import Any
 from tests.soak.records import ACCEPTED, NO_ANSWER, Record, Submission
 from tests.up.panels import NEVER
 
-# A web process that was killed often in a minute is started again after ten seconds.
+# A web process that is killed often within a minute restarts only after ten seconds.
 RETRY_SECONDS = 120.0
 RETRY_STATUSES = (NO_ANSWER, 429, 503)
 REJECTION_STATUSES = (404, 409)
@@ -18,7 +18,7 @@ MAX_WAIT_SECONDS = 180.0
 
 
 class Client:
-    """One user's token on one panel."""
+    """API client for one user on one panel."""
 
     def __init__(self, port: int, token: str, record: Record, stop: threading.Event):
         self.port = port
@@ -27,7 +27,9 @@ class Client:
         self.stop = stop
 
     def submit(self, kind: str, cluster: str, path: str, body: Any = None) -> Any:
-        """Ask for a change with a key of its own: the operation, or None."""
+        """Submit a change with a new idempotency key; return the operation ID or
+        None.
+        """
         submission = self.submission(kind, cluster)
         return self.send(submission, path, body)
 
@@ -37,7 +39,9 @@ class Client:
         return made
 
     def send(self, submission: Submission, path: str, body: Any = None) -> str | None:
-        """The same request with the same key until the panel says something."""
+        """Repeat the request with the same key until the panel gives a final
+        response.
+        """
         method = "DELETE" if submission.kind == "delete" else "POST"
         end = time.monotonic() + RETRY_SECONDS
         while True:
@@ -76,7 +80,9 @@ class Client:
         self.record.live_violations.append(("answer", what))
 
     def state(self, operation: str | None) -> str:
-        """How an operation ended; empty when the soak was over first."""
+        """Wait for an operation's final state; return "" if the soak or the wait ends
+        first.
+        """
         end = time.monotonic() + MAX_WAIT_SECONDS
         while operation and time.monotonic() < end:
             status, payload = self.ask("GET", f"/operations/{operation}/")
@@ -90,5 +96,7 @@ class Client:
         return ""
 
     def exists(self, cluster: str) -> bool:
-        """Whether its definition is there, or nobody said that it is not."""
+        """Return whether the cluster may exist, that is, the panel did not return
+        404.
+        """
         return self.ask("GET", f"/clusters/{cluster}/")[0] != 404

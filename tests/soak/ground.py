@@ -1,7 +1,7 @@
-"""The panel that is soaked, and everything that it stands on.
+"""The panel under test and the services that it runs on.
 
-On SQLite with the embedded broker it is what `make run` starts. On PostgreSQL it has a
-Redis of its own, which may be killed too, and a second worker started by hand.
+With SQLite it uses the embedded broker, like `make run`. With PostgreSQL it gets its
+own Redis, which may also be killed, and a second, manually started worker.
 """
 
 import contextlib
@@ -29,17 +29,16 @@ from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, PanelClient, home_of, remove_members
 from tests.up.panels import NEVER, Panel, alive, is_monitor, until
 
-# Short, so that a frozen worker is overtaken in seconds; heartbeats come four times
-# in it, which a machine that is four times too busy still manages.
+# Short, so that a frozen worker is replaced within seconds. Four heartbeats fit in one
+# lease, which tolerates a machine that is four times too slow.
 LEASE_SECONDS = 4
 NEWEST = "3.7"
-# An operation mostly waits, for its etcd or for a core, so that the number of processes
-# in all pools sets how many there are in a minute.
+# Operations mostly wait for etcd or a core, so the total pool size sets the throughput.
 PROCESSES = 4
 
 
 class DatabaseInspector:
-    """Asks tests/soak/inside.py; one question at a time, from any thread."""
+    """Client of the tests/soak/inside.py process; thread-safe, one query at a time."""
 
     def __init__(self, environment: dict[str, str]) -> None:
         self._lock = threading.Lock()
@@ -67,7 +66,7 @@ class DatabaseInspector:
 
 
 class RestartedProcess:
-    """A process beside the panel that is started again whenever it ends."""
+    """Process outside the panel's supervisor that is restarted whenever it exits."""
 
     def __init__(self, command: list[str], environment: dict[str, str], log: Path):
         self._command, self._environment, self._log = command, environment, log
@@ -106,7 +105,7 @@ class RestartedProcess:
 
 
 class SoakEnvironment:
-    """One panel that runs, what looks into it, and the processes that are its."""
+    """A running panel with its extra processes and its database inspector."""
 
     def __init__(
         self, panel: Panel, extra_processes: dict[str, RestartedProcess], address: str
@@ -114,10 +113,10 @@ class SoakEnvironment:
         self.panel = panel
         self.beside = extra_processes
         self.size = int(panel.environment["ETCDPANEL_WORKER_PROCESSES"])
-        # Members listen where no other panel of this machine does, so that the ports
-        # that this panel chooses are free unless somebody here takes them.
+        # Members listen on an address that no other panel on this machine uses, so the
+        # ports it chooses are free unless this test takes them.
         self.address = address
-        PanelClient(panel)  # comes back when the panel has seen its hosts
+        PanelClient(panel)  # waits for the first host check
         self.inside = DatabaseInspector(panel.environment)
 
     @property
@@ -128,7 +127,7 @@ class SoakEnvironment:
         return self.inside.ask("user", name)
 
     def leaders(self) -> dict[str, int]:
-        """By name, the pids of the processes that somebody starts again."""
+        """Return the pids of the supervised processes, by name."""
         return self.panel.pids() | {
             name: process.pid for name, process in self.beside.items()
         }
@@ -137,12 +136,16 @@ class SoakEnvironment:
         return {n: pid for n, pid in self.leaders().items() if n.startswith("worker")}
 
     def pool(self) -> list[int]:
-        """The processes in which slices of operations run: a worker's children, and
-        for a while the one that goes on where there is no broker."""
+        """Return the pids that run operations: the children of the workers.
+
+        While the broker is down, they include the fallback process.
+        """
         return [child for pid in self.workers().values() for child in pool_of(pid)]
 
     def broker_answers(self) -> bool:
-        """Does it take commands? While it loads its file it does not yet."""
+        """Return whether the broker accepts commands; it does not while loading its
+        file.
+        """
         if "broker" not in self.beside:
             return broker.is_ready(self.panel.home)
         port = int(self.panel.environment["ETCDPANEL_REDIS_URL"].split(":")[2][:-2])
@@ -160,7 +163,7 @@ class SoakEnvironment:
         return False
 
     def whole(self) -> bool:
-        """All processes are there, and at least as many children as a pool has."""
+        """Return whether all processes run and each worker has at least a full pool."""
         pids = self.leaders()
         return (
             {"web", "worker", "beat", "broker"} <= set(pids)
@@ -169,7 +172,7 @@ class SoakEnvironment:
         )
 
     def alone(self) -> bool:
-        """And nobody beside them."""
+        """Return whether only the regular pool processes run."""
         return len(self.pool()) == PROCESSES
 
 
@@ -237,7 +240,7 @@ def _environment() -> dict[str, str]:
 def _external_services(
     folder: Path, extra_processes: dict[str, RestartedProcess]
 ) -> Iterator[dict[str, str]]:
-    """A database on the PostgreSQL of the test bed, and a Redis of the soak's own."""
+    """Create a database on the testbed's PostgreSQL and start a dedicated Redis."""
     server = parts.postgres_url()
     name = f"soak_{os.getpid()}"
     port = free_port()
@@ -271,11 +274,11 @@ def _second_worker(panel: Panel) -> RestartedProcess:
 
 
 def _end(panel: Panel) -> None:
-    """In order, as Ctrl-C does; what hangs, and what members it left, by force."""
+    """Stop the panel gracefully, then kill whatever hangs and any remaining members."""
     if panel.process is not None and panel.process.poll() is None:
         panel.process.terminate()
         with contextlib.suppress(subprocess.TimeoutExpired):
             panel.process.wait(timeout=120)
     panel.end()
     remove_members(panel)
-    NEVER.wait(0.2)  # their last files, before the folder goes
+    NEVER.wait(0.2)  # let final writes land before cleanup

@@ -1,7 +1,7 @@
-"""Looks at a panel's database from inside: `python -m tests.soak.inside`.
+"""Database inspector for a soak test: `python -m tests.soak.inside`.
 
-A process of its own in the panel's environment, on whatever database that is. It
-answers one line of JSON for each line that names a question.
+It runs as a separate process with the panel's environment and database, and writes one
+line of JSON for each query line that it reads.
 """
 
 import contextlib
@@ -22,7 +22,7 @@ from clusters import actions, models  # noqa: E402
 from clusters.models.operation import ACTIVE_STATES  # noqa: E402
 from tests.engine import invariants  # noqa: E402
 
-# Of those in tests/engine/invariants.py, what needs no pretended world.
+# The engine test invariants that do not need the fake host.
 INVARIANTS = (
     invariants.assert_ports_allocated_once,
     invariants.assert_logs_complete,
@@ -30,7 +30,8 @@ INVARIANTS = (
     invariants.assert_operations_ended_in_time,
 )
 CLEAN_END_STATES = ("succeeded", "cancelled")
-# What is gone with its cluster. Checks and tokens are not made in a soak.
+# Models that must be empty once all clusters are deleted. A soak creates no checks or
+# tokens.
 CLUSTER_MODELS = (
     models.Cluster,
     models.Member,
@@ -42,7 +43,7 @@ CLUSTER_MODELS = (
 
 
 def active() -> list[dict[str, Any]]:
-    """Whatever has not ended, and the pid that holds it."""
+    """Return the active operations with the pid that holds each."""
     rows = models.Operation.objects.filter(state__in=ACTIVE_STATES)
     fields = ("id", "kind", "cluster_name", "owner", "fence", "crashes")
     return [
@@ -97,7 +98,7 @@ def broken() -> list[str]:
 
 
 def left_over() -> list[str]:
-    """Rows that should be gone once every cluster is."""
+    """Return the rows that should be gone once every cluster is deleted."""
     rows = [
         f"{row!r} ({model.__name__})" for model in CLUSTER_MODELS for row in _all(model)
     ]
@@ -112,7 +113,9 @@ def _all(model: Any) -> Any:
 
 
 def size() -> dict[str, int]:
-    """Pages in use count also while they are only in SQLite's WAL file."""
+    """Return the database size; used pages count even while only in SQLite's WAL
+    file.
+    """
     count = models.Operation.objects.count()
     with connection.cursor() as cursor:
         if connection.vendor == "postgresql":
@@ -135,7 +138,7 @@ def size() -> dict[str, int]:
 
 
 def user(name: str) -> str:
-    """The token of one more person, who needs no password."""
+    """Create a user without a password and return an API token."""
     get_user_model().objects.create_user(name)
     return actions.create_token(name, "soak", days=1)
 

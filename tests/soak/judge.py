@@ -1,6 +1,6 @@
-"""Says what must not be, from what was recorded and what was found; pure.
+"""Pure rules that find violations in a soak's record and final state.
 
-`make soak` fails when there is one fault. Each rule is a function of its own.
+Each rule is one function; any violation fails `make soak-panel`.
 """
 
 from collections import Counter
@@ -18,19 +18,18 @@ from tests.soak.records import (
 ACTIVE = {"queued", "running"}
 END_EVENT_PREFIX = "operation_"
 MAX_SETTLE_SECONDS = 60.0
-# Floors, for two cores on which another lane of tests runs as well.
+# Minimum rates, for two cores shared with another test run.
 MIN_OPERATIONS_PER_MINUTE = 100 / 3
 MIN_KILLS_PER_MINUTE = 10
-# Two looks of the panel at its clusters, or one that a frozen worker kept back.
+# Two health checks, or one that a frozen worker delayed.
 STALE_SECONDS = 15.0
-# What was used once stays: caches of libraries, and what allocators keep back. That was
-# 8 to 15 % more after three minutes; a leak grows with the minutes.
+# Library caches and allocators keep memory after first use: 8 to 15 % more after three
+# minutes. A leak keeps growing.
 MEMORY_FACTOR, MEMORY_SLACK = 1.25, 24 * 2**20
-# Of one operation: its row, some six steps and fifteen lines, with their indexes. That
-# is 10 kB on SQLite, and 16 kB on PostgreSQL, where old rows stay until they are
-# vacuumed.
+# One operation is a row, about six steps and fifteen events, plus indexes: 10 kB on
+# SQLite, and 16 kB on PostgreSQL, where old rows stay until vacuumed.
 BYTES_PER_OPERATION = 40_000
-# SQLite begins its WAL file anew after 4 MB, once no reader is in the way.
+# SQLite restarts its WAL file after 4 MB, once no reader blocks it.
 WAL_BYTES = 32 * 2**20
 
 
@@ -60,7 +59,7 @@ def find_violations(record: Record, found: Findings) -> list[Violation]:
 
 
 def check_none_lost(record: Record, found: Findings) -> Iterator[Violation]:
-    """Each operation that was promised by a 202 is there."""
+    """Check that every operation accepted with a 202 exists."""
     there = {operation.id for operation in found.operations}
     for change_request in record.submissions:
         for operation in {*change_request.operations} - there:
@@ -71,7 +70,7 @@ def check_none_lost(record: Record, found: Findings) -> Iterator[Violation]:
 
 
 def check_no_duplicates(record: Record, found: Findings) -> Iterator[Violation]:
-    """One key is one operation, and nobody's operation was written by the panel."""
+    """Check that each key has one operation and each user operation was requested."""
     for change_request in record.submissions:
         if len({*change_request.operations}) > 1:
             yield Violation(
@@ -100,7 +99,7 @@ def check_all_ended(record: Record, found: Findings) -> Iterator[Violation]:
 
 
 def check_outcomes(record: Record, found: Findings) -> Iterator[Violation]:
-    """Kills fail nothing: only who was asked to stops, or meets a taken name."""
+    """Check that kills fail nothing; only cancels and name conflicts may stop one."""
     unwanted = {
         change_request.cluster
         for change_request in record.submissions
@@ -120,7 +119,7 @@ def check_outcomes(record: Record, found: Findings) -> Iterator[Violation]:
 
 
 def check_deletes(record: Record, found: Findings) -> Iterator[Violation]:
-    """What a delete was promised for ends without the cluster, not with it."""
+    """Check that no accepted delete ended as a successful create."""
     states = {operation.id: operation for operation in found.operations}
     for change_request in record.submissions:
         for pk in (
@@ -134,7 +133,7 @@ def check_deletes(record: Record, found: Findings) -> Iterator[Violation]:
 
 
 def check_logs(record: Record, found: Findings) -> Iterator[Violation]:
-    """Numbers count up from one; the end is said once, last, and as it was."""
+    """Check that events count up from one and end with one correct final event."""
     for operation in found.operations:
         events = found.events.get(operation.id, [])
         if wrong := log_problem(operation, events):
@@ -163,7 +162,9 @@ def check_recoveries(record: Record, found: Findings) -> Iterator[Violation]:
 
 
 def check_no_restarts(record: Record, found: Findings) -> Iterator[Violation]:
-    """A member's process ends when it was killed, or when its cluster was to go."""
+    """Check that a member process exits only if killed or its cluster is being
+    removed.
+    """
     killed = {pid for injection in record.injections for pid in injection.pids}
     unwanted = {
         change_request.cluster: change_request.at
@@ -174,13 +175,15 @@ def check_no_restarts(record: Record, found: Findings) -> Iterator[Violation]:
     for process in record.lives:
         if (process.pid, process.started) in running or process.pid in killed:
             continue
-        # It may have ended at any moment until it was next looked for.
+        # It may have exited at any time until the next scan.
         if unwanted.get(process.cluster, float("inf")) > process.last + STALE_SECONDS:
             yield Violation("restarted", f"{process} ended though nobody asked for it")
 
 
 def check_health_reports(record: Record, found: Findings) -> Iterator[Violation]:
-    """While a member is known to be dead, the panel does not say that all serve."""
+    """Check that a cluster is not reported healthy while a member is known to be
+    dead.
+    """
     for injection in record.injections:
         false_reports = [
             report
@@ -199,7 +202,9 @@ def check_health_reports(record: Record, found: Findings) -> Iterator[Violation]
 
 
 def restarted_at(record: Record, injection: Injection) -> float:
-    """When the member that was killed was started again, as far as anybody saw it."""
+    """Return when the killed member was seen to restart, or else the time of the
+    kill.
+    """
     starts = [
         process.started
         for process in record.lives
@@ -229,14 +234,14 @@ def check_growth(record: Record, found: Findings) -> Iterator[Violation]:
 
 
 def growth(found: Findings) -> float:
-    """Bytes of the database for each operation of the soak."""
+    """Return the database growth in bytes per operation."""
     before, now = found.size
     count = max(now.operations - before.operations, 1)
     return (now.stored - before.stored) / count
 
 
 def check_rates(record: Record, found: Findings) -> Iterator[Violation]:
-    """Too little happened for anything to be shown."""
+    """Check that the soak had enough operations and kills to be meaningful."""
     minutes = record.seconds / 60
     operation_count, killed = len(submitted_operations(record)), count_kills(record)
     if operation_count < MIN_OPERATIONS_PER_MINUTE * minutes:

@@ -1,4 +1,4 @@
-"""Asks an etcd itself, through its own gateway, past the panel."""
+"""Direct key access through etcd's HTTP gateway, bypassing the panel."""
 
 import base64
 import json
@@ -7,12 +7,12 @@ from typing import Any
 
 
 def put(endpoint: str, key: str, value: str) -> bool:
-    """Whether a quorum has written it."""
+    """Write a key and return whether a quorum committed it."""
     return _call(endpoint, "put", {"key": _b64(key), "value": _b64(value)}) is not None
 
 
 def get(endpoint: str, key: str) -> str | None:
-    """A linearizable read: only a member that sees a quorum answers it."""
+    """Read a key linearizably; only a member with a quorum responds."""
     response = _call(endpoint, "range", {"key": _b64(key)})
     if response is None or not response.get("kvs"):
         return None

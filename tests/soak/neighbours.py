@@ -1,4 +1,4 @@
-"""Things on the panel's host that are not the panel's, and must stay as they are."""
+"""Resources on the panel's host that it does not own and must not change."""
 
 import contextlib
 import subprocess
@@ -15,7 +15,7 @@ from tests.soak.ground import NEWEST, SoakEnvironment
 from tests.soak.keys import get, put
 from tests.up.panels import NEVER, TIMEOUT_SECONDS, until
 
-# People ask for clusters of these names, whose things would have the folders' names.
+# Users request clusters with these names, which collide with the foreign folders.
 VOLUME_CONFLICT_NAME = "their-data"
 INSTANCE_CONFLICT_NAME = "their-member"
 CONFLICTING_NAMES = (VOLUME_CONFLICT_NAME, INSTANCE_CONFLICT_NAME)
@@ -23,7 +23,7 @@ FOREIGN_CONTENT = "somebody's only copy"
 
 
 class ForeignResources:
-    """Two folders among the panel's, and an etcd on the ports it would choose first."""
+    """Two folders among the panel's own, and an etcd on its first-choice ports."""
 
     def __init__(self, environment: SoakEnvironment, home: Path) -> None:
         volume = environment.host / "volumes" / f"{VOLUME_CONFLICT_NAME}-etcd1-data"
@@ -55,7 +55,9 @@ class ForeignResources:
         )
 
     def observe(self) -> dict[str, str]:
-        """Each of them in words that change when it does."""
+        """Return a fingerprint of each resource, which changes when the resource
+        does.
+        """
         fingerprints = {str(each): _fingerprint(each) for each in self.folders}
         with contextlib.suppress(psutil.NoSuchProcess):
             process = psutil.Process(self.process.pid)
@@ -64,7 +66,7 @@ class ForeignResources:
         return fingerprints
 
     def _key(self) -> str:
-        """A busy machine may keep the answer back for a while."""
+        """Read the foreign key, retrying because a busy machine may respond late."""
         end = time.monotonic() + TIMEOUT_SECONDS
         while (found := get(self.client, "theirs")) is None:
             if time.monotonic() > end:
@@ -96,7 +98,7 @@ def foreign_resources(environment: SoakEnvironment) -> Iterator[ForeignResources
 
 
 def _fingerprint(folder: Path) -> str:
-    """Of a folder and of all in it."""
+    """Return a fingerprint of a folder and all its contents."""
     return ", ".join(
         f"{path.relative_to(folder)} of {path.stat().st_mtime_ns}"
         f" {path.read_text() if path.is_file() else ''}"

@@ -1,4 +1,4 @@
-"""People who work with the panel: each lives one story after the other."""
+"""Simulated users, each running one scenario after another."""
 
 import random
 import threading
@@ -13,14 +13,14 @@ from tests.soak.neighbours import CONFLICTING_NAMES
 from tests.soak.records import Record, Submission
 from tests.up.panels import NEVER
 
-# A cluster stands that long before who made it deletes it: some survive several kills.
+# Range of a long-lived cluster's lifetime; some survive several kills.
 LIFETIME_SECONDS = (15.0, 60.0)
 BATCH = 3
 
 
 @dataclass
 class LiveCluster:
-    """A cluster that has formed, holds a key, and nobody asked to delete yet."""
+    """Cluster that has formed, holds a key and has no delete request yet."""
 
     name: str
     size: int
@@ -31,7 +31,7 @@ class LiveCluster:
 
 @dataclass
 class LiveClusters:
-    """The clusters that stand, for the vandal and for the last look."""
+    """Registry of live clusters, for the fault injector and the final checks."""
 
     lock: threading.Lock = field(default_factory=threading.Lock)
     standing: dict[str, LiveCluster] = field(default_factory=dict)
@@ -51,7 +51,7 @@ class LiveClusters:
 
 
 class SimulatedUser(threading.Thread):
-    """Lives stories until the soak is over; a story that began is not cut off."""
+    """Thread that runs scenarios until the soak ends, finishing the current one."""
 
     def __init__(
         self,
@@ -87,7 +87,7 @@ class SimulatedUser(threading.Thread):
             self.create_with_taken_name: 2,
         }
 
-    # What a person asks for
+    # Requests
 
     def body(self, name: str, size: int = 1) -> dict[str, Any]:
         return {
@@ -108,14 +108,14 @@ class SimulatedUser(threading.Thread):
         return self.client.submit("delete", name, path)
 
     def gone(self, name: str) -> None:
-        """Delete it and wait for the end of that, whatever it is doing now."""
+        """Delete the cluster, whatever its state, and wait for the result."""
         if not self.stop.is_set() and self.client.exists(name):
             self.client.state(self.delete(name))
 
     def moment(self, most: float) -> None:
         NEVER.wait(self.rng.uniform(0, most))
 
-    # The stories
+    # Scenarios
 
     def create_and_delete(self) -> None:
         name = self.record.name("short")
@@ -150,7 +150,7 @@ class SimulatedUser(threading.Thread):
         self.client.state(operation)
 
     def submit_twice(self) -> None:
-        """By a script that does not wait for an answer, and later once more."""
+        """Send each request twice concurrently, and the create once more later."""
         name = self.record.name("twice")
         change_request = self.client.submission("create", name)
         self.together(change_request, "/clusters/", self.body(name))
@@ -173,12 +173,14 @@ class SimulatedUser(threading.Thread):
             thread.join()
 
     def create_with_taken_name(self) -> None:
-        """Where a stranger's folder lies: refused, and the folder stays."""
+        """Request a name that collides with a foreign folder, which must stay
+        intact.
+        """
         self.client.state(self.create(self.rng.choice(CONFLICTING_NAMES)))
 
 
 class LongLivedClusterUser(SimulatedUser):
-    """Makes clusters that stand for a while, with a key in them."""
+    """User who creates clusters that hold a key and live for a while."""
 
     def scenarios(self) -> dict[Callable[[], object], int]:
         return {self.keep_cluster: 1}

@@ -1,7 +1,6 @@
-"""What was asked, struck and seen during a soak, and what was found afterwards.
+"""Records of a soak: requests, injected faults, observations and the final state.
 
-Lists are appended to from many threads; nothing in them is changed in place but by the
-thread that wrote it.
+Many threads append to the lists; only the thread that wrote an item modifies it.
 """
 
 import itertools
@@ -10,13 +9,13 @@ from dataclasses import dataclass, field
 from typing import Any
 
 ACCEPTED = 202
-# A connection that broke: the panel may or may not have taken the request.
+# The connection broke; the panel may or may not have accepted the request.
 NO_ANSWER = 0
 
 
 @dataclass
 class Submission:
-    """One request for a change, sent until it was answered."""
+    """One change request and the responses to all its attempts."""
 
     kind: str
     cluster: str
@@ -26,28 +25,28 @@ class Submission:
 
     @property
     def operations(self) -> list[str]:
-        """Those that the panel promised, one for each time it said so."""
+        """The operation ID of each 202 response."""
         return [operation for status, operation in self.answers if status == ACCEPTED]
 
 
 @dataclass
 class Injection:
-    """One thing that was killed or frozen, and when all was whole again."""
+    """One injected kill or freeze, and how long recovery took."""
 
     target: str
     at: float
     pids: tuple[int, ...] = ()
     cluster: str = ""
-    # Of the member that was killed.
+    # Data folder of the killed member.
     folder: str = ""
     recovered_after: float | None = None
-    # What made its recovery nobody's duty: its cluster is being deleted.
+    # No recovery is expected, because the cluster is being deleted.
     excused: bool = False
 
 
 @dataclass
 class MemberProcess:
-    """One etcd process of a member, from when it was first seen to when it was last."""
+    """One etcd member process, with the times it was first and last seen."""
 
     pid: int
     started: float
@@ -59,7 +58,7 @@ class MemberProcess:
 
 @dataclass(frozen=True)
 class HealthReport:
-    """What the panel said of a cluster, and when it had looked."""
+    """A cluster's state as the panel reported it, with the time of that check."""
 
     cluster: str
     state: str
@@ -68,26 +67,27 @@ class HealthReport:
 
 @dataclass
 class Record:
-    """All of one soak."""
+    """Everything recorded during one soak."""
 
     submissions: list[Submission] = field(default_factory=list)
     injections: list[Injection] = field(default_factory=list)
     lives: list[MemberProcess] = field(default_factory=list)
     health_reports: list[HealthReport] = field(default_factory=list)
-    # What was wrong at once, in words: two processes of one member, a wrong answer.
+    # Violations seen during the run, such as duplicate member processes or a wrong
+    # response.
     live_violations: list[tuple[str, str]] = field(default_factory=list)
     began: float = field(default_factory=time.time)
     seconds: float = 0.0
     _names: Any = field(default_factory=itertools.count)
 
     def name(self, prefix: str) -> str:
-        """A cluster's name that no other one has in this soak."""
+        """Return a cluster name that is unique in this soak."""
         return f"{prefix}-{next(self._names)}"
 
 
 @dataclass(frozen=True)
 class ObservedOperation:
-    """One operation as the database has it."""
+    """One operation as stored in the database."""
 
     id: str
     kind: str
@@ -98,13 +98,13 @@ class ObservedOperation:
     via: str = "rest"
     last_event: int = 0
     seconds: float = 0.0
-    # What the panel said, for whoever looks for the cause.
+    # The panel's explanation, for debugging.
     why: str = ""
 
 
 @dataclass(frozen=True)
 class Memory:
-    """Proportional set size of the panel's processes by what they are, in bytes."""
+    """Proportional set size of the panel's processes by role, in bytes."""
 
     parts: dict[str, int]
 
@@ -115,7 +115,7 @@ class Memory:
 
 @dataclass(frozen=True)
 class Size:
-    """The database, in bytes; `waiting` is SQLite's WAL file."""
+    """Database size in bytes; `waiting` is the size of SQLite's WAL file."""
 
     stored: int
     waiting: int = 0
@@ -124,14 +124,14 @@ class Size:
 
 @dataclass(kw_only=True)
 class Findings:
-    """What was there when all was quiet, and when all had been deleted."""
+    """State found after the panel settled, and after all clusters were deleted."""
 
     operations: list[ObservedOperation] = field(default_factory=list)
-    # By operation: the number and the code of each line of its log, in order.
+    # By operation ID: the number and code of each event, in order.
     events: dict[str, list[tuple[int, str]]] = field(default_factory=dict)
-    # What tests/engine/invariants.py has to say.
+    # Violated engine test invariants.
     broken_invariants: list[str] = field(default_factory=list)
-    # Data folders of members that ran when all was quiet, and of those that should.
+    # Member processes that were running after the panel settled.
     running: list[MemberProcess] = field(default_factory=list)
     unhealthy: list[str] = field(default_factory=list)
     left_over: list[str] = field(default_factory=list)
@@ -143,7 +143,7 @@ class Findings:
 
 @dataclass(frozen=True)
 class Violation:
-    """One thing that must not be: its kind, and which."""
+    """One rule violation: its kind and description."""
 
     kind: str
     what: str

@@ -1,4 +1,4 @@
-"""One soak from its first to its last moment."""
+"""Soak test runner: warm-up, load with faults, settling and teardown."""
 
 import contextlib
 import random
@@ -38,9 +38,10 @@ LONG_LIVED_USERS = ("eva", "finn", "gus")
 WARM_UP = 4
 PROGRESS_SECONDS = 10.0
 SETTLE_TIMEOUT = 150.0
-# Of a maker that was killed: without data, and dropped by a later one after an hour.
+# Folders left by a killed create. They hold no data, and a later create removes them
+# after an hour.
 DRAFT_PREFIX = ".new-"
-# After everything else, so that garbage is collected and idle children have let go.
+# Delay before measuring, so that garbage is collected and idle children free memory.
 MEMORY_DELAY_SECONDS = 3.0
 
 Reporter = Callable[[str], None]
@@ -48,7 +49,7 @@ Reporter = Callable[[str], None]
 
 @dataclass
 class Outcome:
-    """What was found wrong, the table, and what is worth keeping of it."""
+    """Result of a soak: violations, report lines and key figures."""
 
     faults: list[Violation]
     lines: list[str]
@@ -73,7 +74,7 @@ def run_soak(minutes: float, seed: int, database: str, report: Reporter) -> Outc
 
 
 class Soak:
-    """The parts of a soak, and what each leaves for the next."""
+    """The phases of a soak and the state that they share."""
 
     def __init__(
         self,
@@ -98,11 +99,13 @@ class Soak:
         self.people += [
             self.person(LongLivedClusterUser, name) for name in LONG_LIVED_USERS
         ]
-        # Who makes order afterwards is not stopped by the end of the storm.
+        # The cleanup user keeps working after the load phase ends.
         self.last = self.person(SimulatedUser, "zoe", threading.Event())
 
     def new_rng(self) -> random.Random:
-        """Each thread has its own: their order would decide otherwise."""
+        """Return a separate generator per thread, so that scheduling does not affect
+        choices.
+        """
         return random.Random(self.rng.random())
 
     def client(self, name: str, stop: threading.Event | None = None) -> Client:
@@ -115,17 +118,19 @@ class Soak:
         client = self.client(name, stop)
         return kind(client, self.live_clusters, self.new_rng(), self.place.address)
 
-    # Before
+    # Warm-up
 
     def warm_up(self) -> None:
-        """So that what is loaded at the first use is in the memory before."""
+        """Trigger lazy loading, so that it is included in the memory baseline."""
         for _ in range(WARM_UP):
             self.last.create_and_delete()
         self.found.memory = (self.memory(), self.found.memory[1])
         self.found.size = (self.size(), self.found.size[1])
 
     def memory(self) -> Memory:
-        """At rest: also who stood in for a broker has gone, a minute later."""
+        """Measure idle memory, after the broker fallback process has exited (a
+        minute).
+        """
         until(self.place.alone, SETTLE_TIMEOUT)
         NEVER.wait(MEMORY_DELAY_SECONDS)
         return measure_memory(self.place)
@@ -133,7 +138,7 @@ class Soak:
     def size(self) -> Size:
         return Size(**self.place.inside.ask("size"))
 
-    # While
+    # Load
 
     def run_load(self, seconds: float) -> None:
         began = time.monotonic()
@@ -155,10 +160,10 @@ class Soak:
             f" {len(self.record.live_violations)} faults seen"
         )
 
-    # After
+    # Settling and teardown
 
     def wait_until_settled(self) -> None:
-        """No more faults: everything ends, and what stands is healthy."""
+        """Wait until all operations have ended and the live clusters are healthy."""
         began = time.monotonic()
         wrong = wait_for_no_problems(self.unsettled_problems)
         self.found.seconds_to_rest = time.monotonic() - began
@@ -171,7 +176,7 @@ class Soak:
         self.tell(f"at rest after {self.found.seconds_to_rest:.0f} s")
 
     def unsettled_problems(self) -> list[str]:
-        """What is not as it should be yet."""
+        """Return the problems that show the panel has not settled yet."""
         waiting = [f"{row}" for row in self.place.inside.ask("active")]
         if waiting or not self.place.whole():
             return waiting or ["a process of the panel is missing"]
@@ -181,7 +186,7 @@ class Soak:
         return ill + [f"{name} is not there" for name in lost] + self.missing_keys()
 
     def clusters(self) -> list[dict[str, Any]]:
-        """As the panel lists them."""
+        """Return the clusters as the panel lists them."""
         path = "/clusters/?limit=200"
 
         def answered() -> Any:
@@ -191,7 +196,9 @@ class Soak:
         return until(answered, SETTLE_TIMEOUT)["results"]
 
     def missing_keys(self) -> list[str]:
-        """Clusters that do not serve, or lost what was written, by their own word."""
+        """Query each live cluster directly; report those that do not return their
+        key.
+        """
         return [
             f"{cluster.name} has not its key at {endpoint}"
             for cluster in self.live_clusters.standing.values()
@@ -200,7 +207,7 @@ class Soak:
         ]
 
     def strays(self) -> list[str]:
-        """Folders and processes of no cluster that is there."""
+        """Return folders and processes without a cluster, and missing folders."""
         rows = self.clusters()
         wanted = {
             f"{row['name']}-etcd{number}{suffix}"
@@ -224,7 +231,9 @@ class Soak:
         ]
 
     def take_down(self) -> None:
-        """Some at first, which must not touch the others; then all."""
+        """Delete half of the clusters, check that the rest are intact, then delete
+        all.
+        """
         standing = list(self.live_clusters.standing.values())
         half = standing[: len(standing) // 2]
         self.delete([cluster.name for cluster in half])
@@ -260,7 +269,7 @@ class Soak:
 
 
 def wait_for_no_problems(check: Callable[[], list[str]]) -> list[str]:
-    """What is still wrong when all has had its time."""
+    """Poll until `check` reports no problems or time is up; return those left."""
     end = time.monotonic() + SETTLE_TIMEOUT
     while (wrong := check()) and time.monotonic() < end:
         NEVER.wait(0.5)

@@ -1,4 +1,4 @@
-"""What a soak tells in the end, in one piece."""
+"""The final report of a soak."""
 
 import statistics
 from collections import Counter
@@ -34,7 +34,7 @@ def report_lines(
 
 
 def figures(record: Record, found: Findings) -> dict[str, float]:
-    """In numbers, for whoever compares runs."""
+    """Return the key figures, for comparing runs."""
     after = [s.recovered_after for s in record.injections if s.recovered_after]
     return {
         "operations": len(submitted_operations(record)),

@@ -1,4 +1,4 @@
-"""What soaks have found, each in a few lines."""
+"""Regression tests for bugs that soak runs found."""
 
 import signal
 import subprocess
@@ -13,7 +13,7 @@ from tests.engine.invariants import check_idle_invariants
 __all__ = ["create", "delete", "finish", "host", "shared_world", "world"]
 
 LABELS = {"io.etcdpanel.installation": "x", "io.etcdpanel.cluster": "c1"}
-# Ends itself at the first file that it would remove.
+# Kills itself at the first removal.
 KILLED_REMOVER = """
 import os, shutil, signal, sys
 from pathlib import Path
@@ -25,7 +25,7 @@ ProcessDriver(Path(sys.argv[1])).remove_volume("c1-etcd1-data")
 
 
 def test_half_removed_volume_is_deleted_by_the_next_lookup(tmp_path):
-    """The step that is done again saw nothing there, and left 64 MB behind."""
+    """The repeated step used to find no volume, and left 64 MB behind."""
     driver = ProcessDriver(tmp_path)
     driver.create_volume("c1-etcd1-data", LABELS)
     died = subprocess.run(
@@ -41,7 +41,7 @@ def test_half_removed_volume_is_deleted_by_the_next_lookup(tmp_path):
 def test_a_delete_at_the_last_moment_of_a_create_is_not_lost(
     world, create, finish, delete, monkeypatch
 ):
-    """It was promised, as a cancellation, and the create succeeded all the same."""
+    """The delete used to be accepted as a cancel while the create still succeeded."""
     operation = create()
     look = watch.observe_cluster
 

@@ -1,4 +1,4 @@
-"""The judge finds what it is there to find, in records that are invented."""
+"""The soak rules detect each violation in synthetic records."""
 
 import dataclasses
 
@@ -33,7 +33,9 @@ def make_submission(kind, cluster, *operations, key="", at=100.0):
 
 @pytest.fixture
 def record():
-    """One cluster lived and went, another one lost a member and stands."""
+    """Record one cluster created and deleted, and another that survived a member
+    kill.
+    """
     record = Record()
     record.submissions = [
         make_submission("create", "a", "1"),
@@ -82,7 +84,7 @@ def kinds(record, found):
 
 
 def change(found, pk, **fields):
-    """One operation that is otherwise than it should be, with a log that fits."""
+    """Modify one operation and give it a matching log."""
     found.operations = [
         dataclasses.replace(o, **fields) if o.id == pk else o for o in found.operations
     ]
@@ -117,7 +119,7 @@ def test_unrequested_operation_is_a_duplicate(record, found):
 
 
 def test_lost_response_is_not_a_duplicate(record, found):
-    """The request was taken, its answer was lost, and the person went away."""
+    """The request was accepted, but its response was lost and the user gave up."""
     record.submissions.append(Submission("create", "c", "unheard", 1.0, [(0, "")]))
     found.operations.append(make_operation("5", cluster="c", key="unheard"))
     found.events["5"] = log("operation_succeeded")

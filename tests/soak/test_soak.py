@@ -1,7 +1,7 @@
-"""Minutes of ordinary work and of kills lose nothing: `make soak-panel MINUTES=3`.
+"""Soak test: minutes of work and kills lose nothing (`make soak-panel MINUTES=3`).
 
-MINUTES and ETCDPANEL_SEED come from the environment, and so does DATABASE=postgres;
-`python -m tests.soak` is the same with a line of progress every ten seconds.
+MINUTES, ETCDPANEL_SEED and DATABASE=postgres are read from the environment. `python -m
+tests.soak` runs the same test and prints progress every ten seconds.
 """
 
 import os
@@ -18,7 +18,7 @@ DATABASE = os.environ.get("DATABASE") or "sqlite"
 
 @pytest.fixture
 def tell(request):
-    """Past pytest's capture, in one piece."""
+    """Return a function that prints lines as one block, bypassing pytest's capture."""
     reporter = request.config.pluginmanager.getplugin("terminalreporter")
     capture = request.config.pluginmanager.getplugin("capturemanager")
 

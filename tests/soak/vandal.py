@@ -1,10 +1,9 @@
-"""Kills and freezes processes of the panel, and members, at random moments.
+"""Fault injector: kills and freezes panel processes and members at random times.
 
-Workers are struck one strike at a time, and not while an operation was interrupted
-twice at one step: the third time is `poison`, which is for a person, and is tested
-elsewhere. Members are killed twice in their life at most, and not again before they
-serve and their repair has ended, for the panel stops repairing what does not stay
-whole.
+Workers get one fault at a time, and none while an operation has been interrupted twice
+at one step: a third crash is `poison`, which needs an operator and is tested elsewhere.
+A cluster's members are killed at most twice, and only after they serve again and their
+repair has ended, because the panel stops repairing a cluster that keeps failing.
 """
 
 import contextlib
@@ -36,7 +35,8 @@ WEIGHTS = {
 }
 WORKERS = ("pool child", "worker group", "frozen child")
 PAUSE = (0.2, 3.0)
-# Who dies again within a minute is started later and later, up to ten seconds.
+# A process that dies again within a minute is restarted with backoff, up to ten
+# seconds.
 MIN_KILL_INTERVAL = 65.0
 MAX_CRASHES = 2
 MAX_KILLS_PER_CLUSTER = 2
@@ -44,7 +44,9 @@ RECOVERY_TIMEOUT = 90.0
 
 
 class FaultInjector(threading.Thread):
-    """Strikes until told to stop; then ends what it began: it thaws the frozen."""
+    """Thread that injects faults until stopped, then waits and thaws frozen
+    processes.
+    """
 
     def __init__(
         self,
@@ -105,7 +107,9 @@ class FaultInjector(threading.Thread):
         return since > MIN_KILL_INTERVAL and not self.is_pending(target)
 
     def victims(self, operations: list[Any]) -> list[LiveCluster]:
-        """A member that ends while its repair waits for it fails that repair."""
+        """Return idle clusters; killing a member during its repair would fail the
+        repair.
+        """
         busy = {row["cluster_name"] for row in operations}
         found = self.live_clusters.victims(MAX_KILLS_PER_CLUSTER)
         return [cluster for cluster in found if cluster.name not in busy]
@@ -114,10 +118,10 @@ class FaultInjector(threading.Thread):
         future = self.pending.get(target)
         return future is not None and not future.done()
 
-    # The strikes
+    # Faults
 
     def kill_child(self, target: str, operations: list[Any]) -> None:
-        """Rather one that is at work."""
+        """Kill a pool child, preferring a busy one."""
         pool = self.environment.pool()
         busy = [row["pid"] for row in operations if row["pid"] in pool]
         if not pool:
@@ -131,7 +135,9 @@ class FaultInjector(threading.Thread):
         )
 
     def freeze_child(self, target: str, operations: list[Any]) -> None:
-        """For longer than its lease: another goes on, and it finds its fence gone."""
+        """Freeze a child for longer than its lease, so another takes over and fences it
+        out.
+        """
         child = self.rng.choice([row["pid"] for row in operations if row["pid"]])
         injection = self.note(Injection(target, time.time(), (child,)))
         with contextlib.suppress(ProcessLookupError):
@@ -141,8 +147,10 @@ class FaultInjector(threading.Thread):
         )
 
     def thaw(self, injection: Injection, child: int, operations: list[Any]) -> None:
-        """Another goes on at once, unless the frozen one keeps all from writing:
-        with SQLite it may have stopped in the middle of a transaction."""
+        """Thaw the child after another has taken over, or after a timeout.
+
+        With SQLite, a child frozen inside a transaction blocks all writers until then.
+        """
         pause = Injection(injection.target, injection.at)
         try:
             self.wait_for(
@@ -177,7 +185,7 @@ class FaultInjector(threading.Thread):
 
     def kill_member(self, target: str, operations: list[Any]) -> None:
         victims = self.victims(operations)
-        if not victims:  # people deleted them meanwhile
+        if not victims:  # deleted in the meantime
             return
         cluster = self.rng.choice(victims)
         processes = [
@@ -206,7 +214,7 @@ class FaultInjector(threading.Thread):
         self.wait_for(injection, serves)
         cluster.whole = True
 
-    # Until all is whole again
+    # Waiting for recovery
 
     def note(self, injection: Injection) -> Injection:
         self.record.injections.append(injection)
@@ -234,7 +242,9 @@ class FaultInjector(threading.Thread):
         return not pids & there and self.environment.whole()
 
     def resumed(self, operations: list[Any], dead: set[int]) -> bool:
-        """What the dead held has ended or was claimed again."""
+        """Return whether the dead processes' operations have ended or were claimed
+        again.
+        """
         was = {row["id"]: row["fence"] for row in operations if row["pid"] in dead}
         if not was:
             return True

@@ -1,4 +1,4 @@
-"""Looks on while it all happens: which members run, and what the panel says of them."""
+"""Soak monitor: member processes, reported cluster health and memory use."""
 
 import contextlib
 import threading
@@ -17,7 +17,7 @@ DATA_DIR = "--data-dir="
 
 
 class Monitor(threading.Thread):
-    """Notes each member's process from its first to its last moment."""
+    """Thread that records each member process from first to last sighting."""
 
     def __init__(
         self, environment: SoakEnvironment, record: Record, client: Client
@@ -35,12 +35,14 @@ class Monitor(threading.Thread):
         health_thread.join()
 
     def poll_health(self) -> None:
-        """Beside: a panel that does not answer holds up no look."""
+        """Poll in a separate thread, so that an unresponsive panel delays no process
+        scan.
+        """
         while not self.stop.wait(POLL_SECONDS):
             self.record_health()
 
     def poll(self) -> list[MemberProcess]:
-        """The members' processes now."""
+        """Scan and return the running member processes."""
         now = time.time()
         processes = [
             member
@@ -82,12 +84,14 @@ def member_process(process: psutil.Process) -> MemberProcess | None:
 
 
 def cluster_of(folder: str) -> str:
-    """`…/volumes/short-7-etcd1-data/data` is of short-7."""
+    """Return the cluster name, such as short-7 for
+    `…/volumes/short-7-etcd1-data/data`.
+    """
     return folder.split("/volumes/")[1].split("/", maxsplit=1)[0].rsplit("-", 2)[0]
 
 
 def measure_memory(environment: SoakEnvironment) -> Memory:
-    """Pages that processes share are counted once: a share of them for each."""
+    """Measure memory per process role, splitting shared pages proportionally."""
     found = {"launcher": pss([environment.panel.process.pid])}
     for name, pid in environment.leaders().items():
         found[name] = pss([pid, *children(pid)])

@@ -6,7 +6,7 @@ from tests.up.panels import Panel
 
 @pytest.fixture(scope="module")
 def panel(tmp_path_factory):
-    """One panel for all tests of a module: a start costs seconds."""
+    """One panel shared by a module's tests, because a start takes seconds."""
     panel = Panel(tmp_path_factory.mktemp("panel") / "var", free_port())
     yield panel
     panel.end()
@@ -14,7 +14,7 @@ def panel(tmp_path_factory):
 
 @pytest.fixture
 def stranger(tmp_path):
-    """A second panel, in another home."""
+    """A second panel with its own home."""
     stranger = Panel(tmp_path / "var", free_port())
     yield stranger
     stranger.end()

@@ -1,4 +1,4 @@
-"""A panel started as a person starts it, in a home and on a port of its own."""
+"""Test helper that starts a real panel with its own home and port."""
 
 import contextlib
 import json
@@ -29,10 +29,10 @@ def until(
     *,
     max_interval=0.4,
 ):
-    """The first true answer; fails when there is none in time, and tells how it is.
+    """Poll until `condition` returns a true value and return it; fail on timeout.
 
-    Whoever waits long asks less often: each answer costs the panel as much as a step.
-    What stays true once it is may be asked for more rarely still.
+    The interval grows, because each poll costs the panel as much as a step. Conditions
+    that stay true once met can use a larger `max_interval`.
     """
     end, pause = time.monotonic() + seconds, 0.02
     while not (result := condition()):
@@ -43,7 +43,7 @@ def until(
 
 
 class Panel:
-    """`python -m etcdpanel.up` with its output, and what it left in its home."""
+    """A `python -m etcdpanel.up` process with its output and its home."""
 
     def __init__(self, home: Path, port: int, **environment: str) -> None:
         self.home = Home(home)
@@ -77,7 +77,7 @@ class Panel:
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
-            # As a terminal's foreground job: not in the group of the tests.
+            # Like a terminal's foreground job, outside the tests' process group.
             start_new_session=True,
         )
         threading.Thread(target=self.read, args=[self.process], daemon=True).start()
@@ -88,8 +88,9 @@ class Panel:
         return self
 
     def reserve_broker_port(self) -> None:
-        """The one that its own broker tries first, before it draws lots: no other test
-        gets it."""
+        """Reserve a port that the embedded broker tries first, so no other test takes
+        it.
+        """
         port_file = self.home.broker / "port"
         if "ETCDPANEL_REDIS_URL" not in self.environment and not port_file.exists():
             self.home.create()
@@ -111,7 +112,7 @@ class Panel:
         return until(lambda: {self.pids().get(name)} - {None, old}).pop()
 
     def ask(self, path: str):
-        """Status, content and headers."""
+        """GET the path and return the status, body and headers."""
         connection = HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT_SECONDS)
         try:
             connection.request("GET", path)
@@ -121,7 +122,7 @@ class Panel:
             connection.close()
 
     def end(self) -> None:
-        """Whatever a failed test left: by id, with their groups."""
+        """Kill whatever a failed test left running, by pid and process group."""
         pids = list(self.pids().values())
         if self.process is not None and self.process.poll() is None:
             self.process.kill()

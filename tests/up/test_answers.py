@@ -1,4 +1,4 @@
-"""What every answer carries, on plain http and behind TLS."""
+"""Security headers and cookies, over plain HTTP and behind TLS."""
 
 import json
 import os
@@ -32,7 +32,7 @@ print(json.dumps({
 
 @pytest.fixture(scope="module")
 def behind_tls(tmp_path_factory):
-    """Asked in a process of its own: settings are read once."""
+    """Collect responses in a subprocess, because settings are read only once."""
     home = tmp_path_factory.mktemp("home")
     inherited = {k: v for k, v in os.environ.items() if not k.startswith("ETCDPANEL_")}
     environment = {

@@ -24,7 +24,7 @@ def make_spec(tmp_path, code):
 
 @pytest.fixture
 def still(monkeypatch):
-    """A clock that stands still; what it shows."""
+    """Freeze the monotonic clock and return its value."""
     now = 1000.0
     clock = SimpleNamespace(monotonic=lambda: now)
     monkeypatch.setattr(children, "time", clock)

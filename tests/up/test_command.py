@@ -1,4 +1,4 @@
-"""The command `etcdpanel`: all there is under one name, and help that helps."""
+"""The `etcdpanel` command: dispatch to subcommands, help and version."""
 
 import os
 import re
@@ -21,7 +21,7 @@ PANEL_COMMANDS -= OLD_COMMANDS.keys()  # help lists only current names
 
 @pytest.fixture
 def etcdpanel(tmp_path):
-    """Run it with a home that does not exist yet."""
+    """Return a function that runs the command with a home that does not exist yet."""
 
     def run(*arguments, program=("-m", "etcdpanel"), **environment):
         foreign = ("ETCDPANEL_", "DJANGO_", "LC_", "LANG")
@@ -126,7 +126,7 @@ def test_manage_py_is_the_same_command(etcdpanel):
 
 
 def test_version_matches_the_changelog_or_is_dev():
-    """While there are unreleased changes, a build is a development version."""
+    """With unreleased changes, the version must be a development version."""
     released = re.findall(
         r"^## \[?(\d[\w.]*)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE
     )

@@ -1,4 +1,4 @@
-"""Which place `make demo` takes, and what it tells; its real life is a scenario."""
+"""Host choice and output of `make demo`; a scenario test runs the real thing."""
 
 import pytest
 
@@ -27,7 +27,9 @@ FETCHING = {**LOCAL, "pullable": ["3.7.4", "3.6.17"]}
 
 
 class FakeApi:
-    """The panel's REST, as far as a demo uses it; `fails` names places."""
+    """Fake of the REST calls that the demo uses; creates fail on the hosts in
+    `fails`.
+    """
 
     def __init__(self, *hosts, fails=()):
         self.answers = [list(hosts)]
@@ -94,8 +96,7 @@ def test_a_good_release_needs_no_accepting(capsys):
 
 
 class FakeDownloadApi(FakeApi):
-    """Over which a release comes (`succeeded`), comes slowly (`running`), or does not
-    (`failed`)."""
+    """Fake API whose release download has `succeeded`, is `running` or has `failed`."""
 
     def __init__(self, pull):
         super().__init__(FETCHING)

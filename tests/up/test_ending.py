@@ -1,4 +1,4 @@
-"""A worker that is asked to end waits for those at work, and for a time at most."""
+"""A stopping worker waits for busy children, up to a timeout."""
 
 import time
 from types import SimpleNamespace

@@ -14,7 +14,7 @@ def gate():
 
 
 def arrive(gate, monkeypatch):
-    """As a child does: with its own copy of the descriptor."""
+    """Wait at the gate as a child does, with its own copy of the descriptor."""
     monkeypatch.setenv(GATE_VARIABLE, str(os.dup(gate.readable)))
     wait_for_gate()
 

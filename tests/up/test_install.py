@@ -1,4 +1,4 @@
-"""The panel as a user installs it: into an empty environment, far from any checkout."""
+"""Installing the panel into an empty environment, outside any checkout."""
 
 import os
 import re
@@ -23,7 +23,7 @@ NO_INDEX = re.compile(
 
 
 def run(*command, where, **environment):
-    """In an empty folder; without a package index there is no test."""
+    """Run a command in the given empty folder; a package index is required."""
     foreign = ("ETCDPANEL_", "DJANGO_", "PYTEST_", "PYTHON", "XDG_", "VIRTUAL_ENV")
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(foreign)}
     where.mkdir(exist_ok=True)
@@ -68,7 +68,9 @@ def test_wheel_contains_all_assets_and_nothing_else(wheel):
 
 @pytest.fixture(params=["a wheel", "a git address"])
 def installed(request, wheel, tmp_path):
-    """Run the installed command in an empty folder; its home is that of a new user."""
+    """Return a function that runs the installed command as a new user, in an empty
+    folder.
+    """
     source = wheel if request.param == "a wheel" else f"git+file://{ROOT}"
     folder = tmp_path / "installed"
     uv_dirs = {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder)}

@@ -1,4 +1,4 @@
-"""Where an installed panel keeps its data, and what it tells one to type."""
+"""The data folder and suggested commands of a checkout and an installed package."""
 
 from pathlib import Path
 
@@ -10,7 +10,7 @@ from etcdpanel.home import ROOT
 
 @pytest.fixture
 def package(monkeypatch):
-    """As if this was no checkout."""
+    """Simulate an installed package instead of a checkout."""
     monkeypatch.delenv("ETCDPANEL_HOME", raising=False)
     monkeypatch.setattr(installation, "IS_PACKAGE", True)
     monkeypatch.setattr(installation.sys, "platform", "linux")

@@ -1,4 +1,4 @@
-"""Who looks for work when nobody rings, and who does it when nobody can hear."""
+"""The work poller, and the fallback process that runs work without a broker."""
 
 import os
 import subprocess
@@ -15,7 +15,7 @@ DEAD = "redis://127.0.0.1:1/0"
 
 @pytest.fixture
 def substitute(monkeypatch):
-    """One that does nothing, for as long as it is let."""
+    """Yield a fallback process that idles until it is stopped."""
     command = ["tail", "-f", "/dev/null"]
     start = subprocess.Popen
     monkeypatch.setattr(
@@ -28,7 +28,7 @@ def substitute(monkeypatch):
 
 @pytest.fixture
 def silent(monkeypatch, substitute, tmp_path):
-    """A lookout that can ring nobody."""
+    """Return a work poller whose broker is unreachable."""
     monkeypatch.setenv("ETCDPANEL_HOME", str(tmp_path))
     monkeypatch.setattr(lookout, "is_broker_reachable", lambda: False)
     monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: None)
@@ -81,7 +81,7 @@ def test_fallback_stops_when_the_broker_returns(silent, substitute, monkeypatch)
     monkeypatch.setattr(lookout, "FALLBACK_MIN_SECONDS", 0.0)
     silent.start()
     until(lambda: substitute.is_running)
-    assert len(enqueued) == 1  # the first look, before anybody knew
+    assert len(enqueued) == 1  # first poll, before the outage is known
     monkeypatch.setattr(lookout, "is_broker_reachable", lambda: True)
     until(lambda: len(enqueued) > 1)
     assert not substitute.is_running
@@ -90,7 +90,7 @@ def test_fallback_stops_when_the_broker_returns(silent, substitute, monkeypatch)
 
 @pytest.fixture
 def overdue(silent, monkeypatch):
-    """Nobody has looked for long; what is rung for."""
+    """Make the health check overdue; return the list of enqueue calls."""
     enqueued = []
     monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: None)
     monkeypatch.setattr(lookout.tasks, "enqueue_pending_requests", lambda: None)
@@ -137,7 +137,7 @@ def test_fully_occupied_pool_is_busy(monkeypatch):
 
 
 def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
-    """With one open, SQLite's locks and files of a look would seem to be its own."""
+    """Otherwise the child would inherit the poll's SQLite locks and files."""
     happened = []
     database = SimpleNamespace(close=lambda: happened.append("database closed"))
     monkeypatch.setattr(lookout, "connection", database)

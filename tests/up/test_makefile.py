@@ -10,7 +10,7 @@ TOOLS = ("make", "awk", "sh", "uname", "touch")
 
 @pytest.fixture
 def bare(tmp_path):
-    """A folder with the Makefile, and a PATH without any Python."""
+    """Return a folder with the Makefile and a PATH that has no Python."""
     path = tmp_path / "bin"
     path.mkdir()
     for tool in TOOLS:

@@ -1,4 +1,4 @@
-"""Commands whose output goes into a pipe that nobody reads, as after `| head`."""
+"""Commands whose output goes to a closed pipe, as with `| head`."""
 
 import os
 import subprocess
@@ -11,7 +11,7 @@ from etcdpanel.home import ROOT
 
 @pytest.fixture
 def unread(tmp_path):
-    """Run a command: its exit code, and what it complained of."""
+    """Return a function that runs a command into a closed pipe: (exit code, stderr)."""
     reader, writer = os.pipe()
     os.close(reader)
 

@@ -1,4 +1,4 @@
-"""A database that was prepared before is left alone while it is up to date."""
+"""Database preparation is skipped while the database is up to date."""
 
 import os
 import sqlite3

@@ -1,4 +1,4 @@
-"""The life of one panel, told in order: each test goes on where the last ended."""
+"""Lifecycle of one panel; the tests run in order and share its state."""
 
 import itertools
 import os

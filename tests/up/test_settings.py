@@ -116,7 +116,7 @@ def test_documented_variables_match_those_that_are_read():
     guide = (ROOT / "docs/settings.md").read_text()
     explained = re.findall(r"^\| `(ETCDPANEL_[A-Z_]+)`", guide, re.MULTILINE)
 
-    assert read - {"ETCDPANEL_FAILPOINTS"} == set(explained)  # of the tests alone
+    assert read - {"ETCDPANEL_FAILPOINTS"} == set(explained)  # used only by tests
 
 
 @pytest.mark.parametrize("value", ["yes", "true", "1", "on"])

@@ -1,4 +1,4 @@
-"""The broker does not start at once: what is tried next, and what is said of it."""
+"""Retries and messages when the embedded broker fails to start."""
 
 import os
 import signal
@@ -24,8 +24,7 @@ def home(tmp_path):
 
 @pytest.fixture
 def launch(home, monkeypatch):
-    """As far as the broker needs one; its handlers are this process's: they are given
-    back."""
+    """Yield a minimal launcher; restore this process's signal handlers afterward."""
     monkeypatch.setattr(run, "BROKER_SECONDS", 0.5)
     before = {
         number: signal.getsignal(number) for number in (*STOP_SIGNALS, signal.SIGCHLD)
@@ -45,7 +44,9 @@ def launch(home, monkeypatch):
 
 @pytest.fixture
 def first_fails(monkeypatch):
-    """As when its port was taken meanwhile; the second is given its usual time."""
+    """Fail the first start, as if its port were taken; give the second the usual
+    time.
+    """
     usual, seconds, tries = parts.broker_spec, 10.0, []
 
     def broker_part(home):

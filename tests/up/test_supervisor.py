@@ -24,7 +24,7 @@ IGNORES_SIGTERM = (
 
 @pytest.fixture
 def wake():
-    """Its handlers are this process's: they are given back."""
+    """Yield a signal wakeup; restore this process's signal handlers afterward."""
     before = {
         number: signal.getsignal(number) for number in (*STOP_SIGNALS, signal.SIGCHLD)
     }
@@ -54,7 +54,7 @@ def parent(home, wake):
 
 @pytest.fixture
 def clock(monkeypatch):
-    """Its time passes when a test says so."""
+    """Return a fake clock that the test advances."""
     clock = SimpleNamespace(now=1000.0)
     clock.monotonic = lambda: clock.now
     for module in (children, supervisor):

@@ -1,4 +1,4 @@
-"""Somebody who reads pages and fills in forms."""
+"""Test client that parses pages and submits forms without JavaScript."""
 
 import pytest
 from django.test import Client
@@ -9,7 +9,7 @@ from tests.web.markup import parse
 
 
 class Page:
-    """An answer: its status, where it leads, and what stands on it."""
+    """Parsed response: status, redirect target and HTML tree."""
 
     def __init__(self, response):
         self.status = response.status_code
@@ -26,12 +26,12 @@ class Page:
         return self.root.text
 
     def notes(self, field):
-        """What stands beside a field."""
+        """Return the messages shown beside a field."""
         return self.root.id(f"notes-{field}").text
 
     @property
     def answers(self):
-        """What a browser would send of the create form, as it stands."""
+        """The data that a browser would submit for the create form as rendered."""
         form = self.root.one("form", action="/clusters/new/")
         sent = {}
         for element in form.walk():
@@ -49,7 +49,7 @@ class Page:
 
 
 class Visitor:
-    """A browser without scripts."""
+    """Browser stand-in that runs no JavaScript."""
 
     def __init__(self, user=None):
         self.user = user
@@ -64,7 +64,7 @@ class Visitor:
         return Page(self.client.post(path, {**(answers or {}), **changes}))
 
     def answers(self, **changes):
-        """The create form as it is first shown, with some answers changed."""
+        """Return the create form's initial data with `changes` applied."""
         return {**self.get("/clusters/new/").answers, **changes}
 
     def create(self, **changes):
@@ -76,7 +76,7 @@ class Visitor:
 
 @pytest.fixture
 def freeze_at_check(monkeypatch):
-    """From now on it is the moment at which the given thing was seen."""
+    """Return a function that freezes time at the subject's last health check."""
 
     def stand_still(**subject):
         moment = Observation.objects.get(**subject).seen_at

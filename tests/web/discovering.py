@@ -1,4 +1,4 @@
-"""Discovery stores and tokens in the database, as a worker would have left them."""
+"""Builders for discovery store and token rows, as a worker would store them."""
 
 from clusters.core.text import say
 from clusters.models import DiscoveryToken, Host, Observation, Store
@@ -8,7 +8,7 @@ REGISTRY = "http://etcd-discovery:2379/v2/keys/_etcd/registry"
 
 
 def managed(name="etcd-discovery", protocol="v2", *, usable=True, port=23_790):
-    """A store that the panel runs, as a cluster of one member on the engine."""
+    """Create a managed store: a one-member cluster on the Docker host."""
     version = "3.5.36" if protocol == "v2" else "3.7.4"
     host = Host.objects.filter(name="docker").first()
     cluster = builders.cluster_row(
@@ -19,7 +19,7 @@ def managed(name="etcd-discovery", protocol="v2", *, usable=True, port=23_790):
 
 
 def external(name="prod", protocol="v3", *, usable=True, **columns):
-    """A store that is there already."""
+    """Create an external store."""
     url = columns.pop("member_url", "http://10.1.2.3:2379")
     store = Store.objects.create(
         name=name, protocol=protocol, member_url=url, **columns
@@ -42,7 +42,7 @@ def record_health(store, *, usable):
 
 
 def token(store, state="fresh", *names, **columns):
-    """A token of a store, with the members that registered."""
+    """Create a token of the store with the named members registered."""
     number = DiscoveryToken.objects.count()
     return DiscoveryToken.objects.create(
         **{

@@ -1,19 +1,19 @@
-"""A page as a tree, so that tests ask for elements instead of searching in text."""
+"""HTML tree parser, so that tests query elements instead of searching text."""
 
 from functools import lru_cache
 from html.parser import HTMLParser
 
 VOID = {"area", "br", "col", "hr", "img", "input", "link", "meta", "wbr"}
-# SVG's own void-like elements close themselves in the source.
+# SVG's void-like elements are self-closing in the source.
 SELF_CLOSING = {"path", "circle", "rect"}
 
 
-# A test asks the same page several times, and changes nothing of it.
+# Tests query the same page several times and never modify the tree.
 small_cache = lru_cache(maxsize=8)
 
 
 class Element:
-    """One element: its attributes, its children, its words."""
+    """HTML element with its attributes, children and text."""
 
     def __init__(self, tag, attributes, parent=None):
         self.tag = tag
@@ -46,7 +46,9 @@ class Element:
                 yield from child.walk()
 
     def all(self, tag="", **wanted):
-        """Every element below of this tag with these attributes (`cls` is a class)."""
+        """Return the descendants with this tag and these attributes; `cls` matches a
+        class.
+        """
         cls = wanted.pop("cls", "")
         return [
             element
@@ -66,14 +68,14 @@ class Element:
 
 
 class TreeBuilder(HTMLParser):
-    """Builds the tree and refuses what is not closed in its place."""
+    """Parser that builds the tree and rejects misnested tags."""
 
     def __init__(self):
         super().__init__()
         self.root = self.here = Element("", {})
 
     def handle_starttag(self, tag, attributes):
-        if tag == "wbr":  # the words on both sides of it are one
+        if tag == "wbr":  # it does not split the text
             return
         names = [name for name, _ in attributes]
         assert len(names) == len(set(names)), f"an attribute twice: <{tag} {names}>"

@@ -1,4 +1,4 @@
-"""The pages that say what a change of members does, and carry it out."""
+"""Pages that preview and start changes to a cluster's members."""
 
 import pytest
 
@@ -14,7 +14,7 @@ def demo(docker):
 
 
 def hidden_fields(page):
-    """What the form of a page sends by itself."""
+    """Return the hidden `key` and `generation` fields of the page's form."""
     form = page.root
     return {
         name: form.one("input", name=name)["value"] for name in ("key", "generation")

@@ -1,4 +1,4 @@
-"""The look at the hosts before anything is made."""
+"""Preflight host checks in the create form."""
 
 import uuid
 

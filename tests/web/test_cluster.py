@@ -1,4 +1,4 @@
-"""The page of one cluster: verdict, members, definition, automatic repair."""
+"""The cluster page: health summary, members, definition and automatic repair."""
 
 import pytest
 
@@ -14,7 +14,7 @@ from tests.web.test_clusters import record_summary
 
 
 def record_degraded(cluster):
-    """Members as the worker writes them: etcd2 leads, etcd3 went away."""
+    """Store member observations: etcd2 is the leader and etcd3 is unreachable."""
     definition = cluster.to_spec()
     for member in cluster.members.all():
         facts = builders.member_facts(

@@ -1,4 +1,4 @@
-"""The form for the panel's login to a cluster, and where it is offered."""
+"""The form for the panel's etcd credentials, and the links to it."""
 
 import pytest
 
@@ -24,7 +24,7 @@ def cluster(transactional_db, docker):
 
 @pytest.fixture
 def worker(monkeypatch):
-    """One that ends each trial as a test says."""
+    """Return a function that sets how the fake worker ends each credentials check."""
 
     def ends(state, **problem):
         def settle(trial_id):

@@ -1,4 +1,4 @@
-"""The list of clusters: verdicts in words and numbers, and what lately went wrong."""
+"""The cluster list: health summaries, counts and recent failures."""
 
 import pytest
 from django.utils import timezone
@@ -130,7 +130,7 @@ def test_a_search_without_result_offers_all(visitor, docker):
 
 @pytest.fixture
 def mixed(docker):
-    """Two ill clusters and a healthy one."""
+    """Create two unhealthy clusters and a healthy one."""
     serving_counts = {"red-1": 1, "red-2": 2, "blue": 3}
     for number, (name, serving) in enumerate(serving_counts.items()):
         cluster = builders.cluster_row(name, first_port=20_000 + 20 * number)
@@ -209,7 +209,7 @@ def test_pagination_keeps_the_search_and_sort(visitor, docker):
     assert listed(follow(visitor, link))[0] == "c00"
 
 
-# What failed
+# Failed operations
 
 
 def failed_operation(name="lost"):

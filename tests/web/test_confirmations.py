@@ -18,7 +18,7 @@ def demo(docker):
 
 
 def fields(page, action):
-    """What a browser submits of the form with this action."""
+    """Return the data that a browser would submit for the form with this action."""
     values = {}
     for element in page.root.one("form", action=action).walk():
         is_box = element.get("type") in {"radio", "checkbox"}

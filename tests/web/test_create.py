@@ -1,4 +1,4 @@
-"""Creating through the form: errors at their fields, boxes, doubles, stale plans."""
+"""Submitting the create form: errors, warnings, double submits and stale plans."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Deleting says exactly what will be gone, and wants the name typed."""
+"""The delete page lists what it removes and requires the cluster name."""
 
 from clusters.models import Operation
 from tests import builders

@@ -1,4 +1,4 @@
-"""Error pages look like the rest and say what to do."""
+"""Error pages use the normal layout and give advice."""
 
 import pytest
 from django.core.exceptions import PermissionDenied, SuspiciousOperation
@@ -23,7 +23,7 @@ def suspicious(request):
 
 
 class FailingUrlConf:
-    """The panel's addresses with some that always go wrong."""
+    """The panel's URLconf plus views that always fail."""
 
     urlpatterns = (
         path("broken/", broken),

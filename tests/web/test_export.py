@@ -1,4 +1,4 @@
-"""A cluster in forms that run without the panel: read, copied, downloaded."""
+"""Export pages: viewing, copying and downloading a cluster in each format."""
 
 import pytest
 

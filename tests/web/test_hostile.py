@@ -1,4 +1,4 @@
-"""Words that came from outside are text, whatever they look like."""
+"""Untrusted text is escaped on every page."""
 
 import pytest
 from django.contrib.auth import get_user_model
@@ -27,7 +27,9 @@ def payload(request):
 
 @pytest.fixture
 def addresses(payload, db):
-    """Pages on which the payload stands wherever words from outside may stand."""
+    """Put the payload in every field for external text; return the pages that show
+    it.
+    """
     docker = builders.host_row(
         engine=payload,
         versions=("3.7.4",),

@@ -1,4 +1,4 @@
-"""Hosts: what can be used, and otherwise why and the cure."""
+"""The hosts page: usable hosts, and the reason and remedy for unusable ones."""
 
 from clusters.core.observed import Orphan
 from clusters.core.text import say

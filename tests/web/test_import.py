@@ -1,4 +1,4 @@
-"""A Compose file becomes a cluster: what of it is understood, its plan, the making."""
+"""The Compose import form: parsed settings, plan and creation."""
 
 import pytest
 from django.core.files.uploadedfile import SimpleUploadedFile
@@ -13,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("docker")
 def compose(
     *more, image="quay.io/coreos/etcd:v3.6.17", names=("etcd1", "etcd2", "etcd3")
 ):
-    """A file with one service a member, each with these lines of environment too."""
+    """Return a Compose file with one service per member and extra environment lines."""
     members = ",".join(f"{name}=http://{name}:2380" for name in names)
     lines = ["services:"]
     for number, name in enumerate(names):

@@ -1,4 +1,4 @@
-"""Nothing is shown to strangers but the way in."""
+"""Login and logout; anonymous users see only the login page."""
 
 import uuid
 

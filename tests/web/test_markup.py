@@ -1,4 +1,4 @@
-"""What is true of every page: nothing inline, every field labelled, nothing twice."""
+"""Markup rules for every page: no inline code, labeled fields and unique IDs."""
 
 import re
 from pathlib import Path
@@ -24,7 +24,7 @@ PANEL_TEMPLATES = [
 
 @pytest.fixture
 def addresses(docker):
-    """One of each page, with something on it."""
+    """Create sample data and return one URL per kind of page."""
     builders.cluster_row("demo", options={"pre_vote": True})
     running = builders.operation_row("demo")
     step(running, "pull_image", "3.7.4", "running", progress={"current": 1, "total": 2})

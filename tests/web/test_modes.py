@@ -333,7 +333,7 @@ def test_proxies_reach_the_definition(visitor):
 
 
 def test_enter_key_creates_no_store(visitor):
-    """The first button of a form is what a browser presses on Return."""
+    """Browsers activate a form's first submit button on Enter."""
     page = visitor.post(
         "/clusters/new/", visitor.answers(bootstrap="discovery_v2"), intent="plan"
     )
@@ -343,7 +343,7 @@ def test_enter_key_creates_no_store(visitor):
 
 
 def test_mode_fields_work_without_javascript(visitor):
-    """They are all on the page; the style shows those of the mode that is chosen."""
+    """All fields are in the page; CSS shows those of the selected mode."""
     root = visitor.get("/clusters/new/").root
     for name in ("store", "token", "url", "service", "domain", "dns", "subnet"):
         field = root.all(name=f"discovery.{name}")[0]

@@ -1,4 +1,4 @@
-"""Pages offer a user who may only look nothing that would be refused."""
+"""Pages show a viewer no button or link that would be rejected."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from clusters.models import Restriction
 from tests.web.conftest import Visitor
 from tests.web.test_markup import addresses  # noqa: F401 (a fixture)
 
-# One's own settings and ways to see more; each is in the role matrix with `LOOK`.
+# Personal settings and display options; the role matrix allows each for viewers.
 VIEWER_POST_PREFIXES = ("/i18n/", "/theme/", "/accounts/", "/account/")
 
 
@@ -18,7 +18,7 @@ def viewer(ann):
 
 
 def change_requests_on(page, address=""):
-    """Where buttons and links lead that ask for a change."""
+    """Yield (method, path, data) for each button and link that requests a change."""
     for form in page.root.all("form", method="post"):
         yield from _form_requests(form)
     for link in page.root.all("a"):

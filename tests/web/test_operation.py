@@ -1,4 +1,4 @@
-"""The page of an operation is complete without a script, all its life long."""
+"""Operation pages are complete without JavaScript in every state."""
 
 import uuid
 from datetime import timedelta
@@ -305,7 +305,7 @@ def test_registration_step_shows_progress_and_names(visitor, docker):
 
 
 def failed_create(**changes):
-    """A create as it was asked for, and as it ended."""
+    """Return a failed create operation with a detailed stored request."""
     wanted = builders.request(
         "orders",
         size=5,

@@ -1,4 +1,4 @@
-"""Places for copies on pages: the list, the form, the key and the end."""
+"""Backup destination pages: list, add, replace keys and remove."""
 
 from contextlib import suppress
 
@@ -20,7 +20,7 @@ def test_empty_list_warns_that_snapshots_are_only_local(visitor, db):
 
 
 def test_folder_needs_only_a_path(visitor, db):
-    # What was typed before the choice changed does not count.
+    # Values typed for the previously selected kind are ignored.
     page = visitor.post("/destinations/new/", **FOLDER, region="x", **KEY)
     assert page.redirect_url == "/destinations/"
     destination = Place.objects.get()

@@ -1,4 +1,4 @@
-"""Light or dark, English or Chinese: remembered in the browser."""
+"""Theme and language preferences, stored in the browser."""
 
 import pytest
 
@@ -13,7 +13,7 @@ def test_default_theme_follows_the_system(visitor):
 
 @pytest.mark.parametrize("subnet_site", ["light", "dark", "auto"])
 def test_a_theme_is_chosen_from_any_page(visitor, subnet_site):
-    """Of the three buttons, the style sheet shows the one that changes something."""
+    """The form has three buttons; CSS shows the one that changes the theme."""
     form = visitor.get("/hosts/").root.one("form", action="/theme/")
     assert form.one("button", value=subnet_site)
     response = visitor.post("/theme/", theme=subnet_site, next="/hosts/")

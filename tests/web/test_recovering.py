@@ -1,4 +1,4 @@
-"""The page for the worst day: what is left, and what comes of a recovery."""
+"""The recovery page: surviving data before a recovery, and the report after it."""
 
 import pytest
 from django.utils import timezone
@@ -10,7 +10,7 @@ from tests import builders
 
 @pytest.fixture
 def lost(docker):
-    """One of three members is left, and two machines are away."""
+    """Create a cluster with one of three members left and two hosts unreachable."""
     cluster = builders.cluster_row("a")
     Observation.keep("no_quorum", {}, cluster=cluster)
     first, *others = cluster.members.all()
@@ -66,7 +66,7 @@ def test_no_recovery_is_offered_without_data_or_a_snapshot(visitor, lost):
 
 @pytest.fixture
 def recovered(lost):
-    """It serves again, on one machine, and nobody has seen the others since."""
+    """Record a recovery onto one host; the other hosts have not been seen since."""
     names = {member.name: member.host.name for member in lost.members.all()}
     found = {
         "reached": {"revision": 80, "seen_at": "2026-12-18T14:00:05+00:00"},

@@ -1,4 +1,4 @@
-"""The page that says what a replacement does, and what the panel may do by itself."""
+"""The member replacement page, and the automatic replacement setting."""
 
 import pytest
 

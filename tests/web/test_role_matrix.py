@@ -1,7 +1,6 @@
-"""Who may ask what, for each address of the panel and each method that it takes.
+"""Role matrix: the minimum role for every URL and HTTP method.
 
-The addresses come from the URL configuration: one that is new has no entry here, and
-fails until somebody says who may use it.
+URLs come from the URL configuration, so a new one fails here until it has an entry.
 """
 
 import json
@@ -21,7 +20,7 @@ from clusters.models import Cluster, DiscoveryToken, Operation, Restriction, Sto
 from tests import builders
 from tests.web.test_old_paths import RENAMED_PAGES
 
-# Who is let in. Each kind of user may do what those before it may.
+# Roles in ascending order; each may do everything that the earlier ones may.
 ROLE_LABELS = ("nobody", "may look", "may change", "superuser")
 ANONYMOUS, VIEWER, OPERATOR, ADMIN = range(4)
 
@@ -45,7 +44,9 @@ SAMPLES = {
 
 @dataclass(frozen=True)
 class Probe:
-    """What is sent, so that a wrong body is not what refuses it."""
+    """Minimum role plus valid request data, so that only permissions cause a
+    rejection.
+    """
 
     least: int
     body: dict = field(default_factory=dict)
@@ -61,9 +62,9 @@ CLUSTER = {"name": "a", "size": 3, "hosts": "docker"}
 FILE = "services: {etcd1: {image: quay.io/coreos/etcd:v3.6.17}}"
 IMPORT = {"compose": FILE, "name": "a"}
 
-# What is said to an operation.
+# Actions on one operation.
 OPERATION_ACTIONS = ("cancel", "pause", "resume", "take-back", "retry", "dismiss")
-# What is done to all members of a cluster in turn.
+# Actions applied to all members of a cluster in turn.
 ROLLING_ACTIONS = (
     *("restart", "compact", "defragment", "clear-alarms", "free-space"),
     *("upgrade", "downgrade"),
@@ -77,7 +78,7 @@ MATRIX = {
     },
     "i18n/setlang/": {"get": ANONYMOUS, "post": ANONYMOUS},
     "theme/": {"post": ANONYMOUS},
-    # One's own account
+    # Own account
     "accounts/login/": {"get": ANONYMOUS, "post": ANONYMOUS},
     "accounts/logout/": {"post": VIEWER},
     "accounts/password/": {"get": VIEWER, "post": VIEWER},
@@ -220,7 +221,7 @@ MATRIX = {
         "patch": Probe(OPERATOR, {"pinned": True}),
         "delete": OPERATOR,
     },
-    # It has all the data of a cluster.
+    # The file contains all of a cluster's data.
     "api/v1/snapshots/<uuid:snapshot_id>/file/": {"get": OPERATOR},
     "api/v1/snapshots/<uuid:snapshot_id>/prove/": POST,
     "api/v1/snapshots/<uuid:snapshot_id>/restore/": POST,
@@ -273,12 +274,12 @@ def rest_route(path):
 MATRIX |= {
     rest_route(new.path): MATRIX[rest_route(old)] for old, new in OLD_ROUTES.items()
 }
-# The admin site has its own rows, in tests/admin/test_roles.py.
+# The admin site is covered by tests/admin/test_roles.py.
 ADMIN_ROUTE = "admin/"
 
 
 def probes(route):
-    """Each method of an address, with what is sent."""
+    """Yield (method, probe) for each method of a route."""
     for method, probe in MATRIX[route].items():
         yield method, probe if isinstance(probe, Probe) else Probe(probe)
 
@@ -298,7 +299,7 @@ ROUTES = list(routes(get_resolver().url_patterns))
 
 
 class RoleClient:
-    """Somebody with a browser for pages, and with a token for programs."""
+    """A user's two clients: a session for pages and a token for the API."""
 
     def __init__(self, user=None):
         self.browser, self.program = Client(), Client()
@@ -325,7 +326,7 @@ class RoleClient:
 
 @pytest.fixture
 def people(db, django_user_model):
-    cache.clear()  # requests are counted by user
+    cache.clear()  # reset per-user rate limits
     make = django_user_model.objects
     viewer = make.create_user("looker")
     Restriction.objects.create(user=viewer)
@@ -351,8 +352,8 @@ def test_route_enforces_its_minimum_role(route, people):
             case = (method, ROLE_LABELS[number], response.status_code)
             assert is_refused(response) == (number < probe.least), case
             assert response.status_code != HTTPStatus.INTERNAL_SERVER_ERROR, case
-    # Nor does it take a method without an entry. Django's own pages take a PUT for a
-    # POST, and never read what is sent so.
+    # Methods without an entry must return 405. Django's own views treat PUT as POST,
+    # but never read its body.
     for method in set(UNSAFE) - MATRIX[route].keys():
         response = people[-1].send(method, route, Probe(ADMIN))
         is_djangos = route.startswith(("accounts/", "i18n/", "healthz"))

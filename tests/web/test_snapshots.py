@@ -1,4 +1,4 @@
-"""Snapshots on pages: of one cluster, of all, and before one is deleted."""
+"""Snapshot pages: lists, schedule, deletion and restore."""
 
 import pytest
 

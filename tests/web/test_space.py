@@ -1,4 +1,4 @@
-"""The card that says how large the database of a cluster is, and how it grew."""
+"""The card that shows a cluster's database size and growth."""
 
 import time
 from datetime import UTC, datetime, timedelta
@@ -16,7 +16,9 @@ GIB = 1024**3
 
 @pytest.fixture
 def sized(docker):
-    """A cluster whose database grows by a MiB in five minutes, for a day."""
+    """Return a builder for a cluster whose database grew 1 MiB per 5 minutes for a
+    day.
+    """
 
     def fill(size=500, *, quota=2 * GIB, samples=280):
         cluster = builders.cluster_row("demo")

@@ -1,4 +1,4 @@
-"""The form of a new discovery store: one that the panel runs, or one that is there."""
+"""The form for a new discovery store, managed or external."""
 
 import pytest
 

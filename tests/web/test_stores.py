@@ -1,4 +1,4 @@
-"""Discovery stores: the list, one with its tokens, its switches and its end."""
+"""Discovery store pages: list, detail, tokens, settings and deletion."""
 
 import uuid
 
@@ -16,7 +16,7 @@ def row(page, name):
 
 
 def bootstrapping_cluster(name="orders", store="etcd-discovery"):
-    """A cluster whose members may be registering just now."""
+    """Create a cluster whose members may be registering; return its operation."""
     builders.cluster_row(name, ticket={"store": store}, bootstrap="discovery_v2")
     return builders.operation_row(name)
 
@@ -35,7 +35,7 @@ def test_list_shows_address_and_state(visitor):
     bootstrapping_cluster()
     page = visitor.get("/stores/")
     names = [tr["data-key"] for tr in page.root.all("tr") if tr.has("data-key")]
-    assert names == ["prod", "etcd-discovery"]  # what can not be used comes first
+    assert names == ["prod", "etcd-discovery"]  # unusable stores sort first
     managed_row = row(page, "etcd-discovery").text
     for expected in (
         "usable",

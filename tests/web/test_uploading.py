@@ -1,4 +1,4 @@
-"""The form for a snapshot from elsewhere, as a browser without scripts sends it."""
+"""The snapshot upload form, submitted without JavaScript."""
 
 import io
 

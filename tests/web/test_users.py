@@ -1,4 +1,4 @@
-"""A superuser looks after users, without the admin site."""
+"""User management pages for superusers, outside the admin site."""
 
 from urllib.parse import urlsplit
 
@@ -48,7 +48,7 @@ def test_old_password_works_until_the_reset_link_is_used(root):
     ann = User.objects.create_user("ann", password=PASSWORD)
     path = link_on(root.post(f"/users/{ann.pk}/password/"))
     assert Visitor().client.login(username="ann", password=PASSWORD)
-    path = link_on(root.post(f"/users/{ann.pk}/password/"))  # a login ends the first
+    path = link_on(root.post(f"/users/{ann.pk}/password/"))  # login voids the first
     choose_password(Visitor(), path, "another long one")
     assert not Visitor().client.login(username="ann", password=PASSWORD)
     assert Visitor().client.login(username="ann", password="another long one")

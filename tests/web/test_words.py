@@ -1,4 +1,4 @@
-"""Every state and step has its word; a new one fails here, not on a page."""
+"""Every state and step has a label, so a new one fails here and not on a page."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -102,7 +102,7 @@ def test_the_time_of_a_line_has_milliseconds():
 
 
 def test_each_phase_appears_once_per_plan():
-    """Pages tell phases apart by their titles."""
+    """Pages identify phases by their titles."""
     for steps in (StepKind, [*StepKind] * 2):
         titles = timeline._by_title(steps, timeline._title)
         assert sum(map(len, titles.values())) == len([*steps])

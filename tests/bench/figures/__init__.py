@@ -1,1 +1,1 @@
-"""One module a figure; each has `measure(pairs)`."""
+"""One module per benchmark; each has `measure(pairs)`."""

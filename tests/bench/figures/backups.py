@@ -1,9 +1,9 @@
-"""Snapshots and restores of a large database ÷ etcd's own tools, as processes.
+"""Benchmark: snapshot and restore of a large database versus etcd's own tools.
 
-One cluster of three holds the data. A snapshot by the panel asks all members for their
-hashes, streams one of them to its disk, checks the sum and writes a manifest; the
-reference is `etcdctl snapshot save` of the same member. A restore in place makes three
-new data folders with a bumped revision, stops the members, saves a safety snapshot,
+One cluster of three processes holds the data. A panel snapshot fetches every member's
+hash, streams one member to disk, verifies the checksum and writes a manifest; the
+reference is `etcdctl snapshot save` of the same member. A restore in place creates
+three data folders with a bumped revision, stops the members, saves a safety snapshot,
 starts the members and verifies a write; the reference is `restore_script.py`.
 """
 
@@ -33,7 +33,7 @@ from tests.up.panels import Panel
 
 NAME = "data"
 PUTS, PUT_BYTES = 300, 1_000_000
-# As fast as 0.8 of the tool's speed.
+# 1.25 is 80% of the tool's speed.
 SNAPSHOT_TARGET, RESTORE_TARGET = 1.25, 1.3
 
 
@@ -60,7 +60,7 @@ def measure(count: int) -> list[Outcome]:
 
 @contextmanager
 def filled_cluster(api: Door, version: str) -> Iterator[list[str]]:
-    """A cluster with so much data; where its members listen."""
+    """Create a cluster with the test data and yield its endpoints."""
     ports = free_ports(2 * SIZE)
     api.create(
         {
@@ -81,7 +81,7 @@ def filled_cluster(api: Door, version: str) -> Iterator[list[str]]:
 
 
 class Sides:
-    """The panel and the tools."""
+    """The two sides to compare: the panel and etcd's tools."""
 
     def __init__(
         self, panel: Panel, api: Door, etcd: Path, endpoints: list[str]
@@ -92,7 +92,9 @@ class Sides:
         self.door, self.etcd, self.endpoints = api, etcd, endpoints
 
     def await_verification(self) -> None:
-        """It follows the first snapshot, and would take time from whoever is next."""
+        """Wait for the test restore after the first snapshot, which would skew
+        timings.
+        """
         self.saves(0)
         ends = time.monotonic() + 60
         while not self.newest()["proven_at"]:
@@ -123,7 +125,7 @@ class Sides:
         return self.door.timed(f"/snapshots/{snapshot['id']}/restore/", body)[0], {}
 
     def restores_by_tool(self, snapshot: dict[str, Any], number: int) -> pairs.Timed:
-        """Of the same file, into a cluster of its own with the same data."""
+        """Restore the same file into a separate cluster with the same data."""
         file = self.host.parent.parent / snapshot["path"]
         folder = self.aside / f"restored-{number}"
         with closing(ScriptedCluster(self.etcd, folder, SIZE)) as cluster:
@@ -139,7 +141,7 @@ class Sides:
 
 
 def measure_recovery(count: int) -> list[Outcome]:
-    """From the request to the first write, after two of three members are gone."""
+    """Time from the request to the first write after losing two of three members."""
     etcd = parts.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")

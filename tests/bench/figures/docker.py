@@ -1,7 +1,7 @@
-"""Submit to verified cluster, as containers ÷ `docker compose up -d` and a health loop.
+"""Benchmark: creating a Docker cluster versus `docker compose up -d`.
 
-The Compose file has the image, the command lines, the names on the network and the
-published ports that the panel uses; nothing of the panel's confinement. Its loop asks
+Both are timed until the cluster is healthy. The Compose file has the panel's image,
+command lines, aliases and published ports, but not its hardening. The reference polls
 with the panel's client every 100 ms, which is finer than a loop around etcdctl.
 """
 
@@ -63,14 +63,14 @@ def engine(url: str) -> Iterator[docker.APIClient]:
 
 
 class Create:
-    """Our side: one REST call, and the stream of its operation to the end."""
+    """The panel's side: one REST call, then its event stream to the end."""
 
     def __init__(self, api: Door, client: docker.APIClient) -> None:
         self.door = api
         self.client = client
 
     def template(self) -> dict[str, list[str]]:
-        """Command lines to copy; the workers and the engine are warm afterwards."""
+        """Return command lines to copy; this also warms up workers and engine."""
         for _ in range(2):
             self.door.create(self.body(TEMPLATE))
             found = {
@@ -101,7 +101,7 @@ class Create:
 
 
 class Script:
-    """Their side: Compose, and a loop until all serve."""
+    """The reference: Compose, then polling until all members serve."""
 
     def __init__(self, compose: Compose, commands: dict[str, list[str]]) -> None:
         self.compose = compose

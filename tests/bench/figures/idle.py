@@ -1,6 +1,7 @@
-"""Memory and processor of a panel that has created and deleted one cluster and rests.
+"""Benchmark: memory and CPU of an idle panel after one create and delete.
 
-PSS: what processes share is divided among them, so the sum is what the panel takes.
+Memory is PSS, which divides shared pages among processes, so the sum is the panel's
+total.
 """
 
 import threading
@@ -70,7 +71,7 @@ def _outcome_of(used: dict[str, float]) -> Outcome:
 
 
 def _processor(panel: Panel) -> Iterator[tuple[str, float]]:
-    """Seconds of each part so far, with its children."""
+    """Yield each process's CPU seconds so far, including its children."""
     for name, pid in panel.pids().items():
         process = psutil.Process(pid)
         family = [process, *process.children(recursive=True)]
@@ -78,7 +79,7 @@ def _processor(panel: Panel) -> Iterator[tuple[str, float]]:
 
 
 def _memory(panel: Panel) -> Iterator[tuple[str, float]]:
-    """Of the parent, of its parts, and of their children."""
+    """Yield the PSS in MB of the launcher, its processes and their children."""
     assert panel.process is not None
     parents = {"parent": panel.process.pid, **panel.pids()}
     for name, pid in parents.items():

@@ -1,8 +1,8 @@
-"""Submit to verified cluster, by a place to meet that is there already ÷ static.
+"""Benchmark: creating a cluster by discovery versus static bootstrap.
 
-Both sides are creates of the same panel, on the same host and of the same version. The
-store is one that the panel runs; the zone is a person's own, whose name server answers
-in this process, and has its records before the clock starts.
+Both sides use the same panel, host and version. The store is panel-managed and already
+running. The zone is external, served from this process, and has its records before
+timing starts.
 """
 
 import os
@@ -22,16 +22,16 @@ from tests.meeting.resolver import resolver_of
 
 TARGET = 1.25
 ZONE = "bench.test"
-# The loopback address whose port 53 the panel and its processes ask.
+# Loopback address of the name server (port 53) for the panel and its members.
 NAME_SERVER = "127.0.54.1"
 LINES = ("3.5", "3.6", "3.7")
 
-# What a mode adds to the body of a create.
+# Returns the fields that a mode adds to the create request.
 ExtraFields = Callable[[dict[str, Any]], dict[str, Any]]
 
 
 def measure(count: int) -> list[Outcome]:
-    """Three modes, as processes."""
+    """Measure v2, v3 and DNS SRV discovery with process members."""
     with _panel() as (api, servers):
         v2 = _by_store(api, "local", "v2", count)
         v3 = _by_store(api, "local", "v3", count)
@@ -39,7 +39,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 def measure_docker(count: int) -> list[Outcome]:
-    """A store on the same engine, attached to the cluster's network while it forms."""
+    """Measure v2 discovery with a store container on the same engine."""
     with running(DOCKER_HOST=parts.engine("old")) as (_, api):
         api.usable_host("docker")
         return [_by_store(api, "docker", "v2", count)]
@@ -47,7 +47,7 @@ def measure_docker(count: int) -> list[Outcome]:
 
 @contextmanager
 def _panel() -> Iterator[tuple[Door, NameServer]]:
-    """A panel whose machine asks a name server of ours, and so do its members."""
+    """Run a panel that, like its members, resolves through a test name server."""
     folders = os.pathsep.join(str(parts.etcd_dir(line)) for line in LINES)
     with ExitStack() as stack:
         also = (NAME_SERVER, 53)
@@ -86,7 +86,7 @@ def _by_zone(api: Door, servers: NameServer, count: int) -> Outcome:
 
 
 class _ModeComparison:
-    """Clusters of one mode and static ones, in turn."""
+    """Alternating creates with one discovery mode and with static bootstrap."""
 
     def __init__(
         self, api: Door, host: str, version: str, mode: str, wanted: ExtraFields
@@ -96,7 +96,7 @@ class _ModeComparison:
         self.wanted = wanted
 
     def outcome(self, count: int, description: str) -> Outcome:
-        for number in (-2, -1):  # the workers and the store's connections are warm then
+        for number in (-2, -1):  # warm up workers and store connections
             self.ours(number)
             self.theirs(number)
         found = pairs.ratios_of(pairs.measure_pairs(count, self.ours, self.theirs))
@@ -117,7 +117,7 @@ class _ModeComparison:
 
 
 def _records(domain: str, ports: list[int]) -> list[SrvRecord | AddressRecord]:
-    """What the panel would print for a person to add to the zone."""
+    """Return the records that the panel would tell the user to add."""
     name = f"_etcd-server._tcp.{domain}"
     found: list[SrvRecord | AddressRecord] = []
     for number, port in enumerate(ports, 1):

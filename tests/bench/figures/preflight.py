@@ -1,6 +1,6 @@
-"""From a dry run of three members on Docker to the last line of its check.
+"""Benchmark: a dry run of three Docker members, until its check is done.
 
-The image is there, and so is the store; nothing is blocked and nothing times out.
+The image and the store already exist; nothing blocks or times out.
 """
 
 import statistics
@@ -37,7 +37,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 def _in_turn(count: int, check: Callable[[str], Check]) -> dict[str, list[Check]]:
-    """Each mode after the other, once before anything counts."""
+    """Alternate between the modes, after one warm-up round."""
     for mode in MODES:
         check(mode)
     found: dict[str, list[Check]] = {mode: [] for mode in MODES}
@@ -48,7 +48,7 @@ def _in_turn(count: int, check: Callable[[str], Check]) -> dict[str, list[Check]
 
 
 def _check(creates: TimedCreates, mode: str) -> Check:
-    """Press the button, and ask for the lines until there are no more."""
+    """Submit a dry run and poll until its check is done."""
     rest, body = creates.door.rest, creates.body("planned", SIZE) | MODES[mode]
     began = time.monotonic()
     address = rest.call("POST", "/clusters/?dry_run=true", body)["check"]

@@ -1,8 +1,8 @@
-"""Submit to verified cluster, as processes ÷ a script that forks the same etcds.
+"""Benchmark: creating a process cluster versus a script that forks etcd.
 
-The script gets the very command lines that the panel used, with other ports and
-folders. It does not validate, plan, record or show anything; it only forks, all members
-at once, and asks with the same client at the same interval.
+The script gets the panel's exact command lines, with other ports and folders. It does
+not validate, plan, record or display anything: it forks all members at once and polls
+with the same client at the same interval.
 """
 
 import shutil
@@ -38,7 +38,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 class Create:
-    """Our side: one REST call, and the stream of its operation to the end."""
+    """The panel's side: one REST call, then its event stream to the end."""
 
     def __init__(self, panel: Panel, api: Door, version: str) -> None:
         self.door = api
@@ -46,7 +46,7 @@ class Create:
         self.instances = panel.home.path / "hosts/local/instances"
 
     def template(self) -> list[list[str]]:
-        """Command lines to copy; the workers are warm afterwards."""
+        """Return command lines to copy; this also warms up the workers."""
         for _ in range(2):
             self.door.create(self.body(TEMPLATE))
             folders = [self.instances / f"{TEMPLATE}-{name}" for name in NAMES]
@@ -82,7 +82,7 @@ class Create:
 
 
 class Script:
-    """Their side: fork them all, and ask until all serve."""
+    """The reference: fork all members and poll until they serve."""
 
     def __init__(self, template: list[list[str]], folder: Path) -> None:
         self.template = template
@@ -119,7 +119,7 @@ class Script:
         }
 
     def command_lines(self, folder: Path) -> tuple[list[list[str]], list[str]]:
-        """The template's with ports and folders of their own, and where to ask."""
+        """Return the command lines with new ports and folders, and the endpoints."""
         ports = iter(free_ports(2 * SIZE))
         changed: dict[str, str] = {}
         endpoints = []

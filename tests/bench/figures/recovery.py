@@ -1,10 +1,9 @@
-"""What `kill -9` of the worker in the middle of a create costs, beyond the create.
+"""Benchmark: the extra time that `kill -9` of a worker adds to a create.
 
-A create is killed at every kind of step: right before and right after its call, or,
-where it has none, after its begin and after its end were written. Killed is either the
-process that works on it or the whole worker. The create's time, from the submit to the
-end on the stream, less the median of undisturbed ones on the same panel in turn with
-it, is what the death cost.
+A create is killed at every kind of step: right before and after its call or, if it has
+none, after its start and its end are recorded. The victim is either the pool process or
+the whole worker. The cost is the time from submit to the stream's end, minus the median
+of uninterrupted creates that alternate with it on the same panel.
 """
 
 import itertools
@@ -43,7 +42,7 @@ VICTIMS = {"child": "kill", "worker": "kill:group"}
 
 @dataclass(frozen=True, kw_only=True)
 class HostSetup:
-    """Where the members run, and what is passed in a create there."""
+    """The host that members run on, and the failpoints of a create there."""
 
     host: str
     steps: dict[str, tuple[str, ...]]
@@ -62,13 +61,13 @@ class HostSetup:
 
 @dataclass
 class KillResults:
-    """The creates of one panel, killed and undisturbed, and what was wrong."""
+    """Timings of killed and uninterrupted creates, and the faults found."""
 
     runs: list[pairs.Pair] = field(default_factory=list)
     faults: list[str] = field(default_factory=list)
 
     def extras(self, without: str = "") -> list[float]:
-        """What each death cost; a part of that time may be left out."""
+        """Return the cost of each kill, optionally without one part of the time."""
         usual = statistics.median(pair.theirs for pair in self.runs)
         return [p.ours - usual - p.parts.get(without, 0.0) for p in self.runs]
 
@@ -84,7 +83,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 def measure_docker(count: int) -> list[Outcome]:
-    """With two workers: what one does alone does not depend on the host."""
+    """Measure with two workers only; the one-worker case is host-independent."""
     setup = HostSetup(
         host="docker",
         steps=ON_ENGINE,
@@ -117,7 +116,7 @@ def _killed(
     panel: Callable[..., AbstractContextManager[Stage]],
     count: int,
 ) -> KillResults:
-    """At each place at least once."""
+    """Kill at every failpoint at least once."""
     armed = dict.fromkeys(setup.places, VICTIMS[victim])
     with panel(setup.host, armed, **setup.settings) as stage:
         run = Run(stage, setup, is_restarted=victim == "worker")
@@ -131,7 +130,7 @@ def _killed(
 
 
 class Run:
-    """Creates on one panel, one after another."""
+    """A sequence of creates on one panel."""
 
     def __init__(self, stage: Stage, setup: HostSetup, *, is_restarted: bool) -> None:
         self.stage = stage
@@ -145,7 +144,7 @@ class Run:
         self.result = KillResults()
 
     def warm(self) -> None:
-        """What is loaded at first use is loaded then."""
+        """Trigger lazy loading before timing starts."""
         for _ in range(2):
             self.undisturbed(0)
 
@@ -177,7 +176,7 @@ class Run:
         return took, journey.spans()
 
     def recover(self, before: int) -> None:
-        """As before the death."""
+        """Bring the workers back to their state before the kill."""
         if self.is_restarted:
             self.stage.restore(before)
         if self.is_restarted and self.stage.second is None:
@@ -188,7 +187,7 @@ class Run:
     def delete(self, name: str) -> None:
         api, path = self.stage.door, f"/clusters/{name}/"
         if api.rest.find(path) is None:
-            return  # a create that failed was taken back
+            return  # a failed create was rolled back
         response = api.rest.call("DELETE", f"{path}?confirm={name}")
         self.members.hasten(name)
         api.follow(response["operation"])
@@ -203,7 +202,7 @@ def two_worker_outcomes(figure: str, found: KillResults) -> list[Outcome]:
 
 
 def one_worker_outcomes(figure: str, found: KillResults) -> list[Outcome]:
-    """A worker that is gone must start again first; that time is beside the target."""
+    """Exclude the worker's restart time, which the target does not cover."""
     extras = found.extras(without=READY)
     label = f"{figure}, slowest"
     return [_outcome(label, ONE_SLOWEST, max(extras), extras, found)]

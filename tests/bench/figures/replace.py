@@ -1,10 +1,9 @@
-"""Replace a lost member ÷ a script that makes the same calls, as processes.
+"""Benchmark: replacing a lost process member versus an equivalent script.
 
-Both sides begin with a member that was killed and whose data was removed, and end when
-the new one votes and serves. The script knows what to do: it removes the old member,
-adds a learner, starts it with the panel's own command line and promotes it. Meanwhile a
-client writes to one member after another; each write that was answered must be there
-at the end.
+Both sides start with a killed member whose data was removed, and end when the new one
+votes and serves. The script removes the old member, adds a learner, starts it with the
+panel's command line and promotes it. Meanwhile a client keeps writing; every
+acknowledged write must exist at the end.
 """
 
 import shutil
@@ -26,10 +25,10 @@ from tests.bench.panel import running
 from tests.bench.readiness import await_all
 from tests.bench.rest import TIMEOUT
 
-# Above the script's time.
+# Allowed time above the script's.
 TARGET_MS = 1000.0
 LOST = "etcd2"
-# So many plans a minute may be looked at.
+# Stays within the rate limit for dry runs.
 PAUSE = 0.6
 
 
@@ -44,7 +43,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 class Sides(LiveClusterBenchmark):
-    """The panel and the script."""
+    """The two sides to compare: the panel and the script."""
 
     def ours(self, number: int) -> pairs.Timed:
         name = f"ours{number}"
@@ -68,7 +67,7 @@ class Sides(LiveClusterBenchmark):
         return took, {}
 
     def lose(self, name: str) -> list[str]:
-        """The command line of the member that has lost its data."""
+        """Kill the member, remove its data and return its command line."""
         home = self.panel.home.path / "hosts/local"
         argv = members.command_line(home / f"instances/{name}-{LOST}")
         shutil.rmtree(home / f"volumes/{name}-{LOST}-data")
@@ -78,7 +77,7 @@ class Sides(LiveClusterBenchmark):
         return argv
 
     def await_lost(self, name: str) -> None:
-        """The panel looks every five seconds; that is no part of the figure."""
+        """Wait, untimed, for the health check that runs every five seconds."""
         ends = time.monotonic() + TIMEOUT
         while time.monotonic() < ends:
             path = f"/clusters/{name}/members/{LOST}/replace/?dry_run=true"
@@ -89,7 +88,7 @@ class Sides(LiveClusterBenchmark):
 
 
 def _replace(argv: list[str], endpoints: list[str]) -> subprocess.Popen[bytes]:
-    """What an engineer types who knows the answer to each question before."""
+    """Replace the member by hand, without any preflight checks."""
     calls = EtcdMembership(endpoints[0])
     old = next(member for member in calls.listed() if member.name == LOST)
     calls.remove(old.id)

@@ -1,9 +1,8 @@
-"""Resize 3 → 5 → 3 ÷ a careful script that makes the same calls, as processes.
+"""Benchmark: resizing a process cluster 3 → 5 → 3 versus a careful script.
 
-The script adds one learner after the other, starts it with the command line of the
-others, promotes it and waits until it serves; on the way back it moves the leader to a
-member that stays. Meanwhile a client writes to one member after another: it tells the
-longest pause, and each write that was answered must be there at the end.
+The script adds one learner at a time, starts it, promotes it and waits until it serves;
+when shrinking, it moves leadership to a remaining member. Meanwhile a client keeps
+writing and records the longest pause; every acknowledged write must exist at the end.
 """
 
 import re
@@ -30,7 +29,7 @@ from tests.bench.panel import running
 from tests.bench.readiness import await_all
 from tests.ports import free_ports
 
-# Above the script's time; and of its longest pause.
+# Allowed time above the script's, and allowed ratio of the longest pauses.
 TARGET_MS = 2000.0
 TARGET_PAUSE = 2.0
 MORE = 2
@@ -52,7 +51,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 class Sides(LiveClusterBenchmark):
-    """The panel and the script."""
+    """The two sides to compare: the panel and the script."""
 
     def ours(self, number: int) -> pairs.Timed:
         name = f"ours{number}"
@@ -79,7 +78,7 @@ class Sides(LiveClusterBenchmark):
 
 
 def _resize(argv: list[str], endpoints: list[str]) -> None:
-    """What an engineer types who knows the answer to each question before."""
+    """Grow and shrink the cluster by hand, without any preflight checks."""
     folder = Path(tempfile.mkdtemp(prefix="etcdpanel-bench-"))
     started, more = [], []
     for number in range(SIZE + 1, SIZE + MORE + 1):
@@ -105,7 +104,7 @@ def _join(
     own = {
         "name": name,
         "data-dir": str(to / name),
-        "log-outputs": str(to / f"{name}.log"),  # etcd rotates nothing but a file
+        "log-outputs": str(to / f"{name}.log"),  # log rotation needs a file
         "listen-client-urls": f"http://127.0.0.1:{client}",
         "advertise-client-urls": f"http://127.0.0.1:{client}",
         "listen-peer-urls": url,
@@ -128,7 +127,7 @@ def _join(
 
 
 def _leave(endpoints: list[str], name: str) -> None:
-    """From the leader's own list, which is asked at a member that stays."""
+    """Remove a member, first moving leadership away from it if needed."""
     calls = EtcdMembership(endpoints[0])
     listed = {member.name: member for member in calls.listed()}
     leader = probe(endpoints[0], 1.0).leader_id

@@ -1,8 +1,8 @@
-"""Restart all members in turn, and upgrade 3.5 → 3.6 ÷ a careful script.
+"""Benchmark: rolling restart and 3.5 → 3.6 upgrade versus a careful script.
 
-The script knows which member leads: it restarts the followers first, moves the leader,
-and goes on when all members serve again; an upgrade is over when they work together as
-the new release does. Meanwhile a client writes to one member after another.
+The script restarts the followers first, then moves leadership, and continues when all
+members serve again. An upgrade ends when the cluster version is the new one. Meanwhile
+a client keeps writing.
 """
 
 import json
@@ -59,7 +59,7 @@ def _measure(action: str, count: int, then: Path) -> list[Outcome]:
 
 
 class Sides(LiveClusterBenchmark):
-    """The panel and the script."""
+    """The two sides to compare: the panel and the script."""
 
     def ours(self, number: int, action: str, then: Path) -> pairs.Timed:
         name = f"ours{number}"
@@ -93,7 +93,7 @@ class Sides(LiveClusterBenchmark):
 def _roll(
     lines: list[list[str]], endpoints: list[str], binary: Path
 ) -> list[subprocess.Popen[bytes]]:
-    """What an engineer types who knows the answer to each question before."""
+    """Restart the members by hand, without any preflight checks."""
     first = probe(endpoints[0], 1.0)
     ids = {m.client_urls[0].removeprefix("http://"): m.id for m in first.members}
     order = sorted(range(SIZE), key=lambda n: ids[endpoints[n]] == first.leader_id)

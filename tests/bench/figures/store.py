@@ -1,7 +1,7 @@
-"""A discovery store of the panel until it is ready ÷ a static create of one member.
+"""Benchmark: creating a discovery store versus a static one-member cluster.
 
-Both are of the same version and on the same host. The reference gets 0.3 s on top, for
-the store is also asked as a store before its operation ends.
+Both use the same version and host. The reference gets 0.3 s added, because the store is
+also probed as a store before its operation ends.
 """
 
 from tests import parts
@@ -42,7 +42,7 @@ def _measure(api: Door, host: str, count: int) -> Outcome:
         took, steps = creates.timed(creates.body(f"single-{number + 3}", 1))
         return took + MORE_SECONDS, steps
 
-    for number in (-2, -1):  # the workers are warm then
+    for number in (-2, -1):  # warm up the workers
         ours(number)
         theirs(number)
     found = pairs.ratios_of(pairs.measure_pairs(count, ours, theirs))

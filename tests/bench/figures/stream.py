@@ -1,7 +1,7 @@
-"""From the commit of a line to its bytes at clients that follow the operation.
+"""Benchmark: latency from an event's commit to its arrival at stream clients.
 
-The line is written through the engine's own journal, in a process of its own; the
-clients are sockets of this process, read by one loop, so that reading costs little.
+A separate process writes the events through the engine's journal. The clients are
+sockets of this process, read by one loop to keep the overhead low.
 """
 
 import json
@@ -57,7 +57,7 @@ def _measure(panel: Panel, api: Door, clients: int) -> Outcome:
 def _follow(
     api: Door, operation: str, clients: int, writer: subprocess.Popen[str]
 ) -> list[dict[int, float]]:
-    """For each client, when the bytes of each line came."""
+    """Return each client's arrival time for each event."""
     selector = selectors.DefaultSelector()
     arrivals: list[dict[int, float]] = [{} for _ in range(clients)]
     for number in range(clients):
@@ -85,7 +85,7 @@ def _connect(api: Door, operation: str) -> socket.socket:
 def _drain(
     selector: selectors.BaseSelector, seconds: float, *, stop_after_silence: bool
 ) -> None:
-    """Read until all streams ended, or nothing came for so long."""
+    """Read until all streams end or nothing arrives for `seconds`."""
     while selector.get_map():
         ready = selector.select(seconds)
         now = time.monotonic()
@@ -105,7 +105,7 @@ def _drain(
 def _outcome(
     clients: int, arrivals: list[dict[int, float]], committed: dict[str, float]
 ) -> Outcome:
-    # A number that is split between two reads is in neither; there are few.
+    # An event ID split across two reads is missed; this is rare.
     took = [
         (at[int(number)] - moment) * 1000
         for number, moment in committed.items()

@@ -1,1 +1,1 @@
-"""What is read of Compose files, and clusters written as such."""
+"""Tests for Compose import and export."""

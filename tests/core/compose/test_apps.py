@@ -1,4 +1,4 @@
-"""Programs beside etcd: how each goes on reaching the cluster."""
+"""Compose import: how other services reach the imported cluster."""
 
 import pytest
 

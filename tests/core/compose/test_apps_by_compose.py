@@ -1,4 +1,4 @@
-"""A program beside etcd goes on asking it by its old name, by the real Compose."""
+"""With real Compose, a client still reaches imported etcd by its old name."""
 
 import os
 import subprocess
@@ -53,7 +53,7 @@ def test_suggested_override_lets_a_client_reach_the_cluster(which, tmp_path):
 
 
 def run(world, request):
-    """The member as the panel makes it of this request."""
+    """Start the member as the panel would for this request."""
     client, peer = free_ports(2)
     host_request = replace(
         request, hosts=("docker",), client_ports=(client,), peer_ports=(peer,)

@@ -1,4 +1,4 @@
-"""A cluster of the panel goes on, and begins anew, by the real Docker Compose."""
+"""With real Compose, an exported cluster resumes its data or bootstraps again."""
 
 import json
 import subprocess
@@ -66,7 +66,7 @@ def test_dollar_signs_are_escaped_for_compose(world, tmp_path):
     flags = member_flags(
         left.spec, member, DATA_DIR, static_bootstrap(left.spec, member)
     )
-    command = [  # printed with its dollars doubled, to be read by Compose again
+    command = [  # Compose prints dollar signs doubled
         word.replace("$$", "$") for word in read["services"]["etcd2"]["command"]
     ]
     assert command == ["/usr/local/bin/etcd", *flags]
@@ -153,7 +153,7 @@ def proxied(url):
 
 
 def store(world, version, *flags):
-    """A discovery store on the cluster's network: its port on this machine."""
+    """Start a discovery store on the cluster's network and return its host port."""
     ports = free_ports(2)
     launch = world.launch(
         "store",

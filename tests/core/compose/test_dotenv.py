@@ -1,4 +1,4 @@
-"""The `.env` beside a Compose file, compared with what the real Compose reads."""
+"""`.env` parsing, compared with real Compose."""
 
 import json
 import re

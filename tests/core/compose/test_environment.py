@@ -1,4 +1,4 @@
-"""What of a `.env` gets into the services of a file, and what a missing value says."""
+"""Applying `.env` values to services, and reporting missing variables."""
 
 import pytest
 

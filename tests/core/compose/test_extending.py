@@ -1,4 +1,4 @@
-"""Services of one file that take over what another one says."""
+"""Compose `extends` within one file."""
 
 import pytest
 

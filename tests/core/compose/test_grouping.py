@@ -1,4 +1,4 @@
-"""A Compose file with several clusters says so, and one of them can be chosen."""
+"""Compose files that contain several clusters, and selecting one."""
 
 from clusters.core.compose.reading import read_compose
 from tests.core.compose.test_reading import codes, format_lines, member

@@ -1,4 +1,4 @@
-"""Limits and labels of a Compose file, which all members of a cluster share."""
+"""Import of resource limits and labels, which all members share."""
 
 import pytest
 

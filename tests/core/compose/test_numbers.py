@@ -1,4 +1,4 @@
-"""Values without quotes, compared with what the real Docker Compose makes of them."""
+"""Unquoted YAML scalars, compared with real Compose."""
 
 import json
 import subprocess

@@ -1,4 +1,4 @@
-"""Options of Compose files mean what they mean to etcd."""
+"""Imported etcd options keep the meaning they have in etcd."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The same file, as editors, shells, web pages and chats hand it over."""
+"""Decoding uploaded or pasted files: encodings, whitespace, Markdown fences."""
 
 import codecs
 

@@ -1,4 +1,4 @@
-"""Which peer URLs etcd takes for the same, as it was seen to do."""
+"""Peer URL validation on import, matching observed etcd behavior."""
 
 import pytest
 

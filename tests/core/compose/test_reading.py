@@ -1,4 +1,4 @@
-"""Compose files as people have them, and what is made of each."""
+"""Import of real-world Compose files."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -32,7 +32,7 @@ def member(**body):
 
 
 def format_lines(lines):
-    """Each line as one text: where, and what."""
+    """Format each report line as "location | message"."""
     return [f"{line.place} | {line.text}" for line in lines]
 
 

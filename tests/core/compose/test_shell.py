@@ -1,4 +1,4 @@
-"""An etcd that a shell starts is read, or refused with that cause."""
+"""Import of etcd services that are started by a shell script."""
 
 import pytest
 

@@ -45,7 +45,7 @@ ACCEPT = ("size_even", "published_beyond_loopback", "release_corrupting")
 
 
 def round_trip(definition, candidates, places=STORES, repository=REPOSITORY):
-    """The definition that comes of its own export, imported again."""
+    """Export the spec, import the result and return the new spec."""
     text = dump_compose(export_compose(definition, repository=repository))
     reading = read_compose(
         load_compose(text), name=definition.name, version="", repository=repository
@@ -105,7 +105,7 @@ def test_existing_network_is_exported_as_external():
 
 
 def test_no_container_has_a_fixed_name():
-    """The panel's own may still be there, stopped, under theirs."""
+    """The panel's stopped containers may still hold those names."""
     services = export_compose(spec())["services"].values()
     assert not any("container_name" in service for service in services)
 
@@ -125,7 +125,7 @@ def test_dollars_are_doubled_for_compose():
 
 
 def test_metadata_block_is_escaped_too():
-    """Compose looks at the panel's own block too, and refuses all for one `${`."""
+    """Compose also interpolates `x-etcdpanel` and rejects the file for one `${`."""
     written = export_compose(replace(spec(size=1), token="a${b"))
     assert written["x-etcdpanel"]["token"] == "a$${b"
     reading = read_compose(written, name="a", version="")
@@ -149,7 +149,7 @@ def test_discovery_url_becomes_the_static_cluster_token():
 
 
 def test_srv_member_has_a_short_hostname_and_an_fqdn_alias():
-    """Linux ends a host name at 64 characters, and an engine refuses a longer one."""
+    """Linux limits hostnames to 64 characters, and Docker rejects longer ones."""
     definition = replace(
         spec(size=1),
         bootstrap=BootstrapMode.DNS_SRV,
@@ -265,7 +265,7 @@ def test_cluster_with_a_managed_store_round_trips():
             cluster_token="mine",
         )
         definition = build_spec(asked, candidates, STORES)
-        # As it is after it has formed: each attempt takes a token.
+        # A formed cluster has a token, because each attempt allocates one.
         token = {"url": "http://store-v2:2379/v2/keys/x/t", "token": "t"}
         discovery_config = replace(definition.ticket, **token)
         formed = replace(definition, ticket=discovery_config)
@@ -330,7 +330,7 @@ def test_srv_cluster_round_trips():
 
 @pytest.mark.parametrize("asked", [{}, {"bootstrap": "dns_srv"}])
 def test_member_aliases_round_trip(asked):
-    """A name that the file has for the sake of a zone is none of them."""
+    """A name added only for the DNS zone does not become an alias."""
     candidates = host_candidates(host_candidate())
     if asked:
         asked = {**asked, "discovery": DiscoveryRequest(domain="a.test")}

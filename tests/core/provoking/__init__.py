@@ -1,1 +1,1 @@
-"""Real members that are brought to say each of their messages themselves."""
+"""Scenarios that make real etcd members log each diagnosable failure."""

@@ -1,4 +1,4 @@
-"""Start real etcds side by side, and wait for their words, never for a time."""
+"""Run real etcd processes in parallel and wait for log output, never a delay."""
 
 import secrets
 import subprocess
@@ -14,10 +14,10 @@ from clusters.core.diagnosis import LINES_TO_READ
 from tests import parts
 from tests.ports import free_ports
 
-# Only a machine that stands still waits that long; what is waited for ends the wait.
+# Waits end as soon as their condition holds; only a stalled machine hits this.
 TIMEOUT_SECONDS = 90.0
 NAME_SERVER = Path(__file__).with_name("name_server.py")
-# A network, mounts and process ids of its own: all of it is gone with the command.
+# Private network, mount and PID namespaces, which vanish with the command.
 UNSHARE_COMMAND = (
     "unshare",
     "--net",
@@ -28,21 +28,21 @@ UNSHARE_COMMAND = (
     "sh",
     "-c",
 )
-# What parts a command from the machine is found on the machine's own PATH.
+# The namespace tools are looked up on the system PATH.
 SYSTEM_PATH = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 RESOLVER_SCRIPT = 'ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"'
 
 
 @dataclass(frozen=True)
 class CapturedLog:
-    """The last lines of a member, and words that their explanation must contain."""
+    """A member's last log lines and the strings their diagnosis must contain."""
 
     lines: list[str]
     words: tuple[str, ...] = ()
 
 
 class EtcdProcess:
-    """One start of a real etcd."""
+    """One run of a real etcd process."""
 
     def __init__(self, command: Iterable[str], folder: Path, environment=None):
         self.log = folder / f"{secrets.token_hex(4)}.log"
@@ -61,17 +61,17 @@ class EtcdProcess:
         return self.log.read_text(errors="replace")
 
     def wait_for_log(self, *words: str) -> "EtcdProcess":
-        """Wait until it has written all of these words."""
+        """Wait until the log contains all of these strings."""
         wait_until(lambda: all(w in self.text for w in words), self, words)
         return self
 
     def ends(self) -> "EtcdProcess":
-        """Wait until it has ended by itself."""
+        """Wait until the process exits on its own."""
         wait_until(lambda: self.process.poll() is not None, self, "its end")
         return self
 
     def stop(self) -> "EtcdProcess":
-        """Ask it to end, and wait until it has."""
+        """Send SIGTERM and wait for the process to exit."""
         self.process.terminate()
         return self.ends()
 
@@ -95,14 +95,14 @@ def wait_until(holds: Callable[[], bool], etcd: EtcdProcess, wanted) -> None:
 
 @dataclass
 class Harness:
-    """A folder, a line of etcd, and what was started there; all of it ends with it."""
+    """A folder, an etcd minor version and the processes to clean up afterward."""
 
     line: str
     folder: Path
     stack: ExitStack = field(default_factory=ExitStack)
 
     def member(self, name: str = "a", **changes) -> dict[str, str]:
-        """The flags of one member at ports of its own; None leaves a flag out."""
+        """Return flags for one member on free ports; None omits a flag."""
         client, peer = free_ports(2)
         flags = {
             "name": name,
@@ -115,23 +115,23 @@ class Harness:
         return {k: v for k, v in {**flags, **changes}.items() if v is not None}
 
     def start(self, flags, *, line="", environment=None, around=()) -> EtcdProcess:
-        """Run a member with these flags, of another line if one is given."""
+        """Run a member with these flags, optionally of another minor version."""
         command = [*around, *binary(line or self.line), *format_flags(flags)]
         return self.keep(EtcdProcess(command, self.folder, environment))
 
     def etcd(self, name: str = "a", **changes) -> EtcdProcess:
-        """A member with its usual flags and these."""
+        """Start a member with the default flags plus `changes`."""
         return self.start(self.member(name, **changes))
 
     def static(self, name: str = "a", **changes) -> dict[str, str]:
-        """The flags of a cluster of one member."""
+        """Return flags for a single-member cluster."""
         flags = self.member(name)
         return flags | {"initial_cluster": format_initial_cluster(flags)} | changes
 
     def start_with_dns(self, flags, *zone: str, mood: str = "answers") -> EtcdProcess:
-        """Run it where a name server knows these records of ex.test, and nothing else.
+        """Run a member with a name server that has only these ex.test records.
 
-        Whoever is not allowed to make a namespace can not provoke these words.
+        Requires permission to create namespaces.
         """
         parts.require(
             can_unshare() or None, "no namespace may be made", "run the tests as root"
@@ -161,7 +161,7 @@ def format_flags(flags) -> list[str]:
 
 
 def format_initial_cluster(*members) -> str:
-    """The initial cluster of these members."""
+    """Return the --initial-cluster value for these members."""
     return ",".join(f"{m['name']}={m['initial_advertise_peer_urls']}" for m in members)
 
 

@@ -1,8 +1,8 @@
-"""A server that ends each connection while words of the other side are unread.
+"""A server that closes each connection with client data still unread.
 
-So does a TLS server that takes the first frame of a plain client for a broken record,
-when the next frame comes before it closes: the kernel then answers with a reset, not
-with an end (RFC 2525, section 2.17). Which of both a client meets is chance.
+A TLS server does this when it rejects a plaintext client's first frame and the next
+frame arrives before it closes: the kernel then sends a reset instead of a FIN (RFC
+2525, section 2.17). Which of the two a client gets depends on timing.
 """
 
 import socket
@@ -13,7 +13,7 @@ PREFACE = 24  # RFC 9113, section 3.4
 
 
 def serve_resets(stack) -> str:
-    """Its address; it ends with the stack."""
+    """Start the server and return its address; it stops with `stack`."""
     listener = socket.create_server(("127.0.0.1", 0))
     listener.settimeout(None)
     thread = threading.Thread(target=reset_all, args=(listener,), daemon=True)
@@ -30,5 +30,6 @@ def reset_all(listener: socket.socket) -> None:
         while True:
             connection, _ = listener.accept()
             with connection, suppress(ConnectionError):
-                # A second frame that met the reset would be told in other words.
+                # Wait for the second frame: if it hit the reset, the client would log a
+                # different error.
                 connection.recv(PREFACE + 1, socket.MSG_PEEK | socket.MSG_WAITALL)

@@ -1,4 +1,4 @@
-"""What members say of DNS SRV."""
+"""Failure scenarios for DNS SRV discovery."""
 
 from tests.core.provoking.scenes import scene
 from tests.ports import free_port
@@ -8,7 +8,7 @@ READY = "serving client traffic"
 
 
 def srv_member_flags(bench, host="n1.ex.test", **changes):
-    """A member that advertises a name of the zone."""
+    """Return flags and peer port of a member that advertises a name in the zone."""
     peer = free_port()
     scheme = "https" if bench.line == "3.4" else "http"
     flags = bench.member(
@@ -112,7 +112,7 @@ def static_peer_name_unresolvable(bench, stores):
     return etcd.wait_for_log("failed to resolve").heard("n1.ex.test")
 
 
-# etcd leaves it out and forms a smaller cluster: only the panel's own look notices.
+# etcd skips the target and forms a smaller cluster; only the panel's DNS check notices.
 @scene("")
 def dns_one_target_of_two_has_no_address(bench, stores):
     flags, peer = srv_member_flags(bench)

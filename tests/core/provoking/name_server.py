@@ -1,11 +1,11 @@
-"""A real name server of one zone, and a command that runs beside it.
+"""Run a command next to a real name server for one zone.
 
-    python name_server.py MOOD ZONE_FILE COMMAND …
+    python name_server.py BEHAVIOR ZONE_FILE COMMAND …
 
-MOOD is "answers", "servfail" or "silent".
+BEHAVIOR is "answers", "servfail" or "silent".
 
-Meant for a network namespace of its own: it listens at port 53 of 127.0.0.1. It needs
-nothing but dnspython, and ends with the command, with its exit code.
+Run it in a private network namespace: it listens on 127.0.0.1:53. It needs only
+dnspython and exits with the command's exit code.
 """
 
 import socketserver
@@ -24,7 +24,7 @@ ORIGIN = "ex.test."
 
 
 class QueryHandler(socketserver.BaseRequestHandler):
-    """One question by UDP, answered from the zone, with its targets' addresses."""
+    """Handler that answers one UDP query from the zone."""
 
     zone: dns.zone.Zone
     behavior = "answers"

@@ -1,4 +1,4 @@
-"""What members say of the public service, by discovery.etcd.io's own server."""
+"""Failure scenarios for public discovery, using discovery.etcd.io's server."""
 
 from types import SimpleNamespace
 

@@ -1,4 +1,4 @@
-"""The list of scenes: what is done to members, on which lines, to which end."""
+"""Registry of failure scenarios, their etcd versions and expected causes."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ FROM_3_6 = ("3.6", "3.7")
 
 @dataclass(frozen=True)
 class Scenario:
-    """One way to make a member say something, and the cause that it must lead to."""
+    """A way to provoke a log message, and the cause it must be diagnosed as."""
 
     name: str
     code: str
@@ -26,7 +26,7 @@ SCENARIOS: dict[str, Scenario] = {}
 
 
 def scene(code: str, lines: tuple[str, ...] = LINES):
-    """Enter a function in the list."""
+    """Register the decorated function as a scenario."""
 
     def enter(play):
         assert play.__name__ not in SCENARIOS, play.__name__

@@ -1,4 +1,4 @@
-"""What members say of the cluster that they are to be part of, and of their data."""
+"""Failure scenarios for static bootstrap, membership and member data."""
 
 import json
 import shutil
@@ -18,7 +18,7 @@ from tests.core.provoking.scenes import UP_TO_3_5, scene
 from tests.core.provoking.stores import READY, Store, http_request
 from tests.meeting.program import await_true
 
-# Elections are ten times as quick as by default, so that a loss is noticed sooner.
+# Short election timers, so that a lost member is noticed sooner.
 FAST_ELECTIONS = {"heartbeat_interval": "50", "election_timeout": "500"}
 OLDER = {"3.5": "3.4", "3.6": "3.5", "3.7": "3.6"}
 FULL = 'mount -t tmpfs -o size=1m tmpfs "$0" && exec "$@"'
@@ -26,7 +26,7 @@ READ_ONLY = 'mount --bind "$0" "$0" && mount -o remount,ro,bind "$0" && exec "$@
 
 
 def start_single_member(bench, **changes):
-    """A cluster of one that serves."""
+    """Start a single-member cluster and wait until it serves."""
     flags = bench.static(**FAST_ELECTIONS, **changes)
     etcd = bench.start(flags).wait_for_log(READY)
     return flags, Store(etcd, flags["advertise_client_urls"])
@@ -71,15 +71,15 @@ def member_lost_its_data(bench, stores):
 
 
 def knows_client_urls(flags, size: int) -> bool:
-    """Until it has heard of a member's client URLs, a member takes it for a new one."""
+    """A peer counts as new until its client URLs have been published."""
     url = f"{flags['initial_advertise_peer_urls']}/members"
     members = json.loads(http_request(url, method="GET"))
     return sum(bool(member.get("clientURLs")) for member in members) == size
 
 
 def start_and_remove_member(bench):
-    """A member that joined, and was then removed."""
-    # Else it would count for 5 s as a cluster that is not healthy yet.
+    """Join a member to a cluster, then remove it."""
+    # Otherwise the cluster counts as unhealthy for 5 s and rejects the change.
     first, store = start_single_member(bench, strict_reconfig_check="false")
     flags = joining_flags(bench, first)
     member = add_member(store, flags)
@@ -89,7 +89,10 @@ def start_and_remove_member(bench):
 
 
 def is_removed(store, member):
-    """False while members elect a leader; the answer to the first call may be lost."""
+    """Remove the member; return False during an election.
+
+    404 counts as success, because the reply to an earlier call may be lost.
+    """
     try:
         return store.call("cluster/member/remove", ID=member)
     except HTTPError as error:
@@ -127,7 +130,7 @@ def older_etcd_on_newer_data(bench, stores):
     return bench.start(flags, line=OLDER[bench.line]).ends().heard()
 
 
-# What is stopped writes all that it holds: 3.6 then stumbles over the data itself.
+# A clean stop flushes everything, so 3.6 then fails on the data itself.
 @scene("version_too_old", ("3.7",))
 def older_etcd_on_data_that_a_newer_one_wrote_in_full(bench, stores):
     flags, store = start_single_member(bench)
@@ -137,11 +140,11 @@ def older_etcd_on_data_that_a_newer_one_wrote_in_full(bench, stores):
 
 
 def upgrade_with_v2_keys(bench, later: int):
-    """A member of 3.5 that held such a key, and then took so many others."""
+    """Write a v2 key on 3.5, then `later` v3 keys, and start the newer etcd."""
     flags = bench.static(snapshot_count="3", enable_v2="true")
     old = bench.start(flags, line="3.5").wait_for_log(READY)
     store = Store(old, flags["advertise_client_urls"])
-    # Under the prefix of a person's own: what is below /_etcd, etcd 3.6 overlooks.
+    # Use a custom prefix: etcd 3.6 ignores keys below /_etcd.
     http_request(f"{store.endpoint}/v2/keys/discovery/t", b"value=3", method="PUT")
     for _ in range(later):
         store.v3_token("3")
@@ -162,7 +165,7 @@ def data_with_keys_of_v2_in_its_snapshot(bench, stores):
     return upgrade_with_v2_keys(bench, later=20)
 
 
-# From 3.6 on the log is silent of it; the member's alarms are not.
+# From 3.6 on, this shows only in the member's alarms, not in its log.
 @scene("database_full", UP_TO_3_5)
 def quota_is_reached(bench, stores):
     _, store = start_single_member(bench, quota_backend_bytes="65536")

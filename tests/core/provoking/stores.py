@@ -1,4 +1,4 @@
-"""Real discovery stores, started when the first scene needs them."""
+"""Real discovery stores, started on first use by a scenario."""
 
 import base64
 import json
@@ -16,7 +16,7 @@ READY = "serving client traffic"
 
 @dataclass(frozen=True)
 class Store:
-    """One running etcd, and where it answers."""
+    """A running etcd and its client endpoint."""
 
     etcd: EtcdProcess
     endpoint: str
@@ -25,7 +25,7 @@ class Store:
         return f"{self.endpoint}/v2/keys/_etcd/registry/{token}"
 
     def v2_token(self, size: str) -> str:
-        """The whole discovery URL of a fresh token."""
+        """Create a token and return its full discovery URL."""
         token = secrets.token_hex(8)
         body = urllib.parse.urlencode({"value": size}).encode()
         http_request(f"{self.url(token)}/_config/size", body, method="PUT")
@@ -46,7 +46,7 @@ class Store:
 
 
 class Stores:
-    """Every kind of store that a scene may ask for; scenes ask side by side."""
+    """Every kind of store that a scenario may need; safe for concurrent use."""
 
     def __init__(self, bench: Harness):
         self.bench = bench

@@ -1,4 +1,4 @@
-"""What members say of v2 discovery and of its proxies."""
+"""Failure scenarios for v2 discovery and v2 proxies."""
 
 import shutil
 from pathlib import Path
@@ -63,7 +63,7 @@ def v2_duplicate_name(bench, stores):
 
 
 def full_token_url(bench, stores):
-    """A token whose cluster of one has formed."""
+    """Return the URL of a token whose single-member cluster has formed."""
     url = stores.v2.v2_token("1")
     bench.etcd(discovery=url).wait_for_log(READY)
     return url
@@ -162,7 +162,7 @@ def hangs_up(*_):
 
 
 def store_failing_at_registration(then):
-    """A store up to where a member writes its own key."""
+    """Fake a store that works until a member registers, then calls `then`."""
     nodes = http_response('{"node": {"key": "/t", "dir": true}}', "200 OK", JSON)
     size = http_response(
         '{"node": {"key": "/t/_config/size", "value": "3"}}', "200 OK", JSON

@@ -1,4 +1,4 @@
-"""What members say of v3 discovery."""
+"""Failure scenarios for v3 discovery."""
 
 from tests.core.provoking.closing_server import serve_resets
 from tests.core.provoking.scenes import FROM_3_6, UP_TO_3_5, scene
@@ -9,7 +9,7 @@ WAITS = "waiting for peers from discovery service"
 RETRIES = "retry connecting to discovery service"
 READY = "serving client traffic"
 SHORT_REQUEST_TIMEOUT = {"discovery_request_timeout": "1s"}
-# A login is the one call that ends a member that waited too long for its answer.
+# Authentication is the only call whose timeout makes a member exit.
 LONG_DIAL_TIMEOUT = {"discovery_dial_timeout": "60s"}
 
 
@@ -73,7 +73,7 @@ def v3_store_does_not_answer(bench, stores):
     return bench.etcd(**flags).wait_for_log(RETRIES).heard(f"127.0.0.1:{port}")
 
 
-# Only gRPC itself warns then; etcd's own words stay "waiting for peers".
+# Only gRPC logs a warning here; etcd keeps logging "waiting for peers".
 @scene("discovery_unreachable", FROM_3_6)
 def v3_store_dies_while_a_member_waits(bench, stores):
     own = Stores(bench).v3
@@ -161,7 +161,7 @@ def v3_store_speaks_tls_and_the_member_does_not(bench, stores):
     )
 
 
-# The same, when the store closes before it has read all that the member sent.
+# As above, but the store closes before reading all that the member sent.
 @scene("discovery_wants_tls", FROM_3_6)
 def v3_store_resets_plaintext_client(bench, stores):
     url = f"http://{serve_resets(bench.stack)}"

@@ -1,1 +1,1 @@
-"""What happens to engines, images, members and the places where members meet."""
+"""Faults outside the panel: engines, images, members and discovery stores."""

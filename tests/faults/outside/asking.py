@@ -1,4 +1,4 @@
-"""What these tests ask of the panel, and of the members themselves."""
+"""Requests to the panel and to members, shared by the external fault tests."""
 
 import subprocess
 
@@ -7,7 +7,7 @@ from tests.scenarios.panels import ports
 from tests.up.panels import until
 
 VERSION = "3.6.17"
-# A look at clusters comes every 5 s.
+# Clusters are checked every 5 s.
 CHECK_TIMEOUT = 90.0
 
 
@@ -46,7 +46,7 @@ def set_repair_paused(driven, name, *, hands_off):
 
 
 def await_state(driven, name, wanted):
-    """Until the cluster is said to be so; while its members elect, none has quorum."""
+    """Wait until the cluster has this state; elections briefly show no quorum."""
     until(lambda: state(driven, name) == wanted, CHECK_TIMEOUT)
 
 
@@ -57,7 +57,7 @@ def operation_kinds(driven, name):
 
 
 def await_health_checks(driven, name, times=2):
-    """Until the panel has looked so many times more."""
+    """Wait until the panel has run `times` more health checks."""
     seen = {cluster_details(driven, name)["seen_at"]}
 
     def often() -> bool:

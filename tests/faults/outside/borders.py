@@ -1,4 +1,4 @@
-"""A real worker held at a step border while the world outside is changed."""
+"""Pause a real worker at a step boundary while a test changes its environment."""
 
 import os
 from collections.abc import Iterator
@@ -11,9 +11,9 @@ REACHED_SECONDS = 60.0
 
 
 class HoldPoints:
-    """The borders at which one panel's workers may be held.
+    """The failpoints at which one panel's workers can be paused.
 
-    All are armed when the panel starts, and none holds before it is asked to.
+    All are configured when the panel starts, and are inactive until `held` is used.
     """
 
     def __init__(self, folder: Path, *failpoints: str) -> None:
@@ -23,7 +23,7 @@ class HoldPoints:
 
     @contextmanager
     def held(self, failpoint: str) -> Iterator["HeldWorker"]:
-        """The next worker at the border waits there until it is let go."""
+        """Pause the next worker that reaches the failpoint until it is released."""
         held = HeldWorker(self._now(failpoint), self._fifo(failpoint))
         held.now.touch()
         try:
@@ -43,7 +43,7 @@ class HoldPoints:
 
 
 class HeldWorker:
-    """One worker, or nobody yet."""
+    """A paused worker, or the wait for one."""
 
     def __init__(self, now: Path, fifo: Path) -> None:
         self.now = now
@@ -62,11 +62,11 @@ class HeldWorker:
         self.waits = False
         with suppress(FileNotFoundError):
             self.now.unlink()
-            return  # nobody came
+            return  # no worker arrived
         os.close(until(self._opened, REACHED_SECONDS))
 
     def _opened(self) -> int | None:
-        """Opened to write, as soon as somebody reads; a killed worker never does."""
+        """Open the FIFO for writing if it has a reader; a killed worker has none."""
         with suppress(OSError):
             return os.open(self.fifo, os.O_WRONLY | os.O_NONBLOCK)
         return None

@@ -1,4 +1,4 @@
-"""One panel for all faults whose place is a cluster's own, and names to tidy up."""
+"""A shared panel for per-cluster faults, and cluster names with cleanup."""
 
 import pytest
 
@@ -25,7 +25,7 @@ def hold_points(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def outside(tmp_path_factory, hold_points):
-    """The panel; its workers can be held at the borders."""
+    """The shared panel, whose workers can be paused at the hold points."""
     home = home_of(tmp_path_factory.mktemp("outside"))
     panel = Panel(home, free_port(), **environment() | hold_points.environment)
     try:

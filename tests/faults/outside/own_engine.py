@@ -1,7 +1,7 @@
-"""A Docker engine of the test's own, which may be stopped, killed and frozen.
+"""A private Docker engine that tests can stop, kill and freeze.
 
-Debian's, in a network namespace of its own: beside another engine it would fight over
-bridges and packet filter rules. What asks it must run in that network.
+It is Debian's dockerd in its own network namespace, because two engines would conflict
+over bridges and packet filter rules. Its clients must run in that namespace.
 """
 
 import json
@@ -26,7 +26,7 @@ NAME = "own"
 
 
 class PrivateEngine:
-    """Started and ended by its own pid; its folders are below one folder."""
+    """A dockerd managed by PID, with all its files below one folder."""
 
     def __init__(self, folder: Path, network: str) -> None:
         self.folder = folder
@@ -73,8 +73,8 @@ class PrivateEngine:
             return
         self.process.send_signal(how)
         self.process.wait(60)
-        # A killed engine leaves the pid of its containerd, which the next one would
-        # trust although it ends too.
+        # A killed engine leaves containerd's PID file, which the next engine would
+        # trust although that containerd is exiting too.
         for process in self._mine():
             with suppress(psutil.NoSuchProcess):
                 if process.name() == "containerd":
@@ -83,8 +83,10 @@ class PrivateEngine:
 
     @contextmanager
     def restoring_live(self) -> Iterator[None]:
-        """Containers live on without it. Ports on 127.0.0.1 only by its rules alone:
-        its proxies end with it."""
+        """Enable live restore, so that containers survive the engine.
+
+        The userland proxy is disabled, because it would exit with the engine.
+        """
         self._restart(json.dumps({"live-restore": True, "userland-proxy": False}))
         try:
             yield
@@ -98,7 +100,7 @@ class PrivateEngine:
 
     @contextmanager
     def frozen(self) -> Iterator[None]:
-        """It accepts every connection and never answers."""
+        """Freeze the engine: it accepts connections but never responds."""
         freeze(self.pid)
         try:
             yield
@@ -107,10 +109,10 @@ class PrivateEngine:
 
     @contextmanager
     def replaced(self) -> Iterator[None]:
-        """Another engine listens at its address, with an ID and nothing of its own."""
+        """Run an empty engine with a different ID at the same address."""
         data, kept = self.folder / "data", self.folder / "kept-data"
         self.stop()
-        self._unmount()  # one that was killed before leaves its folder mounted
+        self._unmount()  # a killed engine leaves mounts behind
         data.rename(kept)
         try:
             self.start(*self._with_other_id())
@@ -123,8 +125,7 @@ class PrivateEngine:
             self.start()
 
     def _with_other_id(self) -> tuple[str, ...]:
-        """Its ID is in a file that all engines of a machine share, so here it is hidden
-        from what is started."""
+        """Return a command prefix that hides the machine-wide engine ID file."""
         hidden = self.folder / "etc"
         hidden.mkdir()
         hide = 'mount --bind "$0" /etc/docker && exec "$@"'
@@ -134,7 +135,7 @@ class PrivateEngine:
         return (self.folder / "log").read_text(errors="replace")[-3000:]
 
     def load(self, reference: str) -> None:
-        """The image as the old engine has it."""
+        """Copy an image from the old engine."""
         saved = subprocess.Popen(
             ["docker", "-H", parts.engine("old"), "save", reference],
             stdout=subprocess.PIPE,
@@ -144,7 +145,7 @@ class PrivateEngine:
             subprocess.run(load, stdin=saved.stdout, check=True, capture_output=True)
 
     def end(self) -> None:
-        """It and all that it ever started, by where they live."""
+        """Stop the engine and kill everything it started, found by folder."""
         if self.process is not None and self.process.poll() is None:
             self.process.send_signal(signal.SIGCONT)
             self.process.terminate()
@@ -157,7 +158,7 @@ class PrivateEngine:
         self._unmount()
 
     def _mine(self) -> list[psutil.Process]:
-        """dockerd, containerd, its shims, and what runs in their containers."""
+        """Return dockerd, containerd, its shims and the container processes."""
         folder, found = str(self.folder), []
         for process in psutil.process_iter(["cmdline", "status"]):
             line = " ".join(process.info["cmdline"] or [])
@@ -174,7 +175,7 @@ class PrivateEngine:
 
 @contextmanager
 def private_engine(folder: Path) -> Iterator[PrivateEngine]:
-    """An engine with the images of one release; its network is named by it."""
+    """Run an engine in a new network namespace."""
     network = f"etcdpanel-faults-{secrets.token_hex(3)}"
     subprocess.run(["ip", "netns", "add", network], check=True)
     engine = PrivateEngine(folder, network)

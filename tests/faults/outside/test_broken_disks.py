@@ -1,4 +1,4 @@
-"""Data that can not be kept or read: full disks and damaged files."""
+"""Member data that cannot be written or read: full disks and damaged files."""
 
 import sqlite3
 import subprocess
@@ -74,7 +74,7 @@ def test_full_disk_is_reported_and_the_create_is_rolled_back(
 
 
 def damage(folder):
-    """The first half of what the member wrote is no more what it was."""
+    """Overwrite part of the member's WAL with garbage."""
     (wal,) = (folder / "member/wal").glob("*.wal")
     with wal.open("r+b") as file:
         file.seek(64)
@@ -82,9 +82,9 @@ def damage(folder):
 
 
 def crash_looping_member(driven, name):
-    """The second member, as long as it is said to end again and again, and why.
+    """Return the second member once it is in a crash loop with a known cause.
 
-    The first look may come before it has written anything.
+    The first check may run before it has logged anything.
     """
     member = driven.members(name)[1]
     return member if member["status"] == "crash_loop" and member["cause"] else None
@@ -120,7 +120,7 @@ def test_a_member_with_damaged_data_is_a_crash_loop_with_its_cause(
 def test_repair_of_damaged_data_stops_after_three_attempts(outside, name):
     (member,) = create_and_list_members(outside, name, "local", version=LOCAL)
     (process,) = find_member_processes(outside.panel)
-    # No repair comes between its end and the damage.
+    # Prevent a repair between the kill and the damage.
     set_repair_paused(outside, name, hands_off=True)
     process.kill()
     process.wait(10)
@@ -154,7 +154,7 @@ def repairs(driven, name):
 
 
 def make_older(driven, name):
-    """A minute passes, as far as repairs go."""
+    """Backdate the cluster's repairs by one minute."""
     with sqlite3.connect(driven.panel.home.database, timeout=30) as database:
         database.execute(
             "UPDATE clusters_operation"

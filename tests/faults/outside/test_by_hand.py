@@ -1,4 +1,4 @@
-"""Containers that somebody removes, empties or changes by hand."""
+"""Containers that are removed, emptied or changed outside the panel."""
 
 import pytest
 

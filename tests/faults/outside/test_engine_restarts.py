@@ -1,4 +1,4 @@
-"""A Docker engine that is restarted, or stands still, under clusters and creates."""
+"""A Docker engine that restarts or freezes under clusters and running creates."""
 
 import signal
 import time
@@ -27,16 +27,16 @@ from tests.up.panels import Panel, until
 
 VERSION = "3.6.17"
 IMAGE = f"{REPOSITORY}:v{VERSION}"
-# A look at clusters comes every 5 s, and one at hosts every 10 s.
+# Clusters are checked every 5 s and hosts every 10 s.
 CHECK_TIMEOUT = 90.0
-# A stopped engine takes its socket away, a killed one leaves it.
+# A stopped engine removes its socket; a killed one leaves it.
 UNREACHABLE_CODES = ("docker_socket_absent", "docker_not_answering")
 SLOW = "responds too slowly"
 LOCAL = parts.etcd_dir("3.7").name
 # A call is given 10 s; the rest is for a busy machine.
 ANSWER_SECONDS = 30.0
 UNREACHABLE_MESSAGES = ("The Docker socket", "No Docker engine is listening at")
-# Where a create of how many members is when its engine goes, and how it goes.
+# Per failpoint: the cluster size, and the signal that stops the engine.
 HELD = {
     "start_member.before_call": (3, signal.SIGKILL),
     "set_restart_policy.before_call": (1, signal.SIGTERM),
@@ -46,7 +46,7 @@ pytestmark = pytest.mark.siblings(one_in=6)
 
 @pytest.fixture(scope="module")
 def engine(tmp_path_factory):
-    """The engine, which tests/parts.py finds as any other."""
+    """The private engine, registered so tests/dependencies.py finds it."""
     with (
         pytest.MonkeyPatch.context() as patch,
         private_engine(tmp_path_factory.mktemp("engine")) as engine,
@@ -65,7 +65,7 @@ def own_hold_points(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def driven(engine, own_hold_points, tmp_path_factory):
-    """A panel in the engine's network; so is this thread, and all that it asks."""
+    """A panel in the engine's network namespace, which this thread also enters."""
     wanted = environment() | own_hold_points.environment | {"DOCKER_HOST": engine.url}
     home = home_of(tmp_path_factory.mktemp("panel"))
     with parts.network_of(NAME):
@@ -101,7 +101,7 @@ def create(driven, name, size):
 
 
 def container_starts(name):
-    """What each container is, and since when it runs."""
+    """Return each container's ID and start time."""
     client = engine_client(NAME)
     found = find_containers(client, name)
     lives = {c.name: (c.id, c.attrs["State"]["StartedAt"]) for c in found}
@@ -110,7 +110,7 @@ def container_starts(name):
 
 
 def info():
-    """What the engine says of itself."""
+    """Return the engine's `docker info`."""
     client = engine_client(NAME)
     details = client.info()
     client.close()
@@ -147,7 +147,7 @@ def container_ids(name):
 
 
 def has_step_message(driven, operation, words):
-    """Whether a step that waits says one of these things."""
+    """Return whether a step of the unfinished operation has one of the messages."""
     progress = driven.operation(operation)
     assert not progress["finished_at"], progress
     messages = [step["message"] for step in progress["steps"]]
@@ -159,7 +159,7 @@ def is_over(driven, operation):
 
 
 def seconds_until(condition):
-    """How long it took until the answer was true."""
+    """Return the seconds until the condition holds."""
     began = time.monotonic()
     until(condition)
     return round(time.monotonic() - began, 1)
@@ -199,7 +199,7 @@ def test_create_resumes_when_its_engine_returns(
     with own_hold_points.held(place) as held:
         operation = create(driven, name, size)
         held.await_worker()
-        # The first may start while others are still made.
+        # The first member may start while the others are still being created.
         until(lambda: len(container_ids(name)) == size)
         before = container_ids(name)
         engine.stop(how)
@@ -296,7 +296,7 @@ def test_calls_to_a_frozen_engine_fail_fast_after_a_timeout(engine, record_prope
 
 
 def refused_after(driver):
-    """Seconds until the error; below 0 when there was none."""
+    """Return the seconds until the call failed, or -1 if it succeeded."""
     began = time.monotonic()
     try:
         driver.subnets()

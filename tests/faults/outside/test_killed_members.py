@@ -1,4 +1,4 @@
-"""Members that are killed while the others go on."""
+"""Members that are killed while the others keep running."""
 
 import subprocess
 import time
@@ -17,7 +17,7 @@ from tests.faults.outside.things import engine
 from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 
-# Two looks, and a busy machine.
+# Two health checks, plus slack for a busy machine.
 NOTICED_SECONDS = 20.0
 WRITTEN_SECONDS = 20.0
 pytestmark = pytest.mark.siblings
@@ -33,7 +33,7 @@ def kill_process(driven, name, member):
 
 
 def stop_container(driven, name, member):
-    """As a person does it, so that the engine does not start it again by itself."""
+    """Use `docker kill`, after which the engine does not restart the container."""
     with engine() as client:
         client.containers.get(f"{name}-{member['name']}").kill()
 
@@ -67,8 +67,8 @@ def test_killed_leader_is_detected_and_restarted(
     leader = next(member for member in members if member["is_leader"])
     others = [member for member in members if member != leader]
 
-    # A process comes back within a second of being missed: nobody starts it before that
-    # was seen, and both are watched at once.
+    # A process is restarted within a second of being noticed, so hold the restart until
+    # the outage is observed, and measure both in parallel.
     with (
         hold_points.held("start_member.before_call"),
         ThreadPoolExecutor(max_workers=1) as watching,
@@ -96,7 +96,7 @@ def test_killed_leader_is_detected_and_restarted(
 
 
 def assert_exit_recorded(driven, name, member):
-    """The restart has wiped from the host how it ended; the repair keeps it."""
+    """Check that the repair recorded the exit cause, which the restart erased."""
     done = cluster_details(driven, name)["operations"]
     repair = next(
         driven.operation(one["id"]) for one in done if one["kind"] == "repair"

@@ -1,4 +1,4 @@
-"""Data that somebody removes by hand: it is said to be gone, and none starts empty."""
+"""Data removed outside the panel is reported, and no member starts empty."""
 
 import os
 import shutil
@@ -22,7 +22,7 @@ from tests.up.panels import until
 
 
 def process_of(driven, name, member):
-    """The etcd of one member, if it runs."""
+    """Return a member's etcd process, or None."""
     marker = f"/{name}-{member}-data/"
     lines = (
         (each, " ".join(each.cmdline())) for each in find_member_processes(driven.panel)
@@ -49,12 +49,12 @@ def test_processes_without_data_are_lost_and_never_started_empty(outside, name):
         outside, name, host="local", size=3, version="3.7.4"
     )
     etcdctl(first["endpoint"], "put", "kept", "yes")
-    # Under a member that runs: etcd goes on with what it has open.
+    # Under a running member: etcd keeps using its open files.
     shutil.rmtree(folder_of(outside, name, "etcd3"))
     going = await_member(outside, name, "etcd3", cause="data_removed")
     assert going["status"] == "started"
     assert "lost when it stops" in going["why"]
-    # Under one that has ended; both folders of the other are still there.
+    # Under a member that is then killed; its volume and data folders remain.
     shutil.rmtree(folder_of(outside, name, "etcd2") / "data/member")
     process_of(outside, name, "etcd2").send_signal(signal.SIGKILL)
     lost = await_member(outside, name, "etcd2", status="lost", cause="member_lost")
@@ -73,7 +73,7 @@ def test_processes_without_data_are_lost_and_never_started_empty(outside, name):
 
 @pytest.mark.fault("F50")
 def test_a_container_whose_volume_was_emptied_is_lost(outside, name):
-    """Its engine starts it again and again; etcd itself refuses to begin anew."""
+    """Docker keeps restarting it, but etcd refuses to bootstrap again."""
     create_and_list_members(outside, name, size=3)
     shutil.rmtree(data_of(f"{name}-etcd2-data") / "member")
     with engine() as client:
@@ -86,17 +86,17 @@ def test_a_container_whose_volume_was_emptied_is_lost(outside, name):
 
 @pytest.mark.fault("F55")
 def test_cluster_reset_on_an_emptied_volume_is_never_healthy(outside, name):
-    """All its IDs are as before: a cluster of one needs nobody to begin with."""
+    """Its IDs are unchanged, because a single member can bootstrap alone."""
     (member,) = create_and_list_members(outside, name)
     for number in range(20):
         etcdctl(member["endpoint"], "put", "key", str(number))
-    outside.manage("reconcile")  # which looks at once
+    outside.manage("reconcile")  # runs a health check now
     before = cluster_details(outside, name)
     assert before["verdict"]["state"] == "healthy"
     shutil.rmtree(data_of(f"{name}-etcd1-data") / "member")
     with engine() as client:
         process = client.containers.get(f"{name}-etcd1").attrs["State"]["Pid"]
-    os.kill(process, signal.SIGKILL)  # so that its engine starts it again
+    os.kill(process, signal.SIGKILL)  # so that Docker restarts it
     until(lambda: cluster_details(outside, name)["went_back"], CHECK_TIMEOUT)
     found = cluster_details(outside, name)
     assert (found["verdict"]["state"], found["verdict"]["code"]) == (
@@ -115,10 +115,10 @@ def test_cluster_reset_on_an_emptied_volume_is_never_healthy(outside, name):
 
 @pytest.mark.fault("F50")
 def test_repair_reports_damaged_data_immediately(outside, name):
-    """It waits for no quorum, which the others have."""
+    """The repair does not wait for a quorum, which the others already have."""
     create_and_list_members(outside, name, size=3)
     (log, *_) = sorted((data_of(f"{name}-etcd2-data") / "member/wal").glob("*.wal"))
-    with log.open("r+b") as file:  # read at the next start: a repair may come at once
+    with log.open("r+b") as file:  # read at next start; a repair may be instant
         file.seek(200)
         file.write(b"\xa5" * 4000)
     with engine() as client:

@@ -1,4 +1,4 @@
-"""A discovery store that dies while containers wait in it for one another."""
+"""A discovery store that dies while containers are waiting for each other."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def own_hold_points(tmp_path):
 
 @pytest.fixture
 def driven(own_hold_points, tmp_path):
-    """A panel that gives up soon."""
+    """A panel with a short bootstrap timeout."""
     wanted = environment() | own_hold_points.environment
     wanted["ETCDPANEL_BOOTSTRAP_SECONDS"] = "30"
     panel = Panel(home_of(tmp_path), free_port(), **wanted)

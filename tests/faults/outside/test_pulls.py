@@ -1,4 +1,4 @@
-"""Pulls that are broken off, and registries that refuse."""
+"""Interrupted image pulls, and registries that reject them."""
 
 import os
 import signal
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.siblings
 
 @pytest.fixture
 def line(tmp_path):
-    """A slow line to a real registry, which alone has the image."""
+    """A throttled connection to a real registry, the only source of the image."""
     with docker_world("old") as world, real_registry(tmp_path) as registry:
         publish_image(world, registry, MEGABYTES)
         with run_throttled_proxy(registry, RATE) as line:
@@ -39,7 +39,7 @@ def create(driven, name, image):
 
 
 def pulled(driven, operation):
-    """The bytes that the step has so far."""
+    """Return the bytes that the pull step has downloaded so far."""
     steps = driven.operation(operation)["steps"]
     return sum(s["progress"].get("current", 0) for s in steps if s["kind"] == PULL)
 

@@ -1,4 +1,4 @@
-"""Names, ports and tags that belong to others, or that others change in the middle."""
+"""Names, ports and tags that others own, or change during an operation."""
 
 import socket
 from contextlib import contextmanager
@@ -35,7 +35,8 @@ def make_volume(client, name):
     return client.volumes.create(f"{name}-etcd1-data").id
 
 
-# What a stranger makes, and the border right before the panel makes the same.
+# How to create each foreign resource, and the failpoint just before the panel creates
+# its own.
 FOREIGN_RESOURCES = {
     "container": (make_container, "create_member.before_call"),
     "network": (make_network, "create_network.before_call"),
@@ -50,7 +51,7 @@ def kind(request):
 
 @pytest.fixture
 def stranger(kind, name):
-    """A function that makes it; its ID at the end is what it was."""
+    """A function that creates the foreign resource, which must stay unchanged."""
     made = {}
 
     def make():
@@ -118,7 +119,7 @@ def test_port_taken_during_create_is_reported_and_retry_works(
 
 @pytest.fixture
 def moving_tag(name):
-    """A tag of the test's own, which can be moved to another image."""
+    """A private image tag that can be moved to another image."""
     repository = f"127.0.0.1:1/faults/{name}"
 
     def move(image):

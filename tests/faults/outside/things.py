@@ -1,4 +1,4 @@
-"""What the old engine has of a cluster, and what strangers do there."""
+"""Direct access to a cluster's Docker resources on the old engine."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,7 +19,7 @@ def engine() -> Iterator[docker.DockerClient]:
 
 
 def resources_of(name: str) -> dict[str, str]:
-    """Containers, networks and volumes whose names begin so, with their IDs."""
+    """Return the IDs of containers, networks and volumes with this name prefix."""
     with engine() as client:
         found = [
             *find_containers(client),
@@ -30,20 +30,20 @@ def resources_of(name: str) -> dict[str, str]:
 
 
 def container_starts(name: str) -> dict[str, tuple[str, str]]:
-    """Each container of a cluster: its ID, and since when it runs."""
+    """Return the ID and start time of each container of a cluster."""
     with engine() as client:
         found = find_containers(client, name)
         return {c.name: (c.id, c.attrs["State"]["StartedAt"]) for c in found}
 
 
 def logs_of(name: str) -> list[str]:
-    """What each container of a cluster has said."""
+    """Return the log of each container of a cluster."""
     with engine() as client:
         found = find_containers(client, name)
         return [container.logs().decode() for container in found]
 
 
 def data_of(volume: str) -> Path:
-    """Where the engine keeps a volume."""
+    """Return a volume's path on the host."""
     with engine() as client:
         return Path(client.volumes.get(volume).attrs["Mountpoint"])

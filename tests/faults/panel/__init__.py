@@ -1,1 +1,1 @@
-"""What happens to processes of the panel, its broker and its database."""
+"""Faults of the panel's own processes, broker and database."""

@@ -1,4 +1,4 @@
-"""A real panel that breaks at a place when a test says so, and what is left of it."""
+"""A real panel with failpoints that tests can trigger, and checks on its state."""
 
 import json
 import os
@@ -31,12 +31,12 @@ from tests.scenarios.panels import (
 from tests.up.panels import Panel, alive, is_monitor, until
 
 LINE = "3.7"
-# What a panel that is four times too busy may need.
+# Enough for a machine that is overloaded fourfold.
 TIMEOUT = 120.0
 
 
 class BreakablePanel(PanelClient):
-    """A panel with failpoints, its database, and its processes by name."""
+    """A panel with failpoints and access to its database and processes."""
 
     def __init__(self, panel: Panel, folder: Path) -> None:
         self.folder = folder
@@ -47,12 +47,12 @@ class BreakablePanel(PanelClient):
             or f"sqlite:///{panel.home.database}"
         )
 
-    # Ask
+    # Requests
 
     def ask_for(
         self, name: str, size: int = 1, key: str = "", port: int = 0, **wanted: Any
     ) -> tuple[int, Any, Any]:
-        """Status, answer and headers of a create; without what is None."""
+        """POST a create, omitting None fields; return status, body and headers."""
         body = {
             "name": name,
             "size": size,
@@ -86,7 +86,7 @@ class BreakablePanel(PanelClient):
         operation = self.begin(name)
         return operation, time.monotonic() - began
 
-    # Break
+    # Failpoints
 
     def break_at(self, failpoint: str) -> None:
         (self.folder / failpoint).touch()
@@ -95,7 +95,7 @@ class BreakablePanel(PanelClient):
         until(lambda: not (self.folder / failpoint).exists(), TIMEOUT)
 
     def hold_at(self, failpoint: str, operation: str) -> int:
-        """Wait until a worker hangs there; its pid."""
+        """Wait until a worker hangs at the failpoint and return its PID."""
 
         def came() -> bool:
             row = self.rows.operation(operation)
@@ -106,19 +106,19 @@ class BreakablePanel(PanelClient):
         return until(lambda: self.holder(operation))
 
     def let_go(self, failpoint: str) -> None:
-        """Of the worker that hangs there, or is about to."""
+        """Release the worker that hangs, or is about to hang, at the failpoint."""
         os.close(until(lambda: self._gate(failpoint), TIMEOUT))
 
     def _gate(self, failpoint: str) -> int | None:
         try:
             return os.open(self.fifo(failpoint), os.O_WRONLY | os.O_NONBLOCK)
-        except OSError:  # nobody waits behind it yet
+        except OSError:  # no reader yet
             return None
 
     def fifo(self, failpoint: str) -> Path:
         return self.folder / f"{failpoint}.fifo"
 
-    # Wait
+    # Waiting
 
     def ended(self, pk: str, seconds: float = 2 * TIMEOUT) -> Any:
         return super().ended(pk, seconds)
@@ -126,15 +126,15 @@ class BreakablePanel(PanelClient):
     def succeeded(self, pk: str, seconds: float = 2 * TIMEOUT) -> Any:
         return super().succeeded(pk, seconds)
 
-    # Its processes
+    # Processes
 
     def holder(self, operation: str) -> int:
-        """The pid of the worker's child that has it; 0 when nobody has."""
+        """Return the PID of the pool process that owns the operation, or 0."""
         owner = self.rows.operation(operation)["owner"]
         return int(owner.split("|")[2]) if owner else 0
 
     def pool(self, worker: int = 0) -> list[psutil.Process]:
-        """The children that take operations, of the panel's worker or another."""
+        """Return the pool processes of the panel's worker or of another one."""
         return [
             c
             for c in self.children(worker)
@@ -146,23 +146,23 @@ class BreakablePanel(PanelClient):
         return [child.pid for child in self.children() if is_monitor(child)]
 
     def substitutes(self) -> list[int]:
-        """Who goes on with what no worker takes; it stays for a minute."""
+        """Return the PIDs of fallback reconcilers, which each live for a minute."""
         return [child.pid for child in self.children() if is_substitute(child)]
 
     def children(self, worker: int = 0) -> list[psutil.Process]:
-        """Those that live, of the panel's worker or another."""
+        """Return the live children of the panel's worker or of another one."""
         with suppress(psutil.NoSuchProcess):
             parent = psutil.Process(worker or self.panel.pids().get("worker", 0))
             return [child for child in parent.children() if alive(child.pid)]
         return []
 
     def is_worker_ready(self, but: int = 0) -> bool:
-        """Whether the panel has a worker with all of its pool, and not that one."""
+        """Return whether a worker other than `but` is running with a full pool."""
         is_other = self.panel.pids().get("worker") not in {None, but}
         return is_other and len(self.pool()) == 2
 
     def start_another(self, *command: str, **variables: str) -> subprocess.Popen[bytes]:
-        """One more process of this panel, in a session of its own."""
+        """Start an extra process for this panel in its own session."""
         number = len(self.others)
         with (self.folder / f"another-{number}.log").open("ab") as log:
             process = subprocess.Popen(
@@ -178,7 +178,7 @@ class BreakablePanel(PanelClient):
         return process
 
     def heal(self) -> None:
-        """Nothing breaks any more, and only the panel's own processes are there."""
+        """Disarm all failpoints and kill the extra processes."""
         self.end_others()
         for file in self.folder.iterdir():
             if file.suffix != ".fifo":
@@ -191,10 +191,10 @@ class BreakablePanel(PanelClient):
             process.wait()
         self.others.clear()
 
-    # Look
+    # Inspection
 
     def etcds(self, name: str = "") -> dict[int, float]:
-        """The members that run, of one cluster or all: pid and start time."""
+        """Return {PID: start time} of the running members of one or all clusters."""
         found = {}
         for process in find_member_processes(self.panel, name):
             with suppress(psutil.NoSuchProcess):
@@ -202,7 +202,7 @@ class BreakablePanel(PanelClient):
         return found
 
     def folders(self, name: str) -> dict[str, list[str]]:
-        """What the host keeps of a cluster: its instances and its volumes."""
+        """Return a cluster's instance and volume folders on the host."""
         host_dir = self.panel.home.path / "hosts/local"
         return {
             kind: sorted(path.name for path in (host_dir / kind).glob(f"{name}-*"))
@@ -210,20 +210,20 @@ class BreakablePanel(PanelClient):
         }
 
     def begun(self, operation: str, failpoint: str) -> int:
-        """How often a step of that place was begun: again after each takeover in it.
+        """Return how often the failpoint's step was started; a takeover adds one.
 
-        Between steps, an operation may be put aside for others, and taken again.
+        Between steps, an operation may be preempted and claimed again.
         """
         kind = failpoint.partition(".")[0]
         steps = self.rows.steps(operation)
         return max(step["attempts"] for step in steps if step["kind"] == kind)
 
     def assert_not_taken_over(self, operation: str, failpoint: str) -> None:
-        """Who held it there went on with it."""
+        """Check that the worker paused at the failpoint finished the step itself."""
         assert self.begun(operation, failpoint) == 1, "nobody took it over"
 
     def assert_ran_once(self, operation: str, name: str, size: int) -> None:
-        """It succeeded, nothing was made twice, and its log is whole."""
+        """Check that it succeeded, created nothing twice and has a complete log."""
         row = self.rows.operation(operation)
         assert (row["state"], row["owner"]) == ("succeeded", ""), row
         assert len(self.etcds(name)) == size
@@ -260,9 +260,9 @@ def breakable(
     broker: str = "",
     **variables: str,
 ) -> Iterator[BreakablePanel]:
-    """A panel as `make run` starts it, or on a database and a broker that are named.
+    """Run a panel like `make run`, or on the given database and broker.
 
-    A place is written as `kind.border=MODE`; of mode `hang` it hangs until `let_go`.
+    A failpoint is written `kind.boundary=MODE`; mode `hang` blocks until `let_go`.
     """
     breaks = folder / "breaks"
     breaks.mkdir()
@@ -290,7 +290,7 @@ def breakable(
 
 
 def end(panel: Panel) -> None:
-    """Also one whose parent is frozen, or died and left no word of its children."""
+    """Stop a panel, even if its launcher is frozen or died leaving no records."""
     if panel.process is not None and alive(panel.process.pid):
         panel.process.send_signal(signal.SIGCONT)
     panel.end()
@@ -313,7 +313,7 @@ def _armed(failpoint: str, folder: Path) -> str:
 
 @contextmanager
 def database() -> Iterator[str]:
-    """A database of its own on the PostgreSQL of the test bed; its address."""
+    """Create a database on the test bed's PostgreSQL and yield its URL."""
     server = parts.postgres_url()
     name = f"faults_{os.getpid()}_{free_port()}"
     with psycopg.connect(server, autocommit=True) as connection:

@@ -1,4 +1,4 @@
-"""Two panels that several modules share; each test leaves them whole."""
+"""Two panels shared by several modules; each test leaves them healthy."""
 
 import pytest
 
@@ -13,9 +13,9 @@ KILL_POINTS = (
     "start_member.after_call",
     "await_health.after_intent",
 )
-# A worker hangs there until the test lets it go.
+# A worker hangs here until the test releases it.
 HELD = "create_member.before_call"
-# The same, before anything is made.
+# The same, before anything is created.
 CHECK = "check_host.after_intent"
 FAILPOINTS = (
     f"{HELD}=hang",

@@ -1,4 +1,4 @@
-"""What a test does to processes and files of a panel: freeze, kill, lock."""
+"""Fault injection for a panel's processes and files: freeze, kill, lock."""
 
 import os
 import signal
@@ -14,8 +14,7 @@ from tests.up.panels import until
 
 @contextmanager
 def frozen(*pids: int) -> Iterator[None]:
-    """Processes that do nothing meanwhile; also the panel's parent, which then
-    starts nothing again."""
+    """Suspend the processes; a suspended launcher restarts nothing."""
     signal_all(pids, signal.SIGSTOP)
     try:
         yield
@@ -24,7 +23,7 @@ def frozen(*pids: int) -> Iterator[None]:
 
 
 def signal_all(pids: Iterable[int], signum: signal.Signals) -> None:
-    """All of them that are there."""
+    """Send the signal to each process that still exists."""
     for pid in pids:
         with suppress(ProcessLookupError):
             os.kill(pid, signum)
@@ -32,8 +31,7 @@ def signal_all(pids: Iterable[int], signum: signal.Signals) -> None:
 
 @contextmanager
 def frozen_without_locks(panel: BreakablePanel, *pids: int) -> Iterator[None]:
-    """Frozen while they hold nothing of the database: a frozen process keeps its
-    locks."""
+    """Suspend the processes while no transaction is open, so no lock is held."""
 
     def is_free() -> bool:
         signal_all(pids, signal.SIGSTOP)
@@ -49,7 +47,7 @@ def frozen_without_locks(panel: BreakablePanel, *pids: int) -> Iterator[None]:
 
 
 def kill_group_of(pid: int) -> int:
-    """The whole group of a process, all at once; its leader."""
+    """Kill a process's whole group and return the leader's PID."""
     leader = os.getpgid(pid)
     assert leader != os.getpgid(0)
     os.killpg(leader, signal.SIGKILL)
@@ -58,7 +56,7 @@ def kill_group_of(pid: int) -> int:
 
 @contextmanager
 def locked(path: Path) -> Iterator[None]:
-    """As a backup or a person's shell may hold it: nobody else writes meanwhile."""
+    """Hold SQLite's write lock, as a backup or a user's shell might."""
     with closing(sqlite3.connect(path, isolation_level=None, timeout=60)) as connection:
         connection.execute("BEGIN IMMEDIATE")
         yield

@@ -1,4 +1,4 @@
-"""A Redis and a PostgreSQL of the test's own, to be killed and started again."""
+"""Private Redis and PostgreSQL servers that tests can kill and restart."""
 
 import os
 import pwd
@@ -23,7 +23,7 @@ AS_POSTGRES = ("setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups
 
 @dataclass(kw_only=True)
 class Redis(Server):
-    """It keeps nothing on disk: what was queued dies with it."""
+    """A Redis without persistence: queued messages are lost when it dies."""
 
     url: str
 
@@ -41,7 +41,7 @@ class Redis(Server):
 
 @contextmanager
 def own_redis(folder: Path) -> Iterator[Redis]:
-    """On a port at which nothing listens until it is started."""
+    """Yield a Redis that is not started yet, so nothing listens on its port."""
     server = parts.require(
         shutil.which("redis-server"), "no Redis", "tests/testbed/up redis"
     )
@@ -58,7 +58,7 @@ def own_redis(folder: Path) -> Iterator[Redis]:
 
 
 class Postgres:
-    """A cluster of databases in a folder of its own, run by the user `postgres`."""
+    """A PostgreSQL cluster in its own folder, run as the user `postgres`."""
 
     def __init__(self, folder: Path, port: int) -> None:
         self.folder = folder
@@ -83,7 +83,7 @@ class Postgres:
         self._control("start", "--log", str(self.folder / "log"))
 
     def stop(self) -> None:
-        """At once, as when it is killed: it recovers at its next start."""
+        """Stop immediately, like a crash; the next start runs recovery."""
         self._control("stop", "--mode", "immediate")
 
     def restart(self) -> None:
@@ -119,8 +119,8 @@ class Postgres:
 
 @contextmanager
 def own_postgres() -> Iterator[Postgres]:
-    """Running, and gone without a trace afterwards."""
-    # Where the other user may go; the folders of pytest are for this one only.
+    """Run a PostgreSQL and remove all its files afterward."""
+    # pytest's folders are not accessible to the postgres user.
     folder = Path(tempfile.mkdtemp(prefix="etcdpanel-faults-", dir="/var/tmp"))
     server = Postgres(folder, free_port())
     try:

@@ -1,4 +1,4 @@
-"""The panel's database as it is, read past the panel."""
+"""Direct read access to the panel's database."""
 
 import sqlite3
 import uuid
@@ -11,7 +11,7 @@ Row = dict[str, Any]
 
 
 class Rows:
-    """Rows of SQLite or PostgreSQL; each look is a connection of its own."""
+    """Reader for SQLite or PostgreSQL that opens a connection per query."""
 
     def __init__(self, url: str) -> None:
         self.url = url
@@ -35,7 +35,7 @@ class Rows:
         return psycopg.connect(self.url, autocommit=True)
 
     def has_no_open_transaction(self) -> bool:
-        """Whether no transaction is open just now."""
+        """Return whether no transaction is open right now."""
         if not self.is_sqlite:
             return not self.ask(
                 "SELECT pid FROM pg_stat_activity WHERE datname = current_database()"
@@ -60,7 +60,7 @@ class Rows:
         return self._of("clusters_event", "operation_id", pk, "number")
 
     def all_of(self, pk: str) -> list[Row]:
-        """All that is written of an operation, to be compared later."""
+        """Return all rows of an operation, for later comparison."""
         return [self.operation(pk), *self.steps(pk), *self.events(pk)]
 
     def operations_of(self, name: str, kind: str) -> list[str]:

@@ -1,5 +1,7 @@
-"""The broker dies, with what it kept or without, or was never there: operations go on,
-and who asks is answered at once."""
+"""Operations continue and requests return promptly when the broker fails.
+
+The broker dies, with or without its data, or never starts.
+"""
 
 import shutil
 import time
@@ -15,7 +17,7 @@ from tests.faults.panel.own_servers import own_redis
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, until
 
-# A quiet machine answers in 0.1 s, a door waits for its broker for 0.3 s at most.
+# An idle machine responds in 0.1 s, and a request waits at most 0.3 s for the broker.
 MAX_RESPONSE_SECONDS = 5.0
 MANY = 8
 pytestmark = pytest.mark.siblings
@@ -29,7 +31,7 @@ def redis_server(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def without_broker(tmp_path_factory, redis_server):
-    """A panel that was started while nothing listens where its broker should be."""
+    """A panel started while its broker is down."""
     folder = tmp_path_factory.mktemp("without")
     with breakable(folder, f"{HELD}=hang", broker=redis_server.url) as panel:
         yield panel
@@ -42,7 +44,7 @@ def panel(without_broker, redis_server):
 
 
 def occupy_pool(panel):
-    """Both children of the pool hang in an operation: by name, their IDs."""
+    """Block both pool processes in a create; return {name: operation ID}."""
     held = {}
     with frozen_without_locks(panel, *panel.substitutes()):  # from an earlier test
         for number in range(2):
@@ -76,7 +78,7 @@ def test_a_killed_broker_loses_no_operation(embedded, with_its_file, record_prop
     panel = embedded
     running = occupy_pool(panel)
     queued = {name: panel.begin(name) for name in (unique("q1"), unique("q2"))}
-    with frozen(panel.panel.process.pid):  # which would start it again at once
+    with frozen(panel.panel.process.pid):  # the launcher would restart it
         kill_broker(panel, with_its_file=with_its_file)
         late = unique("q3")
         queued[late], seconds = panel.begin_timed(late)
@@ -129,7 +131,7 @@ def test_late_broker_is_used_and_nothing_runs_twice(
 
 
 def is_listened_to(server):
-    """Whether a worker waits there for messages."""
+    """Return whether a worker is waiting there for messages."""
     with redis.Redis.from_url(server.url) as connection:
         return any(client["cmd"] == "brpop" for client in connection.client_list())
 
@@ -147,7 +149,7 @@ def test_temporary_broker_outage_loses_no_operation(
     queued[late], seconds = panel.begin_timed(late)
     record_property("asked_without", round(seconds, 2))
     assert seconds < MAX_RESPONSE_SECONDS
-    # Both children of the pool hang, and nobody can be rung for.
+    # Both pool processes hang, and no task can be enqueued.
     done = time.monotonic()
     for operation in queued.values():
         panel.succeeded(operation)
@@ -173,12 +175,14 @@ def test_operation_runs_if_its_message_dies_with_a_worker(either, record_propert
 
 
 def lose_task_message(panel):
-    """A create whose message a frozen worker took before it was killed: its name, its
-    ID, the worker."""
+    """Kill a frozen worker after it has received a create's task message.
+
+    Return the cluster name, the operation ID and the worker's PID.
+    """
     for _ in range(20):
         name, pids = unique("e"), panel.panel.pids()
         worker = pids["worker"]
-        # Nobody else rings, or goes on with what waits.
+        # Keep others from enqueuing or resuming the operation.
         still = (pids["beat"], worker, *panel.substitutes())
         with frozen_without_locks(panel, *still), broker_of(panel) as broker:
             before = pushed(broker)
@@ -188,7 +192,7 @@ def lose_task_message(panel):
                 assert not panel.rows.operation(operation)["started_at"]
                 kill_group_of(worker)
                 return name, operation, worker
-        panel.succeeded(operation)  # it did not listen just then
+        panel.succeeded(operation)  # it was not listening
         panel.remove(name)
     pytest.fail("no message was taken by a frozen worker")
 
@@ -200,7 +204,7 @@ def broker_of(panel):
 
 
 def pushed(broker):
-    """How many messages were ever put in."""
+    """Return how many messages were ever enqueued."""
     return broker.info("commandstats").get("cmdstat_lpush", {}).get("calls", 0)
 
 

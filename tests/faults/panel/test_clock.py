@@ -1,4 +1,4 @@
-"""A worker's clock jumps by an hour: leases and deadlines are the database's."""
+"""A worker's clock jumps an hour; leases and deadlines use the database clock."""
 
 import sys
 import time
@@ -14,12 +14,12 @@ from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
 HOUR = 3600
-# Several looks of each lookout, one every half second.
+# Several rounds of each work poller, which polls every half second.
 POLLING_SECONDS = 3.0
 
 
 class SkewedWorker:
-    """One more worker of a panel, whose clock says what the test wants."""
+    """An extra worker whose clock offset the test controls."""
 
     def __init__(self, panel, file):
         self.file = file
@@ -36,7 +36,7 @@ class SkewedWorker:
         return self.process.pid
 
     def jump(self, seconds):
-        """All of its processes share the file."""
+        """Set the clock offset; all of the worker's processes share the file."""
         self.file.touch()
         with self.file.open("r+b") as file:
             file.write(seconds.to_bytes(8, sys.byteorder, signed=True))
@@ -83,13 +83,13 @@ def test_clock_jump_causes_no_takeover_or_timeout(
 
 
 def host_has_etcd(panel):
-    """A worker that was frozen while it asked the binary asks again in a minute."""
+    """A worker frozen while checking the binary retries only after a minute."""
     (local,) = [h for h in panel.get("/hosts/")["results"] if h["name"] == "local"]
     return parts.etcd_dir(LINE).name in local["versions"]
 
 
 def check_times(panel, operation):
-    """What is written of it says when it was, whatever that clock said."""
+    """Check that the stored timestamps are correct despite the skewed clock."""
     now = datetime.now(UTC)
     steps = panel.rows.steps(operation)
     times = [step[at] for step in steps for at in ("started_at", "finished_at")]

@@ -1,4 +1,4 @@
-"""The database restarts, is away, or is locked in the middle of what is done."""
+"""The database restarts, is down or is locked during an operation."""
 
 import json
 import time
@@ -41,7 +41,7 @@ def test_create_resumes_after_a_database_crash(panel, server, place, record_prop
     panel.break_at(place)
     operation = panel.begin(name, 3)
     panel.hold_at(place, operation)
-    # The first one leads: it starts when it is made, and the others when all are.
+    # The first member starts once it is created, the others once all are.
     running = int(place == STARTED or held_member(panel, operation) != "etcd1")
     until(lambda: len(panel.etcds(name)) == running, TIMEOUT)
     before = panel.etcds(name)
@@ -56,7 +56,7 @@ def test_create_resumes_after_a_database_crash(panel, server, place, record_prop
 
 
 def held_member(panel, operation):
-    """Whose creation hangs, once those of the others are done."""
+    """Return the member whose creation hangs, once the others are created."""
 
     def left():
         steps = panel.rows.steps(operation)
@@ -70,7 +70,7 @@ def held_member(panel, operation):
 
 @pytest.mark.fault("F22")
 def test_database_crash_does_not_count_as_a_worker_crash(panel, server):
-    """Its lock goes with the server, so another goes on; three crashes are poison."""
+    """The worker loses its lock and another takes over; three crashes are fatal."""
     name = unique("l")
     panel.break_at(HELD)
     operation = panel.begin(name, 3)
@@ -92,7 +92,7 @@ def test_create_survives_repeated_database_crashes(panel, server, record_propert
     operation = panel.begin(name, 3)
     began = time.monotonic()
     for _ in range(3):
-        NEVER.wait(0.4)  # at no certain place
+        NEVER.wait(0.4)  # at an arbitrary step
         server.restart()
     until(lambda: get_healthz(panel)[0] == 200, TIMEOUT)
     panel.succeeded(operation)

@@ -1,4 +1,4 @@
-"""The disk of the panel's home is full: it says so, breaks nothing, and goes on."""
+"""The panel's disk is full: it reports that, breaks nothing and recovers."""
 
 import json
 import subprocess
@@ -17,7 +17,7 @@ from tests.faults.panel.test_database import get_healthz
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
-# Of a member its first WAL segment is 64 MB, and a create wants to see 512 MiB free.
+# A member's first WAL segment is 64 MB, and a create requires 512 MiB free.
 SIZE = "800m"
 pytestmark = pytest.mark.siblings
 
@@ -43,7 +43,7 @@ def panel(tmp_path_factory):
 
 @contextmanager
 def full_disk(panel):
-    """Not a byte is left, nor one that somebody gives back meanwhile."""
+    """Fill the disk and keep refilling any space that is freed."""
     ballast, over = panel.panel.home.path / "ballast", threading.Event()
     with ballast.open("wb", buffering=0) as file:
 
@@ -70,7 +70,7 @@ def fill(file):
 
 
 def has_settled(panel, name):
-    """Whether a member wrote what it writes by itself after its start."""
+    """Return whether the member has finished its own startup writes."""
     endpoint = panel.members(name)[0]["endpoint"]
     request = urllib.request.Request(
         f"http://{endpoint}/v3/maintenance/status", data=b"{}"
@@ -121,7 +121,7 @@ def assert_recovers(panel, name, record_property):
 
 
 def host_reports_free_space(panel):
-    """A create believes what was last seen of a host, a few seconds ago."""
+    """A create uses the host's last check, which may be a few seconds old."""
     (local,) = [h for h in panel.get("/hosts/")["results"] if h["name"] == "local"]
     return local["disk_free"] > 512 * 1024**2
 
@@ -142,7 +142,7 @@ def test_operation_ends_once_space_is_available(panel, record_property):
     if progress["state"] == "succeeded":
         panel.assert_ran_once(operation, name, 1)
         panel.remove(name)
-    else:  # the host itself had refused, and said why
+    else:  # the host reported the full disk
         assert (progress["state"], progress["code"]) == ("failed", "disk_full")
         assert panel.folders(name) == {"instances": [], "volumes": []}
 

@@ -1,4 +1,4 @@
-"""All processes of the machine end at once, or the database becomes an older one."""
+"""All processes die at once, or the database is replaced by an older copy."""
 
 import json
 import os
@@ -27,12 +27,12 @@ def panel(tmp_path_factory):
 
 
 def kill_everything(panel):
-    """Everything at once, members too; nobody is asked to end."""
+    """Kill the panel and all members without a graceful shutdown."""
     panel.panel.process.kill()
     kill_all(panel.panel.pids().values())
     panel.panel.process.wait()
 
-    def is_dark():  # a worker that dies may have started one more
+    def is_dark():  # a dying worker may have started one more
         kill_all(panel.etcds())
         return panel.etcds() == {}
 
@@ -46,7 +46,7 @@ def kill_all(groups):
 
 
 def key(panel, name, *arguments):
-    """What etcdctl says of a key, at the first member."""
+    """Run etcdctl against the first member and split its output."""
     return run_etcdctl(panel, name, *arguments).split()
 
 
@@ -56,7 +56,7 @@ def ids(panel, name):
 
 
 def run_etcdctl(panel, name, *arguments):
-    """Again while its members elect a leader."""
+    """Run etcdctl, retrying during leader elections."""
     endpoint = panel.members(name)[0]["endpoint"]
 
     def answered():
@@ -137,7 +137,7 @@ def test_members_unknown_to_an_older_database_are_kept_as_orphans(
 
 
 def check_name_is_refused(panel, name):
-    """A new cluster of that name would take members over that are not its own."""
+    """A new cluster with that name would take over the orphaned members."""
     before = panel.folders(name)
     progress = panel.ended(panel.begin(name, 3))
     assert (progress["state"], progress["code"]) == ("rejected", "members_left")

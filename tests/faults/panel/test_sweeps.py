@@ -1,4 +1,4 @@
-"""Two schedulers at once do nothing twice; without any, things go on."""
+"""Two schedulers do nothing twice, and work continues without any."""
 
 import os
 import signal
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.siblings
 
 
 def stop_a_member(panel, name):
-    """One that the panel must bring back: what ran before, and what goes on."""
+    """Kill one member and return the others as {PID: start time}."""
     before = panel.etcds(name)
     victim = min(before)
     os.kill(victim, signal.SIGKILL)
@@ -42,7 +42,7 @@ def test_two_schedulers_and_a_reconciler_at_once_do_nothing_twice(
     for name, operation in zip(names, operations, strict=True):
         panel.succeeded(operation)
         panel.assert_ran_once(operation, name, 1)
-        # It may go from hand to hand, but nobody's is taken away.
+        # Ownership may change, but never by a crash takeover.
         assert panel.rows.operation(operation)["crashes"] == 0
     killed = time.monotonic()
     assert stop_a_member(panel, names[0]) == {}

@@ -1,5 +1,4 @@
-"""Another worker goes on with what a dead or a frozen one held, and the frozen one,
-when it wakes, does nothing more."""
+"""A worker takes over from a dead or frozen one, which is then fenced off."""
 
 import time
 
@@ -10,8 +9,7 @@ from tests.faults.panel.harm import frozen, frozen_without_locks, kill_group_of,
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
-# Heartbeats come four times in it, which a machine that is four times too busy still
-# manages.
+# Four heartbeats per lease, which even a fourfold overloaded machine manages.
 LEASE = 4
 BEFORE = "start_member.before_call"
 AFTER = "create_member.after_call"
@@ -29,7 +27,7 @@ def _on_sqlite(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def _on_postgres(tmp_path_factory):
-    """Where an advisory lock says that the frozen one lives; the lease overrides it."""
+    """On PostgreSQL, lease expiry overrides a frozen worker's advisory lock."""
     folder = tmp_path_factory.mktemp("postgres")
     with (
         database() as url,
@@ -49,8 +47,11 @@ def on_postgres(_on_postgres):
 
 
 def settled(panel):
-    """Only its pool takes operations: a substitute, which comes when a first look is
-    late and stays for a minute, would be one more who may hold or inherit them."""
+    """Wait until only the pool takes operations.
+
+    A fallback reconciler starts when the first poll is late and lives for a minute; it
+    could also own or inherit them.
+    """
     until(lambda: panel.is_worker_ready() and not panel.substitutes(), TIMEOUT)
     return panel
 
@@ -99,7 +100,7 @@ def test_second_worker_takes_over_from_a_killed_one(on_postgres, record_property
     panel.break_at(HELD)
     panel.break_at(BEFORE)
     operation = panel.begin(name)
-    # The parent would start the dead one again, and so hide who took over.
+    # The launcher would restart the dead worker and hide which one took over.
     with frozen(panel.panel.process.pid):
         holder = panel.hold_at(HELD, operation)
         dead = kill_group_of(holder)
@@ -118,7 +119,7 @@ def test_second_worker_takes_over_from_a_killed_one(on_postgres, record_property
 
 @pytest.mark.fault("F10")
 def test_slow_worker_keeps_its_operation(panel):
-    """The heartbeat renews the lease: no one is taken for frozen who is only slow."""
+    """The heartbeat renews the lease, so a slow worker is not considered frozen."""
     name = unique("s")
     panel.break_at(HELD)
     operation = panel.begin(name)

@@ -1,4 +1,4 @@
-"""A web process that dies at a commit: the operation is there once, or not at all."""
+"""A web process dies around a commit: the operation exists once or not at all."""
 
 import signal
 import socket
@@ -13,7 +13,7 @@ from tests.ports import free_port
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-# The real web process, but for one name in it.
+# The real web process, with one function replaced by a kill.
 WEB = """
 import os, signal, sys
 import uvicorn
@@ -32,7 +32,7 @@ pytestmark = pytest.mark.siblings
 
 
 def submit_to_dying_process(panel, name, key, where):
-    """Ask a web process that is killed on its way through; there is no answer."""
+    """Submit a create to a web process that is killed before it responds."""
     port = free_port()
     web = panel.start_another("-c", WEB.format(name=where), str(port))
     until(lambda: answers(port) or web.poll() is not None, TIMEOUT)
@@ -79,7 +79,7 @@ def test_uncommitted_request_leaves_nothing_and_can_be_repeated(embedded):
 
 
 def stored_ports(panel, name):
-    """The ports of the first time, for the key stands for the same request."""
+    """Return the first request's ports; the key requires an identical request."""
     rows = panel.rows.ask(
         "SELECT m.client_port, m.peer_port FROM clusters_member m"
         " JOIN clusters_cluster c ON c.id = m.cluster_id WHERE c.name = %s",

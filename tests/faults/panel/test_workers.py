@@ -1,4 +1,4 @@
-"""A worker's process dies at a border of a create on real etcd: it is gone on with."""
+"""A create on real etcd resumes after its worker dies at a step boundary."""
 
 import os
 import signal
@@ -28,8 +28,10 @@ def panel(embedded):
 
 
 def check_resumed(panel, failpoint, record_property):
-    """A create whose worker is killed there goes on by itself, once; all that was made
-    before is kept, and so is its deadline. Its name, its ID, and what ran by then."""
+    """Kill a create's worker at the failpoint and check that it resumes.
+
+    Return the cluster name, the operation ID and the members running at the kill.
+    """
     name = unique("k")
     panel.break_at(failpoint)
     operation = panel.begin(name, 3)
@@ -40,7 +42,7 @@ def check_resumed(panel, failpoint, record_property):
 
 
 def capture_state(panel, name, operation):
-    """A create when its worker was killed."""
+    """Record the state of a create at the moment its worker was killed."""
     return SimpleNamespace(
         name=name,
         operation=operation,
@@ -51,7 +53,7 @@ def capture_state(panel, name, operation):
 
 
 def assert_resumes(panel, failpoint, killed, record_property):
-    """By itself, and on what was there."""
+    """Check that the create finishes once, keeping its members and deadline."""
     name, operation = killed.name, killed.operation
     panel.succeeded(operation)
     record_property("resumed_after", round(time.monotonic() - killed.at, 1))
@@ -99,7 +101,7 @@ def test_running_members_are_kept_and_the_rest_are_started(panel, record_propert
     panel.break_at(CHECK)
     operation = panel.begin(name, 3)
     holder = panel.hold_at(CHECK, operation)
-    # Meanwhile nobody is told to take over.
+    # Prevent a takeover in the meantime.
     with frozen_without_locks(panel, panel.panel.pids()["worker"]):
         panel.break_at(START)
         panel.let_go(CHECK)
@@ -179,22 +181,22 @@ def test_graceful_worker_shutdown_fails_no_operation(panel, record_property):
 
 
 def kill_each_owner(panel, operation, times):
-    """To the step where they hang, one after the other."""
+    """Kill each worker that reaches the held step, `times` times."""
     for left in reversed(range(times)):
         holder = panel.hold_at(HELD, operation)
         if left:
-            panel.break_at(HELD)  # before the next one can be there
+            panel.break_at(HELD)  # before the next one arrives
         os.kill(holder, signal.SIGKILL)
 
 
 def own_address():
-    """Where no other test has members: from the same ports, all panels choose."""
+    """Return a unique loopback address, because all panels pick the same ports."""
     high, low = divmod(free_port(), 256)
     return f"127.54.{high}.{low}"
 
 
 def leased_ports(panel, name):
-    """The ports that are kept for a cluster's members."""
+    """Return the ports leased to a cluster's members."""
     rows = panel.rows.ask(
         "SELECT l.port FROM clusters_portlease l JOIN clusters_member m ON m.id = "
         "l.member_id JOIN clusters_cluster c ON c.id = m.cluster_id WHERE c.name = %s",
@@ -204,6 +206,6 @@ def leased_ports(panel, name):
 
 
 def assert_no_warnings(panel, operation):
-    """Nobody is told that something "exists already"."""
+    """Check that no "already exists" warning was logged."""
     levels = {event["level"] for event in panel.events(operation)}
     assert levels == {"info"}

@@ -1,4 +1,4 @@
-"""A simulated engine whose state can be recorded and replayed."""
+"""Fixtures for a fake engine whose state can be recorded and replayed."""
 
 import tempfile
 import threading

@@ -32,7 +32,7 @@ CHANGE_FIELDS = {
 
 
 class Requests:
-    """Requests an operation on the cluster `a`, after whatever it needs first."""
+    """Factory for operations on cluster `a`, including their prerequisites."""
 
     def __init__(self, world, create, finish):
         self.world, self._create, self._finish = world, create, finish

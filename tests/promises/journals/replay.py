@@ -1,4 +1,4 @@
-"""Stores the simulated engine as the list of requests that changed it."""
+"""Recording and replay of the fake engine as the requests that changed it."""
 
 import pickle
 import random
@@ -12,7 +12,7 @@ from tests.drivers.pretended_server import FakeEngineError, Handler, Server
 
 
 def repeatable_ids(monkeypatch):
-    """The same requests then give containers and members the same IDs."""
+    """Seed ID generation, so that the same requests produce the same IDs."""
     numbers = random.Random(0)
     fixed = SimpleNamespace(token_hex=lambda size: numbers.randbytes(size).hex())
     for name, module in list(sys.modules.items()):

@@ -1,4 +1,4 @@
-"""A journal: the rows, snapshot files and simulated engine of a running operation."""
+"""Dump and load of a journal: rows, snapshot files and fake engine of an operation."""
 
 import json
 import re
@@ -37,7 +37,7 @@ def dump(operation, server, home):
 
 
 def load(journal, server, home):
-    """The operation, as if its worker had died a moment ago."""
+    """Load a journal and return its operation, as if its worker had just died."""
     server.replay(journal["requests"])
     for name, content in journal["files"].items():
         (home / name).parent.mkdir(parents=True, exist_ok=True)
@@ -63,7 +63,7 @@ def _shift_timestamps(row, age):
 
 
 def outcome():
-    """What a user sees of all clusters."""
+    """Return the status and version of every member, by cluster."""
     found = {}
     for cluster in Cluster.objects.all():
         watch.observe_cluster(cluster)

@@ -1,1 +1,1 @@
-"""What each row of tests/sequences/table.py does: `step(world, argument)`."""
+"""Step functions for the rows of tests/sequences/table.py: `step(world, argument)`."""

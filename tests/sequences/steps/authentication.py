@@ -14,7 +14,7 @@ HASH = b64encode(b"$2a$04$sequencetestsequencetecP/B8.kbrHEApFMKQRX20loM/ayUxFy"
 
 
 def auth(world: World, state: str) -> None:
-    """The panel keeps its login when authentication is turned off."""
+    """Turn authentication on or off. The panel keeps its credentials when it is off."""
     world.has_authentication = state == "on"
     call(world.endpoints()[0], _enable if world.has_authentication else _disable)
     if world.has_authentication:
@@ -29,7 +29,7 @@ def set_login(world: World) -> None:
 
 
 def failing_snapshot(world: World, change: str) -> None:
-    """Request a change with a safety snapshot that fails for lack of a login."""
+    """Request a change whose safety snapshot fails for lack of credentials."""
     requests = {
         "delete": ("DELETE", world.path(f"?confirm={world.name}&snapshot=true"), None),
         "upgrade": (

@@ -1,4 +1,4 @@
-"""Steps that take, keep, test and move snapshots."""
+"""Steps that take, pin, verify, delete and transfer snapshots."""
 
 from datetime import timedelta
 
@@ -44,7 +44,7 @@ def upload(world: World, step: str) -> None:
 
 
 def add_destination(world: World, _: str) -> None:
-    """From now on a background job copies snapshots, and deletes copies."""
+    """Add a destination; a background job then makes and deletes copies."""
     folder = world.folder / "destination"
     folder.mkdir()
     body = {"name": "second-disk", "address": str(folder)}

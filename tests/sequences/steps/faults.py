@@ -6,7 +6,7 @@ from tests.sequences.world import World
 
 
 def kill(world: World, position: str) -> None:
-    """The panel must restart it: the check after the step reads from every member."""
+    """Kill a member. The panel must restart it, since the next check reads them all."""
     backdate(world.rest.panel, REPAIRS, hours=1)
     world.host.kill(world.instance(world.member(position)))
 

@@ -33,7 +33,7 @@ def replace(world: World, position: str) -> None:
 
 
 def align(world: World, _: str) -> None:
-    """Remove a follower behind the panel's back, then restore the definition."""
+    """Remove a follower outside the panel, then restore the definition."""
     leader = call(world.endpoints()[0], Connection.status).leader
     listed = call(world.endpoints()[0], Connection.members)
     removed = next(member for member in listed if leader != member.ID)
@@ -81,14 +81,16 @@ def downgrade(world: World, _: str) -> None:
 
 
 def adjacent_release(world: World, distance: int) -> str:
-    """The next or the previous release; empty if the host has none."""
+    """Return the next or previous release, or an empty string if the host has none."""
     versions = list(world.host.releases)
     index = versions.index(world.version) + distance
     return versions[index] if 0 <= index < len(versions) else ""
 
 
 def downtime_consent(world: World) -> dict[str, object]:
-    """A cluster of one or two has no quorum while a member restarts."""
+    """Return the consent that one or two members need: a restart breaks their
+    quorum.
+    """
     accepted = {"accept": ["breaks_quorum"], "confirm": world.name}
     return accepted if len(world.members) < 3 else {}
 

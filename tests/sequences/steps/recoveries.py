@@ -1,4 +1,4 @@
-"""Steps that lose the quorum in different ways, and recover at once."""
+"""Steps that lose the quorum in different ways and then recover."""
 
 from typing import Any
 
@@ -9,12 +9,12 @@ from tests.sequences.steps.restores import confirm, restore_warnings, switch_mod
 from tests.sequences.steps.space import BLOCKED
 from tests.sequences.world import World
 
-# More than the 512 messages that a leader sends to a follower without an answer.
+# More than the 512 unacknowledged messages that a leader sends to a follower.
 LAG_WRITES = 700
 
 
 def recover(world: World, survivor: str) -> None:
-    """All members but one lose their volumes; that one is `running` or `killed`."""
+    """Destroy all members but one, which is `running` or `killed`, then recover."""
     *lost, last = world.members
     with world.writer.paused:
         check_keys(world)  # so the survivor has every acknowledged write
@@ -25,7 +25,7 @@ def recover(world: World, survivor: str) -> None:
 
 
 def recover_lagging(world: World, _: str) -> None:
-    """The survivor that answers lags; the one with every write is frozen."""
+    """Recover while the reachable survivor lags and the up-to-date one is frozen."""
     lagging, advanced, *lost = world.members
     world.down[lagging] = "frozen"
     world.host.freeze(world.instance(lagging))
@@ -40,9 +40,9 @@ def recover_lagging(world: World, _: str) -> None:
 
 
 def recover_returning(world: World, when: str) -> None:
-    """The frozen majority returns `early` or `late` in the recovery.
+    """Recover while a frozen majority returns `early` or `late`.
 
-    The recovery may give up then; no write may be lost either way.
+    The recovery may then abort; no write may be lost either way.
     """
     frozen = list(world.members)[1:]
     for member in frozen:
@@ -62,13 +62,13 @@ def recover_returning(world: World, when: str) -> None:
 
 
 def recover_from_snapshot(world: World, _: str) -> None:
-    """Every member loses its volume."""
+    """Destroy every member's volume, then recover from the newest snapshot."""
     _destroy(world, list(world.members))
     row = newest_snapshot(world)
     contents, world.source = world.snapshots.read(row), row["id"]
     body = {"accept": ["from_snapshot", *restore_warnings(world, row, contents)]}
     if world.rest.get(world.path("login/"))["user"] and not contents.has_authentication:
-        # With no member to ask, a stored login counts as authentication being on.
+        # With no member to query, stored credentials imply that authentication is on.
         body["accept"] = sorted({*body["accept"], "disables_authentication"})
     world.is_full = "exceeds_quota" in body["accept"]
     _recover(world, body)
@@ -76,9 +76,9 @@ def recover_from_snapshot(world: World, _: str) -> None:
 
 
 def newest_snapshot(world: World) -> Any:
-    """The latest copy of the current data, not of what a restore has discarded.
+    """Return the newest snapshot of the current data, not of data a restore discarded.
 
-    None if there is none, or the cluster's release cannot read it.
+    Return None if there is none, or if the cluster's release cannot read it.
     """
     for row in world.rest.get(world.path("snapshots/?limit=100"))["results"]:
         taken_of = int(row["manifest"]["cluster_id"], 16)
@@ -105,7 +105,7 @@ def _recover(world: World, body: dict[str, Any]) -> None:
 
 
 def _recover_all_writes(world: World, accept: list[str]) -> None:
-    """The model stays as it is: a survivor has every acknowledged write."""
+    """Recover without changing the model: a survivor has every acknowledged write."""
     before = world.acknowledged()
     _recover(world, {"accept": accept})
     world.source = world.require_snapshot(before).row["id"]

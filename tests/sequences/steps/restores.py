@@ -37,7 +37,7 @@ def clone(world: World, step: str) -> None:
 
 
 def delete(world: World, _: str) -> None:
-    """Delete with a last snapshot, and continue on a new cluster made of that."""
+    """Delete with a final snapshot, and continue on a new cluster restored from it."""
     before = world.acknowledged()
     path = world.path(f"?confirm={world.name}&snapshot=true")
     world.expect(world.request("DELETE", path))
@@ -65,7 +65,7 @@ def confirm(world: World, path: str, body: dict[str, Any], **how: Any) -> Outcom
 
 
 def restore_warnings(world: World, row: Any, contents: Contents) -> list[str]:
-    """Those that a restore of this snapshot may raise."""
+    """Return the warning codes that restoring this snapshot may raise."""
     applies = {
         "exceeds_quota": row["size"] + MB > world.quota,
         "disables_authentication": world.has_authentication
@@ -75,7 +75,7 @@ def restore_warnings(world: World, row: Any, contents: Contents) -> list[str]:
 
 
 def switch_model(world: World, contents: Contents, *, may_go_down: bool) -> Keys:
-    """The cluster now has these contents; returns the keys that they replaced."""
+    """Replace the model's keys with `contents`; return the replaced keys."""
     world.has_authentication = contents.has_authentication
     cluster_id = world.read().cluster_id
     if may_go_down:
@@ -95,7 +95,8 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
         if succeeded:
             raise GuaranteeError(5, "it succeeded, but the old cluster still serves")
         return
-    # A cancel that comes after the restored members served must say that it was late.
+    # A cancel after the restored members began serving must report that it was too
+    # late.
     is_reported = "restored data is kept" in world.outcome.text
     if not (succeeded or is_reported or world.outcome.code in BLOCKED):
         raise SequenceError(f"the data was replaced, but it is {world.outcome}")
@@ -105,7 +106,7 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
     replaced = switch_model(world, source.contents, may_go_down=keeps_revision)
     world.undo = world.record_snapshot()
     if world.undo is None:
-        # Go on, so that the sequence also shows what an undo does without one.
+        # Continue, so that the sequence also covers an undo without that snapshot.
         what = f"step {world.number} saved no snapshot of the data that it replaced"
         world.deferred.append(GuaranteeError(1, what))
         contents = Contents(replaced, 0, 0, had_authentication)

@@ -31,7 +31,7 @@ def fill(world: World, _: str) -> None:
 
 
 def delete_keys(world: World, _: str) -> None:
-    """An application's mistake: all of the writer's keys are deleted."""
+    """Delete all of the writer's keys, simulating an application's mistake."""
     request = etcdrpc.DeleteRangeRequest(**prefix_range(WRITES))
     ledger = world.ledger
     with world.writer.paused:
@@ -58,7 +58,7 @@ def clear_alarms(world: World, _: str) -> None:
 
 
 def quota(world: World, direction: str) -> None:
-    """Raise it well above the database, or free space and return to the first one."""
+    """Raise the quota well above the database size, or free space and reset it."""
     if direction == "raise":
         sizes = [call(at, Connection.status).dbSize for at in world.endpoints()]
         wanted = max(world.quota, *sizes) + HEADROOM
