@@ -9,14 +9,14 @@ from django.utils.functional import lazy
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.option_input import option_value
-from clusters.core.option_values import Value
-from clusters.core.options import OPTIONS, Option, OptionKind
+from clusters.core.etcd.option_input import option_value
+from clusters.core.etcd.option_values import Value
+from clusters.core.etcd.options import OPTIONS, Option, OptionKind
+from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.quantities import duration_error, format_size, parse_duration
-from clusters.core.request_fields import FieldKind, RequestField
 from clusters.core.text import Text
+from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
-from clusters.queries.words import translate_code
 
 _SEPARATORS = re.compile(r"[\s,;]+")
 _RANGE = re.compile(r"(\d{1,5})-(\d{1,5})")

@@ -7,19 +7,11 @@ from collections.abc import Callable
 from billiard.process import current_process
 from celery import shared_task
 
-from clusters.engine import (
-    checking,
-    copy_process,
-    logins,
-    places,
-    run,
-    scheduled,
-    shutdown,
-    sweep,
-    token_writing,
-    watch_stores,
-    wiring,
-)
+from clusters.engine import credential_tests, shutdown, sweep, wiring
+from clusters.engine.backups import destination_sync, scheduler, sync_process
+from clusters.engine.discovery import store_monitor, token_requests
+from clusters.engine.operations import dispatch
+from clusters.engine.preflight import check_runner
 from clusters.models import Operation
 
 # A health check that no worker took within this many seconds is dropped.
@@ -29,12 +21,12 @@ WATCH_EXPIRES = 10
 @shared_task(soft_time_limit=3500, time_limit=3600)
 def run_operation(operation_id: str) -> None:
     """Advance one operation. The time limit allows for a slow image pull."""
-    run.advance_operation(uuid.UUID(operation_id))
+    dispatch.advance_operation(uuid.UUID(operation_id))
 
 
 @shared_task
 def run_check(check_id: str) -> None:
-    checking.run_check(uuid.UUID(check_id))
+    check_runner.run_check(uuid.UUID(check_id))
 
 
 @shared_task(name="clusters.tasks.sweep")
@@ -60,7 +52,7 @@ def watch_clusters() -> None:
         sweep.check_clusters()
     else:
         sweep.check_unclaimed()
-    watch_stores.observe_stores()
+    store_monitor.observe_stores()
 
 
 @shared_task
@@ -73,7 +65,7 @@ def watch_cluster(cluster_id: str) -> None:
 def watch_snapshots() -> None:
     """Maintain the snapshot folder, start due snapshots, and enqueue syncs."""
     _maintain_snapshots()
-    for destination_id in places.get_due_destinations():
+    for destination_id in destination_sync.get_due_destinations():
         visit_place.delay(destination_id)
 
 
@@ -86,40 +78,40 @@ def visit_place(place_id: int) -> None:
     if not wiring.get_snapshot_catalog().is_usable():
         return
     if visit_place.request.called_directly or visit_place.request.is_eager:
-        places.sync_destination(
+        destination_sync.sync_destination(
             place_id, wiring.get_snapshot_catalog(), shutdown.is_stop_requested
         )
     elif (
-        place_id in places.get_due_destinations()
+        place_id in destination_sync.get_due_destinations()
     ):  # a late duplicate must not skip the backoff
         # Pool processes are recycled, so follow their parent.
         in_pool = getattr(current_process(), "index", None) is not None
-        copy_process.start_sync_process(
+        sync_process.start_sync_process(
             place_id, os.getppid() if in_pool else os.getpid()
         )
 
 
 def _maintain_snapshots() -> None:
     wiring.get_snapshot_catalog().maintain()
-    scheduled.start_due_snapshots()
-    scheduled.start_due_verification()
+    scheduler.start_due_snapshots()
+    scheduler.start_due_verification()
 
 
 @shared_task
 def watch_store(store_id: str) -> None:
-    watch_stores.observe_store(int(store_id))
+    store_monitor.observe_store(int(store_id))
 
 
 @shared_task
 def settle_token(token_id: str) -> None:
     """Create a requested discovery token, or delete the keys of a revoked one."""
-    token_writing.process_token(uuid.UUID(token_id))
+    token_requests.process_token(uuid.UUID(token_id))
 
 
 @shared_task
 def settle_login(trial_id: str) -> None:
     """Test etcd credentials for a request that waits for the result."""
-    logins.run_credential_test(uuid.UUID(trial_id))
+    credential_tests.run_credential_test(uuid.UUID(trial_id))
 
 
 def enqueue_pending() -> None:
@@ -138,7 +130,7 @@ def enqueue_pending_requests() -> None:
         run_check.delay(str(check_id))
     for token_id in sweep.get_pending_tokens():
         settle_token.delay(str(token_id))
-    for trial_id in logins.get_pending_credential_tests():
+    for trial_id in credential_tests.get_pending_credential_tests():
         settle_login.delay(str(trial_id))
 
 
@@ -165,23 +157,23 @@ def reconcile(
     sweep.record_task()
     sweep.check_hosts()
     with shutdown.extra_stop_check(is_asked_to_end):
-        advanced = sweep.enqueue_due_operations(run.advance_operation)
+        advanced = sweep.enqueue_due_operations(dispatch.advance_operation)
     for check_id in sweep.get_pending_checks():
-        checking.run_check(check_id)
+        check_runner.run_check(check_id)
     for token_id in sweep.get_pending_tokens():
-        token_writing.process_token(token_id)
-    for trial_id in logins.get_pending_credential_tests():
-        logins.run_credential_test(trial_id)
+        token_requests.process_token(token_id)
+    for trial_id in credential_tests.get_pending_credential_tests():
+        credential_tests.run_credential_test(trial_id)
     (sweep.check_unclaimed if background_copies else sweep.check_clusters)()
-    watch_stores.observe_stores()
+    store_monitor.observe_stores()
     _maintain_snapshots()
-    for destination_id in places.get_due_destinations():
+    for destination_id in destination_sync.get_due_destinations():
         if not wiring.get_snapshot_catalog().is_usable():
             break
         if background_copies:
-            copy_process.start_sync_process(destination_id, os.getpid())
+            sync_process.start_sync_process(destination_id, os.getpid())
             continue
-        places.sync_destination(
+        destination_sync.sync_destination(
             destination_id,
             wiring.get_snapshot_catalog(),
             lambda: is_asked_to_end() or has_work(),

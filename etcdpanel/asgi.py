@@ -10,9 +10,9 @@ from django.urls import reverse
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from etcdpanel import settings
-from etcdpanel.bounds import BodyLimitMiddleware
-from etcdpanel.handler import SyncASGIHandler
-from etcdpanel.optional import import_without
+from etcdpanel.asgi_handler import SyncASGIHandler
+from etcdpanel.body_limit import BodyLimitMiddleware
+from etcdpanel.optional_imports import import_without
 from etcdpanel.streaming import StreamedBodyMiddleware
 from etcdpanel.up.gate import wait_for_gate
 

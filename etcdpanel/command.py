@@ -33,7 +33,7 @@ def main() -> int:
     ):
         sys.stdout.write(output)
         return 0
-    from etcdpanel.utility import execute
+    from etcdpanel.management_utility import execute
 
     return execute([name, *args])
 
@@ -48,7 +48,7 @@ def get_help_or_version(name: str, args: list[str]) -> str:
     Does not load Django, so it works even with invalid settings.
     """
     if args in HELP_ARGUMENTS:
-        from etcdpanel.overview import render_help
+        from etcdpanel.help_page import render_help
 
         return render_help(name)
     # `manage.py --version` prints Django's version, as usual.

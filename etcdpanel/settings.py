@@ -7,7 +7,7 @@ from datetime import timedelta
 
 from django.utils.translation import gettext_lazy as _
 
-from etcdpanel import addresses, database, env, home, installation, logs
+from etcdpanel import allowed_hosts, database, env, home, installation, logs
 from etcdpanel.celery import app as celery_app  # so that `.delay` finds its app
 from etcdpanel.celery_settings import *  # noqa: F403  # as Django wants them: all here
 
@@ -49,7 +49,9 @@ PANEL_MEMORY_SOCKET = ""  # the fake backend's; only tests set it
 
 # Allowed hosts and proxies
 
-ALLOWED_HOSTS = addresses.hosts_for_bind(BIND) + env.names("ETCDPANEL_ALLOWED_HOSTS")
+ALLOWED_HOSTS = allowed_hosts.hosts_for_bind(BIND) + env.names(
+    "ETCDPANEL_ALLOWED_HOSTS"
+)
 CSRF_TRUSTED_ORIGINS = env.names("ETCDPANEL_TRUSTED_ORIGINS")
 # HTTPS implies a reverse proxy, by default on this machine.
 PANEL_TRUSTED_PROXIES = env.names("ETCDPANEL_TRUSTED_PROXIES") or (
@@ -114,7 +116,7 @@ TEMPLATES = [
                 "django.template.context_processors.i18n",
                 "django.contrib.auth.context_processors.auth",
                 "django.contrib.messages.context_processors.messages",
-                "clusters.web.roles.role",
+                "clusters.web.context_processors.role",
             ],
             # Registered explicitly, so that the template tags can live in the web
             # layer.
@@ -156,7 +158,7 @@ DATABASES = {
 
 AUTHENTICATION_BACKENDS = [
     "etcdpanel.throttling.Backend",
-    "clusters.admin.rights.ViewerBackend",
+    "clusters.admin.permissions.ViewerBackend",
     "django.contrib.auth.backends.ModelBackend",
 ]
 # By user name and address together: nobody can lock a user out from elsewhere.

@@ -11,7 +11,7 @@ from typing import Any
 from django.core.exceptions import RequestDataTooBig
 from django.core.handlers.asgi import ASGIRequest
 
-from etcdpanel.bounds import App, Message, Receive, Send
+from etcdpanel.body_limit import App, Message, Receive, Send
 
 _BODY = "etcdpanel.body"
 # A client that sends nothing for this long is considered gone.

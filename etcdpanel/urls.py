@@ -6,8 +6,8 @@ from django.contrib.auth.decorators import login_not_required
 from django.urls import include, path
 from django.views.i18n import set_language
 
-from clusters.api.views.drop_in import NewDiscoveryUrlAlias
-from clusters.web.account import SetPassword
+from clusters.api.views.discovery_url import NewDiscoveryUrlAlias
+from clusters.web.accounts.account import SetPassword
 from etcdpanel.health import healthz
 
 # Done here instead of at Django startup: workers and commands need no admin site, and

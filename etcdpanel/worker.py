@@ -25,7 +25,7 @@ class WorkPollerStep(bootsteps.StartStopStep):
     requires = ("celery.worker.components:Pool",)
 
     def create(self, worker: Any) -> Any:
-        from etcdpanel.lookout import WorkPoller  # Django is set up by now
+        from etcdpanel.work_poller import WorkPoller  # Django is set up by now
 
         return WorkPoller(worker.concurrency)
 
@@ -54,7 +54,7 @@ def main() -> int:
     # Django's checks load all URLs and thus web-only code; `migrate` already runs them
     # before each start of the panel.
     os.environ.setdefault("CELERY_SKIP_CHECKS", "1")
-    from etcdpanel.ending import Worker
+    from etcdpanel.worker_shutdown import Worker
 
     app.steps["worker"].add(WorkPollerStep)
     processes = env.integer(

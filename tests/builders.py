@@ -5,9 +5,9 @@ from datetime import timedelta
 from django.utils import timezone
 
 from clusters.actions import Actor
-from clusters.core.drafting import build_spec
-from clusters.core.health import MemberStatus
-from clusters.core.identity import as_hex
+from clusters.core.etcd.ids import as_hex
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import MemberHealth
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
@@ -20,10 +20,10 @@ from clusters.core.observed import (
     ObservedVolume,
     RunState,
 )
+from clusters.core.provisioning.builder import build_spec
 from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.spec import HostKind
 from clusters.core.text import say
-from clusters.core.verdict import MemberHealth
 from clusters.models import (
     Cluster,
     Host,

@@ -59,14 +59,17 @@ def interface(file, keywords, comment_tags, options):
     """Extract the OpenAPI descriptions that the API docs page shows."""
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     django.setup()
-    from clusters.api import description, schema  # needs django.setup
+    from clusters.api import (
+        docs,
+        schema,  # needs django.setup
+    )
 
     words = []
-    for calls in description.group_endpoints(schema.get_openapi_schema()).values():
+    for calls in docs.group_endpoints(schema.get_openapi_schema()).values():
         for call in calls:
             words += [call.summary, call.text]
             words += [row.text for row in (*call.parameters, *call.answers)]
-    for shape in description.list_components(schema.get_openapi_schema()):
+    for shape in docs.list_components(schema.get_openapi_schema()):
         words += [shape.text, *(row.text for row in shape.rows)]
     known = {"", *(status.phrase for status in HTTPStatus)}  # HTTP reason phrases
     for text in dict.fromkeys(each for each in words if each not in known):

@@ -3,9 +3,9 @@
 import hashlib
 from pathlib import Path
 
-from clusters.engine.shelf import SnapshotCatalog
+from clusters.backups.folder import SnapshotFolder
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Snapshot
-from clusters.snapshots.folder import SnapshotFolder
 from tests.manifests import manifest
 
 

@@ -1,6 +1,6 @@
 """Builder for snapshot manifests, without a source cluster."""
 
-from clusters.core.snapshots import Manifest
+from clusters.core.backups.manifest import Manifest
 
 
 def manifest(**known):

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from clusters.core.outdated import CODE, OutdatedDefinition
+from clusters.core.members.outdated import CODE, OutdatedDefinition
 from clusters.core.text import quote
 from clusters.models import Cluster, Observation
 

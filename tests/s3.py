@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from clusters.core.places import DestinationAddress, DestinationSecrets
+from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from tests import parts
 from tests.ports import free_ports
 from tests.up.panels import until

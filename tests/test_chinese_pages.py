@@ -11,7 +11,7 @@ from django.urls import reverse
 
 from clusters.core.text import say
 from clusters.models import Observation
-from clusters.web.cluster_tabs import TABS
+from clusters.web.clusters.tabs import TABS
 from tests import builders
 from tests.engine.conftest import create, delete, finish, host, shared_world, world  # noqa: F401
 from tests.web.markup import parse

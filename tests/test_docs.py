@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from clusters.core.compatibility import compatibility_matrix
-from clusters.core.diagnosis import ALL_CAUSES
-from clusters.core.diagnosis.causes import DISCOVERY_CAUSES
-from clusters.core.releases import MINOR_RELEASES
+from clusters.core.discovery.compatibility import compatibility_matrix
+from clusters.core.etcd.releases import MINOR_RELEASES
+from clusters.core.etcd.topology import FIRST_CLIENT_PORT
+from clusters.core.health.diagnosis import ALL_CAUSES
+from clusters.core.health.diagnosis.causes import DISCOVERY_CAUSES
 from clusters.core.spec import BootstrapMode
-from clusters.core.topology import FIRST_CLIENT_PORT
 
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"

@@ -6,9 +6,9 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
-from clusters.core.concern import IssueCode
-from clusters.core.diagnosis import ALL_CAUSES
-from clusters.core.storage_warnings import MESSAGES
+from clusters.core.backups.storage_warnings import MESSAGES
+from clusters.core.health.diagnosis import ALL_CAUSES
+from clusters.core.health.issue import IssueCode
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/error-codes.md"

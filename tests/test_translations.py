@@ -12,13 +12,13 @@ from babel.messages.pofile import read_po
 from django.utils import translation
 
 from clusters.core.findings import FindingLevel
-from clusters.core.health import ClusterState, MemberStatus
+from clusters.core.health.status import ClusterState, MemberStatus
 from clusters.core.plan import StepKind
 from clusters.core.spec import HostKind, Role
 from clusters.models.check import CheckState
 from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import StepState
-from clusters.queries.words import translate_code
+from clusters.queries.codes import translate_code
 
 ROOT = Path(__file__).resolve().parent.parent
 LOCALE = ROOT / "clusters/locale"

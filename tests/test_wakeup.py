@@ -13,7 +13,7 @@ import pytest
 from celery import current_app
 from redis import Redis
 
-from clusters import wakeup
+from clusters import log_notifications
 from tests.api.serving import Broker
 from tests.ports import free_port
 from tests.up.panels import until
@@ -33,12 +33,12 @@ def use(monkeypatch):
     """Set this process's broker URL."""
 
     def begin_anew():
-        wakeup._publisher._waiting.clear()  # its thread keeps running, idle
-        wakeup._reset_after_fork()
+        log_notifications._publisher._waiting.clear()  # its thread keeps running, idle
+        log_notifications._reset_after_fork()
 
     def name(url):
         monkeypatch.setattr(current_app.conf, "broker_url", url)
-        monkeypatch.setattr(wakeup, "TIMEOUT", TIMEOUT)
+        monkeypatch.setattr(log_notifications, "TIMEOUT", TIMEOUT)
         begin_anew()
 
     yield name
@@ -50,7 +50,7 @@ def heard(broker, use):
     """Check that a message reaches the broker, skipping those of earlier tests."""
     use(broker.url)
     with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
-        subscription.subscribe(wakeup.CHANNEL)
+        subscription.subscribe(log_notifications.CHANNEL)
         subscription.get_message(timeout=TIMEOUT)
 
         def arrives(expected):
@@ -65,7 +65,7 @@ def heard(broker, use):
 @pytest.fixture
 def slow(monkeypatch):
     """Make the retry pause long, so that any blocking on the broker shows."""
-    monkeypatch.setattr(wakeup, "RETRY_SECONDS", TIMEOUT)
+    monkeypatch.setattr(log_notifications, "RETRY_SECONDS", TIMEOUT)
 
 
 def seconds_taken(call):
@@ -76,7 +76,7 @@ def seconds_taken(call):
 
 def announce_often():
     for number in range(500):
-        wakeup.notify_new_lines(str(number))
+        log_notifications.notify_new_lines(str(number))
 
 
 def quickest(use, url):
@@ -92,9 +92,9 @@ def quickest(use, url):
 
 
 def test_what_is_announced_arrives(heard):
-    wakeup.notify_new_lines("a")
+    log_notifications.notify_new_lines("a")
     assert heard("a")
-    wakeup.notify_new_lines("b")
+    log_notifications.notify_new_lines("b")
     assert heard("b")
 
 
@@ -119,24 +119,24 @@ def test_non_redis_broker_is_ignored(use, url, slow):
 def test_queue_for_a_dead_broker_is_bounded(use):
     use(f"redis://127.0.0.1:{free_port()}/0")
 
-    for number in range(5 * wakeup.MAX_PENDING):
-        wakeup.notify_new_lines(str(number))
+    for number in range(5 * log_notifications.MAX_PENDING):
+        log_notifications.notify_new_lines(str(number))
 
-    assert len(wakeup._publisher._waiting) <= wakeup.MAX_PENDING
+    assert len(log_notifications._publisher._waiting) <= log_notifications.MAX_PENDING
 
 
 def test_a_broker_that_comes_back_is_found_again(use):
     broker = Broker()
     use(broker.url)
-    wakeup.notify_new_lines("lost")
+    log_notifications.notify_new_lines("lost")
     broker.start()
     try:
         with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
-            subscription.subscribe(wakeup.CHANNEL)
+            subscription.subscribe(log_notifications.CHANNEL)
             subscription.get_message(timeout=TIMEOUT)
 
             def found():
-                wakeup.notify_new_lines("found")
+                log_notifications.notify_new_lines("found")
                 message = subscription.get_message(timeout=0.2)
                 return message and message["data"] == b"found"
 
@@ -151,9 +151,9 @@ def test_a_broker_that_restarted_misses_nothing_afterwards(use):
     try:
         for _ in range(2):
             with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
-                subscription.subscribe(wakeup.CHANNEL)
+                subscription.subscribe(log_notifications.CHANNEL)
                 subscription.get_message(timeout=TIMEOUT)
-                wakeup.notify_new_lines("once")
+                log_notifications.notify_new_lines("once")
                 assert subscription.get_message(timeout=TIMEOUT)["data"] == b"once"
             broker.stop()
             broker.start()
@@ -176,7 +176,7 @@ def test_many_threads_share_one_connection(heard, broker):
         thread.start()
     for thread in threads:
         thread.join()
-    wakeup.notify_new_lines("done")
+    log_notifications.notify_new_lines("done")
     assert heard("done")
 
     assert len(clients(broker, cmd="publish") - before) == 1
@@ -184,19 +184,19 @@ def test_many_threads_share_one_connection(heard, broker):
 
 @pytest.mark.filterwarnings("ignore:This process:DeprecationWarning")  # from 3.12 on
 def test_a_forked_child_announces_by_itself(heard):
-    wakeup.notify_new_lines("parent")
+    log_notifications.notify_new_lines("parent")
     assert heard("parent")
 
     read_end, write_end = os.pipe()
     child = os.fork()
     if child == 0:
         os.close(write_end)
-        wakeup.notify_new_lines("child")
+        log_notifications.notify_new_lines("child")
         os.read(read_end, 1)  # until it is received
         os._exit(0)
     try:
         assert heard("child")
-        wakeup.notify_new_lines("parent again")
+        log_notifications.notify_new_lines("parent again")
         assert heard("parent again")
     finally:
         os.close(write_end)
@@ -208,7 +208,10 @@ def test_a_forked_child_announces_by_itself(heard):
 def test_unix_socket_broker_url_is_converted(use, tmp_path):
     use(f"redis+socket://{tmp_path}/broker.sock?virtual_host=0")
 
-    assert wakeup.broker_url() == f"unix://{tmp_path}/broker.sock?virtual_host=0"
+    assert (
+        log_notifications.broker_url()
+        == f"unix://{tmp_path}/broker.sock?virtual_host=0"
+    )
 
 
 # Listening
@@ -216,7 +219,7 @@ def test_unix_socket_broker_url_is_converted(use, tmp_path):
 
 @asynccontextmanager
 async def listening():
-    listener = wakeup.Listener()
+    listener = log_notifications.Listener()
     try:
         yield listener
     finally:
@@ -253,7 +256,7 @@ def test_notification_wakes_only_streams_of_its_operation(use, broker):
             ):
                 await connected(listener)
                 await drain(one, two, other)
-                wakeup.notify_new_lines("a")
+                log_notifications.notify_new_lines("a")
                 woken = await asyncio.gather(one.wait(TIMEOUT), two.wait(TIMEOUT))
                 return [*woken, await other.wait(0.5)]
 
@@ -268,7 +271,7 @@ def test_notification_between_two_waits_is_not_lost(use, broker):
             with listener.subscribe("a") as watch:
                 await connected(listener)
                 await drain(watch)
-                wakeup.notify_new_lines("a")
+                log_notifications.notify_new_lines("a")
                 await eventually(watch._notified.is_set)
                 return await watch.wait(0.1), await watch.wait(0.1)
 
@@ -330,8 +333,8 @@ def test_streams_wake_on_broker_disconnect_and_reconnect(use):
                 while not listener.is_connected:
                     await watch.wait(TIMEOUT)
                 await drain(watch)
-                wakeup._reset_after_fork()
-                wakeup.notify_new_lines("a")
+                log_notifications._reset_after_fork()
+                log_notifications.notify_new_lines("a")
                 return gone, await watch.wait(TIMEOUT)
 
     try:
@@ -341,7 +344,7 @@ def test_streams_wake_on_broker_disconnect_and_reconnect(use):
 
 
 def test_a_broker_that_froze_is_noticed(use, monkeypatch):
-    monkeypatch.setattr(wakeup, "PING_AFTER_SECONDS", 2.0)
+    monkeypatch.setattr(log_notifications, "PING_AFTER_SECONDS", 2.0)
     broker = Broker().start()
     use(broker.url)
 
@@ -382,7 +385,7 @@ def test_both_spellings_of_certificates_reach_the_client(use, word, spelt):
     """Celery accepts both; the Redis client rejected one of them on connect."""
     wanted = spelt.format(word.upper() if spelt != "{}" else word)
     use(f"rediss://:CERT_NONE@127.0.0.1:1/0?ssl_cert_reqs={wanted}&ssl_ca_certs=/a")
-    client = Redis.from_url(wakeup.broker_url())
+    client = Redis.from_url(log_notifications.broker_url())
     dialled = client.connection_pool.make_connection()
     assert dialled.cert_reqs == getattr(ssl, f"CERT_{word.upper()}")
     assert (dialled.password, dialled.ca_certs) == ("CERT_NONE", "/a")

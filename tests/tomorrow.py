@@ -3,7 +3,7 @@
 import shutil
 from pathlib import Path
 
-from clusters.core.releases import Version, newest_known
+from clusters.core.etcd.releases import Version, newest_known
 from tests import parts
 
 # Its next patch version has the same length as the current one.

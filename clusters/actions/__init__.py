@@ -1,62 +1,66 @@
 """Actions that change state, shared by the web UI, admin site, REST API and CLI."""
 
-from clusters.actions.adoption import adopt_members
-from clusters.actions.asking import Actor
-from clusters.actions.checks import start_check
-from clusters.actions.clusters import create_cluster, delete_cluster
-from clusters.actions.discovery_tokens import discard_token, new_token
-from clusters.actions.dismissing import dismiss_failure, dismiss_failures
-from clusters.actions.hosts import accept_engine
-from clusters.actions.identities import accept_cluster_id
-from clusters.actions.importing import import_cluster
-from clusters.actions.logins import forget_login, set_login
-from clusters.actions.members import change_members, replace_member
-from clusters.actions.operations import cancel_operation
-from clusters.actions.pausing import (
-    pause_operation,
-    resume_operation,
-    roll_back_member,
+from clusters.actions.accounts.api_tokens import (
+    create_token,
+    new_api_token,
+    revoke_api_token,
 )
-from clusters.actions.reconciling import reconcile_once
-from clusters.actions.restoring import (
-    recover_cluster,
-    restore_in_place,
-    undo_restore,
-    verify_snapshot,
+from clusters.actions.accounts.users import (
+    change_user,
+    create_user,
+    delete_user,
+    password_link,
 )
-from clusters.actions.restoring_new import restore_as_new
-from clusters.actions.retrying import retry_operation
-from clusters.actions.settings import change_cluster, set_repair_paused
-from clusters.actions.snapshot_places import (
+from clusters.actions.backups.destinations import (
     add_destination,
     change_key,
     check_destination,
     fetch_snapshot,
     remove_destination,
 )
-from clusters.actions.snapshot_schedules import change_schedule
-from clusters.actions.snapshots import (
+from clusters.actions.backups.restore import (
+    recover_cluster,
+    restore_in_place,
+    undo_restore,
+    verify_snapshot,
+)
+from clusters.actions.backups.restore_new import restore_as_new
+from clusters.actions.backups.schedules import change_schedule
+from clusters.actions.backups.snapshots import (
     adopt_snapshot_folder,
     delete_snapshot,
     open_snapshot,
     pin_snapshot,
     take_snapshot,
 )
-from clusters.actions.stores import (
+from clusters.actions.backups.upload import upload_snapshot
+from clusters.actions.compose import import_cluster
+from clusters.actions.credentials import forget_login, set_login
+from clusters.actions.discovery.stores import (
     add_external_store,
     change_store,
     check_store,
     create_managed_store,
     delete_store,
 )
-from clusters.actions.tokens import create_token, new_api_token, revoke_api_token
-from clusters.actions.uploading import upload_snapshot
-from clusters.actions.users import (
-    change_user,
-    create_user,
-    delete_user,
-    password_link,
+from clusters.actions.discovery.tokens import discard_token, new_token
+from clusters.actions.health.automation import change_cluster, set_repair_paused
+from clusters.actions.health.cluster_id import accept_cluster_id
+from clusters.actions.hosts import accept_engine
+from clusters.actions.members.adoption import adopt_members
+from clusters.actions.members.changes import change_members, replace_member
+from clusters.actions.operations.cancellation import cancel_operation
+from clusters.actions.operations.dismissal import dismiss_failure, dismiss_failures
+from clusters.actions.operations.pause import (
+    pause_operation,
+    resume_operation,
+    roll_back_member,
 )
+from clusters.actions.operations.reconcile import reconcile_once
+from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
+from clusters.actions.provisioning.preflight import start_check
+from clusters.actions.retry import retry_operation
+from clusters.actions.submission import Actor
 
 __all__ = [
     "Actor",

@@ -2,8 +2,8 @@
 
 from django.db import transaction
 
-from clusters.actions.asking import Actor, authorize
-from clusters.actions.ringing import enqueue_host_checks
+from clusters.actions.enqueue import enqueue_host_checks
+from clusters.actions.submission import Actor, authorize
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.models import Host

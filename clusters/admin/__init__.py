@@ -5,30 +5,30 @@ from django.utils.translation import gettext_lazy as _
 from django.utils.translation import gettext_noop
 
 from clusters.admin import (
+    api_tokens,
+    cluster_state,
     clusters,
+    destinations,
     discovery_tokens,
-    history,
     hosts,
+    operation_history,
     operations,
-    places,
-    seen,
     snapshots,
     stores,
-    tokens,
     users,
 )
 
 __all__ = [
+    "api_tokens",
+    "cluster_state",
     "clusters",
+    "destinations",
     "discovery_tokens",
-    "history",
     "hosts",
+    "operation_history",
     "operations",
-    "places",
-    "seen",
     "snapshots",
     "stores",
-    "tokens",
     "users",
 ]
 

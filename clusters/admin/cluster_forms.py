@@ -11,18 +11,18 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
-from clusters.admin.refusals import add_action_errors
+from clusters.admin.form_errors import add_action_errors
 from clusters.core.errors import ConflictError, PanelError, SpecError
-from clusters.core.options import OPTIONS
-from clusters.core.quantities import DAY, MINUTE
-from clusters.core.releases import MINOR_RELEASES, known_version
-from clusters.core.request import ClusterRequest, DiscoveryRequest
-from clusters.core.request_fields import (
+from clusters.core.etcd.options import OPTIONS
+from clusters.core.etcd.releases import MINOR_RELEASES, known_version
+from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
     RequestField,
     with_field_defaults,
 )
+from clusters.core.quantities import DAY, MINUTE
+from clusters.core.request import ClusterRequest, DiscoveryRequest
 from clusters.forms import (
     PRESELECTED_OPTIONS,
     DurationField,
@@ -30,8 +30,8 @@ from clusters.forms import (
     request_fields,
 )
 from clusters.models import Cluster
+from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
-from clusters.queries.words import translate_code
 
 # Prefixes for nested fields, because admin field names cannot contain dots.
 OPTION, DISCOVERY = "option_", "discovery_"

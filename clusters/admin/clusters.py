@@ -13,13 +13,12 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
-from clusters.admin.asking import (
+from clusters.admin.action_helpers import (
     ActionRequest,
     apply_to_each,
     format_started,
     get_actor,
 )
-from clusters.admin.changing import action_links, cluster_page_action
 from clusters.admin.cluster_forms import (
     DISCOVERY,
     OPTION,
@@ -27,6 +26,7 @@ from clusters.admin.cluster_forms import (
     ClusterCreateForm,
 )
 from clusters.admin.deletion import confirm_many, confirm_one
+from clusters.admin.form_errors import ActionModelAdmin, form_with_error
 from clusters.admin.links import operation_url, row_link
 from clusters.admin.readonly import (
     StatusFilter,
@@ -35,12 +35,12 @@ from clusters.admin.readonly import (
     format_status,
     format_time,
 )
-from clusters.admin.refusals import ActionModelAdmin, form_with_error
-from clusters.core.diagnosis.causes import Remedy
+from clusters.admin.redirects import action_links, cluster_page_action
 from clusters.core.errors import NotFoundError
+from clusters.core.etcd.options import OPTIONS
+from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
-from clusters.core.options import OPTIONS
-from clusters.core.request_fields import DISCOVERY_FIELDS
+from clusters.core.provisioning.fields import DISCOVERY_FIELDS
 from clusters.core.text import say
 from clusters.models import Cluster, Operation
 

@@ -14,7 +14,12 @@ from django.utils.html import format_html
 from django.utils.translation import gettext as _
 
 from clusters import actions
-from clusters.admin.asking import apply_to_each, format_error, format_started, get_actor
+from clusters.admin.action_helpers import (
+    apply_to_each,
+    format_error,
+    format_started,
+    get_actor,
+)
 from clusters.admin.links import operation_url
 from clusters.core.errors import PanelError
 from clusters.models import Cluster, Operation

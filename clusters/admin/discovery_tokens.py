@@ -8,7 +8,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.asking import apply_to_each, get_actor
+from clusters.admin.action_helpers import apply_to_each, get_actor
 from clusters.admin.links import row_link
 from clusters.admin.readonly import ReadOnlyAdmin, format_stored_text, format_time
 from clusters.models import DiscoveryToken

@@ -16,21 +16,21 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters.actions import accept_engine
-from clusters.admin.asking import apply_to_each, get_actor
+from clusters.admin.action_helpers import apply_to_each, get_actor
 from clusters.admin.links import list_link, row_link
 from clusters.admin.readonly import StatusFilter, format_stored_text
-from clusters.core.engine_address import (
+from clusters.core.errors import BackendError
+from clusters.core.names import is_dns_label
+from clusters.core.network.engine_address import (
     TLS_VARIABLES,
     engine_url,
     is_local_url,
 )
-from clusters.core.errors import BackendError
-from clusters.core.names import is_dns_label
-from clusters.core.rules import dns_label_message
+from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.spec import HostKind
 from clusters.models import Host, Member
+from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
-from clusters.queries.words import translate_code
 
 
 class HostForm(forms.ModelForm):

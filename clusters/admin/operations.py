@@ -11,7 +11,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
-from clusters.admin.asking import apply_to_each, format_started, get_actor
+from clusters.admin.action_helpers import apply_to_each, format_started, get_actor
 from clusters.admin.links import list_link, operation_url, row_link
 from clusters.admin.readonly import (
     ReadOnlyAdmin,
@@ -24,11 +24,11 @@ from clusters.admin.readonly import (
     format_time,
 )
 from clusters.core.errors import PanelError
-from clusters.core.operations import OPERATIONS
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.text import say
 from clusters.models import Event, Host, Operation, StepRecord
+from clusters.queries.codes import format_actor, translate_code
 from clusters.queries.texts import translate_evidence
-from clusters.queries.words import format_actor, translate_code
 
 
 class StepInline(ReadOnlyMixin, admin.TabularInline):

@@ -14,8 +14,8 @@ from django.utils.safestring import SafeString
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate_stored
-from clusters.queries.words import translate_code
 
 
 class ReadOnlyMixin:

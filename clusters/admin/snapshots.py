@@ -12,11 +12,11 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
-from clusters.admin.asking import apply_to_each, get_actor
+from clusters.admin.action_helpers import apply_to_each, get_actor
 from clusters.admin.readonly import ReadOnlyAdmin, format_json, format_time
-from clusters.core.snapshots import Manifest, describe_agreement, reason_label
+from clusters.core.backups.manifest import Manifest, describe_agreement, reason_label
 from clusters.models import Snapshot
-from clusters.queries.snapshots import snapshot_rows
+from clusters.queries.backups.snapshots import snapshot_rows
 from clusters.queries.texts import translate
 
 

@@ -10,17 +10,17 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import queries
-from clusters.admin.refusals import add_action_errors
+from clusters.admin.form_errors import add_action_errors
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.errors import PanelError, SpecError
-from clusters.core.meeting import StoreAccess
-from clusters.core.request import StoreRequest
-from clusters.core.request_fields import (
+from clusters.core.provisioning.fields import (
     ACCESS_FIELDS,
     EXTERNAL_STORE_FIELDS,
     MANAGED_STORE_FIELDS,
     STORE_FIELDS,
     with_field_defaults,
 )
+from clusters.core.request import StoreRequest
 from clusters.forms import request_fields
 from clusters.models import Store
 from clusters.queries.texts import translate

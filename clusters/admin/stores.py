@@ -14,7 +14,13 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
 from clusters import actions, queries
-from clusters.admin.asking import ActionRequest, apply_to_each, format_error, get_actor
+from clusters.admin.action_helpers import (
+    ActionRequest,
+    apply_to_each,
+    format_error,
+    get_actor,
+)
+from clusters.admin.form_errors import ActionModelAdmin, form_with_error
 from clusters.admin.links import list_link, operation_url, row_link
 from clusters.admin.readonly import (
     StatusFilter,
@@ -22,7 +28,6 @@ from clusters.admin.readonly import (
     format_stored_text,
     format_time,
 )
-from clusters.admin.refusals import ActionModelAdmin, form_with_error
 from clusters.admin.store_forms import (
     EXTERNAL_FIELD_NAMES,
     MANAGED_FIELD_NAMES,

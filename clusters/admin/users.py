@@ -12,14 +12,14 @@ from django.http import HttpRequest
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters.actions.users import (
+from clusters.actions.accounts.users import (
     get_active_superuser_ids,
     require_other_superuser,
     set_viewer,
 )
 from clusters.core.errors import ConflictError
 from clusters.models.roles import is_viewer, role_of
-from clusters.queries.people import ROLES
+from clusters.queries.accounts import ROLES
 from clusters.queries.texts import translate
 
 

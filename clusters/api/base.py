@@ -17,7 +17,7 @@ from rest_framework.views import APIView
 from clusters.actions import Actor
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.fields import StrictSerializer
-from clusters.api.parsing import JsonParser
+from clusters.api.parsers import JsonParser
 from clusters.api.schema import PanelSchema
 from clusters.api.throttles import ChangeThrottle, CheckThrottle
 from clusters.models.operation import Via

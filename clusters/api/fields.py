@@ -10,9 +10,9 @@ from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail
 
-from clusters.core.option_input import option_name, option_value
+from clusters.core.etcd.option_input import option_name, option_value
+from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.quantities import duration_error, parse_duration
-from clusters.core.request_fields import FieldKind, RequestField
 from clusters.queries.texts import translate
 
 MAX_NAME_LENGTH = 60

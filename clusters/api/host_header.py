@@ -2,7 +2,7 @@
 
 from rest_framework.request import Request
 
-from clusters.core.addresses import parse_url, url_problem
+from clusters.core.network.urls import parse_url, url_problem
 from clusters.core.text import Text
 
 

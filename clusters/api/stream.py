@@ -21,7 +21,7 @@ from clusters import queries
 from clusters.api.authentication import StreamAccess
 from clusters.api.stream_cache import PollCache, format_event
 from clusters.core.errors import NotFoundError
-from clusters.wakeup import Listener
+from clusters.log_notifications import Listener
 
 RECONNECT_MS = 1000
 # A disabled user's stream ends within ACCESS_SECONDS + POLL_SECONDS.

@@ -5,23 +5,23 @@ from collections.abc import Iterator
 
 from django.urls import URLPattern, path, re_path
 
-from clusters.api.description import Docs, Schema
+from clusters.api.docs import Docs, Schema
 from clusters.api.events import Events
 from clusters.api.views import (
     checks,
     clusters,
+    credentials,
+    destinations,
     discovery,
     hosts,
-    logins,
+    import_export,
     members,
     operations,
-    places,
+    snapshot_upload,
     snapshots,
     stores,
-    transfers,
-    uploading,
 )
-from clusters.api.views.drop_in import NewDiscoveryUrl, NewDiscoveryUrlAlias
+from clusters.api.views.discovery_url import NewDiscoveryUrl, NewDiscoveryUrlAlias
 from clusters.api.views.not_found import NotFoundView
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.core.old_names import OLD_ROUTES
@@ -30,7 +30,7 @@ app_name = "api"
 
 _ROUTES = [
     path("clusters/", clusters.Clusters.as_view(), name="clusters"),
-    path("clusters/import/", transfers.Import.as_view(), name="import"),
+    path("clusters/import/", import_export.Import.as_view(), name="import"),
     path("clusters/<str:name>/", clusters.Cluster.as_view(), name="cluster"),
     *members.action_routes(CLUSTER_ACTIONS),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
@@ -39,11 +39,11 @@ _ROUTES = [
     ),
     path(
         "clusters/<str:name>/credentials/",
-        logins.ClusterCredentials.as_view(),
+        credentials.ClusterCredentials.as_view(),
         name="cluster_login",
     ),
     path("clusters/<str:name>/space/", clusters.Space.as_view(), name="space"),
-    path("clusters/<str:name>/export/", transfers.Export.as_view(), name="export"),
+    path("clusters/<str:name>/export/", import_export.Export.as_view(), name="export"),
     path(
         "clusters/<str:name>/snapshots/",
         snapshots.ClusterSnapshots.as_view(),
@@ -64,7 +64,7 @@ _ROUTES = [
         snapshots.Recover.as_view(),
         name="recover_cluster",
     ),
-    path("snapshots/", uploading.Snapshots.as_view(), name="snapshots"),
+    path("snapshots/", snapshot_upload.Snapshots.as_view(), name="snapshots"),
     path(
         "snapshots/<uuid:snapshot_id>/", snapshots.Snapshot.as_view(), name="snapshot"
     ),
@@ -85,14 +85,18 @@ _ROUTES = [
     ),
     path(
         "snapshots/<uuid:snapshot_id>/fetch/",
-        places.Fetch.as_view(),
+        destinations.Fetch.as_view(),
         name="fetch_snapshot",
     ),
-    path("destinations/", places.Destinations.as_view(), name="places"),
-    path("destinations/<str:name>/", places.DestinationDetail.as_view(), name="place"),
+    path("destinations/", destinations.Destinations.as_view(), name="places"),
+    path(
+        "destinations/<str:name>/",
+        destinations.DestinationDetail.as_view(),
+        name="place",
+    ),
     path(
         "destinations/<str:name>/check/",
-        places.SyncDestination.as_view(),
+        destinations.SyncDestination.as_view(),
         name="look_at_place",
     ),
     path("operations/", operations.Operations.as_view(), name="operations"),

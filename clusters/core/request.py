@@ -5,7 +5,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any, Self
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
-from clusters.core.meeting import ANONYMOUS_ACCESS, StoreAccess
+from clusters.core.discovery_config import ANONYMOUS_ACCESS, StoreAccess
 from clusters.core.observed import HostFacts
 from clusters.core.spec import LOOPBACK, HostKind
 

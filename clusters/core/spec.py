@@ -11,10 +11,10 @@ from clusters.core.capabilities import (
     PROCESS_HOST,
     HostCapabilities,
 )
+from clusters.core.discovery_config import NO_DISCOVERY_CONFIG, DiscoveryConfig, DnsKind
 from clusters.core.etcd.access import Endpoint
-from clusters.core.identity import cluster_id, member_id
+from clusters.core.etcd.ids import cluster_id, member_id
 from clusters.core.labels import spec_hash
-from clusters.core.meeting import NO_DISCOVERY_CONFIG, DiscoveryConfig, DnsKind
 from clusters.core.names import (
     dns_instance_name,
     instance_name,

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import Protocol
 
-from clusters.core.dns import ObservedZone, Zone
-from clusters.core.meeting import ObservedStore, ObservedToken
+from clusters.core.discovery.dns import ObservedZone, Zone
+from clusters.core.discovery_config import ObservedStore, ObservedToken
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 

@@ -17,9 +17,9 @@ import dns.resolver
 from dns.rdtypes.IN.A import A
 from dns.rdtypes.IN.SRV import SRV
 
-from clusters.core.dns import DNS_PORT, ObservedZone, Zone
+from clusters.core.discovery.dns import DNS_PORT, ObservedZone, Zone
+from clusters.core.discovery_config import SrvRecord
 from clusters.core.errors import Unavailable
-from clusters.core.meeting import SrvRecord
 from clusters.core.text import quote, say
 
 # The UDP payload size that etcd's resolver advertises; longer answers use TCP.

@@ -6,7 +6,7 @@ Flags are used instead of environment variables: etcd only warns about an unknow
 
 from collections.abc import Mapping
 
-from clusters.core.meeting import DiscoveryConfig, StoreAccess
+from clusters.core.discovery_config import DiscoveryConfig, StoreAccess
 
 # The keys of `files`, which maps each TLS file to its path as the member sees it.
 TLS_FILES = ("ca", "cert", "key")

@@ -1,10 +1,15 @@
 """Fake discovery store and DNS resolver for tests."""
 
-from clusters.core.dns import ObservedZone, Zone
+from clusters.core.discovery.dns import ObservedZone, Zone
+from clusters.core.discovery_config import (
+    ObservedStore,
+    ObservedToken,
+    Registration,
+    SrvRecord,
+)
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import ObservedStore, ObservedToken, Registration, SrvRecord
 from clusters.core.text import say
-from clusters.etcd.pretended import call_fake
+from clusters.etcd.fake_client import call_fake
 
 
 class MemoryRegistry:

@@ -8,11 +8,11 @@ import re
 from datetime import timedelta
 from typing import Self
 
-from clusters.core.addresses import parse_url, same_origin, url_problem
+from clusters.core.discovery_config import ObservedStore, ObservedToken
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import ObservedStore, ObservedToken
+from clusters.core.network.urls import parse_url, same_origin, url_problem
 from clusters.core.text import NOTHING, Text, quote, say
-from clusters.discovery.registry import (
+from clusters.discovery.registrations import (
     KEY_NOT_FOUND,
     Node,
     parse_error_code,

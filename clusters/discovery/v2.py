@@ -3,11 +3,16 @@
 import re
 from typing import Any, Self
 
-from clusters.core.addresses import parse_url, url_problem
+from clusters.core.discovery_config import (
+    REGISTRY,
+    V2_KEYS,
+    ObservedStore,
+    ObservedToken,
+)
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import REGISTRY, V2_KEYS, ObservedStore, ObservedToken
+from clusters.core.network.urls import parse_url, url_problem
 from clusters.core.text import NOTHING, Text, quote, say
-from clusters.discovery.registry import (
+from clusters.discovery.registrations import (
     ALREADY_EXISTS,
     KEY_NOT_FOUND,
     SIZE_KEY,

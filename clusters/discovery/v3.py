@@ -4,9 +4,7 @@ import re
 from collections.abc import Iterable
 from typing import Any, Self
 
-from clusters.core.addresses import Address, parse_url, url_problem
-from clusters.core.errors import BackendError
-from clusters.core.meeting import (
+from clusters.core.discovery_config import (
     ANONYMOUS_ACCESS,
     REGISTRY,
     ObservedStore,
@@ -14,9 +12,15 @@ from clusters.core.meeting import (
     Registration,
     StoreAccess,
 )
+from clusters.core.errors import BackendError
+from clusters.core.network.urls import Address, parse_url, url_problem
 from clusters.core.text import NOTHING, quote, say
-from clusters.discovery.refusals import translate_rpc_error
-from clusters.discovery.registry import SIZE_KEY, read_registration, size_mismatch_error
+from clusters.discovery.registrations import (
+    SIZE_KEY,
+    read_registration,
+    size_mismatch_error,
+)
+from clusters.discovery.v3_errors import translate_rpc_error
 from clusters.etcd.keys import KeyClient, ResultT, RpcCall, RpcCallError
 
 _TOKEN = re.compile(r"[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,254}")

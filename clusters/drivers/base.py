@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Protocol, runtime_checkable
 
 from clusters.core.errors import BackendError
-from clusters.core.instance_config import InstanceConfig
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.observed import (
     HostFacts,
     ObservedImage,

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.instance_config import InstanceConfig
+from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.observed import (
     HostFacts,
     ObservedImage,
@@ -28,7 +28,7 @@ from clusters.drivers.base import (
     StopCheck,
     VolumeRestoreSpec,
 )
-from clusters.etcd.pretended import call_fake, stream_responses
+from clusters.etcd.fake_client import call_fake, stream_responses
 from clusters.etcd.wal import Position
 
 _POLL_SECONDS = 0.05

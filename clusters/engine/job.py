@@ -4,8 +4,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.labels import object_labels
-from clusters.core.login import EtcdLogin
 from clusters.core.observed import HostFacts, MemberReport, ObservedObject
 from clusters.core.plan import Step
 from clusters.core.spec import ClusterSpec, MemberSpec
@@ -17,8 +17,8 @@ from clusters.drivers.base import (
     StopCheck,
     networks_of,
 )
-from clusters.engine.meeting import DiscoveryContext
-from clusters.engine.shelf import SnapshotCatalog
+from clusters.engine.discovery_context import DiscoveryContext
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.etcd.connection import Connection
 
 

@@ -1,7 +1,7 @@
 """Resolve the URLs at which the panel itself reaches discovery stores."""
 
-from clusters.core.addresses import origin_of, parse_url
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.network.urls import origin_of, parse_url
 from clusters.core.request import StoreCandidate
 from clusters.drivers.base import NetworkDriver
 

@@ -15,17 +15,17 @@ from django.db import connection
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from clusters.core.act import MAX_REPAIRS
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan.discovery import dns_repair_steps
-from clusters.core.plan.planner import joining_members, restartable_members
+from clusters.core.plan.lifecycle import joining_members, restartable_members
+from clusters.core.recommendations.action import MAX_REPAIRS
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
-from clusters.engine import automation, repairs, watch, wiring
-from clusters.engine.gone import isolate_errors
-from clusters.engine.health import claims
+from clusters.engine import wiring
+from clusters.engine.error_isolation import isolate_errors
+from clusters.engine.health import automation, claims, full_check, repair_report
 from clusters.engine.health.threads import database_slot
-from clusters.engine.held_data import has_formed
+from clusters.engine.hosts.volume_data import has_formed
 from clusters.engine.lease.takeover import release_abandoned_operations
 from clusters.models import (
     Check,
@@ -117,7 +117,7 @@ def are_tasks_stalled() -> bool:
 def check_hosts() -> None:
     for host in Host.objects.all():
         with isolate_errors(host):
-            watch.observe_host(host)
+            full_check.observe_host(host)
     wiring.get_release_store().remove_unused()
     StateTransition.delete_expired()
 
@@ -148,7 +148,7 @@ def check_cluster(cluster_id: uuid.UUID, *, may_repair: bool) -> Checked | None:
     """
     for cluster in claims.monitored_clusters().filter(pk=cluster_id):
         with isolate_errors(cluster):
-            observed = watch.observe_cluster(cluster)
+            observed = full_check.observe_cluster(cluster)
             return Checked(
                 observed, may_repair and _repair_if_needed(cluster, observed)
             )
@@ -181,7 +181,7 @@ def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
     if names := _find_members_to_restart(cluster, spec, observed):
         reason = say("A member of {name} stopped. Its data is intact.", name=spec.name)
         return _start_repair(
-            cluster, reason, repairs.collect_exits(cluster, spec, observed, names)
+            cluster, reason, repair_report.collect_exits(cluster, spec, observed, names)
         )
     if joining := joining_members(spec, observed):
         joining_names = ", ".join(member.name for member in joining)
@@ -219,7 +219,7 @@ def _find_members_to_restart(
 
 
 def _start_repair(
-    cluster: Cluster, reason: Text, exits: tuple[repairs.MemberExit, ...] = ()
+    cluster: Cluster, reason: Text, exits: tuple[repair_report.MemberExit, ...] = ()
 ) -> bool:
     """Start a repair, unless the cluster never formed or repairs do not help."""
     if not _may_repair(cluster):
@@ -231,8 +231,8 @@ def _start_repair(
         {},
         needed,
         *(member_exit.as_line() for member_exit in exits),
-        explanation=repairs.format_exits(exits).as_json() if exits else {},
-        evidence=repairs.collect_exit_evidence(exits),
+        explanation=repair_report.format_exits(exits).as_json() if exits else {},
+        evidence=repair_report.collect_exit_evidence(exits),
     )
 
 

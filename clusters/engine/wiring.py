@@ -9,18 +9,19 @@ from typing import NamedTuple
 
 from django.conf import settings
 
-from clusters.core.dns.coredns import OLD_DNS_IMAGE
-from clusters.core.etcd.access import Credentials, MemberAccess
-from clusters.core.login import EtcdLogin
-from clusters.core.meeting import (
+from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.manifest import FOLDER
+from clusters.core.discovery.dns.coredns import OLD_DNS_IMAGE
+from clusters.core.discovery_config import (
     ANONYMOUS_ACCESS,
     DiscoveryConfig,
     StoreAccess,
     StoreProtocol,
 )
+from clusters.core.etcd.access import Credentials, MemberAccess
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import HostFacts
 from clusters.core.request import StoreCandidate
-from clusters.core.snapshots import FOLDER
 from clusters.core.spec import (
     BY_REGISTRY,
     BootstrapMode,
@@ -36,9 +37,9 @@ from clusters.discovery.base import (
 from clusters.discovery.dns import Resolver
 from clusters.discovery.memory import MemoryRegistry, MemoryResolver
 from clusters.discovery.public import PublicService
-from clusters.discovery.records import SrvDiscovery
-from clusters.discovery.registering import RegistryDiscovery
+from clusters.discovery.srv import SrvDiscovery
 from clusters.discovery.static import StaticDiscovery
+from clusters.discovery.token_bootstrap import RegistryDiscovery
 from clusters.discovery.v2 import V2Store
 from clusters.discovery.v3 import V3Store
 from clusters.drivers.base import Driver, NetworkDriver, networks_of
@@ -46,17 +47,16 @@ from clusters.drivers.docker import DockerDriver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
 from clusters.drivers.process.releases import ReleaseCache
+from clusters.engine.discovery_context import DiscoveryContext
 from clusters.engine.job import Backends
-from clusters.engine.meeting import DiscoveryContext
 from clusters.engine.member_access import member_access
-from clusters.engine.shelf import SnapshotCatalog
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.store_urls import resolve_store_url, resolve_unregistered_store_url
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Host, Installation, Store
-from clusters.models.cluster_login import LoginLostError, decrypt_login
-from clusters.snapshots.folder import SnapshotFolder
+from clusters.models.credentials import LoginLostError, decrypt_login
 
 
 class _DriverKey(NamedTuple):

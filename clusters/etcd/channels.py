@@ -9,9 +9,9 @@ import time
 from typing import Any, NamedTuple
 
 from clusters.core.etcd.access import Trust
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import MemberReport
-from clusters.etcd.client import probe_client
+from clusters.etcd.status import probe_client
 
 CONNECTION_LOST = "connection lost"
 IDLE_SECONDS = 120.0
@@ -47,8 +47,8 @@ class ChannelPool:
         If its connection was closed since the last probe, as by a restart, the member
         is reported unreachable once, with the error `CONNECTION_LOST`.
         """
+        from clusters.etcd.auth import AuthInterceptor
         from clusters.etcd.compat import ProbeClient, grpc, is_connected, open_channel
-        from clusters.etcd.entrance import AuthInterceptor
 
         with self._lock:
             entry = self._open.pop((address, trust), None)

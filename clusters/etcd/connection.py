@@ -6,16 +6,16 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from clusters.core.etcd.access import Endpoint, MemberAccess, Trust
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import MemberReport
 from clusters.etcd import peers
 from clusters.etcd.certificates import system_roots
 from clusters.etcd.channels import ChannelPool
-from clusters.etcd.client import probe
 from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
 from clusters.etcd.membership import EtcdMembership, Membership
-from clusters.etcd.open_doors import query_peer_port
 from clusters.etcd.snapshots import EtcdSnapshots, Snapshots
+from clusters.etcd.status import probe
+from clusters.etcd.unauthenticated import query_peer_port
 
 _LOGIN_SECONDS = 5.0
 _PEER_SECONDS = 0.5
@@ -99,7 +99,7 @@ class EtcdConnection(Connection):
         )
 
     def try_login(self, member: str, login: EtcdLogin) -> None:
-        from clusters.etcd.entrance import try_login
+        from clusters.etcd.auth import try_login
 
         address, _, trust = _client_arguments(self.access(member))
         try_login(address, login, _LOGIN_SECONDS, trust)

@@ -7,14 +7,14 @@ from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import MemberAccess
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.health.write_blockers import NOSPACE, Alarm
 from clusters.core.observed import ListedMember, MemberReport, MemberVersions
-from clusters.core.writes import NOSPACE, Alarm
+from clusters.etcd.auth_errors import CREDENTIALS_REJECTED
 from clusters.etcd.connection import Connection
-from clusters.etcd.logins import CREDENTIALS_REJECTED
+from clusters.etcd.fake_client import call_fake
 from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
-from clusters.etcd.pretended import call_fake
 from clusters.etcd.snapshots import KeyspaceHash, Snapshots
 
 

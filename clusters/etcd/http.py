@@ -26,10 +26,10 @@ import urllib3
 import urllib3.connection
 import urllib3.exceptions
 
-from clusters.core.addresses import address_problem
-from clusters.core.causes import iter_causes
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.access import Trust
+from clusters.core.exception_chain import iter_causes
+from clusters.core.network.urls import address_problem
 from clusters.core.text import Text, quote, say
 from clusters.etcd.deadline import seconds_left
 

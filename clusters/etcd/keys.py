@@ -8,9 +8,9 @@ import threading
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from clusters.core.addresses import Address
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.etcd.access import Trust
-from clusters.core.meeting import StoreAccess
+from clusters.core.network.urls import Address
 from clusters.etcd.certificates import fetch_server_identity, system_roots
 
 ResultT = TypeVar("ResultT")

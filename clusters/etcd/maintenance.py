@@ -5,16 +5,16 @@ from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.health.write_blockers import Alarm
 from clusters.core.observed import MemberVersions
 from clusters.core.text import quote, say
-from clusters.core.writes import Alarm
-from clusters.etcd.http import http_get
-from clusters.etcd.logins import (
+from clusters.etcd.auth_errors import (
     CREDENTIALS_REJECTED,
     CREDENTIALS_REQUIRED,
     translate_auth_error,
 )
+from clusters.etcd.http import http_get
 from clusters.etcd.membership import CALL_SECONDS
 
 # A large database takes minutes, but only that member is blocked.
@@ -167,8 +167,8 @@ class EtcdMaintenance:
             raise
 
     def _call(self, stub: str, name: str, request: Any, seconds: float) -> Any:
+        from clusters.etcd.auth import open_member
         from clusters.etcd.compat import grpc
-        from clusters.etcd.entrance import open_member
 
         client = open_member(self._host, self._port, seconds, self._login, self._trust)
         try:

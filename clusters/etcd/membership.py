@@ -10,11 +10,11 @@ from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import ListedMember
 from clusters.core.text import quote, say
-from clusters.etcd.client import parse_member_list
-from clusters.etcd.logins import translate_auth_error
+from clusters.etcd.auth_errors import translate_auth_error
+from clusters.etcd.status import parse_member_list
 
 # Timeout per call; without a quorum, etcd would wait longer.
 CALL_SECONDS = 3.0
@@ -143,8 +143,8 @@ class EtcdMembership:
         )
 
     def _call(self, send: Callable[[Any, Any], Any]) -> Any:
+        from clusters.etcd.auth import open_member
         from clusters.etcd.compat import etcdrpc, grpc
-        from clusters.etcd.entrance import open_member
 
         client = open_member(
             self._host, self._port, CALL_SECONDS, self._login, self._trust

@@ -9,11 +9,11 @@ from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import quote, say
-from clusters.etcd.blobs import SNAPSHOT_METHOD, extract_blob
-from clusters.etcd.client import serializable_read
-from clusters.etcd.logins import translate_auth_error
+from clusters.etcd.auth_errors import translate_auth_error
+from clusters.etcd.snapshot_stream import SNAPSHOT_METHOD, extract_blob
+from clusters.etcd.status import serializable_read
 
 # A member that sends no data for this long will send no more. etcd keeps a stream open
 # even when it cannot read the rest, so only received bytes count as progress.
@@ -121,8 +121,8 @@ class EtcdSnapshots:
 
     @contextmanager
     def _client(self) -> Iterator[Any]:
+        from clusters.etcd.auth import open_member
         from clusters.etcd.compat import grpc
-        from clusters.etcd.entrance import open_member
 
         host, _, port = self._endpoint.rpartition(":")
         client = open_member(host, int(port), _CALL_SECONDS, self._login, self._trust)
@@ -157,8 +157,8 @@ def accepts_writes(endpoint: str, login: EtcdLogin | None = None) -> bool:
     writes. Raises BackendError if the credentials are rejected, because the result is
     then unknown.
     """
+    from clusters.etcd.auth import open_member
     from clusters.etcd.compat import etcdrpc, grpc
-    from clusters.etcd.entrance import open_member
 
     host, _, port = endpoint.rpartition(":")
     client = open_member(host, int(port), _WRITE_SECONDS, login)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from django.utils.translation import gettext as _
 
-from clusters.core.act import ActionKind
+from clusters.core.recommendations.action import ActionKind
 from clusters.queries import ClusterPage
 
 COMMANDS: Mapping[str, str] = {

@@ -6,7 +6,7 @@ from django.core.management.base import CommandParser
 from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
-from clusters.management.lists import SHORT_ID
+from clusters.management.list_tables import SHORT_ID
 from clusters.management.tables import format_table
 from clusters.queries import SnapshotRow
 

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from django.utils.translation import gettext as _
 
-from clusters.core.health import ClusterState
+from clusters.core.health.status import ClusterState
 from clusters.management.tables import format_table
 from clusters.queries import StoreRow, TokenRow
-from clusters.queries.words import translate_code
+from clusters.queries.codes import translate_code
 
 _BUSY = (ClusterState.CREATING, ClusterState.DELETING)
 

@@ -7,7 +7,7 @@ from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters.queries import MemberRow
-from clusters.queries.words import translate_code
+from clusters.queries.codes import translate_code
 
 GAP = "  "
 

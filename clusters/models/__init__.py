@@ -1,22 +1,22 @@
 """Database models: desired state, operations in progress, and observed state."""
 
+from clusters.models.api_token import ApiToken
 from clusters.models.check import Check
 from clusters.models.cluster import Cluster, Member, PortLease
+from clusters.models.credential_test import LoginTrial
+from clusters.models.destination import Place, PlaceCopy
 from clusters.models.discovery_token import DiscoveryToken
 from clusters.models.event import Event
 from clusters.models.host import Host
 from clusters.models.installation import Installation
-from clusters.models.login_trial import LoginTrial
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
-from clusters.models.place import Place, PlaceCopy
 from clusters.models.roles import Restriction
 from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_schedule import SnapshotSchedule
 from clusters.models.space_sample import SpaceSample
 from clusters.models.step import StepRecord
 from clusters.models.store import Store
-from clusters.models.token import ApiToken
 from clusters.models.transition import StateTransition
 
 __all__ = [

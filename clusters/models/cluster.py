@@ -8,8 +8,8 @@ from django.conf import settings as django_settings  # noqa: TID251 (the user mo
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.login import EtcdLogin
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.names import DNS_LABEL
 from clusters.core.spec import (
     LOOPBACK,
@@ -20,7 +20,7 @@ from clusters.core.spec import (
     OldData,
     Role,
 )
-from clusters.models.cluster_login import decrypt_login
+from clusters.models.credentials import decrypt_login
 from clusters.models.host import Host
 
 

@@ -10,8 +10,8 @@ from django.utils import timezone
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.health import MemberStatus
-from clusters.core.outdated import OutdatedDefinition
+from clusters.core.health.status import MemberStatus
+from clusters.core.members.outdated import OutdatedDefinition
 from clusters.models.cluster import Cluster, Member
 from clusters.models.host import Host
 from clusters.models.store import Store

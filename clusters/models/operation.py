@@ -13,7 +13,7 @@ from django.db.models.lookups import In
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.operations import OPERATIONS, OperationRules
+from clusters.core.operations.kinds import OPERATIONS, OperationRules
 from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
 

@@ -9,8 +9,8 @@ from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.keeping import RetentionEntry
-from clusters.core.snapshots import Manifest, SnapshotReason
+from clusters.core.backups.manifest import Manifest, SnapshotReason
+from clusters.core.backups.retention import RetentionEntry
 
 # IDs derive from the snapshot's key, so they stay the same in a new database.
 _ID_NAMESPACE = uuid.UUID("5d2bd9a4-6a0f-5f5c-8c43-6d8ffb9d1a61")

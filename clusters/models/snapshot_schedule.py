@@ -5,7 +5,7 @@ from typing import ClassVar
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.keeping import RetentionRule
+from clusters.core.backups.retention import RetentionRule
 from clusters.models.cluster import Cluster
 
 

@@ -7,12 +7,12 @@ from django.conf import settings as django_settings  # noqa: TID251 (the user mo
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
-from clusters.core.meeting import StoreAccess, StoreProtocol
+from clusters.core.discovery_config import StoreAccess, StoreProtocol
 from clusters.core.names import DNS_LABEL
 from clusters.core.request import StoreCandidate
 from clusters.core.spec import HostKind
 from clusters.models.cluster import Cluster
-from clusters.models.sealed import DecryptionError, decrypt_fields, encrypt_fields
+from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 
 
 class Store(models.Model):

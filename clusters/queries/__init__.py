@@ -3,55 +3,20 @@
 They return frozen view dataclasses with messages in the active language.
 """
 
-from clusters.queries.changes import MemberChange, member_change
-from clusters.queries.checks import CheckView, check_for_plan, check_view
-from clusters.queries.cluster_rows import (
-    ClusterRow,
-    cluster_list,
-    cluster_options,
-    cluster_row,
-    container_settings,
-)
-from clusters.queries.clusters import ClusterPage, cluster_members, cluster_page
-from clusters.queries.failures import Failures, open_failures
-from clusters.queries.hosts import HostView, host_list, operation_hosts
-from clusters.queries.logins import CredentialsView, cluster_credentials
-from clusters.queries.members import MemberRow
-from clusters.queries.modes import GridCell, ModeCard, mode_cards, mode_grid
-from clusters.queries.names import free_name, is_taken
-from clusters.queries.operations import (
-    EventLine,
-    OperationProgress,
-    events_after,
-    operation_change_marker,
-    operation_list,
-    operation_progress,
-)
-from clusters.queries.overviews import Overview, OverviewRow, overview
-from clusters.queries.places import discovery_resources, public_service
-from clusters.queries.previews import (
-    ClusterEvaluation,
-    PlanPreview,
-    evaluate_cluster,
-    preview_cluster,
-    request_warnings,
-)
-from clusters.queries.recovering import RecoveryView, preview_recovery
-from clusters.queries.recovery_reports import RecoveryReport, recovery_report
-from clusters.queries.removals import RemovalView, preview_removal
-from clusters.queries.replacing import Replacement, preview_replacement
-from clusters.queries.snapshot_places import (
+from clusters.queries.backups.destinations import (
     DestinationRow,
     destination_list,
     destination_row,
     is_on_one_machine,
 )
-from clusters.queries.snapshot_schedules import (
+from clusters.queries.backups.recovery_preview import RecoveryView, preview_recovery
+from clusters.queries.backups.recovery_reports import RecoveryReport, recovery_report
+from clusters.queries.backups.schedules import (
     ScheduleView,
     preview_schedule,
     snapshot_schedule,
 )
-from clusters.queries.snapshots import (
+from clusters.queries.backups.snapshots import (
     SnapshotRow,
     SnapshotTotal,
     VerificationView,
@@ -61,17 +26,57 @@ from clusters.queries.snapshots import (
     snapshot_row,
     snapshot_total,
 )
-from clusters.queries.space import DatabaseSpace, SizeSample, database_space
-from clusters.queries.stores import StorePage, StoreRow, store_list, store_page
-from clusters.queries.surroundings import ProvisioningEnvironment, load_environment
-from clusters.queries.tokens import (
+from clusters.queries.backups.undo import PreRestoreView, pre_restore_view
+from clusters.queries.cluster_rows import (
+    ClusterRow,
+    cluster_list,
+    cluster_options,
+    cluster_row,
+    container_settings,
+)
+from clusters.queries.clusters.credentials import CredentialsView, cluster_credentials
+from clusters.queries.clusters.detail import ClusterPage, cluster_members, cluster_page
+from clusters.queries.clusters.overviews import Overview, OverviewRow, overview
+from clusters.queries.clusters.space import DatabaseSpace, SizeSample, database_space
+from clusters.queries.discovery.modes import GridCell, ModeCard, mode_cards, mode_grid
+from clusters.queries.discovery.resources import discovery_resources, public_service
+from clusters.queries.discovery.stores import (
+    StorePage,
+    StoreRow,
+    store_list,
+    store_page,
+)
+from clusters.queries.discovery.tokens import (
     RegistrationRow,
     TokenRow,
     token_list,
     token_row,
 )
-from clusters.queries.undo import PreRestoreView, pre_restore_view
-from clusters.queries.wishes import ChangeRequest
+from clusters.queries.hosts.status import HostView, host_list, operation_hosts
+from clusters.queries.members.change_requests import ChangeRequest
+from clusters.queries.members.changes import MemberChange, member_change
+from clusters.queries.members.replace import Replacement, preview_replacement
+from clusters.queries.members.rows import MemberRow
+from clusters.queries.operations.failures import Failures, open_failures
+from clusters.queries.operations.progress import (
+    EventLine,
+    OperationProgress,
+    events_after,
+    operation_change_marker,
+    operation_list,
+    operation_progress,
+)
+from clusters.queries.provisioning.checks import CheckView, check_for_plan, check_view
+from clusters.queries.provisioning.names import free_name, is_taken
+from clusters.queries.provisioning.previews import (
+    ClusterEvaluation,
+    PlanPreview,
+    evaluate_cluster,
+    preview_cluster,
+    request_warnings,
+)
+from clusters.queries.provisioning.removals import RemovalView, preview_removal
+from clusters.queries.surroundings import ProvisioningEnvironment, load_environment
 
 __all__ = [
     "ChangeRequest",

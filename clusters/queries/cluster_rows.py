@@ -7,26 +7,29 @@ from typing import Any
 
 from django.db.models import Prefetch, QuerySet
 
-from clusters.core.container_settings import SETTINGS
 from clusters.core.errors import NotFoundError
-from clusters.core.releases import Version, get_advisories
+from clusters.core.etcd.releases import Version, get_advisories
+from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE_STATES
-from clusters.queries.cluster_warnings import (
+from clusters.queries.health.cluster_warnings import (
     ClusterWarning,
     cluster_warnings,
     storage_state,
 )
-from clusters.queries.next_acts import RecommendedActionView, recommended_actions
-from clusters.queries.texts import translate
-from clusters.queries.verdicts import (
+from clusters.queries.health.recommended_actions import (
+    RecommendedActionView,
+    recommended_actions,
+)
+from clusters.queries.health.summaries import (
     IS_FRESH,
     HealthSummaryView,
     get_health_summary,
     with_state,
 )
+from clusters.queries.texts import translate
 
 PAGE_SIZE = 50
 

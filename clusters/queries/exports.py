@@ -4,16 +4,16 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from textwrap import wrap
 
-from clusters.core.commands import export_commands
-from clusters.core.compose.writing import compose_up_command, export_compose
-from clusters.core.dns import build_zone, client_records, zone_lines
+from clusters.core.compose.exporter import compose_up_command, export_compose
+from clusters.core.discovery.dns import build_zone, client_records, zone_lines
 from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.exports.shell import export_commands
+from clusters.core.exports.systemd import export_units
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.core.units import export_units
 from clusters.models import Cluster
-from clusters.queries.compose_text import dump_compose
-from clusters.queries.offers import host_candidates
+from clusters.queries.compose.yaml_io import dump_compose
+from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.texts import translate
 
 # Fallback for clusters without a domain; nobody can register names under it.

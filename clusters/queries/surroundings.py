@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from clusters.core.request import DiscoveryResources, HostCandidate
-from clusters.queries.hosts import HostView, host_rows, host_views
-from clusters.queries.offers import build_host_candidates
-from clusters.queries.places import discovery_resources
+from clusters.queries.discovery.resources import discovery_resources
+from clusters.queries.hosts.candidates import build_host_candidates
+from clusters.queries.hosts.status import HostView, host_rows, host_views
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

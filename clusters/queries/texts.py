@@ -14,19 +14,19 @@ from typing import Any
 from django.utils.translation import gettext
 
 from clusters.core.text import Text, Value
-from clusters.queries import words
+from clusters.queries import codes
 
 _REWORDED = Path(__file__).with_name("reworded.json")
 
 # Message parameters that hold codes, with the function that translates each.
 _PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
-    "kind": words.translate_code,
-    "state": words.translate_code,
-    "step": words.translate_step,
-    "unit": words.translate_unit,
-    "who": words.format_actor,
-    "words": words.translate_code,
-    "statuses": words.translate_codes,
+    "kind": codes.translate_code,
+    "state": codes.translate_code,
+    "step": codes.translate_step,
+    "unit": codes.translate_unit,
+    "who": codes.format_actor,
+    "words": codes.translate_code,
+    "statuses": codes.translate_codes,
 }
 
 

@@ -7,7 +7,7 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_POST, require_safe
 
 from clusters import actions, queries
-from clusters.web.answers import get_actor, handle_panel_errors, is_partial_request
+from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
 
 
 @require_safe

@@ -7,7 +7,7 @@ from itertools import groupby
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.plan import StepKind
-from clusters.queries.previews import PlannedStep
+from clusters.queries.provisioning.previews import PlannedStep
 
 # The first entry whose step kinds all occur describes the member's change.
 _SUMMARIES = (

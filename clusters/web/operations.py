@@ -9,8 +9,7 @@ from django.views.decorators.http import require_POST, require_safe
 
 from clusters import actions, queries
 from clusters.models.operation import OperationState
-from clusters.queries.operations import EventLine
-from clusters.web.answers import get_actor, handle_panel_errors, is_partial_request
+from clusters.queries.operations.progress import EventLine
 from clusters.web.parameters import (
     choice_param,
     operation_cursor,
@@ -18,7 +17,8 @@ from clusters.web.parameters import (
     return_url,
     text_param,
 )
-from clusters.web.prefill import remedy_links
+from clusters.web.provisioning.prefill import remedy_links
+from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
 from clusters.web.timeline import build_timeline
 
 

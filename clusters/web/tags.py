@@ -12,19 +12,19 @@ from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 from django.utils.translation import get_language, gettext
 
-from clusters.core.diagnosis.log_lines import LogLine, read_lines
-from clusters.core.operations import OPERATIONS
+from clusters.core.etcd.topology import failures_survived, quorum
+from clusters.core.health.diagnosis.log_lines import LogLine, read_lines
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
 from clusters.core.plan.discovery import DNS_IMAGE
-from clusters.core.topology import failures_survived, quorum
-from clusters.core.upgrades import default_upgrade_target
+from clusters.core.reconfiguration.upgrades import default_upgrade_target
+from clusters.queries.accounts import ROLES
 from clusters.queries.exports import Export
-from clusters.queries.people import ROLES
-from clusters.queries.previews import PlannedStep
+from clusters.queries.provisioning.previews import PlannedStep
 from clusters.queries.texts import translate
-from clusters.web import words
+from clusters.web import labels
+from clusters.web.accounts.preferences import THEMES, get_theme
 from clusters.web.member_steps import PlanRow, plan_rows
-from clusters.web.preferences import THEMES, get_theme
 
 register = template.Library()
 
@@ -57,7 +57,7 @@ def badge(kind: str, state: str, size: str = "") -> SafeString:
 
     `kind` names a table in `labels`, such as cluster, member, operation, step or check.
     """
-    style = words.get_style(getattr(words, kind.upper()), state)
+    style = labels.get_style(getattr(labels, kind.upper()), state)
     return format_html(
         '<span class="badge tone-{} {}">{}{}</span>',
         style.tone,
@@ -69,26 +69,26 @@ def badge(kind: str, state: str, size: str = "") -> SafeString:
 
 @register.simple_tag
 def tone(kind: str, state: str) -> str:
-    return words.get_style(getattr(words, kind.upper()), state).tone
+    return labels.get_style(getattr(labels, kind.upper()), state).tone
 
 
 @register.simple_tag
 def sign(kind: str, state: str) -> SafeString:
     """Render only the state's icon, with its label for screen readers."""
-    style = words.get_style(getattr(words, kind.upper()), state)
+    style = labels.get_style(getattr(labels, kind.upper()), state)
     return format_html(
         '{}<span class="unseen">{}</span>', icon(style.icon), state_prefix(style.word)
     )
 
 
-def state_prefix(word: words.LazyText) -> str:
+def state_prefix(word: labels.LazyText) -> str:
     """Return a state's label followed by the language's own colon."""
     return gettext("%(state)s: ") % {"state": word}
 
 
 @register.filter
 def word(state: str, kind: str) -> str:
-    return str(words.get_style(getattr(words, kind.upper()), state).word)
+    return str(labels.get_style(getattr(labels, kind.upper()), state).word)
 
 
 @register.filter
@@ -125,7 +125,7 @@ def is_nobody(actor: str) -> bool:
 def step_title(kind: str, name: str) -> str:
     if (kind, name) == (StepKind.PULL_IMAGE, DNS_IMAGE):
         return gettext("Pull the image of the name server")
-    return words.format_title(words.STEP_TITLES, kind, name)
+    return labels.format_title(labels.STEP_TITLES, kind, name)
 
 
 @register.inclusion_tag("clusters/_plan_steps.html")
@@ -153,33 +153,33 @@ def log_lines(lines: Iterable[str]) -> Iterator[LogLine]:
 
 @register.filter
 def mode_title(mode: str) -> str:
-    return str(words.MODE_TITLES.get(mode, mode))
+    return str(labels.MODE_TITLES.get(mode, mode))
 
 
 @register.filter
 def mode_sentence(mode: str) -> str:
-    return str(words.MODE_SENTENCES.get(mode, ""))
+    return str(labels.MODE_SENTENCES.get(mode, ""))
 
 
 @register.filter
 def protocol_sentence(protocol: str) -> str:
-    return str(words.PROTOCOL_SENTENCES.get(protocol, ""))
+    return str(labels.PROTOCOL_SENTENCES.get(protocol, ""))
 
 
 @register.filter
 def export_title(form: str) -> str:
-    return str(words.EXPORT_TITLES.get(form, form))
+    return str(labels.EXPORT_TITLES.get(form, form))
 
 
 @register.filter
 def export_sentence(export: Export) -> str:
-    with_data, empty = words.EXPORT_SENTENCES[export.format]
+    with_data, empty = labels.EXPORT_SENTENCES[export.format]
     return str(with_data if export.keeps_data else empty)
 
 
 @register.filter
 def door(via: str) -> str:
-    return str(words.INTERFACES.get(via, via))
+    return str(labels.INTERFACES.get(via, via))
 
 
 @register.filter
@@ -190,12 +190,12 @@ def role_title(role: str) -> str:
 @register.filter
 def accepting(code: str) -> str:
     """Return the checkbox label for accepting a warning code."""
-    return str(words.WARNINGS.get(code, code))
+    return str(labels.WARNINGS.get(code, code))
 
 
 @register.filter
 def mark(code: str) -> str:
-    return str(words.ADVISORIES.get(code, code.replace("_", " ")))
+    return str(labels.ADVISORIES.get(code, code.replace("_", " ")))
 
 
 @register.simple_tag

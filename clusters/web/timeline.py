@@ -13,8 +13,8 @@ from django.utils.translation import gettext_lazy, ngettext
 from clusters.core.plan import StepKind
 from clusters.models.step import StepState
 from clusters.queries import PlanPreview
-from clusters.queries.operations import OperationProgress, StepLine
-from clusters.queries.previews import PlannedStep
+from clusters.queries.operations.progress import OperationProgress, StepLine
+from clusters.queries.provisioning.previews import PlannedStep
 from clusters.web.member_steps import member_summary
 
 # In display order: old resources come before those that replace them.

@@ -3,35 +3,25 @@
 from django.urls import path
 
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
-from clusters.web import (
-    account,
-    adoption,
-    changing,
-    cluster_list,
-    cluster_logins,
-    cluster_tabs,
-    clusters,
-    create_cluster,
-    exporting,
-    hosts,
-    importing,
-    operations,
-    places,
-    preferences,
-    recovering,
-    restoring,
-    snapshot_schedules,
+from clusters.web import exports, hosts, operations
+from clusters.web.accounts import account, preferences, users
+from clusters.web.backups import (
+    destinations,
+    recovery,
+    restore,
+    schedules,
     snapshots,
-    store_creating,
-    stores,
-    tokens,
-    uploading,
-    users,
+    upload,
 )
+from clusters.web.clusters import adoption, credentials, detail, overview, tabs
+from clusters.web.compose import import_cluster
+from clusters.web.discovery import create_store, stores, tokens
+from clusters.web.members import changes
 from clusters.web.old_paths import old_paths
+from clusters.web.provisioning import create_cluster
 
 urlpatterns = [
-    path("", cluster_list.cluster_list, name="clusters"),
+    path("", overview.cluster_list, name="clusters"),
     path("theme/", preferences.theme, name="theme"),
     path("account/", account.account, name="account"),
     path("account/tokens/new/", account.new_token, name="api_token_new"),
@@ -52,84 +42,84 @@ urlpatterns = [
     path("clusters/new/preview/", create_cluster.preview, name="cluster_preview"),
     path("clusters/new/check/", create_cluster.start_check, name="check_start"),
     path("clusters/new/check/<uuid:check_id>/", create_cluster.check, name="check"),
-    path("clusters/import/", importing.create, name="cluster_import"),
-    path("clusters/import/preview/", importing.preview, name="import_preview"),
+    path("clusters/import/", import_cluster.create, name="cluster_import"),
+    path("clusters/import/preview/", import_cluster.preview, name="import_preview"),
     *(
         path(
             f"clusters/<slug:name>/{tab.path}",
-            cluster_tabs.show,
+            tabs.show,
             {"tab": tab},
             name=tab.url_name,
         )
-        for tab in cluster_tabs.TABS
+        for tab in tabs.TABS
     ),
-    path("clusters/<slug:name>/export/<slug:form>/", exporting.show, name="export"),
+    path("clusters/<slug:name>/export/<slug:form>/", exports.show, name="export"),
     path(
         "clusters/<slug:name>/export/<slug:form>/<str:file>",
-        exporting.download,
+        exports.download,
         name="export_file",
     ),
-    path("clusters/<slug:name>/delete/", clusters.delete, name="cluster_delete"),
+    path("clusters/<slug:name>/delete/", detail.delete, name="cluster_delete"),
     path(
         "clusters/<slug:name>/credentials/",
-        cluster_logins.set_credentials,
+        credentials.set_credentials,
         name="cluster_login",
     ),
     path(
         "clusters/<slug:name>/credentials/remove/",
-        cluster_logins.remove_credentials,
+        credentials.remove_credentials,
         name="cluster_login_forget",
     ),
-    *changing.action_routes(CLUSTER_ACTIONS),
+    *changes.action_routes(CLUSTER_ACTIONS),
     path(
         "clusters/<slug:name>/automatic-repair/",
-        clusters.set_repair_paused,
+        detail.set_repair_paused,
         name="hands_off",
     ),
     path(
         "clusters/<slug:name>/replace-after/",
-        clusters.replace_after,
+        detail.replace_after,
         name="replace_after",
     ),
     path(
         "clusters/<slug:name>/free-space-days/",
-        clusters.free_space_days,
+        detail.free_space_days,
         name="free_space_days",
     ),
     path("clusters/<slug:name>/adopt/", adoption.adopt_members, name="adopt_members"),
-    path("clusters/<slug:name>/accept-id/", clusters.accept_id, name="accept_id"),
+    path("clusters/<slug:name>/accept-id/", detail.accept_id, name="accept_id"),
     path("hosts/<slug:name>/accept-engine/", hosts.accept_engine, name="accept_engine"),
     path("clusters/<slug:name>/snapshots/take/", snapshots.take, name="snapshot_take"),
     path(
         "clusters/<slug:name>/snapshots/schedule/",
-        snapshot_schedules.schedule,
+        schedules.schedule,
         name="snapshot_schedule",
     ),
     path("snapshots/", snapshots.snapshot_list, name="snapshots"),
-    path("snapshots/upload/", uploading.upload, name="snapshot_upload"),
+    path("snapshots/upload/", upload.upload, name="snapshot_upload"),
     path("snapshots/<uuid:snapshot_id>/pin/", snapshots.pin, name="snapshot_pin"),
     path(
         "snapshots/<uuid:snapshot_id>/delete/", snapshots.delete, name="snapshot_delete"
     ),
-    path(
-        "snapshots/<uuid:snapshot_id>/verify/", restoring.verify, name="snapshot_prove"
-    ),
+    path("snapshots/<uuid:snapshot_id>/verify/", restore.verify, name="snapshot_prove"),
     path(
         "snapshots/<uuid:snapshot_id>/restore/",
-        restoring.restore,
+        restore.restore,
         name="snapshot_restore",
     ),
-    path("snapshots/<uuid:snapshot_id>/fetch/", places.fetch, name="snapshot_fetch"),
-    path("destinations/", places.destination_list, name="places"),
-    path("destinations/new/", places.add, name="place_new"),
-    path("destinations/<slug:name>/key/", places.change_key, name="place_key"),
-    path("destinations/<slug:name>/check/", places.sync, name="place_look"),
-    path("destinations/<slug:name>/remove/", places.remove, name="place_remove"),
-    path("clusters/<slug:name>/undo-restore/", restoring.undo, name="undo_restore"),
-    path("clusters/<slug:name>/recover/", recovering.recover, name="cluster_recover"),
+    path(
+        "snapshots/<uuid:snapshot_id>/fetch/", destinations.fetch, name="snapshot_fetch"
+    ),
+    path("destinations/", destinations.destination_list, name="places"),
+    path("destinations/new/", destinations.add, name="place_new"),
+    path("destinations/<slug:name>/key/", destinations.change_key, name="place_key"),
+    path("destinations/<slug:name>/check/", destinations.sync, name="place_look"),
+    path("destinations/<slug:name>/remove/", destinations.remove, name="place_remove"),
+    path("clusters/<slug:name>/undo-restore/", restore.undo, name="undo_restore"),
+    path("clusters/<slug:name>/recover/", recovery.recover, name="cluster_recover"),
     path("stores/", stores.store_list, name="stores"),
-    path("stores/new/", store_creating.create, name="store_new"),
-    path("stores/new/preview/", store_creating.preview, name="store_preview"),
+    path("stores/new/", create_store.create, name="store_new"),
+    path("stores/new/preview/", create_store.preview, name="store_preview"),
     path("stores/<slug:name>/", stores.store, name="store"),
     path("stores/<slug:name>/check/", stores.check_store, name="store_look"),
     path("stores/<slug:name>/anonymous/", stores.set_anonymous, name="store_anonymous"),

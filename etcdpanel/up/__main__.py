@@ -4,7 +4,7 @@ import os
 import sys
 from argparse import SUPPRESS, ArgumentParser, Namespace
 
-from etcdpanel.overview import PANEL_COMMANDS, get_translator
+from etcdpanel.help_page import PANEL_COMMANDS, get_translator
 from etcdpanel.pipes import ignore_broken_pipes
 from etcdpanel.up.console import EXIT_BAD_SETTING, LaunchError, print_error
 

@@ -13,7 +13,7 @@ from etcdpanel.home import ROOT, Home
 from etcdpanel.up import lock
 from etcdpanel.up.child import last_lines, python_command
 from etcdpanel.up.console import LaunchError, say
-from etcdpanel.up.preparation import stop_leftovers
+from etcdpanel.up.prepare_runner import stop_leftovers
 
 STOP_SECONDS = 45.0
 POLL_SECONDS = 0.05

@@ -13,10 +13,10 @@ from etcdpanel import home as homes
 from etcdpanel.home import ROOT, Home, write_private
 from etcdpanel.installation import format_invocation
 from etcdpanel.up import background, lock
+from etcdpanel.up.api_client import ApiClient, Json
 from etcdpanel.up.child import python_command
 from etcdpanel.up.console import LaunchError, ProgressBar, format_table, say
 from etcdpanel.up.prepare import ADMIN
-from etcdpanel.up.rest import ApiClient, Json
 from etcdpanel.up.run import print_home, print_login
 
 ResultT = TypeVar("ResultT")

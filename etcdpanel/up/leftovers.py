@@ -11,7 +11,7 @@ from contextlib import suppress
 import psutil
 
 from etcdpanel import home as homes
-from etcdpanel.up import records
+from etcdpanel.up import process_records
 from etcdpanel.up.console import say
 
 GRACE_SECONDS = 5.0
@@ -22,9 +22,15 @@ def find_process_group(pid: int, started: float) -> Iterator[psutil.Process]:
     for process in psutil.process_iter():
         try:
             age = process.create_time() - started
-            if process.pid == pid and abs(age) > records.START_TOLERANCE_SECONDS:
+            if (
+                process.pid == pid
+                and abs(age) > process_records.START_TOLERANCE_SECONDS
+            ):
                 return  # the PID has been reused
-            if os.getpgid(process.pid) != pid or age < -records.START_TOLERANCE_SECONDS:
+            if (
+                os.getpgid(process.pid) != pid
+                or age < -process_records.START_TOLERANCE_SECONDS
+            ):
                 continue
             if process.pid == pid or "etcdpanel" in " ".join(process.cmdline()):
                 yield process
@@ -48,7 +54,7 @@ def main() -> None:
     home = homes.from_environment()
     found = {
         record.name: list(find_process_group(record.pid, record.started))
-        for record in records.read(home)
+        for record in process_records.read(home)
     }
     pids = {name: group[0].pid for name, group in found.items() if group}
     names = ", ".join(f"{name} (pid {pid})" for name, pid in pids.items())
@@ -58,7 +64,7 @@ def main() -> None:
     broker = found.pop("broker", [])
     terminate_all([process for group in found.values() for process in group])
     terminate_all(broker)
-    records.clear(home)
+    process_records.clear(home)
 
 
 if __name__ == "__main__":

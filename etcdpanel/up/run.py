@@ -9,16 +9,16 @@ from etcdpanel import env
 from etcdpanel import home as homes
 from etcdpanel.home import Home
 from etcdpanel.installation import format_invocation
-from etcdpanel.up import broker, listener, parts
+from etcdpanel.up import broker, listener, process_specs
 from etcdpanel.up.child import last_lines
 from etcdpanel.up.console import LaunchError, print_error, say
 from etcdpanel.up.gate import StartupGate
 from etcdpanel.up.listener import LOOPBACK
 from etcdpanel.up.lock import HomeLock
-from etcdpanel.up.preparation import PrepareRunner, stop_leftovers
-from etcdpanel.up.ready import ReadinessCheck, is_web_healthy
+from etcdpanel.up.prepare_runner import PrepareRunner, stop_leftovers
+from etcdpanel.up.readiness import ReadinessCheck, is_web_healthy
 from etcdpanel.up.supervisor import Supervisor
-from etcdpanel.up.wake import WakeupPipe
+from etcdpanel.up.wakeup import WakeupPipe
 
 EXIT_NOT_READY = 5
 PREPARE_SECONDS = 300.0
@@ -56,16 +56,18 @@ class Launcher:
     def start(self) -> StartupInfo:
         if not env.secret("ETCDPANEL_REDIS_URL"):
             self.start_broker()
-        self.supervisor.start(parts.web_spec(self.home, self.listener, self.gate))
+        self.supervisor.start(
+            process_specs.web_spec(self.home, self.listener, self.gate)
+        )
         self.supervisor.unsupervised.add("web")
         admin = self.prepare()
         self.supervisor.unsupervised.clear()
         self.gate.open()
-        self.supervisor.start(parts.worker_spec(self.home))
+        self.supervisor.start(process_specs.worker_spec(self.home))
         self.await_web()
         # Started last: nothing needs it yet, and a small machine starts only two at a
         # time.
-        self.supervisor.start(parts.beat_spec(self.home))
+        self.supervisor.start(process_specs.beat_spec(self.home))
         return StartupInfo(
             address=self.address,
             tunnel=listener.ssh_tunnel_command(self.bind, self.port),
@@ -74,7 +76,7 @@ class Launcher:
         )
 
     def start_broker(self) -> None:
-        self.supervisor.start(parts.broker_spec(self.home))
+        self.supervisor.start(process_specs.broker_spec(self.home))
         if self.wait_for_broker():
             return
         self.raise_if_stopped()
@@ -82,7 +84,7 @@ class Launcher:
         # only task messages, which the sweep does not need.
         self.supervisor.children["broker"].kill()
         moved_to = broker.quarantine_data(self.home)
-        self.supervisor.start(parts.broker_spec(self.home))
+        self.supervisor.start(process_specs.broker_spec(self.home))
         if not self.wait_for_broker():
             raise self.startup_error("broker", "The embedded broker did not start.")
         if moved_to is not None:

@@ -5,10 +5,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 from etcdpanel.home import Home
-from etcdpanel.up import records
+from etcdpanel.up import process_records
 from etcdpanel.up.child import ChildProcess, ProcessSpec, last_lines, rotate_log
 from etcdpanel.up.console import print_error
-from etcdpanel.up.wake import WakeupPipe
+from etcdpanel.up.wakeup import WakeupPipe
 
 # Longer than a task's hard time limit, so that a busy worker is not taken as stuck.
 HEARTBEAT_TIMEOUT = 120.0
@@ -39,7 +39,7 @@ class Supervisor:
         On a full disk the write is retried later while the panel keeps running.
         """
         try:
-            records.write(
+            process_records.write(
                 self.home, {c.spec.name: c.pid for c in self.children.values()}
             )
         except OSError as error:
@@ -124,11 +124,11 @@ class Supervisor:
         Another stop signal, such as a second Ctrl-C, ends the waiting.
         """
         stop_requests = max(self.wake.stop_requests, 1)
-        for name in records.STOP_ORDER:
+        for name in process_records.STOP_ORDER:
             if name in self.children:
                 self.stop_one(self.children[name], stop_requests)
             after.get(name, lambda: None)()
-        records.clear(self.home)
+        process_records.clear(self.home)
 
     def stop_one(self, child: ChildProcess, stop_requests: int) -> None:
         if child.process is None:

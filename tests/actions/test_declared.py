@@ -9,15 +9,15 @@ from django.core.management import call_command, load_command_class
 from django.urls import include, path, resolve, reverse
 from drf_spectacular.generators import SchemaGenerator
 
-from clusters.admin.changing import action_links
+from clusters.admin.redirects import action_links
 from clusters.api.views import members
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.core.members.declaration import Argument, ClusterAction, PageText
-from clusters.core.request_fields import FieldKind
+from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import say
-from clusters.management.changing import ActionCommand
+from clusters.management.member_changes import ActionCommand
 from clusters.models import Cluster, Member, Operation
-from clusters.web import changing
+from clusters.web.members import changes
 from etcdpanel import urls
 from tests import builders
 
@@ -65,7 +65,7 @@ def grow(db, settings):
     settings.ROOT_URLCONF = module = ModuleType("urls_with_grow")
     module.urlpatterns = [
         path("api/v1/", include(members.action_routes([GROW]))),
-        *changing.action_routes([GROW]),
+        *changes.action_routes([GROW]),
         *urls.urlpatterns,
     ]
     return builders.record_observations(builders.cluster_row("shop", version="3.6.17"))

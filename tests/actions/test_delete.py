@@ -2,7 +2,7 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions
-from clusters.actions import clusters as asked
+from clusters.actions.provisioning import lifecycle as asked
 from clusters.core.errors import ConflictError, NotFoundError, SpecError
 from clusters.models import Cluster, Operation
 from tests.builders import cluster_row, end, make_actor, operation_row

@@ -11,7 +11,7 @@ import pytest
 from celery import current_app
 from kombu.exceptions import OperationalError
 
-from clusters.actions import ringing
+from clusters.actions import enqueue
 from tests.up.panels import until
 
 
@@ -35,7 +35,7 @@ class FakeCeleryApp:
 def fake_celery(monkeypatch):
     def hang(error=None):
         app = FakeCeleryApp(error)
-        monkeypatch.setattr(ringing, "current_app", app)
+        monkeypatch.setattr(enqueue, "current_app", app)
         return app
 
     return hang
@@ -43,25 +43,25 @@ def fake_celery(monkeypatch):
 
 @pytest.fixture
 def impatient(monkeypatch):
-    monkeypatch.setattr(ringing, "SEND_TIMEOUT_SECONDS", 0.01)
+    monkeypatch.setattr(enqueue, "SEND_TIMEOUT_SECONDS", 0.01)
 
 
 @pytest.fixture
 def patient(monkeypatch):
-    monkeypatch.setattr(ringing, "SEND_TIMEOUT_SECONDS", 60.0)
+    monkeypatch.setattr(enqueue, "SEND_TIMEOUT_SECONDS", 60.0)
 
 
 def test_healthy_broker_has_the_message_when_enqueue_returns(patient, fake_celery):
     app = fake_celery()
-    ringing._enqueue("watch_store", 7)
+    enqueue._enqueue("watch_store", 7)
     assert app.sent_tasks == [("clusters.tasks.watch_store", "7")]
 
 
 def test_dead_broker_does_not_raise(patient, fake_celery):
     app = fake_celery(OperationalError("dead"))
-    for _ in range(3 * ringing.MAX_SENDER_THREADS):
-        ringing._enqueue("watch_store", 7)
-    assert len(app.sent_tasks) == 3 * ringing.MAX_SENDER_THREADS
+    for _ in range(3 * enqueue.MAX_SENDER_THREADS):
+        enqueue._enqueue("watch_store", 7)
+    assert len(app.sent_tasks) == 3 * enqueue.MAX_SENDER_THREADS
 
 
 def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, fake_celery):
@@ -69,22 +69,22 @@ def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, fake_cele
     app.hangs.clear()
     began, before = time.monotonic(), threading.active_count()
     for _ in range(20):
-        ringing._enqueue("watch_store", 7)
+        enqueue._enqueue("watch_store", 7)
     assert time.monotonic() - began < 5
-    until(lambda: len(app.sent_tasks) == ringing.MAX_SENDER_THREADS)
-    assert threading.active_count() <= before + ringing.MAX_SENDER_THREADS
+    until(lambda: len(app.sent_tasks) == enqueue.MAX_SENDER_THREADS)
+    assert threading.active_count() <= before + enqueue.MAX_SENDER_THREADS
     app.hangs.set()
-    for _ in range(ringing.MAX_SENDER_THREADS):  # all slots are free again
-        assert ringing._sender_slots.acquire(timeout=60)
-    for _ in range(ringing.MAX_SENDER_THREADS):
-        ringing._sender_slots.release()
+    for _ in range(enqueue.MAX_SENDER_THREADS):  # all slots are free again
+        assert enqueue._sender_slots.acquire(timeout=60)
+    for _ in range(enqueue.MAX_SENDER_THREADS):
+        enqueue._sender_slots.release()
 
 
 def test_every_task_enqueued_by_name_is_registered(patient, fake_celery, monkeypatch):
     app = fake_celery()
-    monkeypatch.setattr(ringing.wakeup, "notify_new_lines", lambda subject: None)
+    monkeypatch.setattr(enqueue.wakeup, "notify_new_lines", lambda subject: None)
     enqueuers = [
-        value for name, value in vars(ringing).items() if name.startswith("ring_")
+        value for name, value in vars(enqueue).items() if name.startswith("ring_")
     ]
     for enqueuer in enqueuers:
         enqueuer(*(["7"] if signature(enqueuer).parameters else []))
@@ -106,5 +106,5 @@ def test_a_web_process_does_not_load_the_engine(tmp_path):
         check=True,
     )
     loaded = done.stdout.split()
-    assert "clusters.web.clusters" in loaded
+    assert "clusters.web.clusters.detail" in loaded
     assert not {"clusters.tasks", "clusters.engine", "docker", "grpc"} & set(loaded)

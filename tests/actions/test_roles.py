@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from clusters import actions
-from clusters.actions.declared import ActionCall
-from clusters.actions.users import set_viewer
+from clusters.actions.accounts.users import set_viewer
+from clusters.actions.members.declared import ActionCall
 from clusters.core.errors import PanelError
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.models import Restriction

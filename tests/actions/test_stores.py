@@ -3,13 +3,13 @@
 import pytest
 
 from clusters import actions
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.errors import (
     ConflictError,
     IdempotencyError,
     NotFoundError,
     SpecError,
 )
-from clusters.core.meeting import StoreAccess
 from clusters.core.request import DiscoveryRequest, StoreRequest
 from clusters.models import Cluster, Operation, PortLease, Store
 from tests.builders import end, make_actor

@@ -3,11 +3,11 @@
 import pytest
 
 from clusters import actions, queries
+from clusters.backups.folder import SnapshotFolder
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.core.observed import HostFacts
-from clusters.engine.shelf import SnapshotCatalog
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Observation, Operation, Snapshot
-from clusters.snapshots.folder import SnapshotFolder
 from tests import builders
 from tests.samples import KEYS, LINES, REVISION, database, sample, with_checksum
 

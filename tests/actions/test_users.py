@@ -4,7 +4,7 @@ import pytest
 from django.contrib.auth.models import User
 
 from clusters import actions
-from clusters.actions.users import UserRequest
+from clusters.actions.accounts.users import UserRequest
 from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
 from clusters.models import ApiToken
 from clusters.models.roles import role_of

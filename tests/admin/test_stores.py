@@ -5,7 +5,7 @@ from django.contrib.admin.models import LogEntry
 from django.urls import reverse
 
 from clusters import actions
-from clusters.core.meeting import StoreAccess
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.request import StoreRequest
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store

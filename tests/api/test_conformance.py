@@ -9,7 +9,8 @@ from hypothesis import HealthCheck, Phase, settings
 from schemathesis.checks import not_a_server_error
 from schemathesis.specs.openapi import checks
 
-from clusters.actions import discovery_tokens, logins
+from clusters.actions import credentials
+from clusters.actions.discovery import tokens
 from clusters.api import throttles
 from clusters.api.schema import get_openapi_schema
 from clusters.models import Check, Cluster, DiscoveryToken, Place, Snapshot, Store
@@ -71,7 +72,7 @@ def sample_operations(schema, test):
 @pytest.fixture
 def known(create, monkeypatch):
     """Create an object for every path parameter; return the parameter values."""
-    for waiting in (discovery_tokens, logins):  # no worker runs
+    for waiting in (tokens, credentials):  # no worker runs
         monkeypatch.setattr(waiting, "LONGEST_WAIT", 0.0)
     log = create("shop").end("failed")
     check = Check.objects.create(spec={})

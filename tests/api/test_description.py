@@ -15,25 +15,26 @@ from clusters.api.responses import (
     clusters,
     discovery,
     hosts,
+    import_export,
     operations,
     plans,
-    transfers,
 )
 from clusters.api.schema import get_openapi_schema
 from clusters.api.views.not_found import NotFoundView
-from clusters.core.meeting import StoreAccess
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.request import ClusterRequest, DiscoveryRequest, StoreRequest
-from clusters.queries import checks as check_views
 from clusters.queries import cluster_rows as row_views
-from clusters.queries import clusters as cluster_views
-from clusters.queries import hosts as host_views
-from clusters.queries import imports as import_views
-from clusters.queries import members as member_views
-from clusters.queries import modes as mode_views
-from clusters.queries import next_acts, previews
-from clusters.queries import operations as operation_views
-from clusters.queries import stores as store_views
-from clusters.queries import tokens as token_views
+from clusters.queries.clusters import detail as cluster_views
+from clusters.queries.compose import import_preview as import_views
+from clusters.queries.discovery import modes as mode_views
+from clusters.queries.discovery import stores as store_views
+from clusters.queries.discovery import tokens as token_views
+from clusters.queries.health import recommended_actions
+from clusters.queries.hosts import status as host_views
+from clusters.queries.members import rows as member_views
+from clusters.queries.operations import progress as operation_views
+from clusters.queries.provisioning import checks as check_views
+from clusters.queries.provisioning import previews
 
 DOCS = Path(__file__).parents[2] / "docs/api.md"
 
@@ -68,7 +69,7 @@ def test_every_url_is_in_the_schema():
         (clusters.ClusterRowAnswer, row_views.ClusterRow, ()),
         (clusters.ClusterAnswer, cluster_views.ClusterPage, ()),
         (clusters.VerdictAnswer, row_views.HealthSummaryView, ()),
-        (clusters.NextActAnswer, next_acts.RecommendedActionView, ()),
+        (clusters.NextActAnswer, recommended_actions.RecommendedActionView, ()),
         (clusters.MarkAnswer, row_views.AdvisoryView, ()),
         (clusters.MemberAnswer, member_views.MemberRow, ()),
         (operations.OperationRowAnswer, operation_views.OperationRow, ()),
@@ -88,11 +89,11 @@ def test_every_url_is_in_the_schema():
         (clusters.MeetingAnswer, cluster_views.DiscoveryView, ()),
         (clusters.ContainerAccessAnswer, cluster_views.ContainerAccess, ()),
         (
-            transfers.ImportAnswer,
+            import_export.ImportAnswer,
             import_views.ImportView,
             ("request", "problems", "needed"),
         ),
-        (transfers.ImportLineAnswer, import_views.ImportLine, ()),
+        (import_export.ImportLineAnswer, import_views.ImportLine, ()),
         (discovery.GridCellAnswer, mode_views.GridCell, ()),
     ],
 )

@@ -8,8 +8,9 @@ from django.db import connection
 from django.test import Client
 
 from clusters import actions
-from clusters.actions import discovery_tokens
-from clusters.engine import token_writing, wiring
+from clusters.actions.discovery import tokens
+from clusters.engine import wiring
+from clusters.engine.discovery import token_requests
 from clusters.models import Cluster, DiscoveryToken, Store
 from tests.api.conftest import PASSWORD
 from tests.api.test_errors import assert_problem
@@ -39,13 +40,13 @@ def anonymous_store(store):
 @pytest.fixture
 def worker(store, monkeypatch):
     """Run a thread that writes requested tokens to the store until the test ends."""
-    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 60.0)
+    monkeypatch.setattr(tokens, "MAX_WAIT_SECONDS", 60.0)
     stop = Event()
 
     def work():
         while not stop.wait(0.02):
             for pk in DiscoveryToken.objects.filter(state="asked").values_list("pk"):
-                token_writing.process_token(*pk)
+                token_requests.process_token(*pk)
         connection.close()
 
     thread = Thread(target=work)
@@ -57,7 +58,7 @@ def worker(store, monkeypatch):
 
 @pytest.fixture
 def no_token_wait(monkeypatch):
-    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 0.0)
+    monkeypatch.setattr(tokens, "MAX_WAIT_SECONDS", 0.0)
 
 
 def bearer_client(token):

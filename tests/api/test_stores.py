@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.meeting import StoreAccess
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
 from tests.api.test_errors import assert_problem

@@ -14,7 +14,7 @@ from django.contrib.auth import get_user_model
 from django.contrib.sessions.models import Session
 from django.test import Client
 
-from clusters import wakeup
+from clusters import log_notifications
 from clusters.api import stream
 from clusters.models import ApiToken, Operation
 from tests.api.serving import Broker, WebServer, follow, in_threads
@@ -52,9 +52,9 @@ def web_without_broker(django_db_setup, django_db_blocker):
 def broker_notifications(broker, monkeypatch):
     """Send this process's notifications to the test broker."""
     monkeypatch.setattr(current_app.conf, "broker_url", broker.url)
-    wakeup._reset_after_fork()
+    log_notifications._reset_after_fork()
     yield
-    wakeup._reset_after_fork()
+    log_notifications._reset_after_fork()
 
 
 @pytest.fixture
@@ -77,12 +77,12 @@ def write_and_announce(log, count, pause):
     """Act as the worker: write lines in bursts, then end the operation."""
     for number in range(count):
         log.write(*(f"line {number}.{n}" for n in range(random.choice((1, 1, 3)))))
-        wakeup.notify_new_lines(log.id)
+        log_notifications.notify_new_lines(log.id)
         if pause:
             wait(random.random() * pause)
     log.write("the last")
     log.end()
-    wakeup.notify_new_lines(log.id)
+    log_notifications.notify_new_lines(log.id)
 
 
 def read_to(events, kind):
@@ -210,7 +210,7 @@ def latencies(web, log, token, count):
                 wait(0.01 + random.random() * 0.02)
                 number = log.write("line")
                 written[number] = time.monotonic()
-                wakeup.notify_new_lines(log.id)
+                log_notifications.notify_new_lines(log.id)
 
         last = 2 + count
         _, received = in_threads(write, lambda: opened.until(last))
@@ -242,13 +242,13 @@ def test_progress_is_sent_for_step_changes_not_for_lines(
         events = iter(opened)
         received = read_to(events, "progress")
         log.write("only a line")
-        wakeup.notify_new_lines(log.id)
+        log_notifications.notify_new_lines(log.id)
         received += read_to(events, "line")
         log.step(0, state="running")
-        wakeup.notify_new_lines(log.id)
+        log_notifications.notify_new_lines(log.id)
         received += read_to(events, "progress")
         log.end("failed")
-        wakeup.notify_new_lines(log.id)
+        log_notifications.notify_new_lines(log.id)
         received += events
 
     progress = [each.content for each in received if each.kind == "progress"]
@@ -280,14 +280,14 @@ def test_all_lines_arrive_without_a_broker(web_without_broker, log, token):
 def test_broker_restart_loses_no_lines(log, token, monkeypatch):
     broker = Broker().start()
     monkeypatch.setattr(current_app.conf, "broker_url", broker.url)
-    wakeup._reset_after_fork()
+    log_notifications._reset_after_fork()
     web = WebServer(broker.url).start()
     try:
         with web.stream(log, token) as opened:
             opened.until(1)
             broker.stop()
             number = log.write("while it is away")
-            wakeup.notify_new_lines(log.id)
+            log_notifications.notify_new_lines(log.id)
             received = opened.until(number)
             assert received[-1].number == number
 
@@ -298,7 +298,7 @@ def test_broker_restart_loses_no_lines(log, token, monkeypatch):
     finally:
         web.stop()
         broker.stop()
-        wakeup._reset_after_fork()
+        log_notifications._reset_after_fork()
 
 
 def _arrives_by_notification(opened, log):
@@ -307,7 +307,7 @@ def _arrives_by_notification(opened, log):
     """
     number = log.write("is it back?")
     began = time.monotonic()
-    wakeup.notify_new_lines(log.id)
+    log_notifications.notify_new_lines(log.id)
     opened.until(number)
     return time.monotonic() - began < 0.5
 

@@ -95,7 +95,7 @@ def operation_id(spec: ClusterSpec) -> uuid.UUID:
 def _seed(fleet: Fleet) -> None:
     from django.utils import timezone
 
-    from clusters.core.identity import as_hex
+    from clusters.core.etcd.ids import as_hex
     from clusters.models import Cluster, Host, Installation, Member, Operation
 
     Installation.objects.update(id=INSTALLATION)
@@ -145,8 +145,8 @@ def _seed(fleet: Fleet) -> None:
 def _seed_page_data(hosts, pairs, members) -> None:
     from django.utils import timezone
 
-    from clusters.core.health import MemberStatus
-    from clusters.core.verdict import MemberHealth, summarize_health
+    from clusters.core.health.status import MemberStatus
+    from clusters.core.health.summary import MemberHealth, summarize_health
     from clusters.models import Observation, PortLease
     from tests import builders
 

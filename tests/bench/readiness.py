@@ -7,8 +7,8 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from clusters.core.health import POLL_SECONDS
-from clusters.etcd.client import probe
+from clusters.core.health.status import POLL_SECONDS
+from clusters.etcd.status import probe
 
 PROBE_SECONDS = 1.0
 TIMEOUT = 60.0

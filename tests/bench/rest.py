@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from etcdpanel.up.rest import ApiClient
+from etcdpanel.up.api_client import ApiClient
 
 TIMEOUT = 120.0
 

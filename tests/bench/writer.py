@@ -24,9 +24,9 @@ from django.db import transaction  # noqa: E402
 from django.db.models.functions import Now  # noqa: E402
 
 from clusters.core.text import Text  # noqa: E402
-from clusters.engine import endings  # noqa: E402
-from clusters.engine.journal import Journal  # noqa: E402
 from clusters.engine.lease.owner import current_owner  # noqa: E402
+from clusters.engine.operations import transitions  # noqa: E402
+from clusters.engine.operations.journal import Journal  # noqa: E402
 from clusters.models import Operation  # noqa: E402
 from clusters.models.event import LogLine  # noqa: E402
 from clusters.models.operation import OperationKind, OperationState, Via  # noqa: E402
@@ -49,7 +49,7 @@ def main(count: int) -> None:
         journal.write([LogLine(code="bench", text=text)], noting(committed))
     first = journal.operation.last_event + 1
     tell(json.dumps({first + n: at for n, at in enumerate(committed)}))
-    endings.apply_next_move(journal, None, {}, is_complete=True)
+    transitions.apply_next_move(journal, None, {}, is_complete=True)
     # The thread that sends wakeups would die with this process.
     sys.stdin.readline()
 

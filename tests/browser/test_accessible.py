@@ -16,7 +16,7 @@ from django.contrib.auth.models import User
 from django.test import Client
 
 from clusters import actions
-from clusters.actions.users import password_link
+from clusters.actions.accounts.users import password_link
 from clusters.core.text import say
 from clusters.models import ApiToken, Check, Place
 from clusters.queries.exports import FORMATS

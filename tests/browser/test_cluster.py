@@ -5,7 +5,7 @@ import json
 import pytest
 from playwright.sync_api import expect
 
-from clusters.core.health import MemberStatus
+from clusters.core.health.status import MemberStatus
 from clusters.core.text import say
 from clusters.models import Observation
 from tests import builders

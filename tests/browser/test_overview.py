@@ -7,11 +7,11 @@ from django.utils import timezone, translation
 from playwright.sync_api import expect
 
 from clusters import queries
-from clusters.core.alarms import find_alarm_issues
-from clusters.core.brief import build_health_brief
-from clusters.core.health import MemberStatus
+from clusters.core.health.alarms import find_alarm_issues
+from clusters.core.health.brief import build_health_brief
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import summarize_health
 from clusters.core.text import say
-from clusters.core.verdict import summarize_health
 from clusters.models import Observation
 from tests import builders
 

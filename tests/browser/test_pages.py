@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from clusters.core.text import quote
 from clusters.models import Cluster, Observation
-from clusters.web.cluster_tabs import TABS
+from clusters.web.clusters.tabs import TABS
 from tests import builders
 from tests.browser.filling import open_settings
 from tests.browser.running import FakeOperation

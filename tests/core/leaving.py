@@ -4,11 +4,11 @@ import json
 import os
 import subprocess
 
-from clusters.core.compose.reading import read_compose
-from clusters.core.compose.writing import export_compose
-from clusters.core.container import DATA_DIR, network_aliases
-from clusters.core.flags import member_flags
-from clusters.queries.compose_text import dump_compose, load_compose
+from clusters.core.compose.exporter import export_compose
+from clusters.core.compose.importer import read_compose
+from clusters.core.hosts.container import DATA_DIR, network_aliases
+from clusters.core.hosts.flags import member_flags
+from clusters.queries.compose.yaml_io import dump_compose, load_compose
 from tests.builders import spec
 from tests.drivers.docker_world import REPOSITORY
 from tests.meeting.program import await_true

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.addresses import (
+from clusters.core.network.urls import (
     Address,
     address_problem,
     is_loopback,

@@ -2,11 +2,11 @@
 
 import pytest
 
-from clusters.core.brief import build_health_brief
-from clusters.core.concern import HealthIssue, IssueCode
-from clusters.core.health import MemberStatus
+from clusters.core.health.brief import build_health_brief
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import MemberHealth, summarize_health
 from clusters.core.text import say
-from clusters.core.verdict import MemberHealth, summarize_health
 from tests.builders import member_states
 
 STARTED, UNREACHABLE = MemberStatus.STARTED, MemberStatus.UNREACHABLE

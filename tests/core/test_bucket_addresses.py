@@ -2,9 +2,9 @@
 
 import pytest
 
-from clusters.core.bucket_addresses import parse_address
+from clusters.core.backups.bucket_addresses import parse_address
+from clusters.core.backups.destinations import DestinationAddress
 from clusters.core.errors import SpecError
-from clusters.core.places import DestinationAddress
 
 EAST, WEST = "us-east-1", "eu-west-1"
 AWS_EAST, AWS_WEST = f"s3.{EAST}.amazonaws.com", f"s3.{WEST}.amazonaws.com"

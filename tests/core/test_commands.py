@@ -1,8 +1,8 @@
 import shlex
 from dataclasses import replace
 
-from clusters.core.commands import export_commands
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.exports.shell import export_commands
 from clusters.core.spec import BootstrapMode
 from tests.builders import host_candidate, process_host, spec
 

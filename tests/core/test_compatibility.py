@@ -2,14 +2,14 @@
 
 import pytest
 
-from clusters.core.compatibility import (
+from clusters.core.discovery.compatibility import (
     check_mode_support,
     check_proxy_support,
     check_store_support,
     compatibility_matrix,
 )
-from clusters.core.meeting import StoreProtocol
-from clusters.core.releases import Version
+from clusters.core.discovery_config import StoreProtocol
+from clusters.core.etcd.releases import Version
 from clusters.core.spec import BootstrapMode
 
 V2, PUBLIC, V3 = "discovery_v2", "discovery_public", "discovery_v3"

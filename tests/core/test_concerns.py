@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.belonging import CheckedReports, check_cluster_ids
-from clusters.core.concerns import find_health_issues
+from clusters.core.health.cluster_id_check import CheckedReports, check_cluster_ids
+from clusters.core.health.detection import find_health_issues
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.observed import MemberReport
-from clusters.core.reached import RevisionWatermark
 from tests.builders import process_host, report, reports, spec, unreachable_report
 
 MIB = 1024**2

@@ -4,17 +4,17 @@ from dataclasses import fields, replace
 
 import pytest
 
-from clusters.core.commands import docker_run_args
-from clusters.core.compose.writing import build_service
-from clusters.core.container import (
+from clusters.core.compose.exporter import build_service
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.exports.shell import docker_run_args
+from clusters.core.hosts.container import (
     DEFAULT_LIMITS,
     Container,
     ContainerLimits,
     network_aliases,
 )
-from clusters.core.meeting import DiscoveryConfig
 from clusters.core.spec import BootstrapMode
-from clusters.drivers.docker import recipe
+from clusters.drivers.docker import container_specs
 from tests.builders import spec
 
 MADE = Container(
@@ -55,7 +55,7 @@ OTHER_BOUNDS = {
     "log_options": {},
 }
 WRITERS = {
-    "engine": lambda made: recipe.create_body(made, {}),
+    "engine": lambda made: container_specs.create_body(made, {}),
     "docker run": docker_run_args,
     "compose": lambda made: build_service(made, "data"),
 }

@@ -2,15 +2,15 @@
 
 import pytest
 
-from clusters.core.container_settings import (
+from clusters.core.backups.manifest import build_create_body
+from clusters.core.errors import SpecError
+from clusters.core.hosts.container_settings import (
     memory_bytes,
     normalize_cpus,
     normalize_memory,
     setting_problems,
     with_settings,
 )
-from clusters.core.errors import SpecError
-from clusters.core.snapshots import build_create_body
 from tests.builders import host_candidate, host_candidates, process_host, request, spec
 
 GIB = 1024**3

@@ -1,7 +1,7 @@
 """Configuration files of the panel-managed name server."""
 
-from clusters.core.dns import Zone, ZoneMember
-from clusters.core.dns.coredns import corefile, zone_file
+from clusters.core.discovery.dns import Zone, ZoneMember
+from clusters.core.discovery.dns.coredns import corefile, zone_file
 
 ZONE = Zone(
     domain="ex.test",

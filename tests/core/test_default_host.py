@@ -2,9 +2,9 @@
 
 import pytest
 
-from clusters.core.default_host import choose_default_host, with_default_host
-from clusters.core.drafting import build_spec
 from clusters.core.errors import SpecError
+from clusters.core.hosts.default_host import choose_default_host, with_default_host
+from clusters.core.provisioning.builder import build_spec
 from tests.builders import (
     host_candidate,
     host_candidates,

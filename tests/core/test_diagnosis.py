@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from clusters.core.diagnosis import (
+from clusters.core.health.diagnosis import (
     ALL_CAUSES,
     explain_log,
     explain_logs,

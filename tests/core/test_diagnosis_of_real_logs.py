@@ -11,7 +11,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from clusters.core.diagnosis import explain_log
+from clusters.core.health.diagnosis import explain_log
 from tests import parts
 from tests.drivers.conftest import process_host
 from tests.drivers.place import Site, build_cluster_spec, until

@@ -2,9 +2,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.drafting import build_spec, default_version
 from clusters.core.errors import SpecError
-from clusters.core.releases import NEWEST, Version
+from clusters.core.etcd.releases import NEWEST, Version
+from clusters.core.provisioning.builder import build_spec, default_version
 from clusters.core.spec import HostKind
 from tests.builders import host_candidate, host_candidates, process_host, request, spec
 

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.belonging import CheckedReports
-from clusters.core.drift import describe_drift
+from clusters.core.health.cluster_id_check import CheckedReports
+from clusters.core.health.drift import describe_drift
 from clusters.core.observed import (
     HostFacts,
     ListedMember,

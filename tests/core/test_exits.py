@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.diagnosis.exits import describe_exit, format_exit_time
+from clusters.core.health.diagnosis.exits import describe_exit, format_exit_time
 from clusters.core.observed import RunState
 from tests.builders import instance
 

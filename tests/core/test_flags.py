@@ -1,6 +1,6 @@
 import pytest
 
-from clusters.core.flags import member_flags, relocate_flag_paths
+from clusters.core.hosts.flags import member_flags, relocate_flag_paths
 from tests.builders import process_host, spec
 
 BOOTSTRAP = ("--initial-cluster=etcd1=http://etcd1:2380", "--initial-cluster-state=new")

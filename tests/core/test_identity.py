@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.identity import as_hex, cluster_id, member_id
+from clusters.core.etcd.ids import as_hex, cluster_id, member_id
 
 # Seen with real containers of etcd 3.4.23, 3.5.36, 3.6.17 and 3.7.4.
 TUTORIAL = {

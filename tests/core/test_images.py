@@ -1,12 +1,12 @@
 import pytest
 
-from clusters.core.images import (
+from clusters.core.etcd.images import (
     full_reference,
     image_problems,
     image_version,
     split_reference,
 )
-from clusters.core.releases import Version
+from clusters.core.etcd.releases import Version
 
 DIGEST = "sha256:" + "0" * 64
 LONG_DIGEST = "sha512:" + "0" * 128

@@ -6,18 +6,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core import keeping
-from clusters.core.keeping import RetentionRule, predict_expiry
-from clusters.core.snapshots import SnapshotReason
+from clusters.core.backups import retention
+from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.backups.retention import RetentionRule, predict_expiry
 
 pytestmark = pytest.mark.guarantee
 
 HOUR, DAY = 3600, 86_400
 NOW = 1_766_000_000
 NOTHING = RetentionRule(hourly=0, daily=0, weekly=0)
-Taken = partial(keeping.RetentionEntry, reason=SnapshotReason.SCHEDULED)
-dropped = partial(keeping.select_expired, now=NOW)
-surplus = partial(keeping.select_over_cap, now=NOW)
+Taken = partial(retention.RetentionEntry, reason=SnapshotReason.SCHEDULED)
+dropped = partial(retention.select_expired, now=NOW)
+surplus = partial(retention.select_over_cap, now=NOW)
 
 
 def snapshots_every(hours, count, now=NOW):
@@ -104,8 +104,8 @@ def test_size_cap_deletes_the_oldest_first(several, most):
         lost = [one for one in expired if one in taken]
         assert lost == sorted(taken, key=lambda o: (o.at, o.key))[: len(lost)]
     newest = [max(t, key=lambda o: (o.at, o.key)) for t in clusters.values() if t]
-    if keeping.total_size(newest) <= most:
-        assert keeping.total_size(rest) <= most
+    if retention.total_size(newest) <= most:
+        assert retention.total_size(rest) <= most
 
 
 def history(name, size, count, **known):

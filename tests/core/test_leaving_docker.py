@@ -7,14 +7,14 @@ from functools import partial
 
 import pytest
 
-from clusters.core.commands import export_commands
-from clusters.core.compose.writing import compose_up_command
-from clusters.core.leaving import static_bootstrap
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.compose.exporter import compose_up_command
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.exports.shell import export_commands
+from clusters.core.exports.standalone import static_bootstrap
+from clusters.core.exports.systemd import export_units
+from clusters.core.network.subnets import allocate_addresses
 from clusters.core.spec import BootstrapMode
-from clusters.core.subnets import allocate_addresses
-from clusters.core.units import export_units
-from clusters.etcd.client import probe
+from clusters.etcd.status import probe
 from tests.builders import process_host, spec
 from tests.core.leaving import ExportedCluster, build_spec
 from tests.core.systemd import Unit

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from clusters.core.diagnosis.log_lines import read_line, read_lines
+from clusters.core.health.diagnosis.log_lines import read_line, read_lines
 
 LOGS = Path(__file__).parents[1] / "data/logs"
 EVERY = sorted(LOGS.glob("*.txt"))

@@ -2,8 +2,8 @@
 
 import pytest
 
-from clusters.core.login_concerns import find_auth_issues
-from clusters.core.verdict import summarize_health
+from clusters.core.health.authentication import find_auth_issues
+from clusters.core.health.summary import summarize_health
 from tests.builders import member_states
 from tests.core.test_concerns import uniform_reports
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.lost import (
+from clusters.core.health.lost_data import (
     DataLossRemedy,
     choose_data_loss_remedy,
     describe_next_start,

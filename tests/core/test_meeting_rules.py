@@ -2,11 +2,11 @@
 
 import pytest
 
-from clusters.core.drafting import build_spec, default_version
+from clusters.core.discovery.validation import FIELDS, discovery_problems
 from clusters.core.errors import SpecError
-from clusters.core.identity import cluster_id, member_id
-from clusters.core.meeting_rules import FIELDS, discovery_problems
-from clusters.core.releases import Version
+from clusters.core.etcd.ids import cluster_id, member_id
+from clusters.core.etcd.releases import Version
+from clusters.core.provisioning.builder import build_spec, default_version
 from clusters.core.request import (
     ClusterRequest,
     DiscoveryRequest,

@@ -2,15 +2,15 @@
 
 import pytest
 
-from clusters.core.drafting import build_spec
 from clusters.core.observed import ObservedImage, RunState
 from clusters.core.plan import StepKind, format_plan
-from clusters.core.plan.planner import (
+from clusters.core.plan.lifecycle import (
     plan_create,
     plan_create_rollback,
     plan_removal,
     plan_repair,
 )
+from clusters.core.provisioning.builder import build_spec
 from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCandidate
 from clusters.core.spec import HostKind
 from tests.builders import (

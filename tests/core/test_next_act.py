@@ -2,10 +2,14 @@
 
 import pytest
 
-from clusters.core.act import ActionKind, ClusterSituation, ObservedVoter
-from clusters.core.concern import IssueCode
-from clusters.core.health import MemberStatus
-from clusters.core.next_act import recommend_action
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import MemberStatus
+from clusters.core.recommendations.action import (
+    ActionKind,
+    ClusterSituation,
+    ObservedVoter,
+)
+from clusters.core.recommendations.cluster import recommend_action
 from clusters.core.spec import HostKind
 from tests import builders
 

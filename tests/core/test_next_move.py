@@ -2,7 +2,8 @@
 
 import pytest
 
-from clusters.core.next_move import (
+from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.operations.transitions import (
     Continue,
     End,
     EndState,
@@ -11,7 +12,6 @@ from clusters.core.next_move import (
     RollBack,
     decide_transition,
 )
-from clusters.core.operations import OPERATIONS
 from clusters.core.outcome import Failed
 from clusters.core.plan.turns import RolloutProgress, Turn
 from clusters.core.text import say

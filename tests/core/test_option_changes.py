@@ -2,7 +2,10 @@
 
 import pytest
 
-from clusters.core.option_changes import apply_option_changes, plan_option_rounds
+from clusters.core.reconfiguration.options import (
+    apply_option_changes,
+    plan_option_rounds,
+)
 
 
 def timing(heartbeat, election):

@@ -4,9 +4,9 @@ import subprocess
 
 import pytest
 
-from clusters.core.option_values import parse_flag_value, without_default_zeros
-from clusters.core.options import OPTIONS, option_problems
-from clusters.core.releases import NEWEST
+from clusters.core.etcd.option_values import parse_flag_value, without_default_zeros
+from clusters.core.etcd.options import OPTIONS, option_problems
+from clusters.core.etcd.releases import NEWEST
 from tests import parts
 
 

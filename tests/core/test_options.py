@@ -2,8 +2,8 @@ import subprocess
 
 import pytest
 
-from clusters.core.options import GIB, OPTIONS, OptionKind, option_problems
-from clusters.core.releases import Version
+from clusters.core.etcd.options import GIB, OPTIONS, OptionKind, option_problems
+from clusters.core.etcd.releases import Version
 from tests import parts
 
 NEWEST = Version(3, 7, 3)

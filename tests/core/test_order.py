@@ -6,13 +6,13 @@ import pytest
 
 from clusters.core.observed import RunState
 from clusters.core.plan import Step, StepKind, member_step
-from clusters.core.plan.order import PREREQUISITES, in_sequence, with_dependencies
-from clusters.core.plan.planner import (
+from clusters.core.plan.lifecycle import (
     plan_create,
     plan_create_rollback,
     plan_removal,
     plan_repair,
 )
+from clusters.core.plan.order import PREREQUISITES, in_sequence, with_dependencies
 from clusters.core.spec import HostKind
 from clusters.core.text import say
 from tests.builders import (

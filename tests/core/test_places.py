@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.places import (
+from clusters.core.backups.destinations import (
     DestinationAddress,
     DestinationRequest,
     DestinationSecrets,

@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.observed import RunState
 from clusters.core.plan import Plan, Step, format_plan
-from clusters.core.plan.planner import (
+from clusters.core.plan.lifecycle import (
     plan_create,
     plan_create_rollback,
     plan_removal,

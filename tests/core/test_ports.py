@@ -1,4 +1,4 @@
-from clusters.core.ports import can_reallocate_ports, reallocate_ports
+from clusters.core.provisioning.ports import can_reallocate_ports, reallocate_ports
 from clusters.core.spec import HostKind
 from tests.builders import host_candidate, request, spec
 

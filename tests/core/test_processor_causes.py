@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from clusters.core.diagnosis import explain_log
+from clusters.core.health.diagnosis import explain_log
 
 KERNEL = "exec /usr/local/bin/etcd: exec format error"
 BOTH = "/usr/local/bin/etcd is a program for arm64, the engine's processor is amd64"

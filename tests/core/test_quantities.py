@@ -2,12 +2,12 @@
 
 import pytest
 
-from clusters.core.container_settings import normalize_cpus
-from clusters.core.option_input import format_option, option_name, option_value
-from clusters.core.options import option_problems
+from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.option_input import format_option, option_name, option_value
+from clusters.core.etcd.options import option_problems
+from clusters.core.hosts.container_settings import normalize_cpus
+from clusters.core.provisioning.versions import resolve_version
 from clusters.core.quantities import DAY, HOUR, MINUTE, parse_duration, parse_size
-from clusters.core.retention import auto_compacts
-from clusters.core.version_choice import resolve_version
 from tests.builders import host_candidate
 
 QUOTA, RETENTION = "quota_backend_bytes", "auto_compaction_retention"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.reached import RevisionWatermark
+from clusters.core.health.watermark import RevisionWatermark
 
 BEFORE = RevisionWatermark(revision=4711, seen_at="14:03")
 FELL = RevisionWatermark(revision=4711, seen_at="14:03", fell_to=12, fell_at="14:05")

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from clusters.core.diagnosis import ALL_CAUSES, explain_log, without_stacks
-from clusters.core.diagnosis.causes import Remedy
+from clusters.core.health.diagnosis import ALL_CAUSES, explain_log, without_stacks
+from clusters.core.health.diagnosis.causes import Remedy
 from tests import parts
 from tests.core.provoking import (
     dns_scenes,

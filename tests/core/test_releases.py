@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.releases import (
+from clusters.core.etcd.releases import (
     ADVISORIES,
     MINOR_RELEASES,
     NEWEST,

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.relocating import Relocation, relocate_members
-from clusters.core.relocation_rules import relocation_problems
+from clusters.core.members.relocation import Relocation, relocate_members
+from clusters.core.members.relocation_validation import relocation_problems
 from clusters.core.spec import BootstrapMode, Role
 from tests import builders
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from clusters.core.options import option_problems
-from clusters.core.releases import NEWEST
+from clusters.core.etcd.options import option_problems
+from clusters.core.etcd.releases import NEWEST
 
 FIELD = "auto_compaction_retention"
 BY_REVISION = {"auto_compaction_mode": "revision"}

@@ -2,8 +2,8 @@
 
 import pytest
 
+from clusters.core.provisioning.validation import request_problems, unaccepted_problems
 from clusters.core.request import ClusterRequest
-from clusters.core.rules import request_problems, unaccepted_problems
 from clusters.core.text import say
 from tests.builders import (
     host_candidate,

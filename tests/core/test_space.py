@@ -2,7 +2,13 @@
 
 import pytest
 
-from clusters.core.space import DAY, MONTH, Sample, get_space_usage, seconds_until_full
+from clusters.core.health.space import (
+    DAY,
+    MONTH,
+    Sample,
+    get_space_usage,
+    seconds_until_full,
+)
 from tests import builders
 
 MB = 1_000_000

@@ -4,8 +4,8 @@ from dataclasses import replace
 import pytest
 
 from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.ids import as_hex
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.identity import as_hex
 from clusters.core.labels import object_labels, spec_hash
 from clusters.core.observed import HostFacts
 from clusters.core.request import ClusterRequest

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.meeting_rules import discovery_problems
+from clusters.core.discovery.validation import discovery_problems
 from clusters.core.request import DiscoveryRequest, DiscoveryResources
 from tests.builders import host_candidate, host_candidates, process_host, request
 

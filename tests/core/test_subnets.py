@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.subnets import (
+from clusters.core.network.subnets import (
     address_problems,
     allocate_addresses,
     free_subnet,

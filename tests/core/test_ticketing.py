@@ -2,10 +2,7 @@
 
 import pytest
 
-from clusters.core.meeting import DiscoveryConfig
-from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCandidate
-from clusters.core.spec import BootstrapMode, HostKind
-from clusters.core.ticketing import (
+from clusters.core.discovery.builder import (
     attach_host,
     build_discovery_config,
     default_port_pair,
@@ -16,6 +13,9 @@ from clusters.core.ticketing import (
     v2_url,
     with_token,
 )
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.request import DiscoveryRequest, DiscoveryResources, StoreCandidate
+from clusters.core.spec import BootstrapMode, HostKind
 from tests.builders import host_candidate, process_host, request
 
 TOKEN = "0f" * 16

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.topology import (
+from clusters.core.etcd.topology import (
     LAST_PORT,
     failures_survived,
     free_block,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.operations import OPERATIONS
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import Step, StepKind, member_step
 from clusters.core.plan.turns import RolloutProgress, split_into_turns
 from clusters.core.text import say

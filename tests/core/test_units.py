@@ -1,6 +1,6 @@
 import pytest
 
-from clusters.core.units import export_units, format_exec_line
+from clusters.core.exports.systemd import export_units, format_exec_line
 from tests.builders import host_candidate, process_host, spec
 
 

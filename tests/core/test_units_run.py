@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import pytest
 
-from clusters.core.units import export_units
+from clusters.core.exports.systemd import export_units
 from tests.builders import host_candidate, process_host, spec
 from tests.core.systemd import PRIVATE_MOUNTS, Unit, verify_units
 from tests.meeting.program import await_true

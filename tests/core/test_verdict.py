@@ -4,10 +4,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.concern import HealthIssue, IssueCode
-from clusters.core.health import ClusterState, MemberStatus
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.health.summary import MemberHealth, summarize_health
 from clusters.core.text import say
-from clusters.core.verdict import MemberHealth, summarize_health
 from tests.builders import member_states
 
 STARTED, UNREACHABLE = MemberStatus.STARTED, MemberStatus.UNREACHABLE

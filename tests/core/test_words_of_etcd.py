@@ -5,7 +5,7 @@ from functools import cache
 
 import pytest
 
-from clusters.core.diagnosis import ALL_CAUSES
+from clusters.core.health.diagnosis import ALL_CAUSES
 from tests import parts
 
 LINES = ("3.4", "3.5", "3.6", "3.7")

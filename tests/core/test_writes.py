@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.writes import CORRUPT, NOSPACE, Alarm, obsolete_alarms
+from clusters.core.health.write_blockers import CORRUPT, NOSPACE, Alarm, obsolete_alarms
 from tests.core.test_concerns import MIB, SPEC, detect, uniform_reports
 
 pytestmark = pytest.mark.guarantee

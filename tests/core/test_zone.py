@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.dns import (
+from clusters.core.discovery.dns import (
     MAX_DOMAIN_LENGTH,
     MAX_SERVICE_NAME_LENGTH,
     Zone,
@@ -18,7 +18,7 @@ from clusters.core.dns import (
     service_name_problem,
     zone_lines,
 )
-from clusters.core.meeting import AddressRecord, DiscoveryConfig, SrvRecord
+from clusters.core.discovery_config import AddressRecord, DiscoveryConfig, SrvRecord
 from clusters.core.spec import BootstrapMode
 from tests.builders import spec
 

@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.dns import ObservedZone, Zone, ZoneMember
-from clusters.core.dns.findings import compare_zone, zone_findings
+from clusters.core.discovery.dns import ObservedZone, Zone, ZoneMember
+from clusters.core.discovery.dns.findings import compare_zone, zone_findings
+from clusters.core.discovery_config import SrvRecord
 from clusters.core.findings import FindingLevel
-from clusters.core.meeting import SrvRecord
 from clusters.core.text import say
 
 PEERS = "_etcd-server._tcp.ex.test"

@@ -12,7 +12,7 @@ import dns.rcode
 import dns.rrset
 import pytest
 
-from clusters.core.dns import (
+from clusters.core.discovery.dns import (
     MAX_DOMAIN_LENGTH,
     ObservedZone,
     Zone,
@@ -21,11 +21,11 @@ from clusters.core.dns import (
     client_records,
     server_records,
 )
-from clusters.core.dns.coredns import corefile, zone_file
-from clusters.core.dns.findings import zone_findings
+from clusters.core.discovery.dns.coredns import corefile, zone_file
+from clusters.core.discovery.dns.findings import zone_findings
+from clusters.core.discovery_config import AddressRecord, SrvRecord
 from clusters.core.errors import Unavailable
-from clusters.core.meeting import AddressRecord, SrvRecord
-from clusters.core.subnets import allocate_addresses
+from clusters.core.network.subnets import allocate_addresses
 from clusters.discovery.dns import Resolver
 from tests.meeting.name_server import ServerBehavior, name_server
 from tests.meeting.program import Program, await_true

@@ -4,7 +4,11 @@ import subprocess
 
 import pytest
 
-from clusters.core.meeting import ANONYMOUS_ACCESS, DiscoveryConfig, StoreAccess
+from clusters.core.discovery_config import (
+    ANONYMOUS_ACCESS,
+    DiscoveryConfig,
+    StoreAccess,
+)
 from clusters.discovery.flags import proxy_flags, srv_flags, v2_flags, v3_flags
 from tests.meeting.hand import manual_cluster
 from tests.meeting.program import await_true

@@ -6,9 +6,9 @@ from datetime import timedelta
 
 import pytest
 
-from clusters.core.addresses import parse_url
+from clusters.core.discovery_config import DiscoveryConfig, ObservedToken
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import DiscoveryConfig, ObservedToken
+from clusters.core.network.urls import parse_url
 from clusters.discovery.flags import v2_flags
 from clusters.discovery.public import LIFETIME, PublicService
 from tests.discovery.raw_server import (

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.meeting import ObservedToken, Registration
-from clusters.discovery.registry import read_registration, read_v2_token
+from clusters.core.discovery_config import ObservedToken, Registration
+from clusters.discovery.registrations import read_registration, read_v2_token
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,13 @@ import threading
 
 import pytest
 
+from clusters.core.discovery_config import (
+    REGISTRY,
+    V2_KEYS,
+    ObservedToken,
+    Registration,
+)
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import REGISTRY, V2_KEYS, ObservedToken, Registration
 from clusters.discovery.v2 import V2Store
 from tests.discovery.raw_server import (
     http_response,

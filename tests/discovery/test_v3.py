@@ -5,8 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.errors import BackendError, Unavailable
-from clusters.core.meeting import (
+from clusters.core.discovery_config import (
     REGISTRY,
     DiscoveryConfig,
     ObservedStore,
@@ -14,6 +13,7 @@ from clusters.core.meeting import (
     Registration,
     StoreAccess,
 )
+from clusters.core.errors import BackendError, Unavailable
 from clusters.discovery.flags import v3_flags
 from clusters.discovery.v3 import V3Store
 from clusters.etcd.keys import RpcCallError

@@ -23,7 +23,7 @@ from tests.ports import free_ports
 
 PROBE = """
 import pickle, sys
-from clusters.etcd.client import probe
+from clusters.etcd.status import probe
 sys.stdout.buffer.write(pickle.dumps(probe(sys.argv[1], float(sys.argv[2]))))
 """
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials, Endpoint, MemberAccess
-from clusters.core.flags import member_flags
+from clusters.core.hosts.flags import member_flags
 from clusters.core.labels import object_labels
 from clusters.core.names import LABEL
 from clusters.core.observed import MemberReport
@@ -22,8 +22,8 @@ from clusters.discovery.dns import Resolver
 from clusters.discovery.static import StaticDiscovery
 from clusters.drivers.base import Driver, LaunchSpec
 from clusters.engine.member_access import member_access
-from clusters.etcd.client import probe
 from clusters.etcd.connection import Connection, EtcdConnection
+from clusters.etcd.status import probe
 from tests import parts
 from tests.ports import free_ports
 

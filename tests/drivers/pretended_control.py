@@ -3,7 +3,7 @@
 import secrets
 from typing import Any
 
-from clusters.core.identity import as_hex, member_id
+from clusters.core.etcd.ids import as_hex, member_id
 from tests.drivers.pretence import Dispatcher, Fault, PullBehavior
 from tests.drivers.pretended_things import Instance, Volume
 

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 from time import monotonic
 from typing import Any
 
-from clusters.core.images import image_version
+from clusters.core.etcd.images import image_version
 from clusters.core.names import LABEL
 from tests.drivers.pretended_meeting import uses_discovery
 from tests.drivers.pretended_members import (

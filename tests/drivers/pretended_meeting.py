@@ -4,7 +4,7 @@ import json
 from typing import Any
 from urllib.parse import urlsplit
 
-from clusters.core.identity import as_hex, member_id
+from clusters.core.etcd.ids import as_hex, member_id
 from tests.drivers.pretended_members import (
     already_bootstrapped,
     build_data,

@@ -4,8 +4,8 @@ import hashlib
 import json
 from typing import Any
 
-from clusters.core.identity import cluster_id, member_id
-from clusters.core.topology import quorum
+from clusters.core.etcd.ids import cluster_id, member_id
+from clusters.core.etcd.topology import quorum
 from tests.drivers.pretended_things import Data, FakeEngineError, Instance, Volume
 
 DB_SIZE = 20480

@@ -3,8 +3,8 @@
 import secrets
 from typing import Any
 
-from clusters.core.identity import member_id
-from clusters.core.topology import quorum
+from clusters.core.etcd.ids import member_id
+from clusters.core.etcd.topology import quorum
 from tests.drivers.pretended_meeting import DiscoveryLayer
 from tests.drivers.pretended_members import (
     dump_snapshot,

@@ -1,6 +1,6 @@
 """Cluster version negotiation and downgrades in a fake cluster."""
 
-from clusters.core.releases import Version
+from clusters.core.etcd.releases import Version
 from tests.drivers.pretended_membership import MembershipLayer
 from tests.drivers.pretended_things import Data, FakeEngineError, Instance
 

@@ -5,8 +5,8 @@ from contextlib import suppress
 
 import pytest
 
-from clusters.core.diagnosis import explain_log
 from clusters.core.errors import BackendError
+from clusters.core.health.diagnosis import explain_log
 from clusters.core.names import LABEL
 from clusters.core.observed import RunState
 from clusters.core.spec import HostKind

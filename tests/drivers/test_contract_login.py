@@ -6,13 +6,13 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.backups.contents import read_contents
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.drivers.base import OfflineSnapshotSpec
-from clusters.drivers.restoring import STANDALONE_FLAGS
+from clusters.drivers.restore_support import STANDALONE_FLAGS
 from clusters.etcd.compat import etcdrpc, open_client
-from clusters.snapshots.reading import read_contents
 from tests.drivers.conftest import HOST_IDS
 from tests.drivers.place import by_host_kind
 from tests.drivers.test_contract_restoring import build_restore_request, never

@@ -5,12 +5,12 @@ from dataclasses import replace
 
 import pytest
 
+from clusters.backups.contents import read_contents
 from clusters.core.errors import BackendError
-from clusters.core.flags import member_flags, start_flags
+from clusters.core.hosts.flags import member_flags, start_flags
 from clusters.core.spec import HostKind
 from clusters.drivers.base import OfflineSnapshotSpec, VolumeRestoreSpec
-from clusters.drivers.restoring import STANDALONE_FLAGS
-from clusters.snapshots.reading import read_contents
+from clusters.drivers.restore_support import STANDALONE_FLAGS
 from tests.drivers.place import INSTALLATION, by_host_kind
 
 pytestmark = pytest.mark.sampled(rows=[by_host_kind])
@@ -149,9 +149,9 @@ def test_recreating_a_member_cleans_up_an_interrupted_copy(
         volume=volume, labels=site.labels, version=spec.version, image=site.place.image
     )
     with monkeypatch.context() as killed:
-        killed.setattr("clusters.drivers.docker.restoring._remove_all", lambda *_: None)
+        killed.setattr("clusters.drivers.docker.restore._remove_all", lambda *_: None)
         killed.setattr(
-            "clusters.drivers.process.restoring.remove_temporary_member", ignore
+            "clusters.drivers.process.restore.remove_temporary_member", ignore
         )
         with site.driver.rescued(request, tmp_path / "scratch", never) as rescued:
             assert rescued.database.exists()

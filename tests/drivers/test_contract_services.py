@@ -5,10 +5,15 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.dns import Zone, ZoneMember
-from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_file
+from clusters.core.discovery.dns import Zone, ZoneMember
+from clusters.core.discovery.dns.coredns import (
+    COREFILE_PATH,
+    ZONE_PATH,
+    corefile,
+    zone_file,
+)
+from clusters.core.discovery_config import SrvRecord
 from clusters.core.errors import BackendError
-from clusters.core.meeting import SrvRecord
 from clusters.core.observed import RunState
 from clusters.drivers.base import ServiceSpec, services_of
 from tests import parts

@@ -6,7 +6,7 @@ import docker.errors
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.drivers.docker.refusals import translate_api_error
+from clusters.drivers.docker.api_errors import translate_api_error
 from tests.drivers.docker_world import docker_world
 
 pytestmark = pytest.mark.sampled(one_of=["world"])

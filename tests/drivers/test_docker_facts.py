@@ -11,7 +11,7 @@ import pytest
 
 from clusters.core.errors import Unavailable
 from clusters.core.observed import HostFacts
-from clusters.drivers.docker import DockerDriver, pullable
+from clusters.drivers.docker import DockerDriver, registry_cache
 from clusters.drivers.docker import facts as facts_module
 from tests.discovery.raw_server import http_response, raw_server, replies_with
 from tests.drivers.docker_fronts import (
@@ -56,7 +56,7 @@ def world(request):
 @pytest.fixture
 def patient(monkeypatch):
     """Make the first check wait for the registry's complete response."""
-    monkeypatch.setattr(pullable, "FIRST_WAIT_SECONDS", TIMEOUT)
+    monkeypatch.setattr(registry_cache, "FIRST_WAIT_SECONDS", TIMEOUT)
 
 
 def test_engine_reports_its_version_and_etcd_versions(world):
@@ -124,7 +124,7 @@ def test_newer_patch_releases_are_discovered(world, tmp_path, patient):
 
 
 def test_slow_registry_delays_only_the_first_check(monkeypatch):
-    monkeypatch.setattr(pullable, "FIRST_WAIT_SECONDS", 6.0)
+    monkeypatch.setattr(registry_cache, "FIRST_WAIT_SECONDS", 6.0)
     with docker_world("old") as world, failing_registry("silent") as registry:
         repository = registry.reference.rpartition(":")[0]
         driver = DockerDriver(world.url, repository=repository, answer_seconds=TIMEOUT)

@@ -7,7 +7,7 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.core.names import LABEL
-from clusters.drivers.docker import DockerDriver, inside
+from clusters.drivers.docker import DockerDriver, panel_container
 from tests.drivers.docker_world import REPOSITORY, docker_world
 from tests.ports import free_ports
 
@@ -176,7 +176,7 @@ def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
     panel = world.run(world.launch("panel"))
     network = f"{world.name}-members"
     world.driver.create_network(network, world.labels)
-    monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel.id,))
+    monkeypatch.setattr(panel_container, "detect_container_ids", lambda: (panel.id,))
     with another_driver(world) as driver:
         assert driver.endpoint("demo-etcd1", "127.0.0.1:1") == "demo-etcd1:2379"
         assert driver.is_inside(network) is False
@@ -190,7 +190,7 @@ def test_containerized_panel_joins_networks_and_uses_names(world, monkeypatch):
 
 def test_panel_on_another_engine_counts_as_outside(world, monkeypatch):
     monkeypatch.setattr(
-        inside, "detect_container_ids", lambda: ("f" * 64, "0123456789ab")
+        panel_container, "detect_container_ids", lambda: ("f" * 64, "0123456789ab")
     )
     with another_driver(world) as driver:
         assert driver.is_inside("bridge") is None
@@ -199,7 +199,7 @@ def test_panel_on_another_engine_counts_as_outside(world, monkeypatch):
 
 def test_panel_on_the_host_network_counts_as_outside(world, monkeypatch):
     panel = world.stranger(NetworkMode="host")
-    monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel,))
+    monkeypatch.setattr(panel_container, "detect_container_ids", lambda: (panel,))
     with another_driver(world) as driver:
         assert driver.is_inside("bridge") is None
 
@@ -218,5 +218,5 @@ def test_own_container_id_is_read_from_mountinfo(tmp_path, line, found):
     mounts = tmp_path / "mountinfo"
     own = "ab" * 32
     mounts.write_text(f"709 684 254:1 {line.format(id=own)},relatime - ext4\n")
-    assert (own in inside.detect_container_ids(mounts)) is found
-    assert own not in inside.detect_container_ids(tmp_path / "absent")
+    assert (own in panel_container.detect_container_ids(mounts)) is found
+    assert own not in panel_container.detect_container_ids(tmp_path / "absent")

@@ -10,7 +10,7 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.drivers.base import LaunchSpec
-from clusters.drivers.docker import recipe
+from clusters.drivers.docker import container_specs
 
 LABELS = {"io.etcdpanel.cluster": "a", "io.etcdpanel.member": "etcd1"}
 FLAGS = ("--name=etcd1", "--data-dir=/var/lib/etcd")
@@ -34,9 +34,9 @@ def launch(**changes):
 
 
 def test_limits_and_custom_labels_are_sent_only_if_set():
-    plain = recipe.build_member_body(launch())
+    plain = container_specs.build_member_body(launch())
     overrides = {"memory": "2g", "cpus": "0.5", "own_labels": {"team": "payments"}}
-    made = recipe.build_member_body(launch(**overrides))
+    made = container_specs.build_member_body(launch(**overrides))
     assert made["Labels"] == {"team": "payments", **LABELS}
     limits = {"Memory": 2 * 1024**3, "NanoCpus": 500_000_000}
     assert made["HostConfig"] == plain["HostConfig"] | limits
@@ -96,11 +96,11 @@ def body(**changes):
 
 
 def test_container_config_is_unchanged():
-    assert json.dumps(recipe.build_member_body(launch())) == json.dumps(body())
+    assert json.dumps(container_specs.build_member_body(launch())) == json.dumps(body())
 
 
 def test_dns_member_has_its_fqdn_address_and_name_server():
-    sent = recipe.build_member_body(
+    sent = container_specs.build_member_body(
         launch(
             aliases=("etcd1", "etcd1.a.test"),
             address="10.213.7.11",
@@ -115,7 +115,9 @@ def test_dns_member_has_its_fqdn_address_and_name_server():
 
 
 def test_custom_hostname_and_unpublished_peer_port():
-    sent = recipe.build_member_body(launch(hostname="first", publish_peer=False))
+    sent = container_specs.build_member_body(
+        launch(hostname="first", publish_peer=False)
+    )
     assert sent["Hostname"] == "first"
     assert [*sent["ExposedPorts"]] == [*sent["HostConfig"]["PortBindings"]]
     assert [*sent["ExposedPorts"]] == ["2379/tcp"]
@@ -131,5 +133,5 @@ def test_custom_hostname_and_unpublished_peer_port():
 )
 def test_host_network_and_bind_mounts_are_rejected(changes, code):
     with pytest.raises(BackendError) as refused:
-        recipe.build_member_body(launch(**changes))
+        container_specs.build_member_body(launch(**changes))
     assert refused.value.code == code

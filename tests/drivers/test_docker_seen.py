@@ -2,8 +2,8 @@
 
 import pytest
 
-from clusters.drivers.docker.neighbours import published_ports
-from clusters.drivers.docker.seen import parse_listed_container
+from clusters.drivers.docker.in_use import published_ports
+from clusters.drivers.docker.parsing import parse_listed_container
 
 DEAD = {"Id": "0123456789abcdef", "State": "dead", "Status": "Dead", "Labels": None}
 

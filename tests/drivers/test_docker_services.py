@@ -7,13 +7,13 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.dns import Zone, ZoneMember
-from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH
+from clusters.core.discovery.dns import Zone, ZoneMember
+from clusters.core.discovery.dns.coredns import COREFILE_PATH, ZONE_PATH
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.observed import RunState
 from clusters.discovery.dns import Resolver
 from clusters.drivers.base import ServiceSpec
-from clusters.drivers.docker import DockerDriver, archives, inside
+from clusters.drivers.docker import DockerDriver, archives, panel_container
 from tests import parts
 from tests.drivers.docker_fronts import unix_proxy
 from tests.drivers.docker_world import REPOSITORY, docker_world
@@ -155,7 +155,7 @@ def test_containerized_panel_uses_the_container_address(world, service, monkeypa
     """A container on the engine stands in for the panel's own, matched by ID."""
     panel = world.run(world.launch("panel", network=service.network))
     start_service(world, service)
-    monkeypatch.setattr(inside, "detect_container_ids", lambda: (panel.id,))
+    monkeypatch.setattr(panel_container, "detect_container_ids", lambda: (panel.id,))
     with docker_driver_of(world) as driver:
         address = driver.address_of(service.network, service.name)
         assert address

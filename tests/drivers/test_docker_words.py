@@ -4,8 +4,8 @@ import docker.errors
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.drivers.docker.refusals import translate_api_error
-from clusters.drivers.docker.registry import translate_pull_error
+from clusters.drivers.docker.api_errors import translate_api_error
+from clusters.drivers.docker.pull_errors import translate_pull_error
 
 REFERENCE = "quay.io/coreos/etcd:v3.6.17"
 

@@ -4,11 +4,16 @@ import json
 
 import pytest
 
-from clusters.core.diagnosis import explain_log
-from clusters.core.dns import Zone, ZoneMember
-from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_file
+from clusters.core.discovery.dns import Zone, ZoneMember
+from clusters.core.discovery.dns.coredns import (
+    COREFILE_PATH,
+    ZONE_PATH,
+    corefile,
+    zone_file,
+)
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.identity import as_hex, member_id
+from clusters.core.etcd.ids import as_hex, member_id
+from clusters.core.health.diagnosis import explain_log
 from clusters.discovery.memory import MemoryRegistry, MemoryResolver
 from clusters.drivers.base import LaunchSpec, ServiceSpec
 from clusters.drivers.memory import MemoryDriver

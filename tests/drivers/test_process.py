@@ -14,8 +14,8 @@ from time import monotonic
 import psutil
 import pytest
 
-from clusters.core.container import OPEN_FILES
 from clusters.core.errors import BackendError
+from clusters.core.hosts.container import OPEN_FILES
 from clusters.core.observed import RunState
 from clusters.drivers.process import ProcessDriver
 from tests import parts

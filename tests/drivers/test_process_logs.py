@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.diagnosis import explain_log
+from clusters.core.health.diagnosis import explain_log
 from clusters.drivers.process.logs import ETCD_LOG, OUTPUT_LOG, last_lines
 from tests.drivers.conftest import process_host
 from tests.drivers.place import Site, build_cluster_spec

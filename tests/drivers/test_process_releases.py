@@ -13,11 +13,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.core.releases import MINOR_RELEASES, Version
-from clusters.drivers.process import ProcessDriver, download, unpacking
+from clusters.core.etcd.releases import MINOR_RELEASES, Version
+from clusters.drivers.process import ProcessDriver, download, release_archive
 from clusters.drivers.process import releases as module
+from clusters.drivers.process.release_archive import ArchiveError, unpack
 from clusters.drivers.process.releases import UNUSED_SECONDS, ReleaseCache
-from clusters.drivers.process.unpacking import ArchiveError, unpack
 from etcdpanel.home import ROOT
 from tests import parts
 from tests.drivers.mirror import (
@@ -108,7 +108,7 @@ def test_concurrent_downloads_of_one_release_succeed(bare, mirror, real):
 FETCH_SCRIPT = """
 import sys
 from pathlib import Path
-from clusters.core.releases import Version
+from clusters.core.etcd.releases import Version
 from clusters.drivers.process.releases import ReleaseCache
 home, url, version = sys.argv[1:]
 told = lambda numbers: print(numbers, flush=True)
@@ -333,7 +333,7 @@ def test_invalid_archive_is_rejected(tmp_path, content, name):
 
 
 def test_oversized_archive_is_rejected(tmp_path, monkeypatch):
-    monkeypatch.setattr(unpacking, "MAX_UNPACKED_BYTES", 100_000)
+    monkeypatch.setattr(release_archive, "MAX_UNPACKED_BYTES", 100_000)
     big = tarfile.TarInfo("it/other"), b"0" * 200_000
     with pytest.raises(ArchiveError, match="too much"):
         unpack_archive(tmp_path, tar_of(big, (tarfile.TarInfo("it/etcd"), b"etcd")))

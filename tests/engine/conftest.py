@@ -10,7 +10,10 @@ import pytest
 from clusters import actions, queries
 from clusters.actions import Actor
 from clusters.core.request import ClusterRequest, StoreRequest
-from clusters.engine import run, sweep, watch, watch_stores, wiring
+from clusters.engine import sweep, wiring
+from clusters.engine.discovery import store_monitor
+from clusters.engine.health import full_check
+from clusters.engine.operations import dispatch
 from clusters.models import Cluster, Host, Operation, Store
 from clusters.models.operation import Via
 from clusters.queries import ChangeRequest
@@ -49,7 +52,7 @@ def world(shared_world, settings, monkeypatch):
 @pytest.fixture
 def host(world, transactional_db):
     host = Host.objects.create(name="world", kind="memory")
-    watch.observe_host(host)
+    full_check.observe_host(host)
     return host
 
 
@@ -87,7 +90,7 @@ def create_store(host, finish):
 def store(arrange, create_store):
     """Return a running v2 discovery store named `meet`."""
     arrange("store", create_store)
-    watch_stores.observe_stores()
+    store_monitor.observe_stores()
     return Store.objects.get()
 
 
@@ -97,7 +100,7 @@ def finish():
 
     def go_on(operation):
         for _ in range(200):
-            if not run.advance_operation(operation.pk):
+            if not dispatch.advance_operation(operation.pk):
                 Operation.objects.filter(pk=operation.pk).update(
                     next_run_at=operation.created_at
                 )
@@ -130,7 +133,7 @@ def arrange(state_cache, host, settings):
         state_cache.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
         host.pk = Host.objects.get().pk
         host.refresh_from_db()
-        watch.observe_host(host)
+        full_check.observe_host(host)
 
     return ask
 
@@ -148,7 +151,7 @@ def form(arrange, create, finish):
 
         arrange(f"formed {wanted}", make)
         cluster = Cluster.objects.get(name="a")
-        watch.observe_cluster(cluster)
+        full_check.observe_cluster(cluster)
         return cluster
 
     return ask
@@ -173,7 +176,7 @@ def change(finish):
             confirm=confirm or member,
         )
         done = finish(operation)
-        watch.observe_cluster(Cluster.objects.get(name="a"))
+        full_check.observe_cluster(Cluster.objects.get(name="a"))
         return done
 
     return ask

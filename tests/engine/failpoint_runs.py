@@ -19,8 +19,9 @@ from django.db.models.functions import Now
 from clusters import actions, queries
 from clusters.core.plan import StepKind
 from clusters.core.request import DiscoveryRequest
-from clusters.engine import execute, failpoints, run, sweep
-from clusters.engine import runner as a_slice
+from clusters.engine import failpoints, sweep
+from clusters.engine.operations import dispatch, executor
+from clusters.engine.operations import step_runner as a_slice
 from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import (
     Cluster,
@@ -233,7 +234,7 @@ class FailpointRuns:
     @contextmanager
     def _record_step_calls(self):
         """Serialize the steps, so that each logged call can be attributed to one."""
-        one_by_one, original = threading.Lock(), execute._apply
+        one_by_one, original = threading.Lock(), executor._apply
         steps = defaultdict(list)
 
         def act(handler, job, seen):
@@ -245,11 +246,11 @@ class FailpointRuns:
                     made = self.world.calls()[before:]
                     steps[job.step.kind] += [(c["verb"], c["target"]) for c in made]
 
-        execute._apply = act
+        executor._apply = act
         try:
             yield steps
         finally:
-            execute._apply = original
+            executor._apply = original
 
     # Arrange
 
@@ -395,18 +396,18 @@ class FailpointRuns:
     def _kill(self, operation, border):
         def work():
             self._arm(border, "kill")
-            run.advance_operation(operation.pk)
+            dispatch.advance_operation(operation.pk)
 
         status = wait_for_status(run_in_child(work))
         assert os.WIFSIGNALED(status), "the border was not passed"
         assert os.WTERMSIG(status) == signal.SIGKILL
-        assert sweep.enqueue_due_operations(run.advance_operation) == 1
+        assert sweep.enqueue_due_operations(dispatch.advance_operation) == 1
         self._finish(operation)
 
     def _raise(self, operation, border):
         self._arm(border, "raise")
         try:
-            run.advance_operation(operation.pk)
+            dispatch.advance_operation(operation.pk)
         except failpoints.InjectedError:
             pass
         else:
@@ -437,7 +438,7 @@ class FailpointRuns:
         if connection.vendor == "sqlite":
             with connection.cursor() as cursor:
                 cursor.execute("PRAGMA busy_timeout=20")
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
         self._check_passed()
         connection.close()
         self._finish(operation)
@@ -453,7 +454,7 @@ class FailpointRuns:
             # Expire the lease by the database's clock, not this machine's.
             expired = Operation.objects.filter(pk=operation.pk)
             assert expired.update(lease_until=Now() - timedelta(seconds=1))
-            assert run.advance_operation(operation.pk)
+            assert dispatch.advance_operation(operation.pk)
             self._finish(operation)
             before = self.world.calls(), self._rows(operation)
         finally:
@@ -482,7 +483,7 @@ class FailpointRuns:
 
         failpoints.MODES["hang"], a_slice.execute_step = hang_when_still, one_by_one
         self._arm(border, f"hang:{fifo}")
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
 
     def _arm(self, border, mode):
         failpoints._ARMED[f"{self.kind}.{border}"] = mode

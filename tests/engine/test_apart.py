@@ -3,7 +3,8 @@
 import pytest
 from django.db import DataError, OperationalError
 
-from clusters.engine import sweep, watch
+from clusters.engine import sweep
+from clusters.engine.health import full_check
 from clusters.models import Cluster, Host
 
 
@@ -22,7 +23,7 @@ def break_check(monkeypatch, function_name, first, error):
             raise error
         seen.append(row.name)
 
-    monkeypatch.setattr(watch, function_name, look)
+    monkeypatch.setattr(full_check, function_name, look)
     return seen
 
 

@@ -5,7 +5,8 @@ from datetime import datetime, timedelta
 from django.db.models.functions import Now
 
 from clusters import actions
-from clusters.engine import automation, sweep, watch
+from clusters.engine import sweep
+from clusters.engine.health import automation, full_check
 from clusters.models import Cluster, Observation, Operation
 from tests.engine.conftest import ACTOR
 
@@ -13,7 +14,7 @@ from tests.engine.conftest import ACTOR
 def lose_member(world, name="a-etcd2"):
     world.remove(name)
     world.remove(f"{name}-data")
-    watch.observe_cluster(Cluster.objects.get(name="a"))
+    full_check.observe_cluster(Cluster.objects.get(name="a"))
 
 
 def an_hour_later():
@@ -70,7 +71,7 @@ def test_at_most_one_member_is_replaced_per_hour(cluster, world, finish):
 
 
 def test_space_is_freed_at_the_configured_interval(cluster, world, finish):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     actions.change_cluster(ACTOR, "a", {"free_space_days": 7})
     assert sweep.check_clusters() == 0
     Cluster.objects.update(created_at=Now() - timedelta(days=8))
@@ -81,7 +82,7 @@ def test_space_is_freed_at_the_configured_interval(cluster, world, finish):
     assert sweep.check_clusters() == 0
     Operation.objects.update(created_at=Now() - timedelta(days=8))
     world.remove("a-etcd2")
-    watch.observe_cluster(Cluster.objects.get())
+    full_check.observe_cluster(Cluster.objects.get())
     assert not automation.free_space_if_due(Cluster.objects.get(), cluster.to_spec())
 
 

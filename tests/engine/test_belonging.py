@@ -6,7 +6,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
-from clusters.engine import sweep, watch
+from clusters.engine import sweep
+from clusters.engine.health import full_check
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Operation
 from tests.engine.conftest import ACTOR
@@ -30,7 +31,7 @@ def override_probe(monkeypatch):
 
 
 def observe_page(cluster):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     return queries.cluster_page(cluster.name)
 
 

@@ -8,8 +8,8 @@ from clusters import actions, queries
 from clusters.core.errors import BackendError
 from clusters.core.plan import StepKind
 from clusters.core.text import quote
-from clusters.engine import limits
-from clusters.engine.held_data import has_formed
+from clusters.engine.hosts.volume_data import has_formed
+from clusters.engine.operations import timeouts
 from clusters.engine.steps import space
 from clusters.etcd.fake_connection import PretendedMaintenance
 from clusters.models import Cluster, Snapshot
@@ -43,7 +43,7 @@ def test_other_options_can_change_while_writes_are_blocked(cluster, change, worl
 
 
 def test_a_write_that_times_out_counts_as_blocked(cluster, change, world, monkeypatch):
-    monkeypatch.setitem(limits.STEP_TIMEOUTS, StepKind.VERIFY_WRITES, timedelta(0))
+    monkeypatch.setitem(timeouts.STEP_TIMEOUTS, StepKind.VERIFY_WRITES, timedelta(0))
     world.refuse("member_test_write", code="members_unavailable")
     assert change("clear_alarms").code == "writes_blocked"
 

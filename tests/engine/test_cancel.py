@@ -5,7 +5,7 @@ from django.db import connection
 
 from clusters import actions
 from clusters.core.errors import ConflictError
-from clusters.engine import endings, run
+from clusters.engine.operations import dispatch, transitions
 from clusters.models import Cluster, Operation
 from tests.engine.conftest import ACTOR
 from tests.up.panels import until
@@ -16,7 +16,7 @@ NOTHING = {"instances": [], "volumes": [], "networks": []}
 def start_in_a_thread(operation):
     def work():
         try:
-            run.advance_operation(operation.pk)
+            dispatch.advance_operation(operation.pk)
         finally:
             connection.close()
 
@@ -74,14 +74,14 @@ def test_delete_during_a_failing_create_overrides_keep(
     """The delete arrives after a member failed, just before the operation ends."""
     world.die_on_start("a-etcd2", ["panic: out of range"], times=99)
     operation = create(keep_on_failure=True)
-    settle = endings.apply_next_move
+    settle = transitions.apply_next_move
 
     def settle_late(*args, **how):
         if not Operation.objects.get(pk=operation.pk).cancel_requested_at:
             actions.delete_cluster(ACTOR, "a", confirm="a")
         return settle(*args, **how)
 
-    monkeypatch.setattr(endings, "apply_next_move", settle_late)
+    monkeypatch.setattr(transitions, "apply_next_move", settle_late)
     assert finish(operation).state == "cancelled"
     assert world.things() == NOTHING
     assert not Cluster.objects.exists()

@@ -4,7 +4,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.request import ClusterRequest, DiscoveryRequest
-from clusters.engine import checking, watch
+from clusters.engine.health import full_check
+from clusters.engine.preflight import check_runner
 from clusters.models import Cluster, DiscoveryToken, Installation
 from tests import builders
 from tests.engine.conftest import ACTOR
@@ -26,7 +27,7 @@ def check(host):
         begun = actions.start_check(
             ACTOR, plan.spec, ports_may_move=plan.ports_may_move
         )
-        assert checking.run_check(begun.pk)
+        assert check_runner.run_check(begun.pk)
         return queries.check_view(begun.pk)
 
     return look
@@ -78,7 +79,7 @@ def test_downloadable_binary_is_only_a_note(db, settings):
         peer_ports=ports[3:],
     )
     begun = actions.start_check(ACTOR, queries.preview_cluster(request).spec)
-    assert checking.run_check(begun.pk)
+    assert check_runner.run_check(begun.pk)
     view = queries.check_view(begun.pk)
     assert not view.blocked
     result = find_line(view, "binary_absent")
@@ -88,8 +89,8 @@ def test_downloadable_binary_is_only_a_note(db, settings):
 def test_check_runs_only_once(check, host):
     plan = queries.preview_cluster(ClusterRequest(name="b", hosts=("world",)))
     begun = actions.start_check(ACTOR, plan.spec)
-    assert checking.run_check(begun.pk)
-    assert not checking.run_check(begun.pk)
+    assert check_runner.run_check(begun.pk)
+    assert not check_runner.run_check(begun.pk)
 
 
 def find_line(view, code):
@@ -134,7 +135,7 @@ def test_release_newer_than_the_panel_is_noted(check, world):
 @pytest.mark.parametrize(("ahead", "side"), [(-7.25, "behind"), (90.0, "ahead of")])
 def test_clock_offset_warning_states_the_seconds(check, world, host, ahead, side):
     world.set_clock(ahead)
-    watch.observe_host(host)
+    full_check.observe_host(host)
     view = check()
     result = find_line(view, "clock_differs")
     assert result.level == "warn"
@@ -147,13 +148,13 @@ def test_clock_offset_warning_states_the_seconds(check, world, host, ahead, side
 @pytest.mark.parametrize("ahead", [-2.0, 0.0, 1.9, 2.0])
 def test_a_clock_within_two_seconds_passes(check, world, host, ahead):
     world.set_clock(ahead)
-    watch.observe_host(host)
+    full_check.observe_host(host)
     assert levels(check())["clock_agrees"] == "pass"
 
 
 def test_unaccepted_warning_rejects_the_create(create, finish, world, host):
     world.set_clock(30)
-    watch.observe_host(host)
+    full_check.observe_host(host)
     progress = finish(create())
     assert (progress.state, progress.code) == ("rejected", "clock_differs")
     assert "Or accept “clock_differs”." in progress.advice
@@ -162,7 +163,7 @@ def test_unaccepted_warning_rejects_the_create(create, finish, world, host):
 
 def test_accepted_warning_does_not_block_the_create(create, finish, world, host):
     world.set_clock(30)
-    watch.observe_host(host)
+    full_check.observe_host(host)
     assert finish(create(accept=("clock_differs",))).state == "succeeded"
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters import queries
-from clusters.engine import watch
+from clusters.engine.health import full_check
 from tests.engine.changing import assert_healthy, get_rejection_codes
 from tests.engine.test_options import get_recreated, get_spec_hashes
 
@@ -94,5 +94,5 @@ def test_limits_and_options_change_together(cluster, change, world):
 )
 def test_invalid_settings_are_rejected(cluster, world, container, code):
     world.fill("a-etcd2", 20 * 1024**2)
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert get_rejection_codes("configure", container=container) == [code]

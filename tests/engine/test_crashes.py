@@ -10,8 +10,9 @@ from clusters.core.errors import Unavailable
 from clusters.core.request import DiscoveryRequest
 from clusters.core.text import say
 from clusters.drivers.memory import MemoryDriver
-from clusters.engine import endings, failpoints, run
+from clusters.engine import failpoints
 from clusters.engine.lease import takeover
+from clusters.engine.operations import dispatch, transitions
 from clusters.models import Operation
 from tests.engine.conftest import ACTOR
 from tests.engine.failpoint_runs import DNS_IMAGE, IMAGES, run_in_child, wait_for_status
@@ -20,7 +21,7 @@ from tests.engine.failpoint_runs import DNS_IMAGE, IMAGES, run_in_child, wait_fo
 def advance_with_failpoint(operation, failpoint, mode):
     def work():
         failpoints._ARMED[failpoint] = mode
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
 
     return wait_for_status(run_in_child(work))
 
@@ -29,7 +30,7 @@ def test_repeated_crashes_end_in_needs_operator(create, world):
     operation = create()
     # Parallel steps may finish meanwhile, and each resets the crash count. The size of
     # the plan limits how often.
-    for _ in range(run.MAX_CRASHES * 20):
+    for _ in range(dispatch.MAX_CRASHES * 20):
         status = advance_with_failpoint(operation, "create_network.before_call", "kill")
         takeover.release_abandoned_operations()
         if not os.WIFSIGNALED(status):
@@ -43,7 +44,7 @@ def test_redelivered_message_takes_over_without_the_sweep(create, finish, world)
     advance_with_failpoint(operation, "create_network.before_call", "kill")
     held = Operation.objects.get(pk=operation.pk)
     assert held.owner
-    assert run.advance_operation(operation.pk)
+    assert dispatch.advance_operation(operation.pk)
     assert Operation.objects.get(pk=operation.pk).fence == held.fence + 1
     assert finish(operation).state == "succeeded"
     assert max(world.counts().values()) == 1
@@ -53,7 +54,7 @@ def test_bug_ends_as_an_internal_error(create, monkeypatch):
     operation = create()
     monkeypatch.setitem(failpoints._ARMED, "create_network.before_call", "raise")
     with pytest.raises(failpoints.InjectedError):
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
     operation.refresh_from_db()
     assert (operation.state, operation.code) == ("errored", "internal_error")
 
@@ -75,14 +76,14 @@ def test_name_taken_by_a_pending_call_is_waited_for(create, finish, world):
 
 def test_database_outage_in_the_final_check_is_tolerated(create, finish, monkeypatch):
     answers = iter([OperationalError("the database system is starting up")])
-    observe = endings.watch.observe_cluster
+    observe = transitions.watch.observe_cluster
 
     def look(*args):
         for error in answers:
             raise error
         return observe(*args)
 
-    monkeypatch.setattr(endings.watch, "observe_cluster", look)
+    monkeypatch.setattr(transitions.watch, "observe_cluster", look)
     assert finish(create()).state == "succeeded"
 
 
@@ -127,6 +128,6 @@ def test_retry_keeps_the_addresses_of_the_existing_network(
     operation = create(version="3.5.36", bootstrap="dns_srv", discovery=zone)
     monkeypatch.setitem(failpoints._ARMED, "create_dns.before_intent", "raise")
     with pytest.raises(failpoints.InjectedError):
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
     progress = finish(actions.retry_operation(ACTOR, operation.pk))
     assert progress.state == "succeeded", progress

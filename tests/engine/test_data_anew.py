@@ -6,7 +6,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
-from clusters.engine import sweep, watch
+from clusters.engine import sweep
+from clusters.engine.health import full_check
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Observation, Operation
 from tests.engine.conftest import ACTOR
@@ -29,7 +30,7 @@ def endpoint(cluster):
 
 
 def get_health(cluster):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     return queries.cluster_page("a").verdict
 
 
@@ -65,7 +66,7 @@ def test_lagging_member_is_not_a_data_reset(create, finish, world, monkeypatch):
     finish(create())
     cluster = Cluster.objects.get(name="a")
     world.write(endpoint(cluster))
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     probe, first = FakeConnection.probe, endpoint(cluster)
 
     def behind(etcd, member, timeout):
@@ -78,15 +79,15 @@ def test_lagging_member_is_not_a_data_reset(create, finish, world, monkeypatch):
 
 def test_acceptance_during_a_health_check_is_kept(written, world, monkeypatch):
     restart_empty(world)
-    watch.observe_cluster(written)
-    probe_members = watch.probe_members
+    full_check.observe_cluster(written)
+    probe_members = full_check.probe_members
 
     def accepted_meanwhile(spec, tools):
         actions.accept_cluster_id(ACTOR, "a")
         return probe_members(spec, tools)
 
-    monkeypatch.setattr(watch, "probe_members", accepted_meanwhile)
-    watch.observe_cluster(written)
+    monkeypatch.setattr(full_check, "probe_members", accepted_meanwhile)
+    full_check.observe_cluster(written)
     monkeypatch.undo()
     assert not queries.cluster_page("a").went_back
     assert get_health(written).state == "healthy"

@@ -4,7 +4,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.drivers.docker import connection
-from clusters.engine import watch, wiring
+from clusters.engine import wiring
+from clusters.engine.health import full_check
 from clusters.models import Host
 from tests import builders, parts
 from tests.drivers.docker_fronts import unix_proxy
@@ -25,7 +26,7 @@ def at(tmp_path, transactional_db):
 
 
 def check_host():
-    watch.observe_host(Host.objects.get())
+    full_check.observe_host(Host.objects.get())
     (view,) = queries.host_list()
     NEVER.wait(connection._VERIFY_INTERVAL)  # so the next check verifies the ID
     return view

@@ -5,8 +5,8 @@ import pytest
 from clusters.core.errors import Unavailable
 from clusters.core.plan import Step, StepKind
 from clusters.core.text import say
-from clusters.engine import execute
 from clusters.engine.job import Job
+from clusters.engine.operations import executor
 from clusters.engine.steps.base import StepHandler
 
 
@@ -19,8 +19,8 @@ class UnavailableHandler(StepHandler):
     ("waited", "retry_in"), [(0.0, 0.1), (0.3, 0.3), (0.8, 0.8), (60.0, 1.0)]
 )
 def test_retry_delay_grows_with_the_time_waited(monkeypatch, waited, retry_in):
-    monkeypatch.setitem(execute.HANDLERS, StepKind.COMPACT, UnavailableHandler())
+    monkeypatch.setitem(executor.HANDLERS, StepKind.COMPACT, UnavailableHandler())
     step = Step(kind=StepKind.COMPACT, target="a", cause=say("a test"))
     calls = dict.fromkeys(("spec", "backends", "guard", "stop", "progress"))
     job = Job(step=step, operation="", fence=1, waited=waited, **calls)
-    assert execute.execute_step(job).retry_in == retry_in
+    assert executor.execute_step(job).retry_in == retry_in

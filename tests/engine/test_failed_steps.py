@@ -7,8 +7,10 @@ import pytest
 from django.db.models.functions import Now
 
 from clusters import actions
-from clusters.engine import failpoints, run, watch
-from clusters.engine.journal import Journal
+from clusters.engine import failpoints
+from clusters.engine.health import full_check
+from clusters.engine.operations import dispatch
+from clusters.engine.operations.journal import Journal
 from clusters.models import Cluster, Operation
 from tests.engine.conftest import ACTOR
 from tests.engine.test_cancel import NOTHING
@@ -57,7 +59,7 @@ def left(create, monkeypatch, world):
     operation = create()
     monkeypatch.setitem(failpoints._ARMED, "start_member.before_call", "raise")
     with pytest.raises(failpoints.InjectedError):
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
     return operation, world.things()
 
 
@@ -65,7 +67,7 @@ def left(create, monkeypatch, world):
 def refused(left, host, world):
     """Return a retry of that create which its preflight will reject."""
     world.free_disk(0)
-    watch.observe_host(host)
+    full_check.observe_host(host)
     return actions.retry_operation(ACTOR, left[0].pk)
 
 

@@ -6,9 +6,9 @@ Each mutant removes one of the guarantees that the matrix checks.
 import pytest
 
 from clusters.core.plan import StepKind
-from clusters.engine import execute
-from clusters.engine.journal import Journal
 from clusters.engine.lease import Lease
+from clusters.engine.operations import executor
+from clusters.engine.operations.journal import Journal
 from clusters.engine.steps.base import StepHandler
 from clusters.models import StepRecord
 from clusters.models.step import StepState
@@ -50,7 +50,7 @@ def test_recording_before_the_call_loses_the_call(kind, make_runs, monkeypatch):
 def test_resuming_without_observing_repeats_the_call(kind, make_runs, monkeypatch):
     runs = make_runs(kind)
     runs.go("after_call", "kill")
-    attempt = execute._attempt
+    attempt = executor._attempt
 
     class Blind(StepHandler):
         """Handler whose first observation misses what an earlier attempt did."""
@@ -67,6 +67,6 @@ def test_resuming_without_observing_repeats_the_call(kind, make_runs, monkeypatc
         again = job.attempts > 1 and job.step.kind == kind
         return attempt(Blind(handler) if again else handler, job)
 
-    monkeypatch.setattr(execute, "_attempt", attempt_blindly)
+    monkeypatch.setattr(executor, "_attempt", attempt_blindly)
     with pytest.raises(AssertionError):
         runs.go("after_call", "kill")

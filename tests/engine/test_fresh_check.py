@@ -3,8 +3,8 @@
 import pytest
 
 from clusters import actions, queries, tasks
-from clusters.actions import fresh_check
-from clusters.engine import watch
+from clusters.actions.health import refresh
+from clusters.engine.health import full_check
 from tests.engine.changing import get_rejection_codes
 from tests.engine.conftest import ACTOR
 
@@ -17,8 +17,8 @@ def worker(monkeypatch):
         tasks.watch_cluster(str(cluster_id))
         return True
 
-    monkeypatch.setattr(fresh_check, "has_external_broker", lambda: True)
-    monkeypatch.setattr(fresh_check, "enqueue_cluster_check", ring)
+    monkeypatch.setattr(refresh, "has_external_broker", lambda: True)
+    monkeypatch.setattr(refresh, "enqueue_cluster_check", ring)
 
 
 @pytest.mark.parametrize(
@@ -46,22 +46,22 @@ def test_a_member_that_was_just_lost_can_be_replaced(cluster, world, worker):
 
 
 def test_wait_for_an_unresponsive_worker_times_out(cluster, worker, monkeypatch):
-    assert fresh_check.refresh_observation("a")
-    monkeypatch.setattr(fresh_check, "enqueue_cluster_check", lambda _cluster_id: True)
-    monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", 0)
-    assert not fresh_check.refresh_observation("a")
+    assert refresh.refresh_observation("a")
+    monkeypatch.setattr(refresh, "enqueue_cluster_check", lambda _cluster_id: True)
+    monkeypatch.setattr(refresh, "TIMEOUT_SECONDS", 0)
+    assert not refresh.refresh_observation("a")
 
 
 def test_a_slow_observation_does_not_replace_a_newer_one(cluster, world, monkeypatch):
-    probe_members = watch.probe_members
+    probe_members = full_check.probe_members
 
     def overtaken(spec, tools):
         reports = probe_members(spec, tools)
-        monkeypatch.setattr(watch, "probe_members", probe_members)
+        monkeypatch.setattr(full_check, "probe_members", probe_members)
         world.remove("a-etcd3")
-        watch.observe_cluster(cluster)
+        full_check.observe_cluster(cluster)
         return reports
 
-    monkeypatch.setattr(watch, "probe_members", overtaken)
-    watch.observe_cluster(cluster)
+    monkeypatch.setattr(full_check, "probe_members", overtaken)
+    full_check.observe_cluster(cluster)
     assert queries.cluster_page("a").serving == 2

@@ -15,11 +15,11 @@ import pytest
 from django.core import serializers
 from django.db.models.functions import Now
 
-from clusters.core.operations import OPERATIONS
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import PLAN_VERSION
 from clusters.core.request import DiscoveryRequest
-from clusters.engine import run
-from clusters.engine.runner import StepRunner
+from clusters.engine.operations import dispatch
+from clusters.engine.operations.step_runner import StepRunner
 from clusters.models import (
     Cluster,
     DiscoveryToken,
@@ -67,7 +67,7 @@ def planned(create, create_store, world, monkeypatch, mode):
         operation = create(bootstrap=mode, **REQUEST_BY_MODE[mode])
         with monkeypatch.context() as patch:
             patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
-            run.advance_operation(operation.pk)
+            dispatch.advance_operation(operation.pk)
         return operation
 
     return plan

@@ -3,8 +3,8 @@
 from dataclasses import replace
 from types import SimpleNamespace
 
-from clusters.core.leaving import static_bootstrap
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.exports.standalone import static_bootstrap
 from clusters.core.names import LABEL
 from clusters.core.spec import BootstrapMode
 from clusters.engine.steps.members import build_launch

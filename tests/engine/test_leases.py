@@ -9,17 +9,19 @@ from django.db import connection
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from clusters.core.operations import OPERATIONS
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.request import DiscoveryRequest
 from clusters.core.text import say
 from clusters.drivers import fence
 from clusters.drivers.memory import MemoryDriver
-from clusters.engine import run, sweep, watch
-from clusters.engine.journal import Journal
+from clusters.engine import sweep
+from clusters.engine.health import full_check
 from clusters.engine.lease import Lease, LeaseLostError
-from clusters.engine.lease import presence as presences
+from clusters.engine.lease import liveness as presences
+from clusters.engine.lease.liveness import LivenessLock, is_lock_released
 from clusters.engine.lease.owner import current_owner, is_dead
-from clusters.engine.lease.presence import LivenessLock, is_lock_released
+from clusters.engine.operations import dispatch
+from clusters.engine.operations.journal import Journal
 from clusters.models import Cluster, DiscoveryToken, Host, Observation, Operation
 from clusters.models.event import LogLine
 from tests.up.panels import until
@@ -33,7 +35,7 @@ def test_a_held_operation_is_left_alone(create, world):
     operation = create()
     with LivenessLock() as presence:
         assert operation.claim(current_owner(), LEASE, presence.acquire)
-        assert run.advance_operation(operation.pk) is False
+        assert dispatch.advance_operation(operation.pk) is False
     assert world.counts() == {}
 
 
@@ -123,7 +125,7 @@ def test_overdue_host_checks_are_detected(host):
     assert not sweep.is_overdue()
     Observation.objects.update(seen_at=Now() - timedelta(seconds=40))
     assert sweep.is_overdue()
-    watch.observe_host(host)
+    full_check.observe_host(host)
     assert not sweep.is_overdue()
     Host.objects.all().delete()
     assert not sweep.is_overdue()
@@ -133,7 +135,7 @@ def test_sweep_alone_completes_an_operation(create):
     operation = create()
 
     def is_over():
-        sweep.enqueue_due_operations(run.advance_operation)
+        sweep.enqueue_due_operations(dispatch.advance_operation)
         operation.refresh_from_db()
         return operation.is_over
 
@@ -173,12 +175,12 @@ def test_expired_lease_of_a_live_worker_is_not_a_crash(create, monkeypatch):
     """For example, the database was locked or the machine was suspended."""
     operation = create()
     held = Operation.objects.filter(pk=operation.pk)
-    monkeypatch.setattr(run, "_advance", lambda journal: None)
-    for _ in range(run.MAX_CRASHES + 1):
-        assert run.advance_operation(operation.pk)
+    monkeypatch.setattr(dispatch, "_advance", lambda journal: None)
+    for _ in range(dispatch.MAX_CRASHES + 1):
+        assert dispatch.advance_operation(operation.pk)
         held.update(lease_until=Now() - timedelta(seconds=1))
     operation.refresh_from_db()
-    assert (operation.fence, operation.crashes) == (run.MAX_CRASHES + 1, 0)
+    assert (operation.fence, operation.crashes) == (dispatch.MAX_CRASHES + 1, 0)
 
 
 @pytest.mark.parametrize("restarted", [True, False])
@@ -219,7 +221,7 @@ def test_planning_after_a_lost_lease_writes_nothing(
         return rules.planner(*args)
 
     monkeypatch.setitem(OPERATIONS, "create", replace(rules, planner=plan_slowly))
-    run.advance_operation(operation.pk)
+    dispatch.advance_operation(operation.pk)
     assert Cluster.objects.get(name="a").ticket == before
     assert not DiscoveryToken.objects.exists()
     assert Operation.objects.get(pk=operation.pk).plan is None
@@ -236,7 +238,7 @@ def test_lost_lease_stops_a_driver_call_midway(create, finish, world, monkeypatc
 
     with monkeypatch.context() as slow:
         slow.setattr(MemoryDriver, "create_volume", make_slowly)
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
     assert "create_volume" not in {verb for verb, _ in world.counts()}
     assert finish(operation).state == "succeeded"
     assert max(world.counts().values()) == 1

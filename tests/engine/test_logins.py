@@ -8,12 +8,12 @@ from django.core.management import call_command
 from django.db.models.functions import Now
 
 from clusters import actions, queries
-from clusters.actions import logins as desk
+from clusters.actions import credentials as desk
 from clusters.core.errors import NotFoundError, SpecError
-from clusters.core.login import EtcdLogin
-from clusters.engine import logins, sweep
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.engine import credential_tests, sweep
 from clusters.models import Cluster, LoginTrial, Snapshot
-from clusters.models.cluster_login import encrypt_login
+from clusters.models.credentials import encrypt_login
 from clusters.tasks import reconcile
 from tests.engine.conftest import ACTOR
 
@@ -24,7 +24,9 @@ USERS = {"root": "hunter2"}
 def place(settings, tmp_path, monkeypatch):
     """Use a separate home folder and run credential tests synchronously."""
     settings.PANEL_HOME = tmp_path
-    monkeypatch.setattr(desk, "enqueue_credentials_test", logins.run_credential_test)
+    monkeypatch.setattr(
+        desk, "enqueue_credentials_test", credential_tests.run_credential_test
+    )
     return tmp_path / "snapshots"
 
 
@@ -114,13 +116,13 @@ def test_a_lost_message_is_found_by_the_sweep(locked):
         cluster=locked,
         sealed_login=encrypt_login(EtcdLogin(user="root", password="hunter2")),
     )
-    assert logins.get_pending_credential_tests() == []
+    assert credential_tests.get_pending_credential_tests() == []
     LoginTrial.objects.update(created_at=Now() - timedelta(seconds=5))
-    assert logins.get_pending_credential_tests() == [credential_test.pk]
+    assert credential_tests.get_pending_credential_tests() == [credential_test.pk]
     reconcile(lambda: False)
     assert queries.cluster_credentials("a").user == "root"
     LoginTrial.objects.update(created_at=Now() - timedelta(hours=1), state="asked")
-    assert logins.get_pending_credential_tests() == []
+    assert credential_tests.get_pending_credential_tests() == []
     assert not LoginTrial.objects.exists(), "nobody waits for it any more"
 
 

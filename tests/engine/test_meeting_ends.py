@@ -7,7 +7,7 @@ import pytest
 from clusters import actions
 from clusters.core.errors import ConflictError
 from clusters.core.request import DiscoveryRequest
-from clusters.engine import run
+from clusters.engine.operations import dispatch
 from clusters.models import Cluster, DiscoveryToken
 from tests.engine.conftest import ACTOR
 from tests.up.panels import until
@@ -42,7 +42,7 @@ def advance_in_thread(operation):
         from django.db import connection
 
         try:
-            run.advance_operation(operation.pk)
+            dispatch.advance_operation(operation.pk)
         finally:
             connection.close()
 

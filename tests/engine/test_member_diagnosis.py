@@ -8,10 +8,11 @@ from datetime import timedelta
 import pytest
 
 from clusters import actions, queries
-from clusters.core.diagnosis.causes import Remedy
+from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.request import ClusterRequest
 from clusters.drivers.memory import MemoryDriver
-from clusters.engine import member_diagnosis, watch, wiring
+from clusters.engine import wiring
+from clusters.engine.health import full_check, member_diagnosis
 from clusters.models import Cluster, Host, Observation
 from tests import parts
 from tests.drivers.place import until
@@ -33,7 +34,7 @@ def cluster(cluster):
 
 
 def row_of(cluster, member="etcd2"):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     rows = queries.cluster_page(cluster.name).members
     return next(row for row in rows if row.name == member)
 
@@ -135,7 +136,7 @@ def real(transactional_db, settings):
         address=parts.engine("old"),
         image_repository=REPOSITORY,
     )
-    watch.observe_host(host)
+    full_check.observe_host(host)
     # Automatic ports could collide with another panel running in parallel.
     client, peer = free_ports(2)
     wanted = ClusterRequest(

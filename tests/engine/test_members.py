@@ -6,7 +6,9 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.plan import StepKind
-from clusters.engine import limits, sweep, watch
+from clusters.engine import sweep
+from clusters.engine.health import full_check
+from clusters.engine.operations import timeouts
 from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Member, PortLease
 from clusters.queries import ChangeRequest
@@ -43,7 +45,7 @@ def test_cluster_grows_and_shrinks(cluster, change, world):
 
 
 def test_leadership_is_moved_before_the_leader_is_removed(cluster, change, world):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     leader = next(m.name for m in queries.cluster_page("a").members if m.is_leader)
     change("remove", leader, accept=["size_even"])
     verbs = [call["verb"] for call in world.calls()]
@@ -99,24 +101,24 @@ def test_a_resize_that_is_cancelled_half_way_ends_at_an_odd_size(
     cluster, world, finish, monkeypatch
 ):
     operation = actions.change_members(ACTOR, "a", ChangeRequest(kind="resize", size=5))
-    from clusters.engine import runner
+    from clusters.engine.operations import step_runner
 
-    original = runner.StepRunner._record
+    original = step_runner.StepRunner._record
 
     def record(self, records, lines):
         original(self, records, lines)
         if any(r.kind == "await_member" and r.target == "etcd4" for r in records):
             actions.cancel_operation(ACTOR, operation.pk)
 
-    monkeypatch.setattr(runner.StepRunner, "_record", record)
+    monkeypatch.setattr(step_runner.StepRunner, "_record", record)
     assert finish(operation).state == "cancelled"
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert_healthy(3)
 
 
 def test_rejected_add_leaves_nothing(cluster, change, world):
     world.free_disk(1)
-    watch.observe_host(Member.objects.first().host)
+    full_check.observe_host(Member.objects.first().host)
     done = change("add", accept=["size_even"])
     assert (done.state, done.code) == ("rejected", "disk_nearly_full")
     assert names() == ["etcd1", "etcd2", "etcd3"]
@@ -175,13 +177,13 @@ def test_breaking_the_quorum_requires_the_cluster_name(cluster, change):
 
 
 def test_invalid_removals_are_rejected(cluster, change, world, create, finish):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert get_rejection_codes("remove", "etcd1") == ["size_even"]
     assert get_rejection_codes("remove", "etcd1", accept=["size_even"]) == [
         "not_confirmed"
     ]
     world.remove("a-etcd3")
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     accept = ["size_even"]
     assert get_rejection_codes("remove", "etcd1", accept=accept) == ["breaks_quorum"]
     assert change("remove", "etcd3", accept=accept).state == "succeeded"
@@ -199,20 +201,20 @@ def test_invalid_removals_are_rejected(cluster, change, world, create, finish):
     ],
 )
 def test_invalid_sizes_are_rejected(cluster, size, code):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert get_rejection_codes("resize", size=size) == [code]
 
 
 def test_add_is_rejected_while_a_member_is_down(cluster, world):
     world.remove("a-etcd3")
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert "other_member_down" in get_rejection_codes("add", accept=["size_even"])
     assert get_rejection_codes("lead", "etcd3") == ["member_down"]
 
 
 def test_store_cannot_be_resized(create_store, change):
     create_store("a")
-    watch.observe_cluster(Cluster.objects.get())
+    full_check.observe_cluster(Cluster.objects.get())
     assert get_rejection_codes("resize", size=3) == ["store_has_one_member"]
 
 
@@ -222,19 +224,19 @@ def test_store_cannot_be_resized(create_store, change):
 @pytest.fixture
 def etcdctl(cluster, world):
     """Return a membership client that stands in for manual etcdctl calls."""
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     endpoint = queries.cluster_page("a").endpoints[0]
     return PretendedMembership(world.socket, endpoint)
 
 
 def test_manually_added_member_is_removed_or_started(cluster, etcdctl, change):
     etcdctl.add_learner("http://etcd4:2380")
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert queries.cluster_page("a").can_align
     assert change("align").state == "succeeded"
     assert_healthy(3)
     etcdctl.add_learner("http://etcd4:2380")
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert change("align", keeps=True).state == "succeeded"
     assert_healthy(4)
     assert not queries.cluster_page("a").can_align
@@ -246,7 +248,7 @@ def test_manually_removed_member_is_readded_or_forgotten(
     for keeps, size in ((False, 3), (True, 2)):
         third = next(m for m in etcdctl.listed() if m.name == "etcd3")
         etcdctl.remove(third.id)
-        watch.observe_cluster(cluster)
+        full_check.observe_cluster(cluster)
         assert change("align", keeps=keeps).state == "succeeded"
         assert_healthy(size)
     assert "a-etcd3" not in world.things()["instances"]
@@ -254,10 +256,10 @@ def test_manually_removed_member_is_readded_or_forgotten(
 
 def test_member_on_an_unknown_host_cannot_be_adopted(cluster, etcdctl):
     etcdctl.add_learner("http://10.1.2.3:2380")
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert get_rejection_codes("align", keeps=True) == ["member_elsewhere"]
     etcdctl.remove(next(m.id for m in etcdctl.listed() if not m.name))
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert get_rejection_codes("align") == ["nothing_to_align"]
 
 
@@ -265,14 +267,14 @@ def test_learner_that_never_catches_up_is_rolled_back(
     cluster, change, world, monkeypatch
 ):
     soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=1)}
-    monkeypatch.setattr(limits, "STEP_TIMEOUTS", soon)
+    monkeypatch.setattr(timeouts, "STEP_TIMEOUTS", soon)
     world.refuse("member_promote", code="members_changing", times=10_000)
     assert change("add", accept=["size_even"]).state == "failed"
     assert_healthy(3)
 
 
 def test_alarms_of_a_removed_member_are_cleared(cluster, change, world):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     third = int(queries.cluster_page("a").members[2].id, 16)
     world.raise_alarm("a-etcd1", third)
     assert change("remove", "etcd3", accept=["size_even"]).state == "succeeded"
@@ -300,7 +302,7 @@ def test_rolling_restart_restarts_the_leader_last(cluster, change, world):
 
 def test_free_space_compacts_defragments_and_clears_alarms(cluster, change, world):
     world.fill("a-etcd2", 10_000_000)
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     third = int(queries.cluster_page("a").members[2].id, 16)
     world.raise_alarm("a-etcd1", third)
     assert change("free_space").state == "succeeded"

@@ -3,12 +3,12 @@
 import pytest
 
 from clusters import queries
-from clusters.core.operations import OPERATIONS, ClusterPermission, OperationRules
+from clusters.core.operations.kinds import OPERATIONS, ClusterPermission, OperationRules
 from clusters.core.outcome import Done
 from clusters.core.plan import StepKind, member_step
 from clusters.core.plan.order import in_sequence
 from clusters.core.text import say
-from clusters.engine.execute import HANDLERS
+from clusters.engine.operations.executor import HANDLERS
 from clusters.engine.steps.base import StepHandler
 from clusters.models import Cluster, Operation
 from tests.engine.conftest import ACTOR

@@ -7,7 +7,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.request import ClusterRequest
-from clusters.engine import checking, watch
+from clusters.engine.health import full_check
+from clusters.engine.preflight import check_runner
 from clusters.models import Host, Installation
 from tests import parts
 from tests.engine.conftest import ACTOR
@@ -47,10 +48,10 @@ def test_leftover_volume_blocks_and_advises_its_removal(left, name):
         address=parts.engine("old"),
         image_repository=REPOSITORY,
     )
-    assert watch.observe_host(host).usable
+    assert full_check.observe_host(host).usable
     plan = queries.preview_cluster(ClusterRequest(name=name, size=1, hosts=("old",)))
     begun = actions.start_check(ACTOR, plan.spec, ports_may_move=True)
-    assert checking.run_check(begun.pk)
+    assert check_runner.run_check(begun.pk)
     lines = {line.code: line for line in queries.check_view(begun.pk).lines}
     assert lines["data_left"].level == "block"
     assert f"docker volume rm {left.name}" in lines["data_left"].advice

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters import actions, queries
-from clusters.engine import watch
+from clusters.engine.health import full_check
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
 from tests.engine.changing import assert_healthy, get_rejection_codes
@@ -94,18 +94,18 @@ def test_stopped_member_gets_the_options_and_stays_stopped(cluster, change, worl
 )
 def test_invalid_options_are_rejected(cluster, world, options, code):
     world.fill("a-etcd2", 20 * 1024**2)
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert get_rejection_codes("configure", options=options) == [code]
 
 
 def test_change_is_rejected_while_a_member_is_down(cluster, world):
     world.remove("a-etcd3")
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert "other_member_down" in get_rejection_codes("configure", options=NEW_OPTIONS)
 
 
 def test_quota_is_checked_again_when_the_operation_starts(cluster, world, finish):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     quota = {"quota_backend_bytes": 16 * 1024**2}
     operation = actions.change_members(
         ACTOR, "a", ChangeRequest(kind="configure", options=quota)

@@ -8,7 +8,8 @@ from django.utils import timezone
 from clusters import queries
 from clusters.core.labels import object_labels
 from clusters.drivers.base import LaunchSpec
-from clusters.engine import watch, wiring
+from clusters.engine import wiring
+from clusters.engine.health import full_check
 from clusters.models import Cluster, Installation, Observation
 
 IMAGE = "quay.io/coreos/etcd:v3.7.4"
@@ -57,13 +58,13 @@ def unstarted(host, world):
 
 
 def orphaned_instances(host):
-    watch.observe_host(host)
+    full_check.observe_host(host)
     (view,) = queries.host_list()
     return [(row.name, row.cluster, row.state) for row in view.orphans if row.state]
 
 
 def orphaned_resources(host):
-    watch.observe_host(host)
+    full_check.observe_host(host)
     (view,) = queries.host_list()
     return [(row.kind, row.name, row.cluster) for row in view.orphans if not row.state]
 

@@ -6,8 +6,10 @@ from django.db.models.functions import Now
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
-from clusters.engine import run, sweep, watch, wiring
-from clusters.engine.runner import StepRunner
+from clusters.engine import sweep, wiring
+from clusters.engine.health import full_check
+from clusters.engine.operations import dispatch
+from clusters.engine.operations.step_runner import StepRunner
 from clusters.models import Cluster, Installation, Observation, Operation, Snapshot
 from clusters.queries import ChangeRequest
 from tests.engine.arranged import PostgresBackup, SqliteBackup
@@ -25,7 +27,7 @@ def back_up():
 
 
 def observe_page():
-    watch.observe_cluster(Cluster.objects.get())
+    full_check.observe_cluster(Cluster.objects.get())
     return queries.cluster_page("a")
 
 
@@ -139,7 +141,7 @@ def test_an_operation_active_in_the_backup_is_not_rolled_back(
     operation = ask(name)
     with monkeypatch.context() as patch:
         patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
     backup = back_up()
     assert finish(operation).state == "succeeded"
     current, before = definition(), on_host()
@@ -227,7 +229,7 @@ def test_a_member_added_again_is_not_removed_as_a_leftover(
     assert finish(ask("grow")).state == "succeeded"
     before = on_host()
     backup.put_back()
-    watch.observe_host(host)
+    full_check.observe_host(host)
     assert on_host() == before
     observe_page()
     assert actions.adopt_members(ACTOR, "a").old_data == []

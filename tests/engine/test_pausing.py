@@ -8,8 +8,10 @@ from django.db.models.functions import Now
 
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
-from clusters.engine import failpoints, run, sweep, watch
-from clusters.engine.journal import Journal
+from clusters.engine import failpoints, sweep
+from clusters.engine.health import full_check
+from clusters.engine.operations import dispatch
+from clusters.engine.operations.journal import Journal
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
 from tests.engine.changing import assert_healthy
@@ -71,14 +73,14 @@ def pause_at(monkeypatch):
 
 
 def observe_cluster():
-    watch.observe_cluster(Cluster.objects.get())
+    full_check.observe_cluster(Cluster.objects.get())
 
 
 def run_until_paused(operation):
     """Run the operation until it is paused or over."""
     for _ in range(200):
         Operation.objects.filter(pk=operation.pk).update(next_run_at=Now())
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
         operation.refresh_from_db()
         if operation.is_over or operation.paused_at:
             return queries.operation_progress(operation.pk)
@@ -117,8 +119,8 @@ def test_paused_operation_is_not_claimed_and_does_not_expire(begin):
     Operation.objects.filter(pk=operation.pk).update(
         next_run_at=long_ago, started_at=long_ago, paused_at=long_ago
     )
-    assert sweep.enqueue_due_operations(run.advance_operation) == 0
-    assert not run.advance_operation(operation.pk)
+    assert sweep.enqueue_due_operations(dispatch.advance_operation) == 0
+    assert not dispatch.advance_operation(operation.pk)
     assert member_versions() == [OLD] * 3
     actions.resume_operation(ACTOR, operation.pk)
     assert run_until_paused(operation).state == "succeeded"
@@ -130,10 +132,10 @@ def test_pause_request_survives_a_worker_crash(begin, pause_at):
 
     def die():
         failpoints._ARMED["create_member.after_call"] = "kill"
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
 
     assert os.WIFSIGNALED(wait_for_status(run_in_child(die)))
-    assert sweep.enqueue_due_operations(run.advance_operation) == 1
+    assert sweep.enqueue_due_operations(dispatch.advance_operation) == 1
     assert run_until_paused(operation).paused_by
     assert member_versions() == [OLD, NEW, OLD]
 
@@ -146,10 +148,10 @@ def test_member_rollback_survives_a_worker_crash(begin, pause_at):
 
     def die():
         failpoints._ARMED["remove_member.after_call"] = "kill"
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
 
     assert os.WIFSIGNALED(wait_for_status(run_in_child(die)))
-    assert sweep.enqueue_due_operations(run.advance_operation) == 1
+    assert sweep.enqueue_due_operations(dispatch.advance_operation) == 1
     assert run_until_paused(operation).latest_member == ""
     assert member_versions() == [OLD] * 3
 

@@ -10,18 +10,19 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
-from clusters.core.errors import BackendError, SpecError
-from clusters.core.places import (
+from clusters.backups.destination import SnapshotDestination
+from clusters.core.backups.destinations import (
     DestinationAddress,
     DestinationRequest,
     DestinationSecrets,
 )
+from clusters.core.errors import BackendError, SpecError
 from clusters.core.text import say
-from clusters.engine import copy_process, places, wiring
-from clusters.engine.copying import SnapshotCopier
-from clusters.engine.pacing import Interrupted
+from clusters.engine import wiring
+from clusters.engine.backups import destination_sync, sync_process
+from clusters.engine.backups.copier import SnapshotCopier
+from clusters.engine.backups.interruption import Interrupted
 from clusters.models import Place, PlaceCopy, Snapshot
-from clusters.snapshots.places import SnapshotDestination
 from tests.engine.conftest import ACTOR
 from tests.engine.test_places import sync_destinations
 from tests.kept import store_snapshot
@@ -85,7 +86,7 @@ def test_interrupted_copy_is_not_a_failure(nas, home, monkeypatch):
 
     monkeypatch.setattr(SnapshotCopier, "_read", read)
     store_snapshot(home)
-    places.sync_destination(
+    destination_sync.sync_destination(
         Place.objects.get().pk, wiring.get_snapshot_catalog(), lambda: False
     )
     assert (queries.destination_row("nas").code, nas.keys()) == ("", set())
@@ -112,10 +113,10 @@ def test_failing_snapshot_does_not_block_the_others(nas, home, monkeypatch):
 def test_a_truncated_local_snapshot_is_reported_and_not_retried_at_once(nas, home):
     bad, good = store_snapshot(home, revision=1), store_snapshot(home, revision=2)
     wiring.get_snapshot_catalog().folder.data(bad.key).write_bytes(b"cut")
-    places.sync_destination(
+    destination_sync.sync_destination(
         Place.objects.get().pk, wiring.get_snapshot_catalog(), lambda: False
     )
-    assert (places.get_due_destinations(), nas.keys()) == ((), {good.key})
+    assert (destination_sync.get_due_destinations(), nas.keys()) == ((), {good.key})
     assert bad.key in queries.destination_row("nas").reason
 
 
@@ -152,7 +153,7 @@ def test_the_copy_process_finds_a_relative_home(nas, home, monkeypatch):
     monkeypatch.chdir(home.parent)
     monkeypatch.setenv("ETCDPANEL_HOME", home.name)
     monkeypatch.setattr(subprocess, "Popen", print_home)
-    copy_process.start_sync_process(Place.objects.get().pk, 0)
+    sync_process.start_sync_process(Place.objects.get().pk, 0)
     assert started[0].communicate()[0].decode().strip() == str(home)
 
 
@@ -178,8 +179,8 @@ def test_download_ignores_the_backoff_of_a_full_destination(nas, home):
     Place.objects.update(
         code="place_full",
         failures=9,
-        looked_at=now - places.LEASE,
-        next_try_at=now + 60 * places.LEASE,
+        looked_at=now - destination_sync.LEASE,
+        next_try_at=now + 60 * destination_sync.LEASE,
     )
     actions.fetch_snapshot(ACTOR, row.pk)
     sync_destinations()

@@ -7,15 +7,16 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
-from clusters.core.errors import NotFoundError, SpecError
-from clusters.core.places import (
+from clusters.backups.destination import SnapshotDestination
+from clusters.core.backups.destinations import (
     DestinationAddress,
     DestinationRequest,
     DestinationSecrets,
 )
-from clusters.engine import places, wiring
+from clusters.core.errors import NotFoundError, SpecError
+from clusters.engine import wiring
+from clusters.engine.backups import destination_sync
 from clusters.models import Place, Snapshot
-from clusters.snapshots.places import SnapshotDestination
 from tests.engine.conftest import ACTOR
 
 
@@ -57,9 +58,9 @@ def sync_destinations():
     do.
     """
     wiring.get_snapshot_catalog().maintain()
-    while due := places.get_due_destinations():
+    while due := destination_sync.get_due_destinations():
         for destination in due:
-            places.sync_destination(
+            destination_sync.sync_destination(
                 destination, wiring.get_snapshot_catalog(), lambda: False
             )
         wiring.get_snapshot_catalog().maintain()
@@ -186,16 +187,20 @@ def test_failing_destination_does_not_block_the_others(take, add):
     sync_destinations()
     assert queries.destination_row("away").code == "folder_missing"
     assert queries.destination_row("nas").copies == 1
-    assert places.get_due_destinations() == ()  # the failed one is retried later
+    assert (
+        destination_sync.get_due_destinations() == ()
+    )  # the failed one is retried later
 
 
 def test_only_one_worker_syncs_a_destination(take, add):
     add()
     take()
     destination = Place.objects.get()
-    Place.objects.update(owner="somebody", busy_until=timezone.now() + places.LEASE)
-    assert places.get_due_destinations() == ()
-    places.sync_destination(
+    Place.objects.update(
+        owner="somebody", busy_until=timezone.now() + destination_sync.LEASE
+    )
+    assert destination_sync.get_due_destinations() == ()
+    destination_sync.sync_destination(
         destination.pk, wiring.get_snapshot_catalog(), lambda: False
     )
     assert queries.destination_row("nas").copies == 0

@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 from django.db import IntegrityError, connection, transaction
 
-from clusters.engine import ports
-from clusters.engine.journal import Journal
+from clusters.engine.operations import port_conflicts
+from clusters.engine.operations.journal import Journal
 from clusters.models import Cluster, Host, Member, PortLease
 
 LEASE = timedelta(seconds=30)
@@ -23,7 +23,7 @@ def settling(create):
 
     def settle():
         try:
-            ports._save_ports(journal, cluster, spec)
+            port_conflicts._save_ports(journal, cluster, spec)
         finally:
             connection.close()
 

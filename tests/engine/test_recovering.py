@@ -6,7 +6,8 @@ from clusters import actions, queries
 from clusters.core.errors import SpecError
 from clusters.core.request import ClusterRequest
 from clusters.drivers.memory import MemoryDriver
-from clusters.engine import sweep, watch
+from clusters.engine import sweep
+from clusters.engine.health import full_check
 from clusters.models import Cluster, Host, Operation, PortLease, Snapshot
 from tests.drivers.world import World
 from tests.engine.conftest import ACTOR
@@ -29,7 +30,7 @@ def other(other_world, transactional_db):
     """Return a second host with a separate fake engine."""
     other_world.begin_anew()
     host = Host.objects.create(name="other", kind="memory", address=other_world.socket)
-    watch.observe_host(host)
+    full_check.observe_host(host)
     return host
 
 
@@ -197,7 +198,7 @@ def spread(world, tmp_path, transactional_db, finish):
         socket_link = tmp_path / name
         socket_link.symlink_to(world.socket)
         host = Host.objects.create(name=name, kind="memory", address=str(socket_link))
-        watch.observe_host(host)
+        full_check.observe_host(host)
     world.add_network("overlay")
     request = ClusterRequest(name="a", hosts=HOSTS, network="overlay")
     assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"

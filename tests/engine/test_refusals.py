@@ -72,10 +72,10 @@ def test_explicit_client_ports_stay_when_peer_ports_move(create, finish, world):
 
 
 def test_nearly_full_disk_is_reported_with_sizes(create, finish, world, host):
-    from clusters.engine import watch
+    from clusters.engine.health import full_check
 
     world.free_disk(900 * 1024**2)
-    watch.observe_host(host)
+    full_check.observe_host(host)
     progress = finish(create())
     assert (progress.state, progress.code) == ("rejected", "disk_nearly_full")
     assert "900 MiB of free disk space; 1536 MiB needed" in progress.explanation

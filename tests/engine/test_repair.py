@@ -6,9 +6,10 @@ import pytest
 from django.db.models.functions import Now
 
 from clusters import actions, queries
-from clusters.core.dns.coredns import OLD_DNS_IMAGE
+from clusters.core.discovery.dns.coredns import OLD_DNS_IMAGE
 from clusters.core.request import DiscoveryRequest
-from clusters.engine import sweep, watch, wiring
+from clusters.engine import sweep, wiring
+from clusters.engine.health import full_check
 from clusters.models import Cluster, Observation, Operation
 from tests.engine.conftest import ACTOR
 
@@ -240,14 +241,14 @@ def test_a_cluster_is_deleted_although_its_store_is_gone(world, finish, delete):
 
 def test_pausing_repair_during_a_health_check_takes_effect(cluster, world, monkeypatch):
     world.remove("a-etcd2")
-    observe = watch.observe_cluster
+    observe = full_check.observe_cluster
 
     def observe_slowly(row):
         seen = observe(row)
         actions.set_repair_paused(ACTOR, "a", hands_off=True)
         return seen
 
-    monkeypatch.setattr(watch, "observe_cluster", observe_slowly)
+    monkeypatch.setattr(full_check, "observe_cluster", observe_slowly)
     assert sweep.check_clusters() == 0
     assert not Operation.objects.filter(kind="repair").exists()
 
@@ -258,13 +259,13 @@ def test_cluster_deleted_during_a_check_does_not_block_others(
     for name in ("a", "b"):
         finish(create(name, size=1))
     world.remove("b-etcd1")
-    observe = watch.observe_cluster
+    observe = full_check.observe_cluster
 
     def observe_slowly(row):
         Cluster.objects.filter(name="a").delete()
         return observe(row)
 
-    monkeypatch.setattr(watch, "observe_cluster", observe_slowly)
+    monkeypatch.setattr(full_check, "observe_cluster", observe_slowly)
     assert sweep.check_clusters() == 1
     assert Operation.objects.get(kind="repair").cluster_name == "b"
 

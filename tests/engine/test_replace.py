@@ -4,7 +4,8 @@ import pytest
 
 from clusters import actions, queries
 from clusters.core.errors import SpecError
-from clusters.engine import sweep, watch
+from clusters.engine import sweep
+from clusters.engine.health import full_check
 from clusters.models import Cluster, Member, Observation, Operation
 from clusters.web.timeline import build_timeline
 from tests.engine.conftest import ACTOR
@@ -14,7 +15,7 @@ def lose_member(world, name="a-etcd2"):
     """Remove a member's container and volume, then observe the cluster."""
     world.remove(name)
     world.remove(f"{name}-data")
-    watch.observe_cluster(Cluster.objects.get(name="a"))
+    full_check.observe_cluster(Cluster.objects.get(name="a"))
 
 
 def test_a_lost_member_is_replaced(cluster, world, finish):
@@ -23,7 +24,7 @@ def test_a_lost_member_is_replaced(cluster, world, finish):
     assert queries.cluster_page("a").members[1].status == "lost"
     done = finish(actions.replace_member(ACTOR, "a", "etcd2"))
     assert done.state == "succeeded", done
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     page = queries.cluster_page("a")
     assert (page.verdict.state, page.drift) == ("healthy", ())
     now = {m.name: m.id for m in page.members}
@@ -67,7 +68,7 @@ def test_a_second_replacement_gets_a_volume_of_its_own(cluster, world, finish):
     for number in (2, 3):
         lose_member(world, "a-etcd2")
         world.remove(f"a-etcd2-data-{number - 1}")
-        watch.observe_cluster(cluster)
+        full_check.observe_cluster(cluster)
         done = finish(actions.replace_member(ACTOR, "a", "etcd2"))
         assert done.state == "succeeded", done
         assert f"a-etcd2-data-{number}" in world.things()["volumes"]
@@ -84,7 +85,7 @@ def get_rejection_codes(member="etcd2", **options):
 
 
 def test_replacing_a_healthy_member_must_be_accepted(cluster):
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert get_rejection_codes() == ["member_not_lost"]
 
 
@@ -124,7 +125,7 @@ def test_retry_continues_with_the_joined_member(cluster, world, finish):
     world.die_on_start("a-etcd2", ["it died"])
     failed = finish(actions.replace_member(ACTOR, "a", "etcd2"))
     joined = Member.objects.get(name="etcd2").etcd_id
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     done = finish(actions.retry_operation(ACTOR, failed.id))
     assert done.state == "succeeded", done
     assert Member.objects.get(name="etcd2").etcd_id == joined
@@ -140,5 +141,5 @@ def test_leftover_learner_is_promoted_by_a_repair(cluster, world, finish):
     assert sweep.check_clusters() == 1
     repaired = finish(Operation.objects.get(kind="repair"))
     assert repaired.state == "succeeded", repaired
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert queries.cluster_page("a").verdict.state == "healthy"

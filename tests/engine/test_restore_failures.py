@@ -8,8 +8,10 @@ from clusters import actions
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import quote
 from clusters.drivers.memory import MemoryDriver
-from clusters.engine import offline_snapshots, wiring
-from clusters.engine.steps import rescuing, restore_state, restoring
+from clusters.engine import wiring
+from clusters.engine.backups import offline_snapshots
+from clusters.engine.steps import pre_restore_snapshots, restore_state
+from clusters.engine.steps import restore as steps_restore
 from clusters.engine.steps.members import SetRestartPolicy
 from clusters.engine.steps.snapshots import TakeSnapshot
 from clusters.etcd.wal import Position
@@ -119,7 +121,7 @@ def test_a_full_disk_does_not_stop_the_last_member(
 def test_a_member_that_never_delivers_a_snapshot_does_not_block_a_recovery(
     taken, world, succeed, fail, monkeypatch
 ):
-    monkeypatch.setattr(rescuing, "RETRY_SECONDS", 0)
+    monkeypatch.setattr(pre_restore_snapshots, "RETRY_SECONDS", 0)
     latest = get_revision("a")
     lose_members(world, "etcd1", "etcd2")
     fail(TakeSnapshot, "apply", NO_RESPONSE, times=8)
@@ -170,7 +172,7 @@ def test_a_revision_above_the_planned_one_rolls_the_restore_back(
     """As when stopped members were adopted after a restore that has no record."""
     monkeypatch.setattr(restore_state, "MARGIN", 2)
     with monkeypatch.context() as patched:
-        patched.setattr(restoring, "find_highest_revision", lambda *_: 0)
+        patched.setattr(steps_restore, "find_highest_revision", lambda *_: 0)
         failed = restore(taken)
         done = finish(failed)
     assert (done.state, done.code) == ("failed", "revision_too_low")

@@ -3,15 +3,15 @@
 import pytest
 
 from clusters import actions, queries
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import BackendError, ConflictError, SpecError
-from clusters.core.revisions import MARGIN
 from clusters.core.text import quote
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
 from clusters.engine.steps.health import AwaitHealth
 from clusters.models import Cluster, Observation, Snapshot
 from clusters.queries import ChangeRequest
-from clusters.queries.finding import find_snapshot
+from clusters.queries.lookup import find_snapshot
 from tests.engine.conftest import ACTOR
 from tests.engine.test_restoring import (
     MEMBERS,

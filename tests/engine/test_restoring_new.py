@@ -3,8 +3,8 @@
 import pytest
 
 from clusters import actions
+from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.errors import SpecError
-from clusters.core.restore_settings import RestoreSettings
 from clusters.models import Cluster, Snapshot
 from tests.engine.conftest import ACTOR
 

@@ -8,11 +8,12 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.backups import folder
 from clusters.core.errors import ConflictError, SpecError
-from clusters.engine import scheduled, sweep, wiring
+from clusters.engine import sweep, wiring
+from clusters.engine.backups import scheduler
 from clusters.models import Cluster, Installation, Operation, Snapshot, SnapshotSchedule
-from clusters.queries.finding import find_snapshot
-from clusters.snapshots import folder
+from clusters.queries.lookup import find_snapshot
 from tests.engine.conftest import ACTOR
 from tests.kept import store_snapshot
 from tests.manifests import manifest
@@ -58,7 +59,7 @@ def warnings():
 def test_manual_snapshots_survive_the_next_ones(cluster, finish):
     keep_only_the_newest()
     Cluster.objects.update(created_at=timezone.now() - timedelta(hours=2))
-    scheduled.start_due_snapshots()
+    scheduler.start_due_snapshots()
     finish(Operation.objects.get(kind="snapshot"))
     for _ in range(3):
         finish(actions.take_snapshot(ACTOR, "a"))

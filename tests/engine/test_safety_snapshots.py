@@ -3,12 +3,12 @@
 import pytest
 
 from clusters import actions, queries
+from clusters.backups import folder
 from clusters.core.errors import ConflictError
 from clusters.engine import sweep, wiring
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
-from clusters.queries.changes import member_change
-from clusters.snapshots import folder
+from clusters.queries.members.changes import member_change
 from tests.engine.conftest import ACTOR
 
 pytestmark = pytest.mark.guarantee

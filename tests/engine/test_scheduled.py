@@ -8,7 +8,8 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.errors import SpecError
-from clusters.engine import scheduled, sweep, wiring
+from clusters.engine import sweep, wiring
+from clusters.engine.backups import scheduler
 from clusters.models import Cluster, Operation, Snapshot, SnapshotSchedule
 from tests import kept
 from tests.engine.conftest import ACTOR
@@ -41,23 +42,23 @@ def scheduled_operations():
 
 def test_first_snapshot_is_due_after_an_hour(cluster, home):
     sweep.check_clusters()
-    assert scheduled.start_due_snapshots() == 0
+    assert scheduler.start_due_snapshots() == 0
     Cluster.objects.update(created_at=timezone.now() - HOUR)
-    assert scheduled.start_due_snapshots() == 1
-    assert scheduled.start_due_snapshots() == 0
+    assert scheduler.start_due_snapshots() == 1
+    assert scheduler.start_due_snapshots() == 0
 
 
 def test_next_snapshot_is_due_an_hour_after_the_last(old, finish):
-    scheduled.start_due_snapshots()
+    scheduler.start_due_snapshots()
     assert finish(scheduled_operations().get()).state == "succeeded"
-    assert scheduled.start_due_snapshots() == 0
+    assert scheduler.start_due_snapshots() == 0
     Snapshot.objects.update(taken_at=timezone.now() - HOUR)
     scheduled_operations().update(created_at=timezone.now() - HOUR)
-    assert scheduled.start_due_snapshots() == 1
+    assert scheduler.start_due_snapshots() == 1
 
 
 def test_user_request_preempts_a_scheduled_snapshot(old, finish):
-    scheduled.start_due_snapshots()
+    scheduler.start_due_snapshots()
     taken = scheduled_operations().get()
     delete = actions.delete_cluster(ACTOR, "a", confirm="a")
     taken.refresh_from_db()
@@ -66,7 +67,7 @@ def test_user_request_preempts_a_scheduled_snapshot(old, finish):
 
 def test_schedule_runs_while_repair_is_paused(old):
     actions.set_repair_paused(ACTOR, "a", hands_off=True)
-    assert scheduled.start_due_snapshots() == 1
+    assert scheduler.start_due_snapshots() == 1
 
 
 def test_a_cluster_that_is_down_is_left_alone(old, world):
@@ -74,32 +75,32 @@ def test_a_cluster_that_is_down_is_left_alone(old, world):
         world.remove(f"a-{name}")
     sweep.check_clusters()
     Operation.objects.filter(state="queued").delete()
-    assert scheduled.start_due_snapshots() == 0
+    assert scheduler.start_due_snapshots() == 0
 
 
 def test_history_drops_successes_and_keeps_one_failure(old, finish):
-    scheduled.start_due_snapshots()
+    scheduler.start_due_snapshots()
     finish(scheduled_operations().get())
     scheduled_operations().update(finished_at=timezone.now() - HOUR)
-    scheduled.start_due_snapshots()
+    scheduler.start_due_snapshots()
     assert not scheduled_operations().exists()
     for _ in range(3):
         Snapshot.objects.update(taken_at=timezone.now() - 5 * HOUR)
-        assert scheduled.start_due_snapshots() == 1
+        assert scheduler.start_due_snapshots() == 1
         scheduled_operations().update(state="failed", created_at=timezone.now() - HOUR)
     assert scheduled_operations().count() == 1
     scheduled_operations().update(dismissed_at=timezone.now())
-    assert scheduled.start_due_snapshots() == 0
+    assert scheduler.start_due_snapshots() == 0
 
 
 def test_scheduled_snapshot_recommends_no_action(old):
-    scheduled.start_due_snapshots()
+    scheduler.start_due_snapshots()
     assert queries.cluster_page("a").next_act is None
 
 
 def test_clusters_of_earlier_versions_have_no_schedule(old):
     SnapshotSchedule.objects.all().delete()
-    assert scheduled.start_due_snapshots() == 0
+    assert scheduler.start_due_snapshots() == 0
     assert queries.snapshot_schedule("a").hours is None
 
 
@@ -146,7 +147,7 @@ def test_permanent_snapshots_can_fill_the_size_cap(old, home, settings, finish):
 
 
 def test_repair_preempts_a_scheduled_snapshot(old, finish, world):
-    scheduled.start_due_snapshots()
+    scheduler.start_due_snapshots()
     world.remove("a-etcd2")
     sweep.check_clusters()
     assert finish(scheduled_operations().get()).state == "cancelled"

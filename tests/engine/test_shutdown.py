@@ -2,7 +2,8 @@
 
 import pytest
 
-from clusters.engine import run, shutdown
+from clusters.engine import shutdown
+from clusters.engine.operations import dispatch
 from clusters.models.step import OPEN_STEP_STATES, StepState
 
 
@@ -20,12 +21,14 @@ def asked(monkeypatch):
 def test_running_steps_finish_and_no_new_ones_start(create, finish, world, asked):
     operation = create()
     asked(lambda: any(verb == "create_network" for verb, _ in world.counts()))
-    assert run.advance_operation(operation.pk)
+    assert dispatch.advance_operation(operation.pk)
     operation.refresh_from_db()
     assert (operation.state, operation.owner) == ("running", "")
     states = set(operation.steps.values_list("state", flat=True))
     assert states == {StepState.SUCCEEDED, StepState.QUEUED}
-    assert run.advance_operation(operation.pk) is False, "it takes nothing any more"
+    assert dispatch.advance_operation(operation.pk) is False, (
+        "it takes nothing any more"
+    )
     asked(lambda: False)
     assert finish(operation).state == "succeeded"
     assert max(world.counts().values()) == 1
@@ -37,7 +40,7 @@ def test_waiting_operation_is_released(create, finish, world, asked):
     world.form_after(60)
     waits = operation.steps.filter(kind="await_health", state__in=OPEN_STEP_STATES)
     asked(lambda: waits.filter(attempts=1).exists())
-    assert run.advance_operation(operation.pk)
+    assert dispatch.advance_operation(operation.pk)
     operation.refresh_from_db()
     assert (operation.state, operation.owner) == ("running", "")
     asked(lambda: False)

@@ -7,8 +7,8 @@ import pytest
 from django.utils import timezone
 
 from clusters import queries
-from clusters.core.space import DAY, MONTH
-from clusters.engine import watch
+from clusters.core.health.space import DAY, MONTH
+from clusters.engine.health import full_check
 from clusters.models import Observation, SpaceSample
 
 MAX_SAMPLES = sum(each.kept // each.every for each in (DAY, MONTH))
@@ -18,7 +18,7 @@ def observe_after(cluster, minutes):
     """Observe the cluster as if the last check had been `minutes` ago."""
     rows = Observation.objects.filter(cluster=cluster)
     rows.update(seen_at=timezone.now() - timedelta(minutes=minutes))
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
 
 
 def test_health_check_records_a_sample(cluster, world):
@@ -36,7 +36,7 @@ def test_checks_within_five_minutes_write_one_sample(cluster):
     observe_after(cluster, 6)
     before = list(SpaceSample.objects.values())
     observe_after(cluster, 6)  # like a racing worker
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     assert list(SpaceSample.objects.values()) == before
 
 

@@ -29,8 +29,10 @@ from clusters import actions
 from clusters.core.errors import PanelError
 from clusters.core.plan import StepKind
 from clusters.core.request import ClusterRequest, DiscoveryRequest, StoreRequest
-from clusters.engine import failpoints, limits, run, sweep, watch, wiring
-from clusters.engine import runner as slices
+from clusters.engine import failpoints, sweep, wiring
+from clusters.engine.health import full_check
+from clusters.engine.operations import dispatch, timeouts
+from clusters.engine.operations import step_runner as slices
 from clusters.models import (
     Cluster,
     DiscoveryToken,
@@ -121,7 +123,7 @@ class PanelMachine(RuleBasedStateMachine):
         for model in (Operation, DiscoveryToken, Store, Cluster, Observation, Host):
             model.objects.all().delete()
         host = Host.objects.create(name="world", kind="memory")
-        watch.observe_host(host)
+        full_check.observe_host(host)
         self.volumes = set()
         self.by_hand = set()
         self.is_sound = True
@@ -237,7 +239,7 @@ class PanelMachine(RuleBasedStateMachine):
     def work(self, number):
         """Run one slice of one operation."""
         if operation := self._waiting(number):
-            run.advance_operation(operation.pk)
+            dispatch.advance_operation(operation.pk)
 
     @rule(number=NUMBER, border=BORDERS)
     def die(self, number, border):
@@ -246,7 +248,7 @@ class PanelMachine(RuleBasedStateMachine):
 
             def work():
                 die_at(border)
-                run.advance_operation(operation.pk)
+                dispatch.advance_operation(operation.pk)
 
             connections.close_all()  # SQLite locks are not fork-safe
             wait_for_status(run_in_child(work))
@@ -261,12 +263,12 @@ class PanelMachine(RuleBasedStateMachine):
 
     @rule()
     def take_over(self):
-        sweep.enqueue_due_operations(run.advance_operation)
+        sweep.enqueue_due_operations(dispatch.advance_operation)
 
     @rule()
     def take_over_twice(self):
         for outcome in run_concurrently(
-            2, lambda _: sweep.enqueue_due_operations(run.advance_operation)
+            2, lambda _: sweep.enqueue_due_operations(dispatch.advance_operation)
         ):
             assert isinstance(outcome, int), outcome
 
@@ -334,7 +336,7 @@ class PanelMachine(RuleBasedStateMachine):
             if self._waiting(0):
                 for held in Operation.objects.exclude(paused_at=None):
                     actions.resume_operation(ACTOR, held.pk)
-                sweep.enqueue_due_operations(run.advance_operation)
+                sweep.enqueue_due_operations(dispatch.advance_operation)
             elif not sweep.check_clusters():
                 break
         else:
@@ -368,9 +370,9 @@ PROFILE = settings(
 def impatient(monkeypatch):
     """Shorten timeouts and delays that normally take minutes."""
     monkeypatch.setattr(slices, "MAX_SLICE_SECONDS", 1.0)
-    monkeypatch.setattr(limits, "DEFAULT_STEP_TIMEOUT", timedelta(seconds=2))
+    monkeypatch.setattr(timeouts, "DEFAULT_STEP_TIMEOUT", timedelta(seconds=2))
     soon = {StepKind.PROMOTE_MEMBER: timedelta(seconds=2)}
-    monkeypatch.setattr(limits, "STEP_TIMEOUTS", soon)
+    monkeypatch.setattr(timeouts, "STEP_TIMEOUTS", soon)
     monkeypatch.setattr(sweep, "REENQUEUE_AFTER", timedelta(0))
     monkeypatch.setattr(sweep, "REPAIR_COOLDOWN", timedelta(0))
     monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))

@@ -4,10 +4,10 @@ import pytest
 from django.core.management import load_command_class
 
 from clusters import actions, queries
-from clusters.engine import watch
+from clusters.engine.health import full_check
 from clusters.management.next_step import COMMANDS, next_step_lines
 from clusters.models import Snapshot
-from clusters.queries.next_acts import RecommendedActionView
+from clusters.queries.health.recommended_actions import RecommendedActionView
 from clusters.web.timeline import build_timeline
 from tests.engine.conftest import ACTOR
 
@@ -16,7 +16,7 @@ def lose(world, cluster, *members):
     for member in members:
         world.remove(f"a-{member}")
         world.remove(f"a-{member}-data")
-    watch.observe_cluster(cluster)
+    full_check.observe_cluster(cluster)
     return queries.cluster_page("a")
 
 

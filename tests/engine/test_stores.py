@@ -6,12 +6,13 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.errors import NotFoundError, PanelError, SpecError
-from clusters.core.meeting import StoreAccess
 from clusters.core.request import DiscoveryRequest
 from clusters.core.text import NOTHING, say
 from clusters.discovery.memory import MemoryRegistry
-from clusters.engine import sweep, token_writing, watch_stores, wiring
+from clusters.engine import sweep, wiring
+from clusters.engine.discovery import store_monitor, token_requests
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
 from tests.engine.conftest import ACTOR
 
@@ -22,18 +23,18 @@ V3 = {"bootstrap": "discovery_v3", "version": "3.7.4"}
 @pytest.fixture
 def impatient(monkeypatch):
     """Shorten the wait for a token, since no worker receives tasks here."""
-    monkeypatch.setattr("clusters.actions.discovery_tokens.MAX_WAIT_SECONDS", 0.05)
+    monkeypatch.setattr("clusters.actions.discovery.tokens.MAX_WAIT_SECONDS", 0.05)
 
 
 @pytest.fixture
 def served(monkeypatch):
     """Run token tasks synchronously."""
-    ring = "clusters.actions.discovery_tokens.enqueue_token_request"
-    monkeypatch.setattr(ring, token_writing.process_token)
+    ring = "clusters.actions.discovery.tokens.enqueue_token_request"
+    monkeypatch.setattr(ring, token_requests.process_token)
 
 
 def check_store(name="meet"):
-    watch_stores.observe_stores()
+    store_monitor.observe_stores()
     return queries.store_page(name)
 
 
@@ -72,7 +73,7 @@ def test_unreadable_store_does_not_block_the_others(store, settings):
     encrypted = Store(name="far", protocol="v3", member_url="http://s.test:2379")
     encrypted.seal_access(StoreAccess(user="u", password="p")).save()
     settings.SECRET_KEY = "another key, long enough to be one" * 2
-    watch_stores.observe_stores()
+    store_monitor.observe_stores()
     assert check_store("far").code == "secret_key_lost"
     assert check_store("meet").usable
 
@@ -105,7 +106,7 @@ def test_a_lost_key_stops_a_create_before_anything_is_touched(
 
 def test_deleted_store_is_not_checked(store):
     store.cluster.delete()
-    watch_stores.observe_store(store.pk)
+    store_monitor.observe_store(store.pk)
     assert not Store.objects.exists()
 
 
@@ -132,7 +133,7 @@ def test_timed_out_token_request_is_never_written(world):
         actions.new_token(ACTOR, size=3)
     assert error.value.code == "token_not_ready"
     row = DiscoveryToken.objects.get()
-    token_writing.process_token(row.pk)
+    token_requests.process_token(row.pk)
     row.refresh_from_db()
     assert (row.state, row.address) == ("refused", "")
 
@@ -166,7 +167,7 @@ def test_key_of_a_token_abandoned_meanwhile_is_deleted(
         mode=f"discovery_{protocol}", store=store, size=3, state="asked"
     )
     written_while(state="refused")
-    token_writing.process_token(row.pk)
+    token_requests.process_token(row.pk)
     row.refresh_from_db()
     assert (row.state, row.address) == ("refused", "")
     assert key_in_store(store, row) is None
@@ -178,7 +179,7 @@ def test_key_written_by_another_worker_is_kept(store, written_while, state):
         mode="discovery_v2", store=store, size=3, state="asked"
     )
     written_while(state=state, address="http://s.test/the-same")
-    token_writing.process_token(row.pk)
+    token_requests.process_token(row.pk)
     row.refresh_from_db()
     assert (row.state, row.address) == (state, "http://s.test/the-same")
     assert key_in_store(store, row).size == "3"
@@ -213,7 +214,7 @@ def test_token_request_fails_if_the_store_is_unreachable(world):
 def test_writing_a_token_is_idempotent(world):
     token = actions.new_token(ACTOR, size=3)
     DiscoveryToken.objects.update(state="asked")
-    token_writing.process_token(token.pk)
+    token_requests.process_token(token.pk)
     again = DiscoveryToken.objects.get()
     assert (again.address, again.state) == (token.address, "fresh")
 

@@ -3,8 +3,8 @@
 import pytest
 
 from clusters import actions, queries
-from clusters.engine import watch
-from clusters.engine.steps import releases
+from clusters.engine.health import full_check
+from clusters.engine.steps import versions
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
 from tests.engine.changing import assert_healthy, get_rejection_codes
@@ -67,7 +67,7 @@ def test_default_target_is_the_next_version_on_the_path(begin, change):
 def test_check_with_a_stale_cluster_row_reports_no_drift(begin, change):
     cluster = begin()
     assert change("upgrade", version=NEW).state == "succeeded"
-    watch.observe_cluster(cluster)  # row has the old version
+    full_check.observe_cluster(cluster)  # row has the old version
     assert queries.cluster_page("a").drift == ()
 
 
@@ -94,18 +94,18 @@ def test_no_rollback_once_the_cluster_version_has_changed(begin, finish, monkeyp
     begin()
     change_request = ChangeRequest(kind="upgrade", version=NEW)
     operation = actions.change_members(ACTOR, "a", change_request)
-    judge = releases.CommitVersion.evaluate
+    judge = versions.CommitVersion.evaluate
 
     def cancelled_first(self, job, seen):
         row = Operation.objects.get(pk=operation.pk)
         if row.cancel_requested_at is None:
             actions.cancel_operation(ACTOR, operation.pk)
-            return releases._not_yet(releases.say("not yet"))
+            return versions._not_yet(versions.say("not yet"))
         return judge(self, job, seen)
 
-    monkeypatch.setattr(releases.CommitVersion, "evaluate", cancelled_first)
+    monkeypatch.setattr(versions.CommitVersion, "evaluate", cancelled_first)
     done = finish(operation)
-    watch.observe_cluster(Cluster.objects.get())
+    full_check.observe_cluster(Cluster.objects.get())
     assert done.state == "cancelled"
     assert "they cannot be rolled back" in done.advice
     assert current_versions() == (NEW, {NEW})

@@ -3,8 +3,8 @@
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.etcd.blobs import extract_blob
 from clusters.etcd.compat import etcdrpc
+from clusters.etcd.snapshot_stream import extract_blob
 
 
 @pytest.mark.parametrize("blob", [b"", b"x", bytes(range(256)) * 128])

@@ -18,10 +18,10 @@ import psutil
 import pytest
 
 from clusters.core.spec import Role
-from clusters.etcd.client import parse_alarms, probe
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.etcd.http import http_get
-from clusters.etcd.open_doors import query_peer_port
+from clusters.etcd.status import parse_alarms, probe
+from clusters.etcd.unauthenticated import query_peer_port
 from tests.drivers.place import until
 from tests.freezing import freeze
 from tests.meeting.certificates import make_certificates
@@ -390,7 +390,7 @@ import os, sys
 import django
 django.setup()
 import clusters.tasks
-from clusters.etcd.client import parse_alarms, probe
+from clusters.etcd.status import parse_alarms, probe
 assert "grpc" not in sys.modules
 for _ in range(5):
     child = os.fork()

@@ -35,7 +35,7 @@ def test_client_uses_stubs_that_support_learners():
 def test_grpc_is_not_imported_before_the_first_probe():
     done = run(
         "import sys\n"
-        "import clusters.etcd.client, clusters.drivers.process\n"
+        "import clusters.etcd.status, clusters.drivers.process\n"
         "assert not {'grpc', 'etcd3', 'aetcd', 'google.protobuf'} & set(sys.modules)\n"
     )
     assert done.returncode == 0, done.stderr

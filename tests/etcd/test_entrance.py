@@ -7,15 +7,15 @@ from time import monotonic
 import pytest
 
 from clusters.core.errors import BackendError
-from clusters.core.login import EtcdLogin
-from clusters.core.writes import NOSPACE, Alarm
-from clusters.etcd import entrance
-from clusters.etcd.client import probe
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.health.write_blockers import NOSPACE, Alarm
+from clusters.etcd import auth
+from clusters.etcd.auth import try_login
 from clusters.etcd.compat import etcdrpc, open_client
-from clusters.etcd.entrance import try_login
 from clusters.etcd.maintenance import EtcdMaintenance
 from clusters.etcd.membership import EtcdMembership
 from clusters.etcd.snapshots import EtcdSnapshots, accepts_writes
+from clusters.etcd.status import probe
 from tests.drivers.place import until
 from tests.etcd.test_client import TIMEOUT, enable_auth
 from tests.etcd.test_snapshots import put
@@ -29,7 +29,7 @@ LINES = ["3.4", "3.5", "3.6", "3.7"]
 
 @pytest.fixture(autouse=True)
 def _no_token_is_known():
-    entrance._tokens.clear()
+    auth._tokens.clear()
 
 
 def start_with_auth(site):
@@ -133,12 +133,12 @@ def auth_error_code(endpoint, credentials):
 def test_auth_token_is_cached_and_renewed_when_invalid(site_with, line):
     endpoint = start_with_auth(site_with(line, 1))
     assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
-    ((key, token),) = entrance._tokens.items()
+    ((key, token),) = auth._tokens.items()
     assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
-    assert entrance._tokens == {key: token}
-    entrance._tokens[key] = "nobody.1"
+    assert auth._tokens == {key: token}
+    auth._tokens[key] = "nobody.1"
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
-    assert entrance._tokens[key] not in {token, "nobody.1"}
+    assert auth._tokens[key] not in {token, "nobody.1"}
 
 
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
@@ -146,13 +146,13 @@ def test_token_from_before_a_restore_is_replaced(site_with, line, monkeypatch):
     """etcd waits for the log entry that issued the token, which never arrives."""
     endpoint = start_with_auth(site_with(line, 1))
     assert probe(endpoint, TIMEOUT, ROOT).is_authenticated
-    ((key, token),) = entrance._tokens.items()
-    entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
+    ((key, token),) = auth._tokens.items()
+    auth._tokens[key] = f"{token.partition('.')[0]}.999999"
     report = probe(endpoint, 4.0, ROOT)
     assert (report.serves, report.is_authenticated) == (True, True)
 
-    monkeypatch.setattr(entrance, "_CACHED_TOKEN_READ_SECONDS", 0.5)
-    entrance._tokens[key] = f"{token.partition('.')[0]}.999999"
+    monkeypatch.setattr(auth, "_CACHED_TOKEN_READ_SECONDS", 0.5)
+    auth._tokens[key] = f"{token.partition('.')[0]}.999999"
     began = monotonic()
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
     assert monotonic() - began < 10  # the call's timeout is 30 s
@@ -168,7 +168,7 @@ def test_without_quorum_only_a_cached_token_works(site_with, line):
     report = without_leader(endpoint)
     assert (report.reachable, report.is_authenticated) == (True, True)
     assert EtcdSnapshots(endpoint, ROOT).keys(0) == 1
-    entrance._tokens.clear()
+    auth._tokens.clear()
     report = without_leader(endpoint)
     assert (report.reachable, report.is_authenticated) == (True, False)
     assert (report.wants_login, report.is_login_refused) == (True, False)

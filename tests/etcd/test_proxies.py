@@ -7,8 +7,8 @@ from contextlib import suppress
 
 import pytest
 
-from clusters.etcd.client import probe
 from clusters.etcd.peers import probe_proxy
+from clusters.etcd.status import probe
 from tests.meeting.hand import started_manual_cluster
 from tests.meeting.program import await_true
 from tests.meeting.stores import v2_store

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import pytest
 
+from clusters.backups.folder import SnapshotFolder
 from clusters.core.errors import BackendError, Unavailable
-from clusters.etcd.client import probe
 from clusters.etcd.compat import open_client
 from clusters.etcd.snapshots import EtcdSnapshots
-from clusters.snapshots.folder import SnapshotFolder
+from clusters.etcd.status import probe
 from tests import parts
 from tests.etcd.test_client import pid_of
 from tests.manifests import manifest
@@ -166,9 +166,9 @@ def test_missing_credentials_are_reported(site_with, line):
 MEASURED = """
 import re, sys
 from pathlib import Path
-from clusters.etcd.client import probe
+from clusters.etcd.status import probe
 from clusters.etcd.snapshots import EtcdSnapshots
-from clusters.snapshots.folder import SnapshotFolder
+from clusters.backups.folder import SnapshotFolder
 from tests.manifests import manifest
 endpoint, folder = sys.argv[1:]
 probe(endpoint, 10)

@@ -6,15 +6,15 @@ from types import SimpleNamespace
 import pytest
 
 from clusters.core.etcd.access import Credentials
+from clusters.core.health.write_blockers import CORRUPT, NOSPACE, Alarm
 from clusters.core.outcome import Done, NotYet
 from clusters.core.plan.writes import verify_writes
-from clusters.core.writes import CORRUPT, NOSPACE, Alarm
-from clusters.engine.execute import execute_step
 from clusters.engine.job import Job
-from clusters.etcd.client import probe
+from clusters.engine.operations.executor import execute_step
 from clusters.etcd.compat import etcdrpc, open_client
 from clusters.etcd.connection import EtcdConnection
 from clusters.etcd.maintenance import EtcdMaintenance
+from clusters.etcd.status import probe
 from tests.drivers.place import until
 from tests.etcd.test_client import TIMEOUT, enable_auth
 from tests.etcd.test_entrance import LINES, ROOT, WRONG

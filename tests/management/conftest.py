@@ -10,9 +10,10 @@ import pytest
 from django.core.management import call_command
 from django.db import connection
 
-from clusters.actions import discovery_tokens
-from clusters.engine import run, token_writing
-from clusters.management import following
+from clusters.actions.discovery import tokens
+from clusters.engine.discovery import token_requests
+from clusters.engine.operations import dispatch
+from clusters.management import progress
 from clusters.models import DiscoveryToken, Operation
 from tests.engine.conftest import host, shared_world, world  # noqa: F401 (fixtures)
 
@@ -72,9 +73,9 @@ def worker_thread(begin):
         begin.wait()
         while not stop.wait(0.02):
             for pk in list(Operation.claimable().values_list("pk", flat=True)):
-                run.advance_operation(pk)
+                dispatch.advance_operation(pk)
             for pk in DiscoveryToken.objects.filter(state="asked").values_list("pk"):
-                token_writing.process_token(*pk)
+                token_requests.process_token(*pk)
         connection.close()
 
     thread = Thread(target=work)
@@ -90,7 +91,7 @@ def worker_thread(begin):
 @pytest.fixture
 def worker(host, monkeypatch):  # noqa: F811 (the fixture)
     """Run pending operations and token requests in a thread until the test ends."""
-    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 60.0)
+    monkeypatch.setattr(tokens, "MAX_WAIT_SECONDS", 60.0)
     begin = Event()
     begin.set()
     with worker_thread(begin):
@@ -100,12 +101,12 @@ def worker(host, monkeypatch):  # noqa: F811 (the fixture)
 @pytest.fixture
 def late_worker(host, monkeypatch):  # noqa: F811 (the fixture)
     """Start the worker only after the waiting command has shown the queued state."""
-    notice, begin = following.StallDetector.notice, Event()
+    notice, begin = progress.StallDetector.notice, Event()
 
     def shown(silence, progress):
         begin.set()
         return notice(silence, progress)
 
-    monkeypatch.setattr(following.StallDetector, "notice", shown)
+    monkeypatch.setattr(progress.StallDetector, "notice", shown)
     with worker_thread(begin):
         yield

@@ -15,7 +15,7 @@ import django
 from django.core.management import load_command_class
 
 from clusters.core.old_names import OLD_COMMANDS, OLD_FLAGS, OLD_ROLES, OLD_ROUTES
-from etcdpanel import overview
+from etcdpanel import help_page
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "command-line.md"
 BEGIN, END = "<!-- generated -->", "<!-- end -->"
@@ -29,10 +29,10 @@ def render(page):
     commands, _, tail = rest.partition("\n## Old names\n")
     notes = dict(re.findall(rf"(?ms)^### (\S+)\n.*?{END}\n(.*?)(?=^##|\Z)", commands))
     common = re.findall(r"(?m)^\| `(--[a-z-]+|[A-Z]+)", head)
-    own = dict(overview.iter_panel_commands())
+    own = dict(help_page.iter_panel_commands())
     subjects = {
         subject: listed
-        for subject, names in overview.group_by_subject().items()
+        for subject, names in help_page.group_by_subject().items()
         if (listed := [name for name in names if name in own])
     }
     parts = [head.rstrip(), "## Commands", _generated(_index(subjects))]

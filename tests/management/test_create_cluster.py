@@ -11,9 +11,9 @@ from django.db import OperationalError
 from clusters import actions, queries
 from clusters.core.request import DiscoveryRequest
 from clusters.core.text import say
-from clusters.management import first_look, following, waiting
-from clusters.management.asking import _language
-from clusters.management.requests import parse_cluster_request
+from clusters.management import host_checks, operation_start, progress
+from clusters.management.arguments import parse_cluster_request
+from clusters.management.base import _language
 from clusters.models import Cluster, Host, Member, Operation
 from tests import builders
 from tests.management.conftest import FakeTerminal
@@ -313,8 +313,8 @@ def test_timeout_leaves_the_operation_running(create):
     ],
 )
 def test_stall_notice_is_printed_once(create, monkeypatch, state, words):
-    monkeypatch.setattr(following, "QUEUED_WARNING_SECONDS", 0.1)
-    monkeypatch.setattr(following, "STALL_WARNING_SECONDS", 0.1)
+    monkeypatch.setattr(progress, "QUEUED_WARNING_SECONDS", 0.1)
+    monkeypatch.setattr(progress, "STALL_WARNING_SECONDS", 0.1)
     start = actions.create_cluster
 
     def started(*args):
@@ -328,7 +328,7 @@ def test_stall_notice_is_printed_once(create, monkeypatch, state, words):
 
 
 def test_no_stall_notice_if_a_worker_starts_in_time(create, monkeypatch, worker):
-    monkeypatch.setattr(following, "QUEUED_WARNING_SECONDS", 120)
+    monkeypatch.setattr(progress, "QUEUED_WARNING_SECONDS", 120)
     assert "No worker" not in create("--wait").out
 
 
@@ -336,7 +336,7 @@ def test_ctrl_c_ends_the_waiting_and_not_the_operation(create, monkeypatch):
     def interrupted(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(waiting, "follow_operation", interrupted)
+    monkeypatch.setattr(operation_start, "follow_operation", interrupted)
     done = create("--wait")
     assert done.code == 130
     assert "The operation continues." in done.err
@@ -402,7 +402,7 @@ def test_command_waits_for_the_first_host_check(manage, host, monkeypatch):
 
 
 def test_without_a_usable_host_each_is_named_with_its_reason(manage, db, monkeypatch):
-    monkeypatch.setattr(first_look, "TIMEOUT_SECONDS", 0.0)
+    monkeypatch.setattr(host_checks, "TIMEOUT_SECONDS", 0.0)
     builders.host_row("new", looked_at=False)
     reason = {"reason": say("No engine answers."), "cure": say("Start Docker.")}
     builders.host_row("far", usable=False, versions=(), **reason)

@@ -7,7 +7,7 @@ import pytest
 from django.core.management import get_commands, load_command_class
 
 from clusters.core.old_names import OLD_COMMANDS
-from clusters.management.asking import ExitCode
+from clusters.management.base import ExitCode
 from tests.management import reference
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "command-line.md"

@@ -5,8 +5,8 @@ from django.core.management import load_command_class
 
 from clusters.core.old_names import OLD_COMMANDS, OLD_FLAGS
 from clusters.models.roles import role_of
-from etcdpanel import overview
-from etcdpanel.utility import PanelManagementUtility
+from etcdpanel import help_page
+from etcdpanel.management_utility import PanelManagementUtility
 
 
 def parser_of(name):
@@ -22,7 +22,7 @@ def test_an_old_name_runs_the_current_command(old, current):
 
 def test_help_lists_only_current_names():
     for text in (
-        overview.render_help("etcdpanel"),
+        help_page.render_help("etcdpanel"),
         PanelManagementUtility(["etcdpanel"]).main_help_text(),
     ):
         words = set(text.replace("-", "_").split())
@@ -73,4 +73,4 @@ def test_set_role_takes_the_current_role_names(manage, django_user_model, role, 
     ],
 )
 def test_help_groups_commands_by_subject(command, subject):
-    assert command in overview.group_by_subject()[subject]
+    assert command in help_page.group_by_subject()[subject]

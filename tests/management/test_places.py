@@ -2,13 +2,13 @@
 
 import pytest
 
-from clusters.management import places
+from clusters.management import destinations
 from clusters.models import Place
 
 
 @pytest.fixture(autouse=True)
 def _no_wait_for_sync(monkeypatch):
-    monkeypatch.setattr(places, "SYNC_TIMEOUT_SECONDS", 0.0)
+    monkeypatch.setattr(destinations, "SYNC_TIMEOUT_SECONDS", 0.0)
 
 
 def test_destination_is_added_listed_changed_and_removed(manage, db, tmp_path):

@@ -37,7 +37,7 @@ def test_healthy_member_is_rejected_with_the_accept_code(manage, cluster):
 def test_terminal_prompts_for_confirmation(manage, cluster, monkeypatch):
     builders.record_observations(cluster)
     monkeypatch.setattr(sys, "stdin", FakeTerminal("y\n"))
-    monkeypatch.setattr("clusters.management.consent.is_interactive", lambda _: True)
+    monkeypatch.setattr("clusters.management.prompts.is_interactive", lambda _: True)
     done = manage("replace_member", "a", "etcd1")
     assert "Replace it anyway? [y/N] " in done.out
     assert Operation.objects.get().request["accept"] == ["member_not_lost"]

@@ -5,7 +5,7 @@ import io
 import pytest
 
 from clusters.models import Cluster
-from clusters.models.login_trial import LoginTrial
+from clusters.models.credential_test import LoginTrial
 from tests import builders
 
 
@@ -18,7 +18,7 @@ def worker(transactional_db, docker, monkeypatch):
         assert trial.end("kept")
         Cluster.objects.update(sealed_login=trial.sealed_login)
 
-    monkeypatch.setattr("clusters.actions.logins.enqueue_credentials_test", settle)
+    monkeypatch.setattr("clusters.actions.credentials.enqueue_credentials_test", settle)
 
 
 def test_the_password_comes_from_standard_input(manage, monkeypatch):

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from clusters.actions import discovery_tokens
-from clusters.core.meeting import StoreAccess
+from clusters.actions.discovery import tokens
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
 from tests.management.conftest import FakeTerminal
@@ -222,7 +222,7 @@ def test_reached_as_sets_the_host_in_the_url(manage, meet, worker):
 
 
 def test_missing_worker_is_a_failure_not_bad_input(manage, meet, monkeypatch):
-    monkeypatch.setattr(discovery_tokens, "MAX_WAIT_SECONDS", 0.0)
+    monkeypatch.setattr(tokens, "MAX_WAIT_SECONDS", 0.0)
     meet()
     done = manage("new_token")
     assert (done.code, done.out) == (1, "")

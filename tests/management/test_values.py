@@ -4,7 +4,7 @@ import pytest
 from django.core.management import CommandError, load_command_class
 
 from clusters import actions, queries
-from clusters.management.requests import rewrite_etcd_flags
+from clusters.management.arguments import rewrite_etcd_flags
 from clusters.models import Cluster, Observation, Operation
 from tests import builders
 from tests.api.conftest import ApiClient

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 import docker
 
-from clusters.core.meeting import AddressRecord, SrvRecord
+from clusters.core.discovery_config import AddressRecord, SrvRecord
 from tests.meeting.program import await_true
 from tests.parts import dnsmasq_image, engine
 

@@ -16,7 +16,7 @@ import dns.rcode
 import dns.rdatatype
 import dns.rrset
 
-from clusters.core.meeting import AddressRecord, SrvRecord
+from clusters.core.discovery_config import AddressRecord, SrvRecord
 from tests.meeting.stores import LOOPBACK
 from tests.ports import free_port
 

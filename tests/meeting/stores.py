@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import urlencode
 
-from clusters.core.meeting import (
+from clusters.core.discovery_config import (
     ANONYMOUS_ACCESS,
     REGISTRY,
     V2_KEYS,

@@ -13,7 +13,7 @@ import dns.rcode
 import docker
 import pytest
 
-from clusters.core.meeting import AddressRecord, SrvRecord
+from clusters.core.discovery_config import AddressRecord, SrvRecord
 from tests.meeting.bridge import bridge
 from tests.meeting.dnsmasq import dnsmasq_container
 from tests.meeting.hand import manual_cluster, started_manual_cluster

@@ -4,9 +4,9 @@ import pytest
 from django.core.management import call_command
 from django.db import connection
 
-from clusters.core.meeting import ANONYMOUS_ACCESS, StoreAccess
+from clusters.core.discovery_config import ANONYMOUS_ACCESS, StoreAccess
 from clusters.models import Store
-from clusters.models.sealed import DecryptionError, decrypt_fields, encrypt_fields
+from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 
 SECRETS = StoreAccess(
     user="panel", password="hunter2", ca="CA-TEXT", cert="CERT-TEXT", key="KEY-TEXT"

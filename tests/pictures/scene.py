@@ -7,9 +7,9 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.health import MemberStatus
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import MemberHealth, summarize_health
 from clusters.core.text import say
-from clusters.core.verdict import MemberHealth, summarize_health
 from clusters.models import Check, Observation, Operation, SnapshotSchedule
 from tests import builders
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from django.core.management import get_commands, load_command_class
 
-from clusters.management.asking import ExitCode
+from clusters.management.base import ExitCode
 
 Spec = dict[str, Any]
 DJANGO = {"--help", "--skip-checks"}

@@ -11,8 +11,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from clusters.core.identity import as_hex
-from clusters.core.meeting import DiscoveryConfig, StoreAccess
+from clusters.core.discovery_config import DiscoveryConfig, StoreAccess
+from clusters.core.etcd.ids import as_hex
 from clusters.core.spec import (
     BY_REGISTRY,
     BootstrapMode,
@@ -21,9 +21,9 @@ from clusters.core.spec import (
     MemberSpec,
     Role,
 )
-from clusters.discovery.records import SrvDiscovery
-from clusters.discovery.registering import RegistryDiscovery
+from clusters.discovery.srv import SrvDiscovery
 from clusters.discovery.static import StaticDiscovery
+from clusters.discovery.token_bootstrap import RegistryDiscovery
 from clusters.engine.steps.members import build_launch
 
 PINNED = Path(__file__).with_name("member_identity.json")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.verdict import summarize_health
+from clusters.core.health.summary import summarize_health
 from clusters.models import Cluster, Observation
 from tests.builders import member_facts, member_states
 

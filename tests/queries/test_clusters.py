@@ -6,7 +6,7 @@ from django.utils import timezone
 from clusters import queries
 from clusters.core.errors import NotFoundError
 from clusters.models import Observation
-from clusters.queries.verdicts import STALE_AFTER
+from clusters.queries.health.summaries import STALE_AFTER
 from tests.builders import cluster_row, end, host_row, operation_row
 
 pytestmark = pytest.mark.django_db

@@ -6,7 +6,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from clusters.core.errors import SpecError
-from clusters.queries.compose_text import MAX_COMPOSE_SIZE, dump_compose, load_compose
+from clusters.queries.compose.yaml_io import (
+    MAX_COMPOSE_SIZE,
+    dump_compose,
+    load_compose,
+)
 
 
 def read_error(text):

@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from clusters.core.joining import join_network_snippet
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.discovery_config import DiscoveryConfig
+from clusters.core.exports.client_networks import join_network_snippet
 from clusters.core.spec import BootstrapMode
-from clusters.queries.connecting import container_access
+from clusters.queries.clusters.container_access import container_access
 from tests.builders import process_host, spec
 
 

@@ -2,7 +2,7 @@ import pytest
 import yaml
 
 from clusters.core.errors import NotFoundError, SpecError
-from clusters.core.identity import as_hex
+from clusters.core.etcd.ids import as_hex
 from clusters.models import Cluster, Host
 from clusters.queries.exports import FORMATS, export_cluster
 from tests.builders import cluster_row, host_row

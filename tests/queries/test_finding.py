@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.errors import SpecError
 from clusters.models import Operation
-from clusters.queries.finding import find_operation
+from clusters.queries.lookup import find_operation
 from tests import builders
 
 

@@ -5,8 +5,8 @@ import pytest
 
 from clusters.models import DiscoveryToken
 from clusters.queries import preview_cluster
+from clusters.queries.compose.import_preview import ImportLine, read_import
 from clusters.queries.exports import export_cluster
-from clusters.queries.imports import ImportLine, read_import
 from tests.builders import cluster_row, host_row
 
 pytestmark = pytest.mark.django_db

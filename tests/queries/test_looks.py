@@ -11,7 +11,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import say
 from clusters.models import Check
-from clusters.queries.offers import host_candidates
+from clusters.queries.hosts.candidates import host_candidates
 from tests.builders import cluster_row, host_row
 
 pytestmark = pytest.mark.django_db

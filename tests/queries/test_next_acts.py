@@ -1,10 +1,10 @@
 """The recommended action for a cluster, derived from its stored state."""
 
-from clusters.core.concern import HealthIssue, IssueCode
-from clusters.core.health import MemberStatus
-from clusters.core.reached import RevisionWatermark
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import summarize_health
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import say
-from clusters.core.verdict import summarize_health
 from clusters.models import Observation
 from clusters.queries import cluster_list, cluster_page
 from tests import builders

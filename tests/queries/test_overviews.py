@@ -6,10 +6,10 @@ import pytest
 from django.utils import timezone
 
 from clusters import queries
-from clusters.core.brief import HealthBrief
+from clusters.core.health.brief import HealthBrief
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
-from clusters.queries.verdicts import STALE_AFTER
+from clusters.queries.health.summaries import STALE_AFTER
 from tests.builders import cluster_row, host_row, operation_row, snapshot_row
 
 pytestmark = pytest.mark.django_db

@@ -6,8 +6,8 @@ import pytest
 from django.utils import timezone
 
 from clusters import queries
+from clusters.core.discovery_config import StoreAccess
 from clusters.core.errors import NotFoundError
-from clusters.core.meeting import StoreAccess
 from clusters.core.text import say
 from clusters.models import Cluster, DiscoveryToken, Observation, Store
 from clusters.queries import store_list, store_page, token_list, token_row

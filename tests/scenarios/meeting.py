@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
-from clusters.core.meeting import AddressRecord, SrvRecord
+from clusters.core.discovery_config import AddressRecord, SrvRecord
 from tests import parts
 from tests.meeting.name_server import NameServer, name_server
 from tests.meeting.public_service import PublicService, public_service

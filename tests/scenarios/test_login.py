@@ -2,9 +2,9 @@
 
 import pytest
 
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.etcd.auth import open_member
 from clusters.etcd.compat import etcdrpc
-from clusters.etcd.entrance import open_member
 from tests.scenarios.changing import endpoints, submit_and_wait
 from tests.scenarios.losing import lose_container, lose_process
 from tests.scenarios.meeting import KINDS, LINES, version

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.dns import MAX_DOMAIN_LENGTH
+from clusters.core.discovery.dns import MAX_DOMAIN_LENGTH
 from tests.scenarios.meeting import version
 from tests.scenarios.panels import engine_client
 from tests.up.panels import until

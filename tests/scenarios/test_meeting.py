@@ -10,7 +10,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from clusters.core.meeting import AddressRecord, SrvRecord
+from clusters.core.discovery_config import AddressRecord, SrvRecord
 from tests.meeting.bridge import bridge
 from tests.meeting.name_server import name_server
 from tests.meeting.public_service import FakeResponse, fake_service

@@ -7,7 +7,8 @@ import pytest
 from django.test import Client
 
 from clusters import actions
-from clusters.engine import run, sweep
+from clusters.engine import sweep
+from clusters.engine.operations import dispatch
 from clusters.models import Cluster, Host, Operation
 from tests.engine.conftest import create, delete, finish, host, shared_world, world
 from tests.engine.test_cancel import start_in_a_thread
@@ -124,7 +125,7 @@ def test_delete_preempts_a_pending_repair(
         assert program.delete(DELETE_URL).status_code == 202
     repairing.refresh_from_db()
     assert repairing.state == "cancelled"
-    assert not run.advance_operation(repairing.pk)
+    assert not dispatch.advance_operation(repairing.pk)
     assert finish(Operation.objects.get(kind="delete")).state == "succeeded"
     assert world.things() == NOTHING
 

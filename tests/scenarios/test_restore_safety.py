@@ -5,7 +5,7 @@ from contextlib import closing
 
 import pytest
 
-from clusters.core.revisions import MARGIN
+from clusters.core.backups.revisions import MARGIN
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from tests import parts
 from tests.drivers.mirror import Mirror, build_archive

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 import psutil
 
-from clusters.snapshots.folder import SnapshotFolder
+from clusters.backups.folder import SnapshotFolder
 from tests.manifests import manifest
 from tests.s3 import BUCKET, KEY, s3_server
 from tests.s3_proxy import s3_proxy
@@ -53,7 +53,7 @@ def test_operations_run_during_long_uploads_to_all_destinations(tmp_path):
         copiers = [
             child.pid
             for child in worker.children(recursive=True)
-            if "clusters.engine.copy_process" in child.cmdline()
+            if "clusters.engine.backups.sync_process" in child.cmdline()
         ]
         assert len(copiers) == len(DESTINATIONS)
         worker.kill()

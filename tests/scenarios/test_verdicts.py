@@ -13,8 +13,8 @@ import urllib.request
 
 import pytest
 
-from clusters.etcd.client import probe
 from clusters.etcd.compat import etcdrpc, grpc, open_client
+from clusters.etcd.status import probe
 from tests import parts
 from tests.freezing import freeze
 from tests.ports import free_port

@@ -8,11 +8,11 @@ import sys
 
 import pytest
 
+from clusters.backups import uploads
+from clusters.backups.folder import SnapshotFolder
+from clusters.backups.uploads import UploadStaging
 from clusters.core.errors import SpecError
-from clusters.core.sizes import DISK_NEEDED
-from clusters.snapshots import arriving
-from clusters.snapshots.arriving import UploadStaging
-from clusters.snapshots.folder import SnapshotFolder
+from clusters.core.quantities import DISK_NEEDED
 from tests.manifests import manifest
 from tests.samples import LINES, database, sample
 
@@ -99,7 +99,7 @@ def test_member_database_is_distinguished_from_a_snapshot(tmp_path):
 
 
 def test_upload_over_the_size_cap_is_rejected(tmp_path, monkeypatch):
-    monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
+    monkeypatch.setattr(uploads, "_SPACE_CHECK_BYTES", MIB)
     pieces = [sample(), *[bytes(MIB)] * 8]
     code, text = upload_error(tmp_path, *pieces, capacity=4 * MIB)
     assert code == "snapshots_full"
@@ -107,7 +107,7 @@ def test_upload_over_the_size_cap_is_rejected(tmp_path, monkeypatch):
 
 
 def test_concurrent_uploads_share_the_size_cap(tmp_path, monkeypatch):
-    monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
+    monkeypatch.setattr(uploads, "_SPACE_CHECK_BYTES", MIB)
     with UploadStaging(tmp_path).receive(4 * MIB) as other:
         other.write(sample() + bytes(3 * MIB))
         with pytest.raises(SpecError) as refused:
@@ -129,7 +129,7 @@ def test_upload_too_large_for_the_disk_is_rejected_up_front(tmp_path, monkeypatc
 KILLED = """
 import sys, time
 from pathlib import Path
-from clusters.snapshots.arriving import UploadStaging
+from clusters.backups.uploads import UploadStaging
 from tests.samples import sample
 with UploadStaging(Path(sys.argv[1])).receive(1 << 30) as arrival:
     arrival.write(sample())

@@ -7,8 +7,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
+from clusters.backups import destination as backups_destination
+from clusters.backups import object_stores
 from clusters.core.errors import BackendError, Unavailable
-from clusters.snapshots import place_stores, places
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at
 
@@ -64,7 +65,7 @@ def test_s3_errors_get_a_code_and_message(status, body, code, words):
         fake_s3(lambda *_: (status, body)) as url,
         pytest.raises(BackendError, match=words) as refused,
     ):
-        places.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
+        backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
             "", is_known=False
         )
     assert refused.value.code == code
@@ -72,7 +73,7 @@ def test_s3_errors_get_a_code_and_message(status, body, code, words):
 
 def test_upload_fails_on_an_error_with_status_200(monkeypatch):
     """S3 does this when the last step fails after the response has begun."""
-    monkeypatch.setattr(place_stores, "UPLOAD_RETRIES", 0)
+    monkeypatch.setattr(object_stores, "UPLOAD_RETRIES", 0)
 
     def answer(method, path):
         if method == "POST" and "uploads" in path:
@@ -83,13 +84,13 @@ def test_upload_fails_on_an_error_with_status_200(monkeypatch):
         return 200, ERROR % b"InternalError" if method == "POST" else b""
 
     with fake_s3(answer) as url:
-        destination = places.SnapshotDestination(bucket_at(url, "a"), KEY)
+        destination = backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(BackendError):
             destination.save(manifest(), [b"x" * (17 << 20)])
 
 
 def test_unresponsive_server_times_out(monkeypatch):
-    monkeypatch.setattr(place_stores, "READ_TIMEOUT", timedelta(seconds=0.2))
+    monkeypatch.setattr(object_stores, "READ_TIMEOUT", timedelta(seconds=0.2))
     over = threading.Event()
 
     def answer(*_):
@@ -97,7 +98,7 @@ def test_unresponsive_server_times_out(monkeypatch):
         return 200, b""
 
     with fake_s3(answer) as url:
-        destination = places.SnapshotDestination(bucket_at(url, "a"), KEY)
+        destination = backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(Unavailable):
             destination.initialize("", is_known=False)
         over.set()
@@ -111,7 +112,7 @@ def test_nothing_is_written_to_a_server_that_cannot_list():
         return (200 if "list-type" in path else 404), b""
 
     with fake_s3(answer) as url, pytest.raises(BackendError) as refused:
-        places.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
+        backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
             "", is_known=False
         )
     assert (refused.value.code, methods) == ("endpoint_wrong", {"GET"})

@@ -15,11 +15,11 @@ from pathlib import Path
 import obstore
 import pytest
 
+from clusters.backups import object_stores
+from clusters.backups.destination import SnapshotDestination
+from clusters.backups.encryption import new_identity
+from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.places import DestinationAddress, DestinationSecrets
-from clusters.snapshots import place_stores
-from clusters.snapshots.places import SnapshotDestination
-from clusters.snapshots.sealing import new_identity
 from tests.manifests import manifest
 from tests.s3 import KEY, bucket_at, s3_server
 from tests.s3_proxy import s3_proxy
@@ -175,7 +175,7 @@ def test_tls_failure_is_reported(server):
 
 
 def test_parts_are_small_and_may_take_longer_than_a_read(server, monkeypatch):
-    monkeypatch.setattr(place_stores, "READ_TIMEOUT", timedelta(seconds=3))
+    monkeypatch.setattr(object_stores, "READ_TIMEOUT", timedelta(seconds=3))
     sizes = []
 
     def slow_line(request):

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
-from clusters.snapshots import live_keys
-from clusters.snapshots.pages import DamagedDatabaseError
-from clusters.snapshots.reading import read_contents
+from clusters.backups import live_keys
+from clusters.backups.bbolt import DamagedDatabaseError
+from clusters.backups.contents import read_contents
 from tests import parts
 from tests.samples import COMPACTED, KEYS, LINES, REVISION, database, sample
 

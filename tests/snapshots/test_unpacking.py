@@ -12,9 +12,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as some
 
+from clusters.backups import unpacking, uploads
+from clusters.backups.uploads import UploadStaging
 from clusters.core.errors import SpecError
-from clusters.snapshots import arriving, unpacking
-from clusters.snapshots.arriving import UploadStaging
 from tests.samples import database, sample, tar_of, zip_of
 from tests.snapshots.test_arriving import CAPACITY, MIB, upload_error
 
@@ -120,7 +120,7 @@ def test_an_oversized_tar_header_is_refused(tmp_path):
 
 
 def test_the_unpacked_size_counts_towards_the_disk_cap(tmp_path, monkeypatch):
-    monkeypatch.setattr(arriving, "_SPACE_CHECK_BYTES", MIB)
+    monkeypatch.setattr(uploads, "_SPACE_CHECK_BYTES", MIB)
     packed = gzip.compress(sample() + bytes(8 * MIB))
     assert upload_error(tmp_path, packed, capacity=2 * MIB)[0] == "snapshots_full"
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import psutil
 
-from clusters.core.topology import FIRST_CLIENT_PORT, PEER_OFFSET
+from clusters.core.etcd.topology import FIRST_CLIENT_PORT, PEER_OFFSET
 from tests import parts
 from tests.soak.ground import NEWEST, SoakEnvironment
 from tests.soak.keys import get, put

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 from clusters.drivers.process import ProcessDriver
-from clusters.engine import watch
+from clusters.engine.health import full_check
 from clusters.models import Cluster
 from tests.engine.conftest import create, delete, finish, host, shared_world, world
 from tests.engine.invariants import check_idle_invariants
@@ -43,13 +43,13 @@ def test_a_delete_at_the_last_moment_of_a_create_is_not_lost(
 ):
     """The delete used to be accepted as a cancel while the create still succeeded."""
     operation = create()
-    look = watch.observe_cluster
+    look = full_check.observe_cluster
 
     def asked_meanwhile(cluster, reports):
         assert delete().pk == operation.pk
         return look(cluster, reports)
 
-    monkeypatch.setattr(watch, "observe_cluster", asked_meanwhile)
+    monkeypatch.setattr(full_check, "observe_cluster", asked_meanwhile)
     assert finish(operation).state == "cancelled"
     assert not Cluster.objects.exists()
     assert not world.things()["volumes"]

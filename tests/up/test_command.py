@@ -10,9 +10,9 @@ import pytest
 from django.core.management import get_commands
 
 from clusters.core.old_names import OLD_COMMANDS
-from etcdpanel import __version__, overview
+from etcdpanel import __version__, help_page
 from etcdpanel.home import ROOT
-from etcdpanel.utility import suggest_commands
+from etcdpanel.management_utility import suggest_commands
 from tests.offline import OFFLINE
 
 PANEL_COMMANDS = {name for name, app in get_commands().items() if app == "clusters"}
@@ -55,7 +55,7 @@ def test_help_lists_every_panel_command_with_a_summary(etcdpanel, tmp_path, word
 
 
 def test_every_command_has_a_group_and_a_summary():
-    grouped = overview.group_by_subject()
+    grouped = help_page.group_by_subject()
 
     assert "Other commands" not in grouped
     assert all(all(commands.values()) for commands in grouped.values())

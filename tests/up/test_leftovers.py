@@ -5,7 +5,7 @@ import time
 import pytest
 
 from etcdpanel.home import Home
-from etcdpanel.up import leftovers, records
+from etcdpanel.up import leftovers, process_records
 from tests.up.panels import alive
 
 SLEEPS = [sys.executable, "-c", "import time; time.sleep(60)", "etcdpanel"]
@@ -36,17 +36,17 @@ def test_recorded_processes_are_stopped_and_the_record_removed(
 ):
     monkeypatch.setenv("ETCDPANEL_HOME", str(tmp_path))
     home = Home(tmp_path)
-    records.write(home, {"web": left.pid})
+    process_records.write(home, {"web": left.pid})
 
     leftovers.main()
 
     assert not alive(left.pid)
-    assert not records.exist(home)
+    assert not process_records.exist(home)
 
 
 def test_truncated_record_is_ignored(tmp_path):
     home = Home(tmp_path)
     home.create()
-    records.records_file(home).write_text('[{"name": "we')
+    process_records.records_file(home).write_text('[{"name": "we')
 
-    assert records.read(home) == []
+    assert process_records.read(home) == []

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcdpanel import home, lookout
+from etcdpanel import home, work_poller
 from tests.up.panels import NEVER, until
 
 DEAD = "redis://127.0.0.1:1/0"
@@ -19,9 +19,9 @@ def substitute(monkeypatch):
     command = ["tail", "-f", "/dev/null"]
     start = subprocess.Popen
     monkeypatch.setattr(
-        lookout.subprocess, "Popen", lambda _, **how: start(command, **how)
+        work_poller.subprocess, "Popen", lambda _, **how: start(command, **how)
     )
-    substitute = lookout.FallbackProcess()
+    substitute = work_poller.FallbackProcess()
     yield substitute
     substitute.stop()
 
@@ -30,24 +30,24 @@ def substitute(monkeypatch):
 def silent(monkeypatch, substitute, tmp_path):
     """Return a work poller whose broker is unreachable."""
     monkeypatch.setenv("ETCDPANEL_HOME", str(tmp_path))
-    monkeypatch.setattr(lookout, "is_broker_reachable", lambda: False)
-    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: None)
-    monkeypatch.setattr(lookout.tasks, "enqueue_pending_requests", lambda: None)
-    monkeypatch.setattr(lookout.tasks, "is_overdue", lambda: False)
-    monkeypatch.setattr(lookout, "SLOW_POLL_SECONDS", 0.0)
-    poller = lookout.WorkPoller(2)
+    monkeypatch.setattr(work_poller, "is_broker_reachable", lambda: False)
+    monkeypatch.setattr(work_poller.tasks, "enqueue_operations", lambda: None)
+    monkeypatch.setattr(work_poller.tasks, "enqueue_pending_requests", lambda: None)
+    monkeypatch.setattr(work_poller.tasks, "is_overdue", lambda: False)
+    monkeypatch.setattr(work_poller, "SLOW_POLL_SECONDS", 0.0)
+    poller = work_poller.WorkPoller(2)
     poller._fallback = substitute
     return poller
 
 
 def no_broker():
-    raise lookout.OperationalError("nobody is there")
+    raise work_poller.OperationalError("nobody is there")
 
 
 def test_dead_broker_is_detected(monkeypatch):
-    monkeypatch.setattr(lookout.app.conf, "broker_url", DEAD)
-    monkeypatch.setattr(lookout.app.conf, "broker_write_url", DEAD)
-    assert not lookout.is_broker_reachable()
+    monkeypatch.setattr(work_poller.app.conf, "broker_url", DEAD)
+    monkeypatch.setattr(work_poller.app.conf, "broker_write_url", DEAD)
+    assert not work_poller.is_broker_reachable()
 
 
 def test_fallback_starts_once_and_stops_on_request(substitute):
@@ -63,7 +63,7 @@ def test_fallback_starts_once_and_stops_on_request(substitute):
 def test_without_a_broker_the_fallback_runs_and_the_pulse_continues(
     silent, substitute, monkeypatch, tmp_path
 ):
-    monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", no_broker)
+    monkeypatch.setattr(work_poller.tasks, "enqueue_health_checks", no_broker)
     (tmp_path / "run").mkdir()
     silent.start()
     pulse = home.from_environment().worker_heartbeat
@@ -75,14 +75,16 @@ def test_without_a_broker_the_fallback_runs_and_the_pulse_continues(
 
 def test_fallback_stops_when_the_broker_returns(silent, substitute, monkeypatch):
     enqueued = []
-    monkeypatch.setattr(lookout.tasks, "enqueue_health_checks", no_broker)
-    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: enqueued.append(1))
-    monkeypatch.setattr(lookout.connection, "close", lambda: None)
-    monkeypatch.setattr(lookout, "FALLBACK_MIN_SECONDS", 0.0)
+    monkeypatch.setattr(work_poller.tasks, "enqueue_health_checks", no_broker)
+    monkeypatch.setattr(
+        work_poller.tasks, "enqueue_operations", lambda: enqueued.append(1)
+    )
+    monkeypatch.setattr(work_poller.connection, "close", lambda: None)
+    monkeypatch.setattr(work_poller, "FALLBACK_MIN_SECONDS", 0.0)
     silent.start()
     until(lambda: substitute.is_running)
     assert len(enqueued) == 1  # first poll, before the outage is known
-    monkeypatch.setattr(lookout, "is_broker_reachable", lambda: True)
+    monkeypatch.setattr(work_poller, "is_broker_reachable", lambda: True)
     until(lambda: len(enqueued) > 1)
     assert not substitute.is_running
     silent.stop()
@@ -92,11 +94,11 @@ def test_fallback_stops_when_the_broker_returns(silent, substitute, monkeypatch)
 def overdue(silent, monkeypatch):
     """Make the health check overdue; return the list of enqueue calls."""
     enqueued = []
-    monkeypatch.setattr(lookout.tasks, "enqueue_operations", lambda: None)
-    monkeypatch.setattr(lookout.tasks, "enqueue_pending_requests", lambda: None)
-    monkeypatch.setattr(lookout.tasks, "is_overdue", lambda: True)
+    monkeypatch.setattr(work_poller.tasks, "enqueue_operations", lambda: None)
+    monkeypatch.setattr(work_poller.tasks, "enqueue_pending_requests", lambda: None)
+    monkeypatch.setattr(work_poller.tasks, "is_overdue", lambda: True)
     monkeypatch.setattr(
-        lookout.tasks, "enqueue_health_checks", lambda: enqueued.append(1)
+        work_poller.tasks, "enqueue_health_checks", lambda: enqueued.append(1)
     )
     return enqueued
 
@@ -111,7 +113,7 @@ def test_overdue_health_check_is_enqueued_once(silent, overdue, substitute):
 def test_unclaimed_health_check_starts_the_fallback(
     silent, overdue, substitute, monkeypatch
 ):
-    monkeypatch.setattr(lookout, "PICKUP_TIMEOUT_SECONDS", 0.0)
+    monkeypatch.setattr(work_poller, "PICKUP_TIMEOUT_SECONDS", 0.0)
     silent._poll()
     silent._poll()
     assert substitute.is_running
@@ -120,9 +122,9 @@ def test_unclaimed_health_check_starts_the_fallback(
 def test_completed_health_check_resets_the_timeout(
     silent, overdue, substitute, monkeypatch
 ):
-    monkeypatch.setattr(lookout, "PICKUP_TIMEOUT_SECONDS", 0.0)
+    monkeypatch.setattr(work_poller, "PICKUP_TIMEOUT_SECONDS", 0.0)
     for late in (True, False, True):
-        monkeypatch.setattr(lookout.tasks, "is_overdue", lambda late=late: late)
+        monkeypatch.setattr(work_poller.tasks, "is_overdue", lambda late=late: late)
         silent._poll()
     assert len(overdue) == 2
     assert not substitute.is_running
@@ -130,17 +132,17 @@ def test_completed_health_check_resets_the_timeout(
 
 def test_fully_occupied_pool_is_busy(monkeypatch):
     requests = [object(), object()]
-    monkeypatch.setattr(lookout.state, "active_requests", requests[:1])
-    assert not lookout.is_busy(2)
-    monkeypatch.setattr(lookout.state, "active_requests", requests)
-    assert lookout.is_busy(2)
+    monkeypatch.setattr(work_poller.state, "active_requests", requests[:1])
+    assert not work_poller.is_busy(2)
+    monkeypatch.setattr(work_poller.state, "active_requests", requests)
+    assert work_poller.is_busy(2)
 
 
 def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
     """Otherwise the child would inherit the poll's SQLite locks and files."""
     happened = []
     database = SimpleNamespace(close=lambda: happened.append("database closed"))
-    monkeypatch.setattr(lookout, "connection", database)
+    monkeypatch.setattr(work_poller, "connection", database)
     polling, may_end = threading.Event(), threading.Event()
 
     def look():
@@ -153,7 +155,7 @@ def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
         happened.append("forked")
         os.waitpid(child, 0)
 
-    threads = [threading.Thread(target=lookout.run_without_forking, args=[look])]
+    threads = [threading.Thread(target=work_poller.run_without_forking, args=[look])]
     threads[0].start()
     assert polling.wait(60)
     threads.append(threading.Thread(target=fork))
@@ -168,5 +170,5 @@ def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
 
 def test_forked_child_can_take_the_poll_lock():
     if not (child := os.fork()):
-        os._exit(0 if lookout._fork_lock.acquire(timeout=10) else 1)
+        os._exit(0 if work_poller._fork_lock.acquire(timeout=10) else 1)
     assert os.waitpid(child, 0)[1] == 0

@@ -6,11 +6,11 @@ import signal
 import pytest
 
 from etcdpanel.home import Home
-from etcdpanel.up import broker, parts, run
+from etcdpanel.up import broker, process_specs, run
 from etcdpanel.up.child import ProcessSpec
 from etcdpanel.up.console import LaunchError
 from etcdpanel.up.supervisor import Supervisor
-from etcdpanel.up.wake import STOP_SIGNALS, WakeupPipe
+from etcdpanel.up.wakeup import STOP_SIGNALS, WakeupPipe
 from tests.ports import free_port
 
 
@@ -47,7 +47,7 @@ def first_fails(monkeypatch):
     """Fail the first start, as if its port were taken; give the second the usual
     time.
     """
-    usual, seconds, tries = parts.broker_spec, 10.0, []
+    usual, seconds, tries = process_specs.broker_spec, 10.0, []
 
     def broker_part(home):
         part = usual(home)
@@ -57,7 +57,7 @@ def first_fails(monkeypatch):
         monkeypatch.setattr(run, "BROKER_SECONDS", seconds)
         return part
 
-    monkeypatch.setattr(parts, "broker_spec", broker_part)
+    monkeypatch.setattr(process_specs, "broker_spec", broker_part)
 
 
 @pytest.mark.usefixtures("first_fails")
@@ -79,7 +79,7 @@ def test_second_failure_is_an_error(launch, monkeypatch):
     def broker_part(home):
         return ProcessSpec("broker", ("false",), home.logs / "broker.log", 5)
 
-    monkeypatch.setattr(parts, "broker_spec", broker_part)
+    monkeypatch.setattr(process_specs, "broker_spec", broker_part)
     (launch.home.broker / "password").write_text("none")
     with pytest.raises(LaunchError, match="The embedded broker did not start"):
         launch.start_broker()

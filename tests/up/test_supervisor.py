@@ -8,10 +8,10 @@ import pytest
 
 from etcdpanel.home import Home
 from etcdpanel.up import child as children
-from etcdpanel.up import records, supervisor
+from etcdpanel.up import process_records, supervisor
 from etcdpanel.up.child import ProcessSpec, python_command
 from etcdpanel.up.supervisor import HEARTBEAT_TIMEOUT, HeartbeatMonitor, Supervisor
-from etcdpanel.up.wake import STOP_SIGNALS, WakeupPipe
+from etcdpanel.up.wakeup import STOP_SIGNALS, WakeupPipe
 from tests.up.panels import alive, until
 
 SLEEPS = "import time; time.sleep(600)"
@@ -115,7 +115,7 @@ def test_clock_jump_does_not_mark_a_worker_unresponsive(tmp_path):
 def test_running_children_are_recorded_for_the_next_start(parent, home):
     parent.start(make_spec(home, "web"))
 
-    noted = {record.name: record.pid for record in records.read(home)}
+    noted = {record.name: record.pid for record in process_records.read(home)}
 
     assert noted == {"web": parent.children["web"].pid}
 
@@ -128,7 +128,7 @@ def test_child_ignoring_sigterm_is_killed_after_its_timeout(parent, home):
     parent.stop(after={})
 
     assert not alive(pid)
-    assert not records.exist(home)
+    assert not process_records.exist(home)
 
 
 def test_second_stop_request_skips_the_wait(parent, home, wake):

@@ -9,7 +9,7 @@ from django.test import Client
 from django.utils import timezone
 
 from clusters import actions
-from clusters.actions.users import set_viewer
+from clusters.actions.accounts.users import set_viewer
 from clusters.models import ApiToken
 from tests.web.conftest import Visitor
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from clusters.core.concern import HealthIssue, IssueCode
-from clusters.core.health import MemberStatus
-from clusters.core.reached import RevisionWatermark
-from clusters.core.releases import NEWEST
+from clusters.core.etcd.releases import NEWEST
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import summarize_health
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.text import say
-from clusters.core.verdict import summarize_health
 from clusters.models import Observation
 from tests import builders
 from tests.web.test_clusters import record_summary

@@ -2,13 +2,13 @@
 
 import pytest
 
-from clusters.core.health import ClusterState
-from clusters.core.login import EtcdLogin
-from clusters.core.login_concerns import find_auth_issues
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.health.authentication import find_auth_issues
+from clusters.core.health.status import ClusterState
+from clusters.core.health.summary import summarize_health
 from clusters.core.text import quote
-from clusters.core.verdict import summarize_health
 from clusters.models import Cluster, LoginTrial, Observation, Restriction
-from clusters.models.cluster_login import encrypt_login
+from clusters.models.credentials import encrypt_login
 from tests import builders
 from tests.core.test_concerns import uniform_reports
 from tests.web.conftest import Visitor
@@ -33,7 +33,9 @@ def worker(monkeypatch):
                 encrypted = LoginTrial.objects.get(pk=trial_id).sealed_login
                 Cluster.objects.update(sealed_login=encrypted)
 
-        monkeypatch.setattr("clusters.actions.logins.enqueue_credentials_test", settle)
+        monkeypatch.setattr(
+            "clusters.actions.credentials.enqueue_credentials_test", settle
+        )
 
     return ends
 

@@ -6,9 +6,9 @@ import pytest
 from django.utils import timezone
 
 from clusters import queries
-from clusters.core.health import MemberStatus
+from clusters.core.health.status import MemberStatus
 from clusters.models import Cluster, Observation, Restriction
-from clusters.queries.client_commands import client_commands
+from clusters.queries.clusters.client_commands import client_commands
 from tests import builders
 from tests.web.test_cluster import record_degraded
 from tests.web.test_cluster_login import observe

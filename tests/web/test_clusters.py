@@ -3,12 +3,12 @@
 import pytest
 from django.utils import timezone
 
-from clusters.core.brief import build_health_brief
-from clusters.core.health import MemberStatus
+from clusters.core.health.brief import build_health_brief
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.summary import summarize_health
 from clusters.core.text import say
-from clusters.core.verdict import summarize_health
 from clusters.models import Observation
-from clusters.queries.verdicts import STALE_AFTER
+from clusters.queries.health.summaries import STALE_AFTER
 from tests import builders
 from tests.web.conftest import Page, Visitor
 

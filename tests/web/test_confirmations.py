@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.actions.users import set_viewer
+from clusters.actions.accounts.users import set_viewer
 from clusters.models import Cluster, Observation, Operation
 from tests import builders
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.topology import FIRST_CLIENT_PORT
+from clusters.core.etcd.topology import FIRST_CLIENT_PORT
 from clusters.models import Cluster, Operation
 from tests import builders
 

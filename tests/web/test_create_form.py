@@ -4,7 +4,7 @@ import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from clusters.core.options import OPTIONS
+from clusters.core.etcd.options import OPTIONS
 from clusters.core.quantities import format_size
 from tests import builders
 from tests.web import discovering

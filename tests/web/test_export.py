@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.discovery_config import DiscoveryConfig
 from clusters.queries.exports import FORMATS
 from tests import builders
 from tests.web import discovering

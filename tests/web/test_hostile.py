@@ -5,7 +5,7 @@ from django.contrib.auth import get_user_model
 
 from clusters.core.text import quote, say
 from clusters.models import Check, Observation
-from clusters.web.cluster_tabs import TABS
+from clusters.web.clusters.tabs import TABS
 from tests import builders
 from tests.web import discovering
 from tests.web.conftest import Visitor

@@ -7,7 +7,7 @@ import pytest
 from django.contrib.staticfiles import finders
 
 from clusters.core.text import say
-from clusters.web.cluster_tabs import TABS
+from clusters.web.clusters.tabs import TABS
 from tests import builders
 from tests.web import discovering
 from tests.web.test_operation import log, step
@@ -178,7 +178,7 @@ def test_every_icon_is_in_the_sprite():
     sprite = (STATIC / "icons.svg").read_text()
     known = set(re.findall(r'symbol id="(\w+)"', sprite))
     sources = "".join(path.read_text() for path in PANEL_TEMPLATES)
-    sources += (ROOT / "clusters/web/words.py").read_text()
+    sources += (ROOT / "clusters/web/labels.py").read_text()
     named = set(re.findall(r'{% icon "(\w+)"', sources))
     named |= set(re.findall(r'"(?:good|warn|bad|busy|idle)", "(\w+)"', sources))
     assert named <= known

@@ -2,7 +2,7 @@
 
 from django.template import Context, Template
 
-from clusters.queries.previews import PlannedStep
+from clusters.queries.provisioning.previews import PlannedStep
 from tests import builders
 from tests.web.markup import parse
 from tests.web.test_operation import show, step

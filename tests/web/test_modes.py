@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.spec import BootstrapMode
 from clusters.models import Cluster, Operation, Store
-from clusters.web import words
+from clusters.web import labels
 from tests import builders
 from tests.web import discovering
 
@@ -24,8 +24,8 @@ def plan(page):
 @pytest.mark.parametrize("mode", list(BootstrapMode))
 def test_every_mode_has_a_card_with_text_and_a_diagram(visitor, mode):
     shown = card(visitor.get("/clusters/new/"), mode)
-    assert str(words.MODE_TITLES[mode]) in shown.text
-    assert str(words.MODE_SENTENCES[mode]) in shown.text
+    assert str(labels.MODE_TITLES[mode]) in shown.text
+    assert str(labels.MODE_SENTENCES[mode]) in shown.text
     picture = shown.one("svg", cls="mode-picture")
     assert picture["aria-hidden"] == "true"
     assert picture.all("circle")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.actions.users import set_viewer
+from clusters.actions.accounts.users import set_viewer
 from clusters.models import Restriction
 from tests.web.conftest import Visitor
 from tests.web.test_markup import addresses  # noqa: F401 (a fixture)

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from django.utils import timezone
 
-from clusters.core.space import DAY, MONTH
+from clusters.core.health.space import DAY, MONTH
 from clusters.models import Observation, SpaceSample
 from tests import builders
 

@@ -133,7 +133,7 @@ def test_a_token_that_was_just_made_is_shown_with_a_copy_button(visitor):
 
 
 def test_token_timeout_shows_an_error(visitor, monkeypatch):
-    monkeypatch.setattr("clusters.actions.discovery_tokens.MAX_WAIT_SECONDS", 0.05)
+    monkeypatch.setattr("clusters.actions.discovery.tokens.MAX_WAIT_SECONDS", 0.05)
     discovering.managed()
     page = visitor.post("/stores/etcd-discovery/token/", size="3")
     assert page.status >= 400

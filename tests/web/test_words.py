@@ -4,37 +4,37 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from clusters.core.discovery_config import StoreProtocol
+from clusters.core.etcd.releases import ADVISORIES
 from clusters.core.findings import FindingLevel
-from clusters.core.health import ClusterState, MemberStatus
-from clusters.core.meeting import StoreProtocol
-from clusters.core.operations import OPERATIONS
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
-from clusters.core.releases import ADVISORIES
 from clusters.core.spec import BootstrapMode, HostKind, Role
 from clusters.models.discovery_token import TokenState
 from clusters.models.operation import OperationKind, OperationState, Via
 from clusters.models.step import StepState
+from clusters.queries.discovery.tokens import EXPIRED
 from clusters.queries.exports import FORMATS
-from clusters.queries.operations import PAUSED
-from clusters.queries.tokens import EXPIRED
-from clusters.web import tags, timeline, words
+from clusters.queries.operations.progress import PAUSED
+from clusters.web import labels, tags, timeline
 
 
 @pytest.mark.parametrize(
     ("table", "states"),
     [
-        (words.CLUSTER, [*ClusterState, "read-only"]),
-        (words.MEMBER, MemberStatus),
-        (words.STEP, StepState),
-        (words.CHECK, FindingLevel),
-        (words.HOST, HostKind),
-        (words.ROLE, Role),
+        (labels.CLUSTER, [*ClusterState, "read-only"]),
+        (labels.MEMBER, MemberStatus),
+        (labels.STEP, StepState),
+        (labels.CHECK, FindingLevel),
+        (labels.HOST, HostKind),
+        (labels.ROLE, Role),
         (OPERATIONS, OperationKind),
-        (words.STEP_TITLES, StepKind),
-        (words.INTERFACES, Via),
-        (words.MODE_TITLES, BootstrapMode),
-        (words.MODE_SENTENCES, BootstrapMode),
-        (words.PROTOCOL_SENTENCES, StoreProtocol),
+        (labels.STEP_TITLES, StepKind),
+        (labels.INTERFACES, Via),
+        (labels.MODE_TITLES, BootstrapMode),
+        (labels.MODE_SENTENCES, BootstrapMode),
+        (labels.PROTOCOL_SENTENCES, StoreProtocol),
         (timeline._PHASES, StepKind),
     ],
 )
@@ -43,25 +43,25 @@ def test_every_state_has_a_label(table, states):
 
 
 def test_every_export_format_has_a_title_and_description():
-    assert set(words.EXPORT_TITLES) == set(words.EXPORT_SENTENCES) == set(FORMATS)
+    assert set(labels.EXPORT_TITLES) == set(labels.EXPORT_SENTENCES) == set(FORMATS)
 
 
 def test_every_operation_state_including_paused_has_a_label():
-    assert set(words.OPERATION) == {*OperationState.values, PAUSED}
+    assert set(labels.OPERATION) == {*OperationState.values, PAUSED}
 
 
 def test_every_token_state_including_expired_has_a_label():
-    assert set(words.TOKEN) == {*TokenState.values, EXPIRED}
+    assert set(labels.TOKEN) == {*TokenState.values, EXPIRED}
 
 
 def test_every_advisory_has_a_short_label():
-    assert {advisory.code for advisory in ADVISORIES} <= set(words.ADVISORIES)
+    assert {advisory.code for advisory in ADVISORIES} <= set(labels.ADVISORIES)
 
 
 def test_unknown_value_falls_back_to_its_name():
-    assert words.get_style(words.STEP, "very_new").word == "very new"
+    assert labels.get_style(labels.STEP, "very_new").word == "very new"
     assert (
-        words.format_title(words.STEP_TITLES, "move_member", "etcd1")
+        labels.format_title(labels.STEP_TITLES, "move_member", "etcd1")
         == "move member etcd1"
     )
 

@@ -20,11 +20,11 @@ from clusters.api.fields import (
 from clusters.api.requests.base import MAX_INTEGER, PageQuery
 from clusters.api.requests.discovery import DiscoveryBody
 from clusters.api.requests.members import ContainerBody
-from clusters.core.container_settings import SETTINGS
-from clusters.core.health import ClusterState
+from clusters.core.health.status import ClusterState
+from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.core.quantities import DAY, MINUTE
 from clusters.core.request import ClusterRequest
-from clusters.core.request_fields import CLUSTER_FIELDS
 
 
 class CreateBody(StrictSerializer):

@@ -15,15 +15,15 @@ from clusters.api.fields import (
     body_fields,
 )
 from clusters.api.requests.base import PageQuery
-from clusters.core.meeting import StoreAccess
-from clusters.core.request import StoreRequest
-from clusters.core.request_fields import (
+from clusters.core.discovery_config import StoreAccess
+from clusters.core.provisioning.fields import (
     ACCESS_FIELDS,
     DISCOVERY_FIELDS,
     EXTERNAL_STORE_FIELDS,
     MANAGED_STORE_FIELDS,
     STORE_FIELDS,
 )
+from clusters.core.request import StoreRequest
 
 _EXTERNAL = (*EXTERNAL_STORE_FIELDS, *ACCESS_FIELDS)
 

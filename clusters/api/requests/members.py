@@ -15,7 +15,7 @@ from clusters.api.fields import (
     body_fields,
 )
 from clusters.api.requests.base import MAX_INTEGER
-from clusters.core.container_settings import SETTINGS
+from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.members.declaration import ClusterAction
 from clusters.models.operation import OperationKind
 

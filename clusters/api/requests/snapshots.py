@@ -14,8 +14,8 @@ from clusters.api.fields import (
     UnitDurationField,
 )
 from clusters.api.requests.base import PageQuery
+from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.quantities import HOUR
-from clusters.core.restore_settings import RestoreSettings
 
 _PORTS = (
     "One per member of the new cluster. Default: those of the old cluster if it was "

@@ -10,7 +10,7 @@ from rest_framework.serializers import (
 )
 
 from clusters.api.responses.base import Answer
-from clusters.core.snapshots import SnapshotReason
+from clusters.core.backups.manifest import SnapshotReason
 
 
 class SnapshotAnswer(Answer):

@@ -17,7 +17,7 @@ from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.discovery import GridCellAnswer, TokenAnswer
 from clusters.api.schema import page_serializer
 from clusters.core.errors import NotFoundError, Problem, SpecError
-from clusters.queries.tokens import visible_tokens
+from clusters.queries.discovery.tokens import visible_tokens
 
 
 class Tokens(ApiView):

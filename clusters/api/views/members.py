@@ -9,7 +9,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import queries
-from clusters.actions.declared import ActionCall
+from clusters.actions.members.declared import ActionCall
 from clusters.api.base import page_response, parse_query
 from clusters.api.errors import group_by_field
 from clusters.api.requests.base import NoQuery

@@ -12,10 +12,10 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.actions.snapshots import SnapshotFile
+from clusters.actions.backups.snapshots import SnapshotFile
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
-from clusters.api.requests.places import SnapshotDeleteQuery
+from clusters.api.requests.destinations import SnapshotDeleteQuery
 from clusters.api.requests.snapshots import (
     RecoverBody,
     RestoreBody,
@@ -34,7 +34,7 @@ from clusters.api.views.changes import (
     accepted_response,
     idempotency_key,
 )
-from clusters.api.views.transfers import FileRenderer, JsonOrFile
+from clusters.api.views.import_export import FileRenderer, JsonOrFile
 from clusters.core.errors import NotFoundError, Problem, SpecError
 
 _CHUNK_BYTES = 1 << 18

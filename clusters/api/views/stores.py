@@ -29,7 +29,7 @@ from clusters.api.views.changes import (
 from clusters.core.errors import NotFoundError
 from clusters.core.names import is_dns_label
 from clusters.core.text import say
-from clusters.queries.stores import visible_store
+from clusters.queries.discovery.stores import visible_store
 
 
 class Stores(ApiView):

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 
-from clusters.core.aliases import MAX_ALIASES, get_default_names, is_alias
-from clusters.core.compose.meeting import BootstrapSettings
+from clusters.core.compose.bootstrap import BootstrapSettings
+from clusters.core.compose.cluster_settings import Ports
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.peers import Peer, read_peers, urls_of
-from clusters.core.compose.wishes import Ports
 from clusters.core.names import instance_name
+from clusters.core.provisioning.aliases import MAX_ALIASES, get_default_names, is_alias
 from clusters.core.spec import (
     ANY_ADDRESS,
     CLIENT_PORT,

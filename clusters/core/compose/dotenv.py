@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import NoReturn
 
-from clusters.core.compose.pasting import UNREADABLE, normalize_text
+from clusters.core.compose.decoding import UNREADABLE, normalize_text
 from clusters.core.compose.variables import BoundedLookup, interpolate, substitute_known
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say

@@ -9,7 +9,7 @@ from clusters.core.compose.keys import ENV_FILE_PATHS
 from clusters.core.compose.notes import ImportNotes
 from clusters.core.compose.services import ServiceKind, classify_service
 from clusters.core.compose.settings import HIDDEN, PREFIX, SECRET
-from clusters.core.compose.shape import MAX_TOTAL_LENGTH, read_services
+from clusters.core.compose.structure import MAX_TOTAL_LENGTH, read_services
 from clusters.core.compose.variables import BoundedLookup, substitute_known
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say

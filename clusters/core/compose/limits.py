@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.settings import format_scalar, note_variables
 from clusters.core.compose.variables import interpolate
-from clusters.core.container_settings import (
+from clusters.core.hosts.container_settings import (
     MIN_CPUS,
     MIN_MEMORY,
     is_reserved,

@@ -5,7 +5,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
-from clusters.core.compose.missing import INDEPENDENT_PROBLEMS, MissingVariable
+from clusters.core.compose.missing_variables import (
+    INDEPENDENT_PROBLEMS,
+    MissingVariable,
+)
 from clusters.core.errors import Problem
 from clusters.core.text import NOTHING, Text, quote, say
 

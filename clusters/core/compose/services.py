@@ -5,17 +5,17 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
-from clusters.core.compose.keys import note_keys
-from clusters.core.compose.limits import Limits, read_limits
-from clusters.core.compose.networks import Networks, read_networks
-from clusters.core.compose.notes import ImportNotes, quote_value
-from clusters.core.compose.pictures import (
+from clusters.core.compose.images import (
     ImageVendor,
     ServiceImage,
     looks_like_etcd,
     parse_service_image,
 )
-from clusters.core.compose.published import PublishedPort, read_port
+from clusters.core.compose.keys import note_keys
+from clusters.core.compose.limits import Limits, read_limits
+from clusters.core.compose.networks import Networks, read_networks
+from clusters.core.compose.notes import ImportNotes, quote_value
+from clusters.core.compose.ports import PublishedPort, read_port
 from clusters.core.compose.settings import (
     PREFIX,
     EtcdSettings,

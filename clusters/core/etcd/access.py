@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

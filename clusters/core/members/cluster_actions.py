@@ -9,7 +9,7 @@ from dataclasses import replace
 from operator import not_
 
 from clusters.core.members.declaration import Argument, ClusterAction, PageText
-from clusters.core.request_fields import FieldKind
+from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import say
 
 _DATA_KEPT = say("Any remaining data is kept for a day.")

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from clusters.core.request_fields import FieldKind, RequestField
+from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.text import NOTHING, Text
 
 

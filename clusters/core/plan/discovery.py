@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
-from clusters.core.addresses import origin_of
+from clusters.core.network.urls import origin_of
 from clusters.core.observed import ObservedCluster, ObservedHost, RunState
 from clusters.core.plan import Step, StepKind, member_step
 from clusters.core.spec import BY_REGISTRY, BootstrapMode, ClusterSpec

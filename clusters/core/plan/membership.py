@@ -11,10 +11,10 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.definition import with_member
 from clusters.core.plan.discovery import dns_refresh_steps
-from clusters.core.plan.joining import image_steps, join_steps
+from clusters.core.plan.join import image_steps, join_steps
+from clusters.core.plan.lifecycle import get_start_step_kinds
 from clusters.core.plan.order import in_sequence
-from clusters.core.plan.planner import get_start_step_kinds
-from clusters.core.plan.replacing import replacement_steps, with_replacement
+from clusters.core.plan.replace import replacement_steps, with_replacement
 from clusters.core.plan.snapshots import safety_snapshot_steps, with_safety_snapshot
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from clusters.core import engine_address
-from clusters.core.engine_address import UNIX, engine_url, is_local_url
+from clusters.core.network import engine_address
+from clusters.core.network.engine_address import UNIX, engine_url, is_local_url
 from clusters.core.text import Value, say
 from clusters.drivers.docker import tls
 from clusters.drivers.docker.contexts import (

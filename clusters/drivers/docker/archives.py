@@ -9,7 +9,7 @@ from typing import IO
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
 from clusters.drivers.base import ProgressCallback, StopCheck
-from clusters.drivers.restoring import restore_stopped_error
+from clusters.drivers.restore_support import restore_stopped_error
 
 # Inside the data directory, the only writable location that a member has.
 FILES_FOLDER = "discovery"

@@ -11,7 +11,7 @@ import docker.credentials.errors
 import docker.errors
 import requests
 
-from clusters.core.images import split_reference
+from clusters.core.etcd.images import split_reference
 from clusters.drivers.docker import tls
 from clusters.drivers.docker.address import EngineAddress
 from clusters.drivers.docker.transport import UnixAdapter

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
-from clusters.core.container import DATA_DIR
-from clusters.core.container_settings import is_reserved, normalize_memory
-from clusters.core.instance_config import InstanceConfig
+from clusters.core.hosts.container import DATA_DIR
+from clusters.core.hosts.container_settings import is_reserved, normalize_memory
+from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.spec import CLIENT_PORT, PEER_PORT
 
 

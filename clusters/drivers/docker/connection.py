@@ -17,14 +17,14 @@ import urllib3.exceptions
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
 from clusters.drivers.docker.address import EngineAddress, find_engine
-from clusters.drivers.docker.api import (
+from clusters.drivers.docker.api_errors import get_error_message, translate_api_error
+from clusters.drivers.docker.api_version import (
     MIN_API_VERSION,
     is_version_mismatch,
     negotiate_version,
 )
 from clusters.drivers.docker.client import Client
-from clusters.drivers.docker.refusals import get_error_message, translate_api_error
-from clusters.drivers.docker.unreachable import (
+from clusters.drivers.docker.connection_errors import (
     api_changed_error,
     engine_changed_error,
     is_timeout,

@@ -11,14 +11,14 @@ from typing import IO
 
 import docker.errors
 
-from clusters.core.container import DATA_DIR
 from clusters.core.errors import BackendError
+from clusters.core.hosts.container import DATA_DIR
 from clusters.core.text import quote, say
 from clusters.disk import translate_os_errors
 from clusters.drivers.base import WAL_DIR, StopCheck
 from clusters.drivers.docker import archives
 from clusters.drivers.docker.client import Client
-from clusters.drivers.restoring import restore_stopped_error, wal_errors
+from clusters.drivers.restore_support import restore_stopped_error, wal_errors
 from clusters.etcd import wal
 
 _CHUNK_SIZE = 1024**2

@@ -5,18 +5,18 @@ from pathlib import Path
 
 import docker.errors
 
-from clusters.core.container import DATA_DIR
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.lost import REPLACE_ADVICE
+from clusters.core.health.lost_data import REPLACE_ADVICE
+from clusters.core.hosts.container import DATA_DIR
 from clusters.core.text import say
 from clusters.drivers.base import STOP_SECONDS, LaunchSpec, ProgressCallback, StopCheck
-from clusters.drivers.docker import archives, recipe, seen
+from clusters.drivers.docker import archives, container_specs, parsing
+from clusters.drivers.docker.api_errors import get_error_message
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.networks import NetworkMixin
 from clusters.drivers.docker.pull import ImagePull
-from clusters.drivers.docker.refusals import get_error_message
-from clusters.drivers.docker.restoring import RestoreMixin, remove_temporary_containers
+from clusters.drivers.docker.restore import RestoreMixin, remove_temporary_containers
 from clusters.drivers.docker.services import ServiceMixin
 
 DEFAULT_REPOSITORY = "quay.io/coreos/etcd"
@@ -86,7 +86,7 @@ class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
         Docker would create a missing volume empty, and a member that has lost its data
         would violate Raft's guarantees.
         """
-        body = recipe.build_member_body(launch)
+        body = container_specs.build_member_body(launch)
         if self.find_volume(launch.volume) is None:
             raise _missing_volume_error(launch.volume)
         with self._engine.use_client() as client:
@@ -181,7 +181,7 @@ def _list_similar_images(client: Client, wanted: str) -> str:
         else _short_name(wanted).partition(":")[0]
     )
     tags = [
-        tag for tag in seen.list_tags(client.images()) if program in _short_name(tag)
+        tag for tag in parsing.list_tags(client.images()) if program in _short_name(tag)
     ]
     return ", ".join(tags[:_MAX_IMAGES_LISTED]) or "-"
 

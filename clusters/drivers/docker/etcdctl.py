@@ -6,11 +6,11 @@ from typing import Any
 import docker.errors
 
 from clusters.core.errors import BackendError
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import quote, say
-from clusters.drivers.docker import recipe
+from clusters.drivers.docker import container_specs
 from clusters.drivers.docker.client import Client
-from clusters.etcd.logins import is_auth_required, translate_auth_error
+from clusters.etcd.auth_errors import is_auth_required, translate_auth_error
 
 # Hashing a large database takes about a second.
 _TIMEOUT_SECONDS = 60
@@ -60,7 +60,11 @@ class Etcdctl:
         return json.loads(lines[-1]) if lines[-1][0] in "[{" else lines[-1]
 
     def _run(self, command: tuple[str, ...]) -> tuple[int, str]:
-        argv = [recipe.ETCDCTL, f"--command-timeout={_TIMEOUT_SECONDS}s", *command]
+        argv = [
+            container_specs.ETCDCTL,
+            f"--command-timeout={_TIMEOUT_SECONDS}s",
+            *command,
+        ]
         environment = {}
         if self._login and self.wants_login:
             environment["ETCDCTL_USER"] = self._login.user

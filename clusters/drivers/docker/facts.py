@@ -8,14 +8,14 @@ from itertools import chain
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.images import full_reference
+from clusters.core.etcd.images import full_reference
+from clusters.core.etcd.releases import MINOR_RELEASES, Version, known_version
 from clusters.core.observed import HostFacts
-from clusters.core.releases import MINOR_RELEASES, Version, known_version
 from clusters.core.text import say
 from clusters.disk import free_disk_space
 from clusters.drivers.docker.connection import Connection
-from clusters.drivers.docker.pullable import RegistryCache
-from clusters.drivers.docker.seen import list_tags, normalize_repository
+from clusters.drivers.docker.parsing import list_tags, normalize_repository
+from clusters.drivers.docker.registry_cache import RegistryCache
 
 # Some mirrors claim to have every tag.
 _MAX_PATCHES_AHEAD = 30

@@ -7,10 +7,10 @@ import docker.types
 
 from clusters.core.errors import BackendError
 from clusters.core.text import say
-from clusters.drivers.docker import inside, neighbours
+from clusters.drivers.docker import in_use, panel_container
+from clusters.drivers.docker.api_errors import get_error_message, translate_api_error
 from clusters.drivers.docker.client import Client
-from clusters.drivers.docker.looking import DockerInspector
-from clusters.drivers.docker.refusals import get_error_message, translate_api_error
+from clusters.drivers.docker.inspection import DockerInspector
 
 
 class NetworkMixin(DockerInspector):
@@ -44,7 +44,11 @@ class NetworkMixin(DockerInspector):
     def _disconnect_panel_containers(self, client: Client, network_id: str) -> int:
         """Disconnect all of this panel's workers and return how many there were."""
         own = self._own_container()
-        panels = inside.find_panel_containers(client, own, network_id) if own else []
+        panels = (
+            panel_container.find_panel_containers(client, own, network_id)
+            if own
+            else []
+        )
         for panel in panels:
             client.disconnect_container_from_network(panel, network_id)
         return len(panels)
@@ -116,7 +120,7 @@ def _is_connected(
     container = client.inspect_container(instance_id)
     if network not in container["NetworkSettings"]["Networks"]:
         return False
-    missing = set(aliases) - set(neighbours.iter_container_names(container, network))
+    missing = set(aliases) - set(in_use.iter_container_names(container, network))
     if missing:
         raise BackendError(
             say(

@@ -16,12 +16,12 @@ from typing import Any
 import docker.errors
 
 from clusters.core.errors import BackendError
-from clusters.core.images import split_reference
+from clusters.core.etcd.images import split_reference
 from clusters.core.text import quote, say
 from clusters.drivers.base import ProgressCallback, StopCheck
+from clusters.drivers.docker.api_errors import get_error_message
 from clusters.drivers.docker.client import Client
-from clusters.drivers.docker.refusals import get_error_message
-from clusters.drivers.docker.registry import translate_pull_error
+from clusters.drivers.docker.pull_errors import translate_pull_error
 
 # Minimum interval between calls of `progress`.
 _TICK_SECONDS = 0.5

@@ -7,15 +7,15 @@ import docker.errors
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.drivers.base import ServiceSpec
-from clusters.drivers.docker import archives, recipe
-from clusters.drivers.docker.looking import DockerInspector
+from clusters.drivers.docker import archives, container_specs
+from clusters.drivers.docker.inspection import DockerInspector
 
 
 class ServiceMixin(DockerInspector):
     """Methods for a cluster's helper containers, such as DNS servers."""
 
     def create_service(self, service: ServiceSpec) -> None:
-        body = recipe.build_service_body(service)
+        body = container_specs.build_service_body(service)
         with self._engine.use_client() as client:
             try:
                 client.create_container_from_config(  # type: ignore[no-untyped-call]

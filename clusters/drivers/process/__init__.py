@@ -14,11 +14,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from clusters.core.diagnosis import LINES_TO_READ
 from clusters.core.errors import BackendError
-from clusters.core.images import image_version
-from clusters.core.instance_config import InstanceConfig
-from clusters.core.lost import REPLACE_ADVICE
+from clusters.core.etcd.images import image_version
+from clusters.core.etcd.releases import Version
+from clusters.core.health.diagnosis import LINES_TO_READ
+from clusters.core.health.lost_data import REPLACE_ADVICE
+from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
@@ -28,7 +29,6 @@ from clusters.core.observed import (
     ObservedVolume,
     RunState,
 )
-from clusters.core.releases import Version
 from clusters.core.text import say
 from clusters.disk import free_disk_space, translate_os_errors
 from clusters.drivers.base import (
@@ -42,21 +42,21 @@ from clusters.drivers.base import (
     VolumeRestoreSpec,
 )
 from clusters.drivers.ports import taken_ports
-from clusters.drivers.process import control, data_directory, restoring
+from clusters.drivers.process import control, data_directory, restore
 from clusters.drivers.process.binaries import Binary, find_binaries, format_search_path
 from clusters.drivers.process.config import parse_instance_config
 from clusters.drivers.process.folders import FolderStore
-from clusters.drivers.process.held import inspect_volume
 from clusters.drivers.process.logs import last_lines, log_flags, rotate_output
-from clusters.drivers.process.moved import (
+from clusters.drivers.process.releases import ReleaseCache
+from clusters.drivers.process.relocation import (
     DATA_FOLDER,
     VOLUMES_FOLDER,
     check_original_stopped,
     detect_move,
     relocate_flags,
 )
-from clusters.drivers.process.releases import ReleaseCache
-from clusters.drivers.restoring import (
+from clusters.drivers.process.volumes import inspect_volume
+from clusters.drivers.restore_support import (
     DATABASE_PATH,
     FORCE_NEW_CLUSTER,
     copy_start_error,
@@ -215,12 +215,10 @@ class ProcessDriver:
         self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
     ) -> None:
         """Create the volume atomically, so an existing one is always complete."""
-        etcdutl = restoring.find_etcdutl(self._binaries())
+        etcdutl = restore.find_etcdutl(self._binaries())
 
         def fill(staging: Path) -> None:
-            restoring.run_restore(
-                etcdutl, request, staging / DATA_FOLDER, progress, stop
-            )
+            restore.run_restore(etcdutl, request, staging / DATA_FOLDER, progress, stop)
 
         with translate_os_errors(self._root):
             metadata = {"labels": dict(request.labels)}
@@ -231,27 +229,27 @@ class ProcessDriver:
     ) -> RestoredState:
         binaries = self._binaries()
         etcdutl, binary = (
-            restoring.find_etcdutl(binaries),
+            restore.find_etcdutl(binaries),
             self._require_binary(request.version),
         )
 
         def fill(data: Path) -> None:
-            restoring.run_restore(etcdutl, request, data, lambda _: None, stop)
+            restore.run_restore(etcdutl, request, data, lambda _: None, stop)
 
         folder = self._temporary_member_folder(request.labels)
-        member = restoring.temporary_member(folder, binary.path, fill, _environment())
+        member = restore.temporary_member(folder, binary.path, fill, _environment())
         with (
             translate_os_errors(self._root),
             explain_snapshot_credentials(),
             member as endpoint,
         ):
-            if not restoring.wait_until_ready(endpoint, folder, stop):
+            if not restore.wait_until_ready(endpoint, folder, stop):
                 raise verification_failed_error()
-            return restoring.read_member_state(endpoint, request.login, revision)
+            return restore.read_member_state(endpoint, request.login, revision)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(
-            str(b.version) for b in restoring.filter_with_etcdutl(self._binaries())
+            str(b.version) for b in restore.filter_with_etcdutl(self._binaries())
         )
 
     def wal_position(self, request: OfflineSnapshotSpec) -> Position | None:
@@ -268,11 +266,11 @@ class ProcessDriver:
         etcd = self._require_binary(request.version).path
         folder = self._temporary_member_folder(request.labels)
         fill = partial(data_directory.copy_committed, data)
-        member = restoring.temporary_member(
+        member = restore.temporary_member(
             folder, etcd, fill, _environment(), FORCE_NEW_CLUSTER
         )
         with translate_os_errors(self._root), member as endpoint:
-            if not restoring.wait_until_ready(endpoint, folder, stop):
+            if not restore.wait_until_ready(endpoint, folder, stop):
                 raise copy_start_error(last_lines(folder, LINES_TO_READ))
             with control.stopped(folder, STOP_SECONDS):
                 """A graceful shutdown flushes the database."""
@@ -312,7 +310,7 @@ class ProcessDriver:
         }
         with translate_os_errors(self._root):
             # Left by an interrupted restore that is now being rolled back.
-            restoring.remove_temporary_member(
+            restore.remove_temporary_member(
                 self._temporary_member_folder(launch.labels)
             )
             self._instances.create(launch.name, metadata)

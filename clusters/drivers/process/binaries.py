@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from clusters.core.releases import Version
+from clusters.core.etcd.releases import Version
 
 _TIMEOUT_SECONDS = 5.0
 _BANNER = "etcd Version:"

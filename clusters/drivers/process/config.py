@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from clusters.core.instance_config import InstanceConfig
+from clusters.core.hosts.instance_config import InstanceConfig
 
 
 def parse_instance_config(launch: Mapping[str, Any]) -> InstanceConfig:

@@ -4,7 +4,7 @@ import shutil
 from pathlib import Path
 
 from clusters.drivers.base import WAL_DIR
-from clusters.drivers.restoring import wal_errors
+from clusters.drivers.restore_support import wal_errors
 from clusters.etcd import wal
 
 

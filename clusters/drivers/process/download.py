@@ -16,8 +16,8 @@ from dataclasses import dataclass
 import requests
 import urllib3.exceptions
 
-from clusters.core.causes import iter_causes
 from clusters.core.errors import BackendError
+from clusters.core.exception_chain import iter_causes
 from clusters.core.text import Text, quote, say
 from clusters.drivers.base import StopCheck
 

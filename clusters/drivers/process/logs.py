@@ -9,7 +9,7 @@ import json
 import os
 from pathlib import Path
 
-from clusters.core.releases import Version
+from clusters.core.etcd.releases import Version
 
 OUTPUT_LOG = "output.log"
 ETCD_LOG = "etcd.log"

@@ -4,7 +4,7 @@ from contextlib import suppress
 
 import psutil
 
-from clusters.core.container import OPEN_FILES
+from clusters.core.hosts.container import OPEN_FILES
 
 
 def raise_open_file_limit(pid: int) -> None:

@@ -17,7 +17,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from clusters.core.errors import BackendError
-from clusters.core.releases import MINOR_RELEASES, Version
+from clusters.core.etcd.releases import MINOR_RELEASES, Version
 from clusters.core.text import quote, say
 from clusters.disk import read_json, translate_os_errors
 from clusters.drivers import fence
@@ -29,7 +29,7 @@ from clusters.drivers.process.download import (
     RemoteFileNotFoundError,
     stream_download,
 )
-from clusters.drivers.process.unpacking import ArchiveError, unpack
+from clusters.drivers.process.release_archive import ArchiveError, unpack
 
 UNUSED_SECONDS = 24 * 3600
 _CHECKSUM_FILE = "SHA256SUMS"

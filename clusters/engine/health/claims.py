@@ -13,7 +13,7 @@ from django.db import transaction
 from django.db.models import F, Q, QuerySet
 from django.db.models.functions import Now
 
-from clusters.core.operations import select_kinds
+from clusters.core.operations.kinds import select_kinds
 from clusters.models import Cluster, Operation
 from clusters.models.operation import ACTIVE_STATES
 

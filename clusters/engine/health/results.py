@@ -9,9 +9,9 @@ from typing import Any, Self
 from django.db import transaction
 from django.db.models.functions import Now
 
-from clusters.core.reached import RevisionWatermark
-from clusters.core.space import SpaceUsage
-from clusters.engine import space_samples
+from clusters.core.health.space import SpaceUsage
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.engine.health import space_samples
 from clusters.models import Cluster, Observation, StateTransition
 
 # In Unix time by the database's clock: when the oldest input of a check was read, and

@@ -5,11 +5,11 @@ A worker that may be alive keeps its lease until it expires.
 
 import logging
 
-from clusters.engine.lease.owner import is_alive, is_dead
-from clusters.engine.lease.presence import (
+from clusters.engine.lease.liveness import (
     database_restarted_since_renewal,
     is_lock_released,
 )
+from clusters.engine.lease.owner import is_alive, is_dead
 from clusters.models import Operation
 from clusters.models.operation import ACTIVE_STATES
 

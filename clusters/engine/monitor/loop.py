@@ -15,12 +15,13 @@ from django.db.models import Model, Q, QuerySet
 from django.db.models.functions import Now
 
 from clusters.drivers.base import Driver
-from clusters.engine import sweep, watch, watch_stores, wiring
-from clusters.engine.gone import isolate_errors
-from clusters.engine.health import claims, results
-from clusters.engine.health.listings import Listing, ListingCache
+from clusters.engine import sweep, wiring
+from clusters.engine.discovery import store_monitor
+from clusters.engine.error_isolation import isolate_errors
+from clusters.engine.health import claims, full_check, results
 from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import KeyedThreadPool, database_slot, logged_errors
+from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.quick import Baseline, DueCluster
 from clusters.etcd.channels import ChannelPool
@@ -191,11 +192,11 @@ class Monitor:
             return found.listing
 
         with isolate_errors(host):
-            watch.observe_host(host, list_host)
+            full_check.observe_host(host, list_host)
 
     def _check_store(self, store: Store, _now: datetime) -> None:
         with isolate_errors(store):
-            watch_stores.observe_store(store.pk)
+            store_monitor.observe_store(store.pk)
 
     def _clean_up(self) -> None:
         for cluster_id, baseline in self._baselines.copy().items():

@@ -16,7 +16,7 @@ from typing import Self
 from django.db.models.functions import Now
 
 from clusters.core.etcd.access import Credentials
-from clusters.core.health import ClusterState
+from clusters.core.health.status import ClusterState
 from clusters.core.observed import (
     NO_ANSWER,
     ObservedCluster,
@@ -26,14 +26,15 @@ from clusters.core.observed import (
 )
 from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import Driver
-from clusters.engine import watch, wiring
-from clusters.engine.health.listings import Listing, ListingCache
+from clusters.engine import wiring
+from clusters.engine.health import full_check
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
+from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.etcd.channels import ChannelPool
 from clusters.models import Cluster, Host, Member
-from clusters.models.cluster_login import LoginLostError
+from clusters.models.credentials import LoginLostError
 
 # Listings omit some details, such as a container's restart policy, so a full check is
 # repeated: after one second for each cluster of the panel, within these bounds.
@@ -67,7 +68,7 @@ class Baseline:
         return cls(
             spec=spec,
             seen=seen,
-            signature=watch.instance_signature(seen),
+            signature=full_check.instance_signature(seen),
             expires_at=now + seconds - (now + offset) % seconds,
         )
 
@@ -145,10 +146,10 @@ def run(
         probes = _probe(due, channels) if start else None
     if start is None or probes is None:
         return None
-    check = watch.Check(
+    check = full_check.Check(
         due.cluster, due.spec, due.members, drivers, start, is_quick=True
     )
-    result = watch.evaluate(check, baseline.seen, probes)
+    result = full_check.evaluate(check, baseline.seen, probes)
     facts = result.observation.facts
     needs_diagnosis = (
         facts["serving"] != start.previous.get("serving")
@@ -206,7 +207,7 @@ def _is_listed(instance: ObservedInstance, listing: Listing) -> bool:
     )
 
 
-def _probe(due: DueCluster, channels: ChannelPool) -> watch.EtcdProbes | None:
+def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | None:
     try:
         credentials = Credentials(login=due.cluster.login)
     except LoginLostError:
@@ -228,4 +229,4 @@ def _probe(due: DueCluster, channels: ChannelPool) -> watch.EtcdProbes | None:
         for report in reports.values()
     ):
         return None
-    return watch.EtcdProbes(reports, watch.silent_peers(etcd, reports), {})
+    return full_check.EtcdProbes(reports, full_check.silent_peers(etcd, reports), {})

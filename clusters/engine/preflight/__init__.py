@@ -6,16 +6,16 @@ The same findings fill a Check's lines and decide the first steps of a create.
 from collections.abc import Iterator, Sequence
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.images import full_reference
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.images import full_reference
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedHost, ObservedObject, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.drivers.base import Driver, networks_of
+from clusters.engine.hosts.inspection import inspect_host
 from clusters.engine.job import Backends
-from clusters.engine.observe import inspect_host
-from clusters.engine.preflight.conditions import (
+from clusters.engine.preflight.host_state import (
     check_clock,
     check_disk_space,
     check_leftover_instances,

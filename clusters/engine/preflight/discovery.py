@@ -5,19 +5,19 @@ The same findings fill a Check's lines and decide the first steps of a create.
 
 from collections.abc import Iterator
 
-from clusters.core.addresses import parse_url
-from clusters.core.dns import build_zone, zone_lines
-from clusters.core.dns.findings import zone_findings
+from clusters.core.discovery.dns import build_zone, zone_lines
+from clusters.core.discovery.dns.findings import zone_findings
+from clusters.core.discovery_config import ObservedStore, ObservedToken
 from clusters.core.errors import BackendError
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.meeting import ObservedStore, ObservedToken
+from clusters.core.network.urls import parse_url
 from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.spec import BY_REGISTRY, BootstrapMode, ClusterSpec
 from clusters.core.text import NOTHING, Text, say
 from clusters.drivers.base import networks_of
-from clusters.engine import tickets
+from clusters.engine.discovery import token_lifecycle
+from clusters.engine.discovery_context import get_registry_key
 from clusters.engine.job import Backends
-from clusters.engine.meeting import get_registry_key
 from clusters.engine.preflight.addresses import check_addresses
 
 # Raft does not need synchronized clocks, but leases, certificates and logs do.
@@ -124,7 +124,7 @@ def _check_store_name(spec: ClusterSpec, backends: Backends) -> Iterator[Finding
 def _check_token(
     spec: ClusterSpec, observed: ObservedToken | None
 ) -> Iterator[Finding]:
-    previous_use = tickets.find_previous_use(spec)
+    previous_use = token_lifecycle.find_previous_use(spec)
     if previous_use is not None and previous_use.cluster_name:
         name = previous_use.cluster_name
         text = say("The cluster {name} already used this token.", name=name)

@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from clusters.core.compatibility import (
+from clusters.core.discovery.compatibility import (
     check_mode_support,
     check_proxy_support,
     check_store_support,
 )
+from clusters.core.discovery_config import StoreProtocol
+from clusters.core.etcd.releases import Version, get_advisories, newest_known
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.meeting import StoreProtocol
-from clusters.core.releases import Version, get_advisories, newest_known
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 

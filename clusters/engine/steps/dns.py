@@ -1,8 +1,13 @@
 """Steps for the name server that the panel runs for one cluster."""
 
-from clusters.core.dns import build_zone
-from clusters.core.dns.coredns import COREFILE_PATH, ZONE_PATH, corefile, zone_file
-from clusters.core.dns.findings import zone_findings
+from clusters.core.discovery.dns import build_zone
+from clusters.core.discovery.dns.coredns import (
+    COREFILE_PATH,
+    ZONE_PATH,
+    corefile,
+    zone_file,
+)
+from clusters.core.discovery.dns.findings import zone_findings
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.labels import spec_hash
 from clusters.core.names import LABEL

@@ -4,7 +4,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from clusters.core.diagnosis import (
+from clusters.core.errors import BackendError
+from clusters.core.etcd.releases import Version
+from clusters.core.etcd.topology import quorum
+from clusters.core.health.diagnosis import (
     LINES_TO_READ,
     PERMANENT_CAUSES,
     Explanation,
@@ -12,18 +15,15 @@ from clusters.core.diagnosis import (
     explain_logs,
     select_evidence,
 )
-from clusters.core.diagnosis.causes import Remedy
-from clusters.core.errors import BackendError
-from clusters.core.health import POLL_SECONDS, check_formation
+from clusters.core.health.diagnosis.causes import Remedy
+from clusters.core.health.status import POLL_SECONDS, check_formation
+from clusters.core.health.write_blockers import write_failed
 from clusters.core.observed import MemberReport, ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
-from clusters.core.releases import Version
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
-from clusters.core.topology import quorum
-from clusters.core.writes import write_failed
-from clusters.engine.belonging import is_member_serving
+from clusters.engine.health.cluster_id import is_member_serving
 from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.base import StepHandler

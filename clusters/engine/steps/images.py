@@ -1,6 +1,6 @@
 """The step that pulls the image for a host's members."""
 
-from clusters.core.images import full_reference
+from clusters.core.etcd.images import full_reference
 from clusters.core.observed import ObservedImage
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.plan.discovery import DNS_IMAGE

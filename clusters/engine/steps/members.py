@@ -2,14 +2,14 @@
 
 from typing import Any
 
-from clusters.core import lost
-from clusters.core.container import network_aliases
-from clusters.core.diagnosis import LINES_TO_READ, explain_log, select_evidence
-from clusters.core.diagnosis.exits import describe_exit
-from clusters.core.diagnosis.log_lines import read_line
-from clusters.core.drift import RESTART_POLICY
 from clusters.core.errors import BackendError
-from clusters.core.flags import member_flags, relocate_flag_paths, start_flags
+from clusters.core.health import lost_data
+from clusters.core.health.diagnosis import LINES_TO_READ, explain_log, select_evidence
+from clusters.core.health.diagnosis.exits import describe_exit
+from clusters.core.health.diagnosis.log_lines import read_line
+from clusters.core.health.drift import RESTART_POLICY
+from clusters.core.hosts.container import network_aliases
+from clusters.core.hosts.flags import member_flags, relocate_flag_paths, start_flags
 from clusters.core.labels import spec_hash
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedInstance, ObservedObject, RunState
@@ -265,9 +265,9 @@ def _empty_volume_failure(job: Job, observed: ObservedInstance | None) -> Failed
     if observed is None or not has_voted or job.driver.holds_data(observed.id):
         return None
     return Failed(
-        code=lost.CODE,
-        why=lost.describe_lost_data(job.spec, job.member),
-        advice=lost.REPLACE_ADVICE,
+        code=lost_data.CODE,
+        why=lost_data.describe_lost_data(job.spec, job.member),
+        advice=lost_data.REPLACE_ADVICE,
     )
 
 

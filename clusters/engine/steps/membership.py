@@ -4,11 +4,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
 from clusters.core.errors import Unavailable
+from clusters.core.etcd.topology import quorum
 from clusters.core.observed import ListedMember, ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
-from clusters.core.topology import quorum
 from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.base import StepHandler

@@ -6,16 +6,16 @@ from typing import Any
 
 from django.db.models import Max
 
+from clusters.core.backups.manifest import OWN_SNAPSHOT, Manifest
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import BackendError
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.observed import MemberReport
 from clusters.core.plan import StepKind
-from clusters.core.plan.restoring import PRE_RESTORE_DATA
-from clusters.core.reached import RevisionWatermark
-from clusters.core.revisions import MARGIN
-from clusters.core.snapshots import OWN_SNAPSHOT, Manifest
+from clusters.core.plan.restore import PRE_RESTORE_DATA
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.engine.belonging import exclude_foreign_reports
+from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Observation, Operation, Snapshot, StepRecord

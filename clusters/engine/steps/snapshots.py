@@ -7,26 +7,26 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import chain
 
-from clusters.core.errors import Unavailable
-from clusters.core.identity import as_hex
-from clusters.core.observed import MemberReport
-from clusters.core.outcome import Done, Failed, Outcome
-from clusters.core.sizes import DISK_NEEDED, format_in_unit, get_unit_name
-from clusters.core.snapshot_source import choose_snapshot_source
-from clusters.core.snapshots import (
+from clusters.core.backups.manifest import (
     Manifest,
     SnapshotReason,
     build_create_body,
     describe_snapshot,
 )
+from clusters.core.backups.source import choose_snapshot_source
+from clusters.core.errors import Unavailable
+from clusters.core.etcd.ids import as_hex
+from clusters.core.observed import MemberReport
+from clusters.core.outcome import Done, Failed, Outcome
+from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
-from clusters.engine.belonging import exclude_foreign_reports
+from clusters.engine.backups.member_hashes import compare_hashes, fetch_hashes
+from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.job import Job
+from clusters.engine.steps.authentication import UNANSWERED, get_auth_error
 from clusters.engine.steps.base import StepHandler
-from clusters.engine.steps.comparing import compare_hashes, fetch_hashes
 from clusters.engine.steps.health import probe_with_retry
-from clusters.engine.steps.logins import UNANSWERED, get_auth_error
 from clusters.etcd.snapshots import KeyspaceHash, Snapshots
 from clusters.models import Cluster, Operation
 from clusters.models.operation import OperationKind, Via

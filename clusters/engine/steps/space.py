@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from clusters.core.errors import BackendError
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
-from clusters.core.sizes import format_in_unit, get_unit_name
+from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler

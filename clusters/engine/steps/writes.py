@@ -3,10 +3,7 @@
 from dataclasses import dataclass
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.outcome import Done, Failed, Outcome
-from clusters.core.plan import StepKind
-from clusters.core.text import NOTHING, Text, say
-from clusters.core.writes import (
+from clusters.core.health.write_blockers import (
     CORRUPT,
     WRITES_BLOCKED,
     Alarm,
@@ -16,10 +13,13 @@ from clusters.core.writes import (
     write_blocker,
     write_failed,
 )
+from clusters.core.outcome import Done, Failed, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import NOTHING, Text, say
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler
-from clusters.etcd.logins import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
+from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.maintenance import Maintenance
 
 _NOT_AUTHORIZED = frozenset(

@@ -9,12 +9,16 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions import Actor
-from clusters.core.place_fields import DESTINATION_FIELDS
-from clusters.core.places import build_destination_request
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.core.backups.destination_fields import DESTINATION_FIELDS
+from clusters.core.backups.destinations import build_destination_request
+from clusters.management.arguments import add_argument, parse_fields
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.destinations import (
+    destination_table,
+    disk_warnings,
+    wait_for_sync,
+)
 from clusters.management.files import read_text_file
-from clusters.management.places import destination_table, disk_warnings, wait_for_sync
-from clusters.management.requests import add_argument, parse_fields
 from clusters.models.operation import Via
 from clusters.queries.texts import translate
 

@@ -1,5 +1,5 @@
 """The `add-member` command, built from its declared action."""
 
-from clusters.management.changing import action_command
+from clusters.management.member_changes import action_command
 
 Command = action_command(__name__)

@@ -11,8 +11,8 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions import Actor
 from clusters.core.quantities import DAY, MINUTE
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.numbers import NEVER, interval
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.durations import NEVER, interval
 from clusters.models.operation import Via
 
 

@@ -9,9 +9,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.destinations import destination_table, wait_for_sync
 from clusters.management.files import read_text_file
-from clusters.management.places import destination_table, wait_for_sync
 from clusters.models.operation import Via
 
 

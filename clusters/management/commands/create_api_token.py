@@ -7,9 +7,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions.tokens import MAX_DAYS
-from clusters.management import numbers
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.actions.accounts.api_tokens import MAX_DAYS
+from clusters.management import durations
+from clusters.management.base import ExitCode, PanelCommand
 
 
 class Command(PanelCommand):
@@ -23,7 +23,7 @@ class Command(PanelCommand):
             "--user", required=True, help=_("an active user, who will own the token")
         )
         parser.add_argument("--name", required=True, help=_("what the token is for"))
-        parser.register("type", int, numbers.days)  # also takes `2w`
+        parser.register("type", int, durations.days)  # also takes `2w`
         parser.add_argument(
             "--days",
             type=int,

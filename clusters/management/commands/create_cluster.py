@@ -9,15 +9,15 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode
-from clusters.management.building import ProvisioningCommand
-from clusters.management.consent import with_accepted_warnings
-from clusters.management.first_look import await_host_checks
-from clusters.management.requests import (
+from clusters.management.arguments import (
     add_request_arguments,
     parse_cluster_request,
     rewrite_etcd_flags,
 )
+from clusters.management.base import ExitCode
+from clusters.management.host_checks import await_host_checks
+from clusters.management.prompts import with_accepted_warnings
+from clusters.management.provisioning import ProvisioningCommand
 from clusters.models.operation import Via
 
 

@@ -9,9 +9,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.core.addresses import url_problem
 from clusters.core.errors import PanelError, Problem, SpecError
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.core.network.urls import url_problem
+from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.old_names import add_renamed_flag
 from clusters.models.operation import Via
 

@@ -10,21 +10,21 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.core.meeting import StoreAccess
-from clusters.core.request import StoreRequest
-from clusters.core.request_fields import (
+from clusters.core.discovery_config import StoreAccess
+from clusters.core.provisioning.fields import (
     ACCESS_FIELDS,
     EXTERNAL_STORE_FIELDS,
     MANAGED_STORE_FIELDS,
     STORE_FIELDS,
 )
-from clusters.management.asking import ExitCode
-from clusters.management.consent import with_accepted_warnings
+from clusters.core.request import StoreRequest
+from clusters.management.arguments import add_argument, parse_fields
+from clusters.management.base import ExitCode
 from clusters.management.files import read_text_file
-from clusters.management.first_look import await_host_checks
-from clusters.management.requests import add_argument, parse_fields
+from clusters.management.host_checks import await_host_checks
+from clusters.management.operation_start import OperationStartCommand
+from clusters.management.prompts import with_accepted_warnings
 from clusters.management.stores import store_table
-from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.texts import translate

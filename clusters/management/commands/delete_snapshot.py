@@ -8,10 +8,10 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.consent import add_accept
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.prompts import add_accept
 from clusters.models.operation import Via
-from clusters.queries.finding import find_snapshot
+from clusters.queries.lookup import find_snapshot
 
 
 class Command(PanelCommand):

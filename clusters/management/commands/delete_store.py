@@ -9,9 +9,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode
-from clusters.management.consent import read_confirmation
-from clusters.management.waiting import OperationStartCommand
+from clusters.management.base import ExitCode
+from clusters.management.operation_start import OperationStartCommand
+from clusters.management.prompts import read_confirmation
 from clusters.models.operation import OperationState, Via
 from clusters.queries import OperationProgress, StorePage
 

@@ -6,7 +6,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.management.asking import ExitCode, PanelCommand, choices_help
+from clusters.management.base import ExitCode, PanelCommand, choices_help
 from clusters.management.files import write_files
 from clusters.queries.exports import FORMATS, export_cluster
 

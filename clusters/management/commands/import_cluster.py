@@ -11,17 +11,17 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.core.compose.pasting import decode
-from clusters.core.compose.tickets import TokenChoice
+from clusters.core.compose.decoding import decode
+from clusters.core.compose.tokens import TokenChoice
 from clusters.core.errors import SpecError
-from clusters.management.asking import ExitCode
-from clusters.management.building import ProvisioningCommand, plan_json
-from clusters.management.consent import with_accepted_warnings
+from clusters.management.base import ExitCode
 from clusters.management.files import find_sibling, read_file_head
-from clusters.management.first_look import await_host_checks
+from clusters.management.host_checks import await_host_checks
+from clusters.management.prompts import with_accepted_warnings
+from clusters.management.provisioning import ProvisioningCommand, plan_json
 from clusters.models.operation import Via
-from clusters.queries.compose_text import MAX_FILE_BYTES
-from clusters.queries.imports import ImportLine, ImportView, read_import
+from clusters.queries.compose.import_preview import ImportLine, ImportView, read_import
+from clusters.queries.compose.yaml_io import MAX_FILE_BYTES
 
 
 class Command(ProvisioningCommand):

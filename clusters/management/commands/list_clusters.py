@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.core.health import ClusterState
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.lists import (
+from clusters.core.health.status import ClusterState
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.list_tables import (
     OK_STATES,
     cluster_table,
     validate_states,

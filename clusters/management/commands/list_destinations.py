@@ -7,8 +7,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.places import destination_table, disk_warnings
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.destinations import destination_table, disk_warnings
 
 
 class Command(PanelCommand):

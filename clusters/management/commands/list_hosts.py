@@ -7,8 +7,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.lists import host_table
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.list_tables import host_table
 
 
 class Command(PanelCommand):

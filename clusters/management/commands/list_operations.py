@@ -8,8 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import ExitCode, PanelCommand, add_limit, validate_limit
-from clusters.management.lists import operation_table, validate_states
+from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
+from clusters.management.list_tables import operation_table, validate_states
 from clusters.models.operation import OperationState
 
 

@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import ExitCode, PanelCommand, add_limit, validate_limit
+from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.snapshots import snapshot_table
 
 

@@ -6,7 +6,7 @@ from dataclasses import asdict
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.stores import store_table
 
 

@@ -9,10 +9,10 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models.operation import Via
-from clusters.queries.finding import find_snapshot
+from clusters.queries.lookup import find_snapshot
 
 
 class Command(PanelCommand):

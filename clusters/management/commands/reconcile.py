@@ -10,7 +10,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.base import ExitCode, PanelCommand
 
 PAUSE_SECONDS = 1.0
 STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)

@@ -9,8 +9,8 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.consent import read_confirmation
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.prompts import read_confirmation
 from clusters.models.operation import Via
 
 

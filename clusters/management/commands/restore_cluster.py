@@ -9,18 +9,18 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode
-from clusters.management.consent import read_confirmation, with_accepted_warnings
-from clusters.management.restore_options import add_keep_revision
-from clusters.management.restore_settings import (
+from clusters.management.base import ExitCode
+from clusters.management.operation_start import OperationStartCommand
+from clusters.management.prompts import read_confirmation, with_accepted_warnings
+from clusters.management.restore_arguments import (
+    add_keep_revision,
     add_settings_arguments,
     parse_restore_settings,
 )
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
-from clusters.queries.finding import find_snapshot
+from clusters.queries.lookup import find_snapshot
 
 
 class Command(OperationStartCommand):

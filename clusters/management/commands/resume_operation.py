@@ -4,8 +4,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.building import ProvisioningCommand
-from clusters.management.existing import OperationControlCommand
+from clusters.management.operation_control import OperationControlCommand
+from clusters.management.provisioning import ProvisioningCommand
 
 
 class Command(OperationControlCommand, ProvisioningCommand):

@@ -8,12 +8,12 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode
-from clusters.management.building import ProvisioningCommand
-from clusters.management.existing import OperationControlCommand
+from clusters.management.base import ExitCode
+from clusters.management.operation_control import OperationControlCommand
+from clusters.management.provisioning import ProvisioningCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
-from clusters.queries.finding import find_operation
+from clusters.queries.lookup import find_operation
 
 
 class Command(OperationControlCommand, ProvisioningCommand):

@@ -4,7 +4,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.management.existing import OperationControlCommand
+from clusters.management.operation_control import OperationControlCommand
 
 
 class Command(OperationControlCommand):

@@ -10,14 +10,14 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
+from clusters.core.backups.manifest import FILE_DAMAGED, USE_A_COPY
 from clusters.core.errors import ConflictError
-from clusters.core.snapshots import FILE_DAMAGED, USE_A_COPY
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.destinations import wait_until
 from clusters.management.files import copy_file
-from clusters.management.places import wait_until
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models.operation import Via
-from clusters.queries.finding import find_snapshot
+from clusters.queries.lookup import find_snapshot
 
 # A large snapshot may have to be fetched over a slow connection.
 _FETCH_TIMEOUT_SECONDS = 3600.0

@@ -10,9 +10,9 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions import Actor
 from clusters.core.quantities import HOUR
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.consent import add_accept
-from clusters.management.numbers import NEVER, interval
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.durations import NEVER, interval
+from clusters.management.prompts import add_accept
 from clusters.models.operation import Via
 from clusters.queries import ScheduleView
 

@@ -11,9 +11,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.consent import add_accept
+from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.old_names import add_renamed_flag
+from clusters.management.prompts import add_accept
 from clusters.models.operation import Via
 
 

@@ -8,11 +8,11 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions import Actor
-from clusters.actions.users import UserRequest
+from clusters.actions.accounts.users import UserRequest
 from clusters.core.old_names import OLD_ROLES
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.base import ExitCode, PanelCommand
 from clusters.models.operation import Via
-from clusters.queries.people import user_named
+from clusters.queries.accounts import user_named
 
 
 class Command(PanelCommand):

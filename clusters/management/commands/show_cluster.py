@@ -12,12 +12,12 @@ from django.utils.translation import gettext_noop
 
 from clusters import queries
 from clusters.core.text import say
-from clusters.management.asking import ExitCode, PanelCommand
+from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
 from clusters.queries import ClusterPage, DatabaseSpace
+from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
-from clusters.queries.words import translate_code
 
 
 class Command(PanelCommand):

@@ -8,9 +8,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode
+from clusters.management.base import ExitCode
+from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import snapshot_table
-from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 

@@ -8,10 +8,10 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode
-from clusters.management.consent import read_confirmation, with_accepted_warnings
-from clusters.management.restore_options import add_keep_revision
-from clusters.management.waiting import OperationStartCommand
+from clusters.management.base import ExitCode
+from clusters.management.operation_start import OperationStartCommand
+from clusters.management.prompts import read_confirmation, with_accepted_warnings
+from clusters.management.restore_arguments import add_keep_revision
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 

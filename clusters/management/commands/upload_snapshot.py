@@ -9,10 +9,10 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode, PanelCommand
-from clusters.management.consent import with_accepted_warnings
+from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.data_directory import database_path
 from clusters.management.files import STANDARD_INPUT, read_chunks
+from clusters.management.prompts import with_accepted_warnings
 from clusters.management.snapshots import snapshot_table
 from clusters.models.operation import Via
 

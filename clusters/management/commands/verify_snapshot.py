@@ -8,12 +8,12 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions import Actor
-from clusters.management.asking import ExitCode
+from clusters.management.base import ExitCode
+from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.management.waiting import OperationStartCommand
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
-from clusters.queries.finding import find_snapshot
+from clusters.queries.lookup import find_snapshot
 
 
 class Command(OperationStartCommand):

@@ -12,8 +12,8 @@ import tempfile
 import time
 from pathlib import Path
 
-from clusters.etcd.client import probe
 from clusters.etcd.membership import EtcdMembership
+from clusters.etcd.status import probe
 from tests import parts
 from tests.bench import members, pairs
 from tests.bench.again import retry_call

@@ -17,8 +17,8 @@ from threading import Event
 
 import psutil
 
-from clusters.etcd.client import probe
 from clusters.etcd.membership import EtcdMembership
+from clusters.etcd.status import probe
 from tests import parts
 from tests.bench import members, pairs
 from tests.bench.living import PAUSE, SIZE, LiveClusterBenchmark, pauses

@@ -6,13 +6,13 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.compose.reading import read_compose
-from clusters.core.container import DATA_DIR, network_aliases
-from clusters.core.drafting import build_spec
-from clusters.core.flags import member_flags
-from clusters.core.joining import join_network_snippet
-from clusters.core.leaving import static_bootstrap
-from clusters.queries.compose_text import dump_compose, load_compose
+from clusters.core.compose.importer import read_compose
+from clusters.core.exports.client_networks import join_network_snippet
+from clusters.core.exports.standalone import static_bootstrap
+from clusters.core.hosts.container import DATA_DIR, network_aliases
+from clusters.core.hosts.flags import member_flags
+from clusters.core.provisioning.builder import build_spec
+from clusters.queries.compose.yaml_io import dump_compose, load_compose
 from tests.builders import host_candidate, host_candidates
 from tests.drivers.docker_world import docker_world
 from tests.meeting.program import await_true

@@ -8,11 +8,11 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.container import DATA_DIR
-from clusters.core.drafting import build_spec
-from clusters.core.flags import member_flags
-from clusters.core.leaving import static_bootstrap
-from clusters.core.meeting import ANONYMOUS_ACCESS, DiscoveryConfig
+from clusters.core.discovery_config import ANONYMOUS_ACCESS, DiscoveryConfig
+from clusters.core.exports.standalone import static_bootstrap
+from clusters.core.hosts.container import DATA_DIR
+from clusters.core.hosts.flags import member_flags
+from clusters.core.provisioning.builder import build_spec
 from clusters.core.spec import BootstrapMode, Role
 from clusters.discovery.flags import v2_flags, v3_flags
 from tests.builders import host_candidate, host_candidates

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.core.compose.environment import apply_env_values
-from clusters.core.compose.reading import read_compose
+from clusters.core.compose.importer import read_compose
 from clusters.core.compose.variables import substitute_known
 from clusters.core.errors import SpecError
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.compose.reading import read_compose
+from clusters.core.compose.importer import read_compose
 
 PEERS = "a=http://a:2380,b=http://b:2380"
 BASE_SERVICE = {

@@ -1,6 +1,6 @@
 """Compose files that contain several clusters, and selecting one."""
 
-from clusters.core.compose.reading import read_compose
+from clusters.core.compose.importer import read_compose
 from tests.core.compose.test_reading import codes, format_lines, member
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from clusters.core.capabilities import DOCKER_HOST, PROCESS_HOST
-from clusters.core.compose.reading import read_compose
+from clusters.core.compose.importer import read_compose
 
 IMAGE = "quay.io/coreos/etcd:v3.6.17"
 

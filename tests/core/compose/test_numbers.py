@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from clusters.core.compose.numbers import format_plain_scalar
+from clusters.core.compose.scalars import format_plain_scalar
 from tests.parts import compose_binary
 
 WRITTEN = """

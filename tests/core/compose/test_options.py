@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from clusters.core.compose.reading import read_compose
-from clusters.core.drafting import build_spec
+from clusters.core.compose.importer import read_compose
+from clusters.core.provisioning.builder import build_spec
 from tests.builders import host_candidate, host_candidates
 
 

@@ -4,7 +4,7 @@ import codecs
 
 import pytest
 
-from clusters.core.compose.pasting import (
+from clusters.core.compose.decoding import (
     UNREADABLE,
     decode,
     normalize_text,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from clusters.core.compose.reading import read_compose
+from clusters.core.compose.importer import read_compose
 
 
 def problems(listed, *flags, **body):

@@ -1,6 +1,6 @@
 import pytest
 
-from clusters.core.compose.published import PublishedPort, read_port
+from clusters.core.compose.ports import PublishedPort, read_port
 
 
 @pytest.mark.parametrize(

@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 
 from clusters.core.capabilities import PROCESS_HOST
-from clusters.core.compose.reading import read_compose
-from clusters.core.drafting import build_spec
-from clusters.core.identity import as_hex
+from clusters.core.compose.importer import read_compose
+from clusters.core.etcd.ids import as_hex
+from clusters.core.provisioning.builder import build_spec
 from clusters.core.request import DiscoveryRequest
-from clusters.queries.compose_text import load_compose
+from clusters.queries.compose.yaml_io import load_compose
 from tests.builders import host_candidate, host_candidates
 
 FILES = Path(__file__).parents[2] / "data/compose"

@@ -2,9 +2,9 @@ from dataclasses import replace
 
 import pytest
 
-from clusters.core.compose.meeting import has_real_token
-from clusters.core.compose.reading import read_compose
-from clusters.core.compose.tickets import (
+from clusters.core.compose.bootstrap import has_real_token
+from clusters.core.compose.importer import read_compose
+from clusters.core.compose.tokens import (
     TokenChoice,
     needs_renewal,
     resolve_subnet,

@@ -2,8 +2,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from clusters.core.compose.exporter import escape_dollars
 from clusters.core.compose.variables import interpolate
-from clusters.core.compose.writing import escape_dollars
 
 
 @pytest.mark.parametrize(

@@ -5,11 +5,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from clusters.core.compose.reading import read_compose
-from clusters.core.compose.writing import export_compose
-from clusters.core.drafting import build_spec
+from clusters.core.compose.exporter import export_compose
+from clusters.core.compose.importer import read_compose
+from clusters.core.discovery_config import DiscoveryConfig
 from clusters.core.errors import SpecError
-from clusters.core.meeting import DiscoveryConfig
+from clusters.core.provisioning.builder import build_spec
 from clusters.core.request import (
     DiscoveryRequest,
     DiscoveryResources,
@@ -17,7 +17,7 @@ from clusters.core.request import (
     StoreCandidate,
 )
 from clusters.core.spec import BootstrapMode, HostKind
-from clusters.queries.compose_text import dump_compose, load_compose
+from clusters.queries.compose.yaml_io import dump_compose, load_compose
 from tests.builders import (
     REPOSITORY,
     facts,

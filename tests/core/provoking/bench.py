@@ -10,7 +10,7 @@ from pathlib import Path
 from threading import Event
 from time import monotonic
 
-from clusters.core.diagnosis import LINES_TO_READ
+from clusters.core.health.diagnosis import LINES_TO_READ
 from tests import parts
 from tests.ports import free_ports
 

@@ -3,7 +3,7 @@
 import psutil
 import pytest
 
-from clusters.core.login import EtcdLogin
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.etcd.channels import CONNECTION_LOST, ChannelPool
 from tests.etcd.conftest import site_with  # noqa: F401 (a fixture)
 from tests.etcd.test_client import TIMEOUT, enable_auth

@@ -7,7 +7,7 @@ import pytest
 from django.db.models import F
 from django.db.models.functions import Now
 
-from clusters.core.reached import RevisionWatermark
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import claims, results
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.models import Cluster, Observation, StateTransition

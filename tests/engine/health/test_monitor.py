@@ -8,11 +8,11 @@ from django.db import connection
 from django.db.models.functions import Now
 
 from clusters import queries, tasks
-from clusters.actions import fresh_check
+from clusters.actions.health import refresh
 from clusters.core.observed import NO_ANSWER, MemberReport
 from clusters.drivers.memory import MemoryDriver
-from clusters.engine import sweep, watch
-from clusters.engine.health import claims, threads
+from clusters.engine import sweep
+from clusters.engine.health import claims, full_check, threads
 from clusters.engine.monitor import quick
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Installation, Observation, Operation
@@ -51,7 +51,7 @@ def stable_facts():
 def test_a_quick_check_stores_the_same_as_a_full_one(cluster, run_round, monkeypatch):
     run_round()
     before, facts = stored(), stable_facts()
-    full = calls_of(monkeypatch, watch, "observe_cluster")
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
     run_round()
     assert full == []
     assert stable_facts() == facts
@@ -88,7 +88,7 @@ def test_only_changes_of_a_hung_cluster_take_a_full_check(
         return MemberReport(endpoint=member, reachable=False, error=NO_ANSWER)
 
     run_round()
-    full = calls_of(monkeypatch, watch, "observe_cluster")
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
     with monkeypatch.context() as hung:
         hung.setattr(FakeConnection, "probe", hang)
         run_round()
@@ -108,7 +108,7 @@ def test_a_quick_check_notices_a_revision_that_went_back(
     row = stored()
     row.facts["reached"]["revision"] += 100
     row.save()
-    full = calls_of(monkeypatch, watch, "observe_cluster")
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
     run_round()
     assert full == []
     assert queries.cluster_page("a").went_back
@@ -123,7 +123,7 @@ def test_an_outdated_baseline_is_not_used(cluster, run_round, monkeypatch, reaso
         row = stored()
         row.facts["instances"] += 1
         row.save()
-    full = calls_of(monkeypatch, watch, "observe_cluster")
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
     run_round()
     assert len(full) == 1
 
@@ -133,7 +133,7 @@ def test_hung_checks_delay_no_other_cluster_or_host(cluster, monitor, monkeypatc
     hung = 2 * threads.MAX_CONNECTIONS
     for number in range(hung):
         cluster_row(f"hung{number}", host=other, first_port=30_000 + 20 * number)
-    inspect, release, waiting = watch.inspect_hosts, threading.Event(), []
+    inspect, release, waiting = full_check.inspect_hosts, threading.Event(), []
 
     def hang(row, *rest):
         if row.name != "a":
@@ -146,7 +146,7 @@ def test_hung_checks_delay_no_other_cluster_or_host(cluster, monitor, monkeypatc
         monitor.tick()
         return stored().seen_at > moment
 
-    monkeypatch.setattr(watch, "inspect_hosts", hang)
+    monkeypatch.setattr(full_check, "inspect_hosts", hang)
     try:
         until(lambda: monitor.tick() or len(waiting) == hung)
         for _ in range(3):
@@ -161,10 +161,10 @@ def test_hung_checks_delay_no_other_cluster_or_host(cluster, monitor, monkeypatc
 def test_a_fresh_check_needs_no_free_pool_process_and_starts_no_repair(
     cluster, world, monitor, monkeypatch
 ):
-    monkeypatch.setattr(fresh_check, "has_external_broker", lambda: True)
-    monkeypatch.setattr(fresh_check, "enqueue_cluster_check", lambda _: True)
-    monkeypatch.setattr(fresh_check, "REQUEST_SECONDS", 0.1)
-    monkeypatch.setattr(fresh_check, "TIMEOUT_SECONDS", TIMEOUT_SECONDS)
+    monkeypatch.setattr(refresh, "has_external_broker", lambda: True)
+    monkeypatch.setattr(refresh, "enqueue_cluster_check", lambda _: True)
+    monkeypatch.setattr(refresh, "REQUEST_SECONDS", 0.1)
+    monkeypatch.setattr(refresh, "TIMEOUT_SECONDS", TIMEOUT_SECONDS)
     monkeypatch.setattr(claims, "MIN_INTERVAL_SECONDS", 3600)
     monkeypatch.setattr(claims, "MAX_INTERVAL_SECONDS", 3600)
     Cluster.objects.update(next_check_at=Now() + timedelta(hours=1))
@@ -172,7 +172,7 @@ def test_a_fresh_check_needs_no_free_pool_process_and_starts_no_repair(
     answers = []
 
     def request():
-        answers.append(fresh_check.refresh_observation("a"))
+        answers.append(refresh.refresh_observation("a"))
         connection.close()
 
     requester = threading.Thread(target=request)
@@ -193,7 +193,7 @@ def test_a_host_is_checked_when_its_observation_is_old(host, run_round):
 
 
 def test_a_reconciler_leaves_claimed_clusters_to_the_monitor(cluster, monkeypatch):
-    full = calls_of(monkeypatch, watch, "observe_cluster")
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
     claims.claim_due(1, 3600)
     sweep.check_unclaimed()
     assert full == []

@@ -11,8 +11,9 @@ from datetime import timedelta
 import pytest
 
 from clusters import actions, queries
-from clusters.engine import failpoints, run, sweep
-from clusters.engine.runner import StepRunner
+from clusters.engine import failpoints, sweep
+from clusters.engine.operations import dispatch
+from clusters.engine.operations.step_runner import StepRunner
 from clusters.etcd.fake_connection import PretendedMembership
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import OperationKind
@@ -136,7 +137,7 @@ def planned(case, server, world, create, finish, monkeypatch):
     operation = requests.ask(case)
     with monkeypatch.context() as patch:
         patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
-        run.advance_operation(operation.pk)
+        dispatch.advance_operation(operation.pk)
     return operation
 
 

@@ -12,7 +12,7 @@ from django.db import connection, transaction
 from django.utils import timezone
 
 from clusters import queries
-from clusters.engine import watch
+from clusters.engine.health import full_check
 from clusters.models import Cluster, Installation, Operation
 
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d")
@@ -66,7 +66,7 @@ def outcome():
     """Return the status and version of every member, by cluster."""
     found = {}
     for cluster in Cluster.objects.all():
-        watch.observe_cluster(cluster)
+        full_check.observe_cluster(cluster)
         members = queries.cluster_page(cluster.name).members
         found[cluster.name] = {m.name: f"{m.status} {m.version}" for m in members}
     return found

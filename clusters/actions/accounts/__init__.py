@@ -1,0 +1,1 @@
+"""Actions for users, roles and API tokens."""

@@ -1,0 +1,146 @@
+"""Create, change and delete users."""
+
+from dataclasses import dataclass
+
+from django.contrib.auth.models import User
+from django.contrib.auth.tokens import default_token_generator
+from django.core.exceptions import ValidationError
+from django.db import IntegrityError, transaction
+from django.utils.encoding import force_bytes
+from django.utils.http import urlsafe_base64_encode
+
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
+from clusters.core.text import say
+from clusters.models import Restriction
+from clusters.models.roles import UserRole, role_of
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UserRequest:
+    """The requested name, role and active flag of a user."""
+
+    name: str
+    role: str = UserRole.OPERATOR
+    is_active: bool = True
+
+
+def create_user(actor: Actor, request: UserRequest) -> User:
+    """Create a user without a password; `password_link` lets them choose one."""
+    authorize(actor, AccessLevel.MANAGE_USERS)
+    user = User()
+    user.set_unusable_password()
+    return _save_user(user, request)
+
+
+def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
+    """Rename a user, change their role, or deactivate them at once.
+
+    Raises ConflictError if no superuser would be left.
+    """
+    authorize(actor, AccessLevel.MANAGE_USERS)
+    with transaction.atomic():
+        user = _find_user(user_id)
+        stays_superuser = request.is_active and request.role == UserRole.SUPERUSER
+        if not stays_superuser:
+            require_other_superuser(user)
+        return _save_user(user, request)
+
+
+def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
+    """Delete a user and their API tokens; the log of operations keeps the name."""
+    authorize(actor, AccessLevel.MANAGE_USERS)
+    with transaction.atomic():
+        user = _find_user(user_id)
+        if confirm != user.username:
+            text = say("Type {name} to confirm.", name=user.username)
+            raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
+        require_other_superuser(user)
+        user.delete()
+
+
+def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
+    """Return the user ID and token for a one-time link to set a password.
+
+    The current password works until the link is used.
+    """
+    authorize(actor, AccessLevel.MANAGE_USERS)
+    user = _find_user(user_id)
+    uid = urlsafe_base64_encode(force_bytes(user.pk))
+    return uid, default_token_generator.make_token(user)
+
+
+def require_other_superuser(user: User) -> None:
+    """Raise ConflictError if no other superuser could log in."""
+    if not user.is_superuser or not user.is_active:
+        return
+    # Lock, so that two superusers cannot remove each other concurrently.
+    list(User.objects.select_for_update().filter(is_superuser=True))
+    if not get_active_superuser_ids() - {user.pk}:
+        raise ConflictError(
+            say("{name} is the last admin who can log in.", name=user.username),
+            code="last_superuser",
+            advice=say("Make another user an admin first."),
+        )
+
+
+def get_active_superuser_ids() -> set[int]:
+    """Return the IDs of active superusers who have a password."""
+    superusers = User.objects.filter(is_superuser=True, is_active=True)
+    return {user.pk for user in superusers if user.has_usable_password()}
+
+
+def _find_user(user_id: int) -> User:
+    user = User.objects.filter(pk=user_id).first()
+    if user is None:
+        raise NotFoundError(say("There is no such user."), code="no_such_user")
+    return user
+
+
+def _save_user(user: User, request: UserRequest) -> User:
+    if request.role not in set(UserRole):
+        text = say("Choose one of: {roles}.", roles=", ".join(UserRole))
+        raise SpecError([Problem(field="role", code="role_invalid", text=text)])
+    before = role_of(user)
+    if not user.username or request.name != user.username:
+        user.username = _validate_username(request.name, user)
+    user.is_active = request.is_active
+    if request.role != before:
+        # Only superusers need the admin site; leave other staff flags alone.
+        user.is_superuser = request.role == UserRole.SUPERUSER
+        if UserRole.SUPERUSER in {request.role, before}:
+            user.is_staff = user.is_superuser
+    try:
+        with transaction.atomic():
+            user.save()
+            set_viewer(user, viewer=request.role == UserRole.VIEWER)
+    except IntegrityError as error:  # the name was taken concurrently
+        raise _name_taken_error(user.username) from error
+    return user
+
+
+def set_viewer(user: User, *, viewer: bool) -> None:
+    """Store whether a user is restricted to the Viewer role."""
+    if viewer:
+        Restriction.objects.get_or_create(user=user)
+    else:
+        Restriction.objects.filter(user=user).delete()
+    user.refresh_from_db()
+
+
+def _validate_username(raw_name: str, user: User) -> str:
+    name = User.normalize_username(raw_name)
+    try:
+        User(username=name).clean_fields(exclude={"password"})
+    except ValidationError as error:
+        text = say("Use 1 to 150 letters, digits and @ . + - _")
+        problem = Problem(field="name", code="name_invalid", text=text)
+        raise SpecError([problem]) from error
+    if User.objects.filter(username__iexact=name).exclude(pk=user.pk).exists():
+        raise _name_taken_error(name)
+    return name
+
+
+def _name_taken_error(name: str) -> SpecError:
+    text = say("A user named {name} already exists.", name=name[:60])
+    return SpecError([Problem(field="name", code="name_taken", text=text)])

@@ -1,0 +1,1 @@
+"""Actions for snapshots, backup destinations, restore and recovery."""

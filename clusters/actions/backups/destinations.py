@@ -1,0 +1,130 @@
+"""Manage backup destinations and fetch snapshots from them."""
+
+import os
+import uuid
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
+from django.db import IntegrityError, transaction
+
+from clusters.actions.enqueue import enqueue_snapshot_maintenance
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.core.backups.bucket_addresses import parse_address
+from clusters.core.backups.destinations import (
+    DestinationRequest,
+    destination_problems,
+    key_problems,
+)
+from clusters.core.backups.manifest import FOLDER
+from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.text import say
+from clusters.models import Place, Snapshot
+from clusters.models.encryption import DecryptionError
+from clusters.queries.backups.destinations import (
+    destination_name_problems,
+    find_destination,
+)
+from clusters.queries.backups.snapshots import get_snapshot
+
+
+def add_destination(actor: Actor, request: DestinationRequest) -> Place:
+    """Save a destination; a worker at once copies existing snapshots to it."""
+    authorize(actor)
+    request = replace(request, where=parse_address(request.where))
+    if errors := (
+        *destination_problems(request),
+        *destination_name_problems(request.name),
+    ):
+        raise SpecError(errors)
+    _reject_snapshot_folder(request)
+    destination = Place(
+        name=request.name,
+        where=asdict(request.where),
+        is_encrypted=bool(request.secrets.passphrase),
+        created_by=actor.user,
+    ).seal_secrets(request.secrets)
+    try:
+        with transaction.atomic():
+            destination.save(force_insert=True)
+    except IntegrityError as error:  # the name was taken concurrently
+        raise SpecError(destination_name_problems(request.name)) from error
+    transaction.on_commit(enqueue_snapshot_maintenance)
+    return destination
+
+
+def _reject_snapshot_folder(request: DestinationRequest) -> None:
+    """Reject the panel's own snapshot folder as a destination.
+
+    The originals would count as their own copies, and the disk cap would delete them.
+    """
+    if request.where.is_bucket:
+        return
+    snapshot_folder = os.path.realpath(Path(settings.PANEL_HOME) / FOLDER)
+    if Path(os.path.realpath(request.where.address)).is_relative_to(snapshot_folder):
+        text = say("This is the panel's own snapshot folder. Choose another folder.")
+        raise SpecError([Problem(field="address", code="snapshot_folder", text=text)])
+
+
+def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Place:
+    """Replace the access key of a bucket, e.g. after it has expired."""
+    authorize(actor)
+    destination = find_destination(name)
+    try:
+        known = destination.secrets
+    except DecryptionError as error:
+        text = say(
+            "The destination's keys cannot be decrypted. Remove the destination and "
+            "add it again."
+        )
+        problem = Problem(field="secret_key", code=error.code, text=text)
+        raise SpecError([problem]) from error
+    secrets = replace(known, access_key=access_key, secret_key=secret_key)
+    if not destination.address.is_bucket:
+        text = say("A folder destination has no access key.")
+        raise SpecError([Problem(field="access_key", code="key_unused", text=text)])
+    if errors := tuple(key_problems(destination.address, secrets)):
+        raise SpecError(errors)
+    destination.seal_secrets(secrets).save(update_fields=["sealed_secrets"])
+    return _sync_now(destination)
+
+
+def check_destination(actor: Actor, name: str) -> Place:
+    """Have a worker list and sync the destination now."""
+    authorize(actor, AccessLevel.VIEW)
+    return _sync_now(find_destination(name))
+
+
+def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
+    """Remove a destination from the panel, leaving its files in place."""
+    authorize(actor)
+    destination = find_destination(name)
+    if confirm != destination.name:
+        text = say("Type {name} to confirm.", name=destination.name)
+        raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
+    destination.delete()
+    transaction.on_commit(enqueue_snapshot_maintenance)
+
+
+def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
+    """Download a snapshot that exists only at a destination."""
+    authorize(actor)
+    row = get_snapshot(snapshot_id)
+    if row.is_here:
+        return row
+    if not row.copies.exists():
+        text = say("No backup destination has this snapshot anymore.")
+        raise NotFoundError(text, code="snapshot_nowhere")
+    Snapshot.objects.filter(pk=row.pk).update(wanted_here=True)
+    transaction.on_commit(enqueue_snapshot_maintenance)
+    row.refresh_from_db()
+    return row
+
+
+def _sync_now(destination: Place) -> Place:
+    Place.objects.filter(pk=destination.pk).update(
+        failures=0, next_try_at=None, listed_at=None, rejects_checksums=False
+    )
+    transaction.on_commit(enqueue_snapshot_maintenance)
+    destination.refresh_from_db()
+    return destination

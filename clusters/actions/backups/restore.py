@@ -1,0 +1,255 @@
+"""Verify a snapshot, restore it in place, undo a restore, or recover a cluster."""
+
+import secrets
+import uuid
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from django.db import transaction
+
+from clusters.actions.backups.upload_verification import verify_uploaded_snapshot
+from clusters.actions.health.refresh import refresh_observation
+from clusters.actions.lookup import find_cluster, require_current_definition
+from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    get_active_operation,
+    run_idempotent,
+)
+from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.plan import StepKind
+from clusters.core.plan.restore import PRE_RESTORE_DATA
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.text import say
+from clusters.models import Cluster, Operation, Snapshot, StepRecord
+from clusters.models.operation import OperationKind
+from clusters.models.step import StepState
+from clusters.queries.backups.recovery_preview import preview_recovery
+from clusters.queries.backups.restore_validation import (
+    in_place_problems,
+    snapshot_cluster,
+    unreachable_host_problems,
+)
+from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.backups.undo import (
+    find_pre_restore_data,
+    save_pre_restore_request,
+    undo_problems,
+)
+
+
+def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
+    """Test-restore a snapshot and compare it with what its cluster held."""
+    authorize(actor)
+    row = get_snapshot(snapshot_id)
+    if row.manifest.get("uploaded"):
+        return verify_uploaded_snapshot(actor, row)
+    request = {"name": snapshot_cluster(row).name, "snapshot": row.key}
+    return run_idempotent(
+        actor,
+        OperationKind.PROVE,
+        request,
+        partial(_start, actor, OperationKind.PROVE, request, {}),
+    )
+
+
+def restore_in_place(
+    actor: Actor,
+    snapshot_id: uuid.UUID | str,
+    *,
+    confirm: str,
+    raise_revision: bool = True,
+    accept: Sequence[str] = (),
+) -> Operation:
+    """Restore a cluster from one of its own snapshots; `confirm` is its name.
+
+    Its current data is saved as a snapshot, which `undo_restore` restores.
+    """
+    authorize(actor)
+    row = get_snapshot(snapshot_id)
+    name = snapshot_cluster(row).name
+    _require_confirmation(name, confirm)
+    request = {
+        "name": name,
+        "snapshot": row.key,
+        "raise_revision": raise_revision,
+        "accept": [BREAKS_QUORUM, *sorted(accept)],
+    }
+
+    def submit() -> Operation:
+        refresh_observation(name)
+        cluster = find_cluster(name)
+        require_current_definition(cluster, OperationKind.RESTORE)
+        problems = (
+            *in_place_problems(cluster, row),
+            *unreachable_host_problems(cluster),
+        )
+        if errors := unaccepted_problems(problems, accept):
+            raise SpecError(errors)
+        return _start(
+            actor, OperationKind.RESTORE, request, _build_restore_params(cluster)
+        )
+
+    return run_idempotent(actor, OperationKind.RESTORE, request, submit)
+
+
+def undo_restore(
+    actor: Actor,
+    name: str,
+    *,
+    confirm: str,
+    raise_revision: bool = True,
+    accept: Sequence[str] = (),
+    shown: str = "",
+) -> Operation:
+    """Restore the data that the last restore replaced; `confirm` is the cluster's name.
+
+    `shown` is the ISO time of the restore that the user saw and confirmed.
+    """
+    authorize(actor)
+    _require_confirmation(find_cluster(name).name, confirm)
+    request = {
+        "name": name,
+        "undo": True,
+        "accept": [BREAKS_QUORUM, *sorted(accept)],
+        **({} if raise_revision else {"raise_revision": False}),
+    }
+
+    def submit() -> Operation:
+        refresh_observation(name)
+        cluster = find_cluster(name)
+        require_current_definition(cluster, OperationKind.RESTORE)
+        previous = find_pre_restore_data(cluster)
+        if previous and shown not in {"", previous.since.isoformat()}:
+            raise ConflictError(
+                say("{name} was restored again in the meantime.", name=name),
+                code="restored_again",
+                advice=say(
+                    "Review the data that the undo would now restore, then confirm "
+                    "again."
+                ),
+            )
+        if errors := unaccepted_problems(tuple(undo_problems(name)), accept):
+            raise SpecError(errors)
+        key = (
+            previous.snapshot.key
+            if previous and previous.snapshot
+            else PRE_RESTORE_DATA
+        )
+        params = {**_build_restore_params(cluster), "snapshot": key}
+        return _start(actor, OperationKind.RESTORE, request, params)
+
+    return run_idempotent(actor, OperationKind.RESTORE, request, submit)
+
+
+def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywords)
+    actor: Actor,
+    name: str,
+    *,
+    confirm: str,
+    accept: Sequence[str] = (),
+    hosts: Sequence[str] = (),
+    raise_revision: bool = True,
+    shown: str = "",
+) -> Operation:
+    """Rebuild a cluster that lost its majority from the survivors' data.
+
+    `confirm` is the cluster's name. Members of unreachable hosts move to `hosts` in
+    turn, or to hosts that the panel chooses. `shown` is the fingerprint of the recovery
+    that the user saw and confirmed.
+    """
+    authorize(actor)
+    cluster = find_cluster(name)
+    request: dict[str, Any] = {
+        "name": cluster.name,
+        "accept": [BREAKS_QUORUM, *sorted(accept)],
+        **({"hosts": list(hosts)} if hosts else {}),
+        **({} if raise_revision else {"raise_revision": False}),
+    }
+
+    def submit() -> Operation:
+        _require_confirmation(cluster.name, confirm)
+        refresh_observation(cluster.name)
+        require_current_definition(cluster, OperationKind.RECOVER)
+        found = preview_recovery(cluster.name, hosts)
+        if errors := unaccepted_problems(found.problems, accept):
+            raise SpecError(errors)
+        if shown not in {"", found.fingerprint}:
+            raise ConflictError(
+                say("The remaining data of {name} has changed.", name=name),
+                code="source_changed",
+                advice=say(
+                    "Review the data that the recovery would now use, then confirm "
+                    "again."
+                ),
+            )
+        # Clock skew on a new host must not block a recovery.
+        accepted = [*request["accept"], "clock_differs"]
+        params = {**_build_restore_params(cluster), **found.request, "accept": accepted}
+        return _start(actor, OperationKind.RECOVER, request, params)
+
+    return run_idempotent(actor, OperationKind.RECOVER, request, submit)
+
+
+def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
+    """Repeat a restore, undo or recovery, checked against the cluster as it is now."""
+    steps = old.steps.filter(started_at__isnull=False)
+    later = StepRecord.objects.filter(
+        operation__cluster=cluster,
+        operation__created_at__gte=old.created_at,
+        kind=StepKind.COMMIT_DATA,
+        state=StepState.SUCCEEDED,
+    )
+    if later.exists():
+        raise ConflictError(
+            say(
+                "{name} already uses restored data. A retry would replace what was "
+                "written since.",
+                name=cluster.name,
+            ),
+            code="superseded",
+        )
+    request = dict(old.request)
+    if row := Snapshot.objects.filter(key=request.get("snapshot", "")).first():
+        problems = tuple(in_place_problems(cluster, row))
+        if errors := unaccepted_problems(problems, request["accept"]):
+            raise SpecError(errors)
+    # Volumes that a member has run on are never overwritten.
+    has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
+    params = _build_restore_params(cluster) if has_run else {}
+    return _start(actor, OperationKind(old.kind), request, params)
+
+
+def _build_restore_params(cluster: Cluster) -> dict[str, Any]:
+    """Choose `mark`, the suffix of the new volumes and cluster token."""
+    return {"mark": secrets.token_hex(3), **save_pre_restore_request(cluster)}
+
+
+def _start(
+    actor: Actor,
+    kind: OperationKind,
+    request: Mapping[str, Any],
+    params: Mapping[str, Any],
+) -> Operation:
+    """Start the operation. `params` are added after hashing the request.
+
+    Equal requests therefore have equal hashes.
+    """
+    cluster: Cluster = find_cluster(request["name"])
+    with transaction.atomic():
+        running = get_active_operation(cluster.name)
+        operation = start_preempting(actor, kind, cluster, request, running)
+        operation.request = {**request, **params}
+        operation.save(update_fields=["request"])
+    return operation
+
+
+def _require_confirmation(name: str, confirm: str) -> None:
+    if confirm != name:
+        text = say(
+            "Type {name} to confirm: all clients must reconnect and resync.", name=name
+        )
+        raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])

@@ -1,0 +1,42 @@
+"""Configure a cluster's snapshot interval and retention."""
+
+from collections.abc import Mapping, Sequence
+
+from django.db import transaction
+from django.utils import timezone
+
+from clusters.actions.enqueue import enqueue_snapshot_maintenance
+from clusters.actions.lookup import find_cluster
+from clusters.actions.submission import Actor, authorize
+from clusters.core.errors import SpecError
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.models import SnapshotSchedule
+from clusters.queries.backups.schedules import preview_schedule
+
+
+def change_schedule(
+    actor: Actor,
+    name: str,
+    changes: Mapping[str, int | None],
+    *,
+    accept: Sequence[str] = (),
+) -> None:
+    """Change `hours` (None disables the schedule), `hourly`, `daily` or `weekly`.
+
+    Raises SpecError naming the snapshots that the new rule would delete, unless that
+    warning is accepted.
+    """
+    authorize(actor)
+    cluster = find_cluster(name)
+    found = preview_schedule(name, changes)
+    if errors := unaccepted_problems(found.problems, accept):
+        raise SpecError(errors)
+    rows = SnapshotSchedule.objects
+    if found.hours is None:
+        rows.filter(cluster=cluster).delete()
+        return
+    rule = {"hourly": found.hourly, "daily": found.daily, "weekly": found.weekly}
+    saved = {"version": timezone.now().timestamp(), "is_stale": False}
+    wanted = {"hours": found.hours, **rule, **saved}
+    rows.update_or_create(cluster=cluster, defaults=wanted)
+    transaction.on_commit(enqueue_snapshot_maintenance)

@@ -1,0 +1,136 @@
+"""Take, pin, delete and download snapshots."""
+
+import uuid
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from django.conf import settings  # noqa: TID251 (where the files lie that are sent)
+from django.db import transaction
+from django.db.models.functions import Now
+
+from clusters.actions.enqueue import enqueue_snapshot_maintenance
+from clusters.actions.lookup import find_cluster
+from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    get_active_operation,
+    run_idempotent,
+)
+from clusters.core.backups.manifest import FOLDER, snapshot_file_path
+from clusters.core.errors import ConflictError, NotFoundError, PanelError, SpecError
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.text import say
+from clusters.models import Operation, PlaceCopy, Snapshot
+from clusters.models.folder_identity import adopt_folder
+from clusters.models.operation import READ_ONLY_KINDS, OperationKind
+from clusters.models.roles import is_viewer
+from clusters.models.snapshot_capacity import get_keys_in_use
+from clusters.queries.backups.destinations import deletion_warnings
+from clusters.queries.backups.snapshots import get_snapshot
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SnapshotFile:
+    """A snapshot file for download. Its name includes the cluster's name."""
+
+    path: Path
+    name: str
+    size: int
+
+
+def take_snapshot(actor: Actor, name: str) -> Operation:
+    """Save a snapshot to the panel's disk, preempting an automatic one."""
+    authorize(actor)
+    request = {"name": name}
+    return run_idempotent(
+        actor, OperationKind.SNAPSHOT, request, partial(_take, actor, request)
+    )
+
+
+def _take(actor: Actor, request: Mapping[str, Any]) -> Operation:
+    cluster = find_cluster(request["name"])
+    running = get_active_operation(cluster.name)
+    # A repair is not preempted: restarting members matters more.
+    preemptible = running if running and running.kind in READ_ONLY_KINDS else None
+    return start_preempting(
+        actor, OperationKind.SNAPSHOT, cluster, request, preemptible
+    )
+
+
+def pin_snapshot(actor: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
+    """Pin a snapshot to exempt it from retention, or unpin it."""
+    authorize(actor)
+    return _update_snapshot(snapshot_id, pinned=pinned)
+
+
+def delete_snapshot(
+    actor: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
+) -> Snapshot:
+    """Mark a snapshot as deleted; a worker then removes its files for good."""
+    authorize(actor)
+    if get_snapshot(snapshot_id).key in get_keys_in_use():
+        raise ConflictError(
+            say("An operation in progress uses this snapshot."),
+            code="snapshot_in_use",
+            advice=say("Wait for the operation to finish, or cancel it."),
+        )
+    warnings = deletion_warnings(snapshot_id)
+    if refused := unaccepted_problems(warnings, accept):
+        raise SpecError(refused)
+    with transaction.atomic():
+        if warnings:
+            PlaceCopy.objects.filter(snapshot=snapshot_id).update(is_foreign=False)
+        return _update_snapshot(snapshot_id, deleted_at=Now())
+
+
+def adopt_snapshot_folder(actor: Actor) -> Path:
+    """Make this process's snapshot folder the panel's. No file is deleted."""
+    authorize(actor)
+    root = Path(settings.PANEL_HOME) / FOLDER
+    adopt_folder(root)
+    transaction.on_commit(enqueue_snapshot_maintenance)
+    return root
+
+
+def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
+    """Return a snapshot's file. Viewers are denied: it holds all cluster data."""
+    if actor.user is not None and is_viewer(actor.user):
+        raise PanelError(
+            say(
+                "Viewers cannot download snapshots, which contain all of a cluster's "
+                "data."
+            ),
+            code="only_looks",
+            advice=say("Ask an admin for the Operator role."),
+        )
+    authorize(actor)
+    row = get_snapshot(snapshot_id)
+    if not row.is_here:
+        raise NotFoundError(
+            say("This snapshot is stored only at a backup destination."),
+            code="snapshot_away",
+            advice=say("Copy it to the panel's disk first."),
+        )
+    path = Path(settings.PANEL_HOME) / snapshot_file_path(row.key)
+    if not path.is_file():
+        raise NotFoundError(
+            say("The file of this snapshot is not on this machine."),
+            code="snapshot_elsewhere",
+            advice=say(
+                "The file is in the snapshots folder of the worker's ETCDPANEL_HOME."
+            ),
+        )
+    name = f"{row.cluster_name}-{row.key.rpartition('/')[2]}.db"
+    return SnapshotFile(path=path, name=name, size=row.size)
+
+
+def _update_snapshot(snapshot_id: uuid.UUID, **changes: Any) -> Snapshot:
+    row = get_snapshot(snapshot_id)
+    Snapshot.objects.filter(pk=row.pk).update(**changes, is_settled=False)
+    row.refresh_from_db()
+    transaction.on_commit(enqueue_snapshot_maintenance)
+    return row

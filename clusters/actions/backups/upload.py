@@ -1,0 +1,162 @@
+"""Upload a snapshot that was taken elsewhere."""
+
+import re
+import uuid
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from datetime import UTC, datetime
+from pathlib import Path, PurePath
+
+from django.conf import settings  # noqa: TID251 (where the files lie that come)
+
+from clusters.actions.submission import Actor, authorize
+from clusters.backups.bbolt import DamagedDatabaseError
+from clusters.backups.contents import SnapshotContents, read_contents
+from clusters.backups.file_types import upload_error
+from clusters.backups.folder import SnapshotFolder
+from clusters.backups.uploads import IncomingSnapshot
+from clusters.core.backups.manifest import FOLDER, DataComparison, Manifest
+from clusters.core.errors import BackendError, ConflictError, Problem, SpecError
+from clusters.core.etcd.releases import NEWEST, Version
+from clusters.core.names import is_dns_label
+from clusters.core.provisioning.validation import dns_label_message
+from clusters.core.text import say
+from clusters.models import Snapshot
+from clusters.models.folder_identity import require_folder
+from clusters.models.snapshot_capacity import get_available_bytes
+from clusters.queries.provisioning.names import free_name, is_taken, name_problems
+
+_GB = 1024**3
+_DEFAULT_NAME = "uploaded"
+# The panel names downloaded files CLUSTER-TIME-rREVISION.
+_DOWNLOAD_SUFFIX = re.compile(
+    r"-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-r\d+(-\d+)?$", re.ASCII
+)
+_SUFFIXES = re.compile(r"(\.(db|snap|tar|zip|gz|xz|bz2|zst))+$", re.IGNORECASE)
+_MAX_NAME_LENGTH = 36
+
+
+class Upload:
+    """An upload in progress. `keep` stores it as a snapshot."""
+
+    def __init__(
+        self, folder: SnapshotFolder, incoming: IncomingSnapshot, name: str
+    ) -> None:
+        self._folder = folder
+        self._incoming = incoming
+        self._name = name
+
+    def write(self, piece: bytes) -> None:
+        """Append a chunk; SpecError once the data is invalid or does not fit."""
+        self._incoming.write(piece)
+
+    def keep(
+        self, *, name: str = "", file: str = "", accept: Sequence[str] = ()
+    ) -> Snapshot:
+        """Validate and store the finished upload.
+
+        `file` is the original file name, used if no name is given. After a warning,
+        call again with its code in `accept`.
+        """
+        _validate_name(name)
+        self._incoming.finish(accept)
+        try:
+            found = read_contents(self._incoming.path)
+        except DamagedDatabaseError as error:
+            text = say("The data in this file is damaged. Upload another snapshot.")
+            raise upload_error("snapshot_damaged", text) from error
+        _require_known_version(found)
+        cluster_name = name or self._name or _name_from_filename(file)
+        manifest = _build_manifest(cluster_name, found, self._incoming)
+        self._folder.store_upload(manifest, self._incoming.path)
+        # A worker may already have indexed the file.
+        row = Snapshot.of(manifest.key, manifest)
+        Snapshot.objects.bulk_create([row], ignore_conflicts=True)
+        return Snapshot.objects.get(pk=row.pk)
+
+
+def upload_snapshot(
+    actor: Actor, *, name: str = "", size: int = 0
+) -> AbstractContextManager[Upload]:
+    """Begin an upload. Unless it is kept, it leaves no files behind.
+
+    `name` is the cluster name to file it under, `size` the expected bytes, if known.
+    """
+    authorize(actor)
+    _validate_name(name)
+    return _open_upload(name, size)
+
+
+@contextmanager
+def _open_upload(name: str, size: int) -> Iterator[Upload]:
+    folder = SnapshotFolder(Path(settings.PANEL_HOME) / FOLDER)
+    try:
+        require_folder(folder.root)
+    except BackendError as error:
+        raise ConflictError(error.text, code=error.code, advice=error.advice) from error
+    capacity = get_available_bytes("", settings.PANEL_SNAPSHOTS_GB * _GB)
+    with folder.uploads.receive(capacity) as incoming:
+        incoming.expect(size)
+        yield Upload(folder, incoming, name)
+
+
+def _validate_name(name: str) -> None:
+    """Reject invalid names and the names of existing clusters.
+
+    A cluster's name must select only its own snapshots.
+    """
+    if not name:
+        return
+    if not is_dns_label(name):
+        problem = Problem(field="name", code="name_invalid", text=dns_label_message())
+        raise SpecError([problem])
+    if problems := name_problems(name):
+        raise SpecError(problems)
+
+
+def _require_known_version(found: SnapshotContents) -> None:
+    version = Version.parse(found.version)
+    if version and version.major_minor > NEWEST.major_minor:
+        text = say(
+            "The snapshot is from etcd {version}, but this panel supports etcd up to "
+            "{newest}. Upgrade the panel first.",
+            version=found.version,
+            newest=str(NEWEST),
+        )
+        raise upload_error("snapshot_newer", text)
+
+
+def _name_from_filename(file: str) -> str:
+    stem = _DOWNLOAD_SUFFIX.sub("", _SUFFIXES.sub("", PurePath(file).stem)).lower()
+    slug = re.sub(r"[^a-z0-9]+", "-", stem).lstrip("-0123456789")
+    name = slug[:_MAX_NAME_LENGTH].rstrip("-")
+    if not is_dns_label(name):
+        return _DEFAULT_NAME
+    return free_name(name) if is_taken(name) else name
+
+
+def _build_manifest(
+    name: str, found: SnapshotContents, incoming: IncomingSnapshot
+) -> Manifest:
+    return Manifest(
+        cluster=name,
+        cluster_uuid=str(uuid.uuid4()),
+        cluster_id="",
+        taken_at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+        revision=found.revision,
+        compact_revision=found.compact_revision,
+        hash_kv=0,
+        keys=found.keys,
+        members=dict.fromkeys(found.members, DataComparison.UNKNOWN.value),
+        has_quorum=not incoming.is_member_database,
+        member="",
+        member_id="",
+        raft_term=found.raft_term,
+        etcd_version=found.version,
+        authentication=found.authentication,
+        create={"name": name, "size": 3},
+        operation="",
+        size=incoming.size,
+        sha256=incoming.sha256,
+        uploaded=True,
+    )

@@ -1,0 +1,1 @@
+"""Actions for bootstrap modes, discovery stores and tokens."""

@@ -1,0 +1,53 @@
+"""Configure automatic repair and maintenance of a cluster."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from django.db.models import F
+
+from clusters.actions.lookup import find_cluster, require_generation
+from clusters.actions.submission import Actor, authorize
+from clusters.core.errors import Problem, SpecError
+from clusters.core.text import say
+from clusters.models import Cluster
+
+MAX_REPLACE_AFTER_MINUTES = 1440
+MAX_FREE_SPACE_DAYS = 365
+
+
+def set_repair_paused(
+    actor: Actor, name: str, *, hands_off: bool, generation: int | None = None
+) -> Cluster:
+    """Pause or resume automatic repair and maintenance."""
+    return change_cluster(actor, name, {"hands_off": hands_off}, generation)
+
+
+def change_cluster(
+    actor: Actor, name: str, changes: Mapping[str, Any], generation: int | None = None
+) -> Cluster:
+    """Change a cluster's automation settings.
+
+    `hands_off` pauses automatic repair. `replace_after` is the minutes until a lost
+    member is replaced, `free_space_days` the days between runs that free database
+    space. None means never.
+    """
+    authorize(actor)
+    if problems := tuple(_validate_changes(changes)):
+        raise SpecError(problems)
+    cluster = find_cluster(name)
+    require_generation(cluster, generation)
+    rows = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
+    if not rows.update(**changes, generation=F("generation") + 1):
+        require_generation(find_cluster(name), cluster.generation)
+    cluster.refresh_from_db()
+    return cluster
+
+
+def _validate_changes(changes: Mapping[str, Any]) -> Iterator[Problem]:
+    minutes, days = changes.get("replace_after"), changes.get("free_space_days")
+    if minutes is not None and not 1 <= minutes <= MAX_REPLACE_AFTER_MINUTES:
+        text = say("Choose from 1 to {most} minutes.", most=MAX_REPLACE_AFTER_MINUTES)
+        yield Problem(field="replace_after", code="minutes_invalid", text=text)
+    if days is not None and not 1 <= days <= MAX_FREE_SPACE_DAYS:
+        text = say("Choose from 1 to {most} days.", most=MAX_FREE_SPACE_DAYS)
+        yield Problem(field="free_space_days", code="days_invalid", text=text)

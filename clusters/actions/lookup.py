@@ -1,0 +1,46 @@
+"""Look up the cluster of a request and reject requests based on stale state."""
+
+from clusters.core.errors import ConflictError, NotFoundError
+from clusters.core.members import outdated
+from clusters.core.text import say
+from clusters.models import Cluster, Observation
+
+
+def find_cluster(name: str) -> Cluster:
+    cluster = Cluster.objects.filter(name=name).first()
+    if cluster is None:
+        raise cluster_not_found_error(name)
+    return cluster
+
+
+def cluster_not_found_error(name: str) -> NotFoundError:
+    return NotFoundError(
+        say("There is no cluster named {name}.", name=name[:60]),
+        code="no_such_cluster",
+    )
+
+
+def require_current_definition(cluster: Cluster, kind: str) -> None:
+    """Raise ConflictError if the last check found the definition outdated.
+
+    The worker checks again before it changes anything.
+    """
+    found = Observation.outdated(cluster)
+    if found is not None and found.blocks(kind):
+        raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
+
+
+def require_generation(cluster: Cluster, generation: int | None) -> None:
+    """Raise ConflictError if the definition changed since the user saw it."""
+    if generation is not None and generation != cluster.generation:
+        raise ConflictError(
+            say("{name} has changed since this form was opened.", name=cluster.name),
+            code="stale_form",
+            advice=say("Reload, then try again."),
+            extra={
+                "difference": {
+                    "generation": {"yours": generation, "now": cluster.generation},
+                    "hands_off": {"now": cluster.hands_off},
+                }
+            },
+        )

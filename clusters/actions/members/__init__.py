@@ -1,0 +1,1 @@
+"""Actions for changes to the members of a running cluster."""

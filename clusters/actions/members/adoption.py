@@ -1,0 +1,105 @@
+"""Replace an outdated cluster definition with that of the running members."""
+
+from dataclasses import asdict, replace
+
+from django.db import transaction
+from django.db.models import Q
+from django.utils import timezone
+
+from clusters.actions.lookup import find_cluster
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    get_active_operation,
+    require_idle,
+)
+from clusters.core.errors import ConflictError
+from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.members.outdated import OutdatedDefinition
+from clusters.core.spec import MemberSpec
+from clusters.core.text import say
+from clusters.models import Cluster, Host, Member, Observation, PortLease
+from clusters.models.operation import READ_ONLY_KINDS
+
+_CLUSTER_FIELDS = ("size", "version", "options", "bind_address", "network", *SETTINGS)
+_MEMBER_FIELDS = (
+    *("client_port", "peer_port", "role", "etcd_id"),
+    *("volume", "initial_cluster", "counts"),
+)
+
+
+def adopt_members(actor: Actor, name: str, *, fingerprint: str = "") -> Cluster:
+    """Store the members, volumes, IDs, version and options found at the last check.
+
+    No member is touched. `fingerprint` identifies the differences that the user saw;
+    ConflictError if they have changed since.
+    """
+    authorize(actor)
+    with transaction.atomic():
+        cluster = Cluster.objects.select_for_update().get(pk=find_cluster(name).pk)
+        outdated = _get_confirmed_differences(cluster, fingerprint)
+        running = get_active_operation(name)
+        if running is not None and running.kind not in READ_ONLY_KINDS:
+            require_idle(name)
+        members = outdated.spec.members
+        PortLease.objects.filter(member__cluster=cluster).delete()
+        cluster.members.exclude(name__in=[member.name for member in members]).delete()
+        for ordinal, member in enumerate(members):
+            _lease_ports(_save_member(cluster, member, ordinal))
+        _save_cluster(cluster, outdated)
+        observed = Q(cluster=cluster) | Q(member__cluster=cluster)
+        Observation.objects.filter(observed).delete()
+    return cluster
+
+
+def _get_confirmed_differences(
+    cluster: Cluster, fingerprint: str
+) -> OutdatedDefinition:
+    outdated = Observation.outdated(cluster)
+    if outdated is None:
+        raise ConflictError(
+            say("The last check of {name} found nothing to adopt.", name=cluster.name),
+            code="nothing_to_adopt",
+        )
+    if fingerprint not in {"", outdated.fingerprint}:
+        raise ConflictError(
+            say("The differences have changed since they were shown."),
+            code="changed_meanwhile",
+            advice=say("Reload the cluster, then try again."),
+        )
+    return outdated
+
+
+def _save_member(cluster: Cluster, member: MemberSpec, ordinal: int) -> Member:
+    values = {name: getattr(member, name) for name in _MEMBER_FIELDS} | {
+        "ordinal": ordinal,
+        "host": Host.objects.get(name=member.host),
+        "address": member.address or None,
+    }
+    if not member.is_stopped:
+        values |= {"stopped_at": None, "stopped_by": ""}
+    return cluster.members.update_or_create(name=member.name, defaults=values)[0]
+
+
+def _lease_ports(member: Member) -> None:
+    """Lease the member's ports, even if an outdated definition still claims them."""
+    for port in (member.client_port, member.peer_port):
+        PortLease.objects.update_or_create(
+            host=member.host, port=port, defaults={"member": member}
+        )
+
+
+def _save_cluster(cluster: Cluster, outdated: OutdatedDefinition) -> None:
+    spec, now = outdated.spec, timezone.now().isoformat()
+    for name in _CLUSTER_FIELDS:
+        setattr(cluster, name, getattr(spec, name))
+    cluster.earlier = None  # the recorded restore may not be the latest one
+    cluster.etcd_id = outdated.cluster_id
+    cluster.old_data = [asdict(replace(old, since=now)) for old in spec.old_data]
+    cluster.adopted = {
+        "at": now,
+        "objects": [*cluster.adopted.get("objects", ()), *outdated.unrecorded],
+        "unidentified": list(outdated.unidentified),
+    }
+    cluster.generation += 1
+    cluster.save()

@@ -1,0 +1,237 @@
+"""Request changes to the members of a running cluster."""
+
+from collections.abc import Collection
+from functools import partial
+from typing import Any
+
+from django.db import IntegrityError, transaction
+
+from clusters.actions.health.refresh import refresh_observation
+from clusters.actions.lookup import (
+    find_cluster,
+    require_current_definition,
+    require_generation,
+)
+from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    concurrent_change_error,
+    get_active_operation,
+    run_idempotent,
+)
+from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.spec import MemberSpec
+from clusters.core.text import say
+from clusters.models import Cluster, Host, Member, Operation, PortLease
+from clusters.models.operation import OperationKind
+from clusters.queries.members.change_requests import ChangeRequest
+from clusters.queries.members.changes import MemberChange, member_change
+from clusters.queries.members.replace import preview_replacement
+
+_MAX_ATTEMPTS = 3
+
+
+def replace_member(
+    actor: Actor,
+    name: str,
+    member: str,
+    *,
+    accept: Collection[str] = (),
+    generation: int | None = None,
+    previewed: str = "",
+) -> Operation:
+    """Replace a member with a new one that copies its data from the others.
+
+    Raises SpecError with any problems. List a warning's code in `accept` to allow it.
+    """
+    authorize(actor)
+    request = {"name": name, "member": member, "accept": sorted(accept)}
+    submit = partial(_replace, actor, request, generation, previewed)
+    return run_idempotent(actor, OperationKind.REPLACE, request, submit)
+
+
+def _replace(
+    actor: Actor, request: dict[str, Any], generation: int | None, previewed: str
+) -> Operation:
+    refresh_observation(request["name"])
+    cluster = find_cluster(request["name"])
+    require_generation(cluster, generation)
+    require_current_definition(cluster, OperationKind.REPLACE)
+    found = preview_replacement(cluster.name, request["member"])
+    _require_previewed_plan(found.fingerprint, previewed)
+    if errors := unaccepted_problems(found.problems, request["accept"]):
+        raise SpecError(errors)
+    running = get_active_operation(cluster.name)
+    with transaction.atomic():
+        operation = start_preempting(
+            actor, OperationKind.REPLACE, cluster, request, running
+        )
+        operation.request = {
+            **request,
+            "member": found.member,
+            "continue": found.continues,
+        }
+        operation.save(update_fields=["request"])
+    return operation
+
+
+def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
+    actor: Actor,
+    name: str,
+    change_request: ChangeRequest,
+    *,
+    accept: Collection[str] = (),
+    confirm: str = "",
+    generation: int | None = None,
+    previewed: str = "",
+) -> Operation:
+    """Add, remove, stop, start or restart members, or move the leadership.
+
+    `confirm` is the name of the member to remove, or of the cluster if a temporary loss
+    of quorum was accepted. `previewed` is the fingerprint of the plan that the user
+    saw; any other plan raises ConflictError.
+    """
+    authorize(actor)
+    request: dict[str, Any] = {
+        "name": name,
+        "member": change_request.member,
+        "new_name": change_request.name,
+        "size": change_request.size,
+        "hosts": list(change_request.hosts),
+        "options": dict(change_request.options),
+        **(
+            {"container": dict(change_request.container)}
+            if change_request.container
+            else {}
+        ),
+        "keeps": change_request.keeps,
+        "version": change_request.version,
+        "image": change_request.image,
+        "accept": sorted(accept),
+    }
+    if change_request.pause_on_failure:  # omitted if false, so old hashes still match
+        request["pause_on_failure"] = True
+    if change_request.no_snapshot:
+        request["no_snapshot"] = True
+    submit = partial(
+        _change,
+        actor,
+        change_request,
+        request,
+        confirm=confirm,
+        generation=generation,
+        previewed=previewed,
+    )
+    return run_idempotent(actor, change_request.kind, request, submit)
+
+
+def get_change_request(operation: Operation) -> ChangeRequest:
+    """Rebuild the change request of an operation."""
+    request = operation.request
+    return ChangeRequest(
+        kind=OperationKind(operation.kind),
+        member=request.get("member", ""),
+        name=request.get("new_name", ""),
+        size=request.get("size", 0),
+        hosts=tuple(request.get("hosts", ())),
+        options=request.get("options", {}),
+        container=request.get("container", {}),
+        keeps=request.get("keeps", False),
+        version=request.get("version", ""),
+        image=request.get("image", ""),
+        pause_on_failure=request.get("pause_on_failure", False),
+        no_snapshot=request.get("no_snapshot", False),
+    )
+
+
+def _change(
+    actor: Actor,
+    change_request: ChangeRequest,
+    request: dict[str, Any],
+    *,
+    confirm: str,
+    generation: int | None,
+    previewed: str,
+) -> Operation:
+    refresh_observation(request["name"])
+    for _ in range(_MAX_ATTEMPTS):
+        cluster = find_cluster(request["name"])
+        require_generation(cluster, generation)
+        require_current_definition(cluster, change_request.kind)
+        found = member_change(cluster.name, change_request)
+        if errors := unaccepted_problems(found.problems, request["accept"]):
+            raise SpecError(errors)
+        _require_previewed_plan(found.fingerprint, previewed)
+        # A member that was given by its ID may be confirmed by that ID.
+        is_same = found.word == found.member and confirm == change_request.member
+        _require_confirmation(found, found.word if is_same else confirm)
+        try:
+            with transaction.atomic():
+                return _start(actor, cluster, found, request)
+        except IntegrityError:  # a port was taken concurrently
+            continue
+    raise concurrent_change_error(request["name"])
+
+
+def _start(
+    actor: Actor, cluster: Cluster, found: MemberChange, request: dict[str, Any]
+) -> Operation:
+    running = get_active_operation(cluster.name)
+    operation = start_preempting(
+        actor, OperationKind(found.kind), cluster, request, running
+    )
+    _save_new_members(cluster, found.newcomers)
+    if found.kind == OperationKind.START:  # resume automatic restarts for this member
+        rows = Member.objects.filter(cluster=cluster, name=found.member)
+        rows.update(stopped_by="", stopped_at=None)
+    operation.request = {
+        **request,
+        **found.request,
+        "member": found.member,
+        "joining": [member.name for member in found.newcomers],
+    }
+    operation.save(update_fields=["request"])
+    return operation
+
+
+def _require_previewed_plan(fingerprint: str, previewed: str) -> None:
+    if previewed and previewed != fingerprint:
+        raise ConflictError(
+            say("Nothing was changed: the plan differs from the one you were shown."),
+            code="plan_changed",
+            advice=say("Review the updated plan, then confirm again."),
+        )
+
+
+def _require_confirmation(found: MemberChange, confirm: str) -> None:
+    if not found.word or confirm == found.word:
+        return
+    text = say("Type {name} to confirm.", name=found.word)
+    raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
+
+
+def _save_new_members(cluster: Cluster, new_members: Collection[MemberSpec]) -> None:
+    """Save the members that will join, and lease their ports."""
+    names = {member.host for member in new_members}
+    rows = Host.objects.filter(name__in=names).order_by("pk").select_for_update()
+    hosts = {host.name: host for host in rows}
+    last = cluster.members.order_by("-ordinal").values_list("ordinal", flat=True)[:1]
+    for ordinal, planned in enumerate(new_members, max(last, default=0) + 1):
+        member = Member.objects.create(
+            cluster=cluster,
+            name=planned.name,
+            ordinal=ordinal,
+            host=hosts[planned.host],
+            client_port=planned.client_port,
+            peer_port=planned.peer_port,
+            role=planned.role,
+            address=planned.address or None,
+            volume=planned.volume,
+            counts=False,
+        )
+        PortLease.objects.bulk_create(
+            PortLease(host=member.host, port=port, member=member)
+            for port in (member.client_port, member.peer_port)
+        )

@@ -1,0 +1,60 @@
+"""Preview and submit a declared cluster action, for every interface."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from clusters.actions.members.changes import change_members, replace_member
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.core.hosts.container_settings import ContainerChanges
+from clusters.core.members.declaration import ClusterAction
+from clusters.core.reconfiguration.options import OptionChanges
+from clusters.models import Operation
+from clusters.models.operation import OperationKind
+from clusters.queries.members.change_requests import ChangeRequest
+from clusters.queries.members.changes import MemberChange, member_change
+from clusters.queries.members.replace import Replacement, preview_replacement
+
+ActionPlan = MemberChange | Replacement
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ActionCall:
+    """An action with its target, and the values of its arguments by JSON key."""
+
+    action: ClusterAction
+    cluster: str
+    member: str = ""
+    values: Mapping[str, Any] = field(default_factory=dict)
+    options: OptionChanges = field(default_factory=dict)
+    container: ContainerChanges = field(default_factory=dict)
+
+    def change_request(self) -> ChangeRequest:
+        attributes = {
+            each.attribute or each.name: each.convert(self.values[each.name])
+            for each in self.action.arguments
+        }
+        return ChangeRequest(
+            kind=OperationKind(self.action.kind),
+            member=self.member,
+            options=self.options,
+            container=self.container,
+            **attributes,
+        )
+
+    def preview(self) -> ActionPlan:
+        """Return the plan with its validation errors and warnings; change nothing."""
+        if self.action.kind == OperationKind.REPLACE:
+            return preview_replacement(self.cluster, self.member)
+        return member_change(self.cluster, self.change_request())
+
+    def authorize(self, actor: Actor) -> None:
+        authorize(actor, AccessLevel(self.action.permission))
+
+    def submit(self, actor: Actor, *, confirm: str = "", **checks: Any) -> Operation:
+        """Start the operation. `checks` are `accept`, `generation` and `previewed`."""
+        self.authorize(actor)
+        if self.action.kind == OperationKind.REPLACE:
+            return replace_member(actor, self.cluster, self.member, **checks)
+        request = self.change_request()
+        return change_members(actor, self.cluster, request, confirm=confirm, **checks)

@@ -1,0 +1,1 @@
+"""Actions for operations, their steps and their log."""

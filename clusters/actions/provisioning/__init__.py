@@ -1,0 +1,1 @@
+"""Actions for creating and deleting clusters."""

@@ -1,0 +1,223 @@
+"""Create and delete clusters."""
+
+from functools import partial
+from typing import Any
+
+from django.db import IntegrityError, transaction
+
+from clusters.actions.lookup import find_cluster, require_generation
+from clusters.actions.operations.cancellation import request_cancellation
+from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.provisioning.store_usage import require_store_unused
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    get_active_operation,
+    require_idle,
+    run_idempotent,
+    start_operation,
+)
+from clusters.core.discovery_config import NO_DISCOVERY_CONFIG
+from clusters.core.errors import (
+    ConflictError,
+    Problem,
+    SpecError,
+)
+from clusters.core.hosts.default_host import with_default_host
+from clusters.core.provisioning.builder import build_spec
+from clusters.core.request import ClusterRequest
+from clusters.core.spec import ClusterSpec, SafetySnapshot
+from clusters.core.text import say
+from clusters.models import (
+    Cluster,
+    Host,
+    Member,
+    Operation,
+    PortLease,
+    SnapshotSchedule,
+    Store,
+)
+from clusters.models.operation import OperationKind
+from clusters.queries.discovery.resources import discovery_resources
+from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.provisioning.names import name_problems
+
+_MAX_ATTEMPTS = 3
+
+
+def create_cluster(
+    actor: Actor, request: ClusterRequest, *, previewed: str = ""
+) -> Operation:
+    """Save the cluster definition and start the create operation.
+
+    `previewed` is the fingerprint of the plan that the user saw. If the plan now
+    differs, nothing is saved and ConflictError carries the difference.
+    """
+    authorize(actor)
+    create = partial(_create, actor, request, previewed)
+    return run_idempotent(actor, OperationKind.CREATE, request.as_json(), create)
+
+
+def _create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:
+    for _ in range(_MAX_ATTEMPTS):
+        try:
+            with transaction.atomic():
+                return _try_create(actor, request, previewed)
+        except IntegrityError:  # name or port was taken concurrently
+            _require_free_name(request.name)
+    raise ConflictError(
+        say("The ports of {name} were just taken.", name=request.name),
+        code="changed_meanwhile",
+        advice=say("Try again."),
+    )
+
+
+def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operation:
+    with_hosts = (
+        request if request.hosts else with_default_host(request, host_candidates())
+    )
+    # Lock the hosts to serialize port allocation.
+    hosts = Host.objects.filter(name__in=with_hosts.hosts).order_by("pk")
+    list(hosts.select_for_update())
+    spec = build_spec(with_hosts, host_candidates(), discovery_resources())
+    _require_free_name(spec.name)
+    _require_previewed_plan(spec, previewed)
+    cluster = _save_cluster(actor, spec, request)
+    operation = start_operation(actor, OperationKind.CREATE, cluster, request.as_json())
+    if with_hosts != request:
+        # The request hash covers what was sent; a retry uses the chosen hosts.
+        operation.request = with_hosts.as_json()
+        operation.save(update_fields=["request"])
+    return operation
+
+
+def delete_cluster(
+    actor: Actor,
+    name: str,
+    *,
+    confirm: str,
+    generation: int | None = None,
+    snapshot: bool = False,
+) -> Operation:
+    """Delete a cluster and all its data. `confirm` must be its name.
+
+    With `snapshot`, a final one is taken first; if that fails, nothing is removed. A
+    running create is canceled instead, since its rollback removes the same objects. An
+    automatic repair is preempted.
+    """
+    authorize(actor)
+    if confirm != name:
+        text = say("Type {name} to confirm: its data will be deleted.", name=name[:60])
+        raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
+    snapshot_option = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
+    request = {"name": name, **snapshot_option}
+    return run_idempotent(
+        actor,
+        OperationKind.DELETE,
+        request,
+        partial(_delete, actor, request, generation),
+    )
+
+
+def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Operation:
+    cluster = find_cluster(request["name"])
+    require_generation(cluster, generation)
+    if cluster.serves:
+        require_store_unused(cluster.name)
+    running = get_active_operation(cluster.name)
+    if running is not None and running.rules.rolls_back:
+        if request.get("copies_first"):  # members may already have accepted writes
+            raise ConflictError(
+                say("No snapshot can be taken while the cluster is being created."),
+                code="snapshot_during_create",
+                advice=say(
+                    "Wait until the cluster is created, or delete it without a "
+                    "snapshot."
+                ),
+            )
+        cancelled = request_cancellation(actor, running, removes=True)
+        if cancelled.removes or cancelled.cluster is None:
+            return cancelled
+        running = None  # it just ended and kept the cluster
+    return start_preempting(actor, OperationKind.DELETE, cluster, request, running)
+
+
+def _require_free_name(name: str) -> None:
+    problems = name_problems(name)
+    if problems:
+        require_idle(name)
+        raise SpecError(problems)
+
+
+def _require_previewed_plan(spec: ClusterSpec, previewed: str) -> None:
+    if previewed and previewed != spec.fingerprint():
+        raise ConflictError(
+            say("The plan has changed since it was shown."),
+            code="plan_changed",
+            advice=say("Check the new plan, then press Create again."),
+            extra={"difference": _describe_members(spec)},
+        )
+
+
+def _describe_members(spec: ClusterSpec) -> list[dict[str, Any]]:
+    return [
+        {
+            "member": member.name,
+            "host": member.host,
+            "client_port": member.client_port,
+            "peer_port": member.peer_port,
+            "version": spec.version,
+        }
+        for member in spec.members
+    ]
+
+
+def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> Cluster:
+    cluster = Cluster.objects.create(
+        name=spec.name,
+        size=spec.size,
+        version=spec.version,
+        bootstrap=spec.bootstrap,
+        host_kind=spec.host_kind,
+        token=spec.token,
+        image=spec.image,
+        memory=spec.memory,
+        cpus=spec.cpus,
+        labels=dict(spec.labels),
+        bind_address=spec.bind_address,
+        network=spec.network,
+        options=dict(spec.options),
+        ticket=spec.ticket.as_json() if spec.ticket != NO_DISCOVERY_CONFIG else {},
+        serves=spec.serves,
+        store_volume=spec.store_volume,
+        snapshot=spec.snapshot,
+        accepted=list(request.accept),
+        created_by=actor.user,
+    )
+    if not spec.serves:  # discovery data is short-lived: no backups
+        SnapshotSchedule.objects.create(cluster=cluster)
+    if spec.serves:
+        Store.objects.create(
+            name=spec.name,
+            protocol=spec.serves,
+            cluster=cluster,
+            created_by=actor.user,
+        )
+    hosts = {host.name: host for host in Host.objects.filter(name__in=spec.hosts)}
+    for ordinal, planned in enumerate(spec.members):
+        member = Member.objects.create(
+            cluster=cluster,
+            name=planned.name,
+            ordinal=ordinal,
+            host=hosts[planned.host],
+            client_port=planned.client_port,
+            peer_port=planned.peer_port,
+            role=planned.role,
+            address=planned.address or None,
+            aliases=list(planned.aliases),
+        )
+        PortLease.objects.bulk_create(
+            PortLease(host=member.host, port=port, member=member)
+            for port in (member.client_port, member.peer_port)
+        )
+    return cluster

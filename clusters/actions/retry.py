@@ -1,0 +1,176 @@
+"""Retry operations that did not succeed."""
+
+import uuid
+from dataclasses import replace
+from datetime import datetime
+from functools import partial
+
+from clusters.actions.backups.restore import retry_restore, verify_snapshot
+from clusters.actions.members.changes import (
+    change_members,
+    get_change_request,
+    replace_member,
+)
+from clusters.actions.operations.cancellation import UNFINISHED_STATES, find_operation
+from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    key_reused_error,
+    run_idempotent,
+    start_operation,
+)
+from clusters.core.errors import ConflictError
+from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.plan import StepKind
+from clusters.core.request import ClusterRequest
+from clusters.core.spec import BY_REGISTRY
+from clusters.core.text import say
+from clusters.models import Cluster, Operation, Snapshot, StepRecord
+from clusters.models.operation import OperationKind, OperationState
+from clusters.models.step import is_applied
+from clusters.queries.members.change_requests import ChangeRequest
+from clusters.queries.operations.progress import stopped_at_snapshot
+
+
+def retry_operation(
+    actor: Actor, operation_id: uuid.UUID, *, snapshot: bool = True
+) -> Operation:
+    """Start a new operation that plans and does only what is still missing.
+
+    A rolled-back create starts again from its request; a kept definition is continued.
+    A cluster that has since taken the name is not touched. `snapshot=False` skips the
+    safety snapshot at which the operation stopped.
+    """
+    authorize(actor)
+    old = find_operation(operation_id)
+    if old.state not in {*UNFINISHED_STATES, OperationState.ERRORED}:
+        raise ConflictError(
+            say(
+                "Only an operation that did not succeed can be retried; this one is "
+                "{state}.",
+                state=old.state,
+            ),
+            code="nothing_to_retry",
+        )
+    if actor.key and (actor.name, actor.key) == (old.actor_name, old.idempotency_key):
+        raise key_reused_error()  # it would return the old operation
+    kind = OperationKind(old.kind)
+    if old.cluster is not None and kind != OperationKind.FREE_SPACE and is_applied(old):
+        # Repeating a restore would discard writes; only its check is missing.
+        return change_members(
+            actor, old.cluster_name, ChangeRequest(kind=OperationKind.CLEAR_ALARMS)
+        )
+    if not snapshot:
+        _require_skippable_snapshot(old)
+        return _resubmit(actor, kind, old, snapshot=False)
+    return run_idempotent(
+        actor, kind, old.request, partial(_resubmit, actor, kind, old)
+    )
+
+
+def _require_skippable_snapshot(old: Operation) -> None:
+    if not stopped_at_snapshot(old):
+        raise ConflictError(
+            say("This operation did not stop at a safety snapshot."),
+            code="no_snapshot_to_skip",
+        )
+
+
+def _resubmit(
+    actor: Actor, kind: OperationKind, old: Operation, *, snapshot: bool = True
+) -> Operation:
+    _require_not_superseded(old)
+    cluster = old.cluster
+    if cluster is None:
+        return _retry_without_cluster(actor, kind, old)
+    if kind == OperationKind.REPLACE:
+        accept = old.request["accept"]
+        return replace_member(actor, cluster.name, old.request["member"], accept=accept)
+    if "joining" in old.request:
+        return change_members(
+            actor,
+            cluster.name,
+            get_change_request(old)
+            if snapshot
+            else replace(get_change_request(old), no_snapshot=True),
+            accept=old.request["accept"],
+            confirm=_get_confirmation(old),
+        )
+    if kind == OperationKind.DELETE:
+        wanted = snapshot and bool(old.request.get("copies_first"))
+        return delete_cluster(
+            actor, cluster.name, confirm=cluster.name, snapshot=wanted
+        )
+    return _repeat(actor, kind, old, cluster)
+
+
+def _repeat(
+    actor: Actor, kind: OperationKind, old: Operation, cluster: Cluster
+) -> Operation:
+    if kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
+        return retry_restore(actor, old, cluster)
+    _require_unused_token(old, cluster)
+    return start_operation(actor, kind, cluster, old.request)
+
+
+def _retry_without_cluster(
+    actor: Actor, kind: OperationKind, old: Operation
+) -> Operation:
+    if kind == OperationKind.CREATE:
+        return create_cluster(actor, ClusterRequest.from_json(old.request))
+    if kind == OperationKind.PROVE:
+        return verify_snapshot(actor, Snapshot.id_of(old.request["snapshot"]))
+    name = old.cluster_name
+    raise ConflictError(
+        say("The cluster {name} no longer exists.", name=name), code="cluster_gone"
+    )
+
+
+def _get_confirmation(old: Operation) -> str:
+    """Return the confirmation that the user already gave."""
+    breaks_quorum = BREAKS_QUORUM in old.request["accept"]
+    return old.cluster_name if breaks_quorum else str(old.request["member"])
+
+
+def _require_unused_token(old: Operation, cluster: Cluster) -> None:
+    """Reject the retry if kept members hold a spent single-use discovery token."""
+    began = StepRecord.objects.filter(
+        operation__cluster=cluster,
+        kind=StepKind.START_MEMBER,
+        started_at__isnull=False,
+    )
+    if cluster.bootstrap not in BY_REGISTRY or old.kind != OperationKind.CREATE:
+        return
+    if began.exists():
+        raise ConflictError(
+            say(
+                "The remaining members of {name} hold a discovery token that cannot "
+                "be used again.",
+                name=cluster.name,
+            ),
+            code="token_spent",
+            advice=say("Delete the cluster and create it again with a new token."),
+        )
+
+
+def _require_not_superseded(old: Operation) -> None:
+    """Reject a retry that would redo or undo the work of a later operation."""
+    adopted_at = old.cluster.adopted.get("at") if old.cluster else None
+    if adopted_at and old.created_at < datetime.fromisoformat(adopted_at):
+        raise ConflictError(
+            say("This operation was requested before the members were adopted."),
+            code="superseded",
+            advice=say("Request it again if it is still needed."),
+        )
+    later = old.overtaken_by()
+    if later is not None:
+        raise ConflictError(
+            say(
+                "A later {kind} of {name} succeeded, so there is nothing to retry.",
+                kind=later.kind,
+                name=old.cluster_name,
+            ),
+            code="superseded",
+            extra={"operation": str(later.pk)},
+        )

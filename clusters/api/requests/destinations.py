@@ -1,0 +1,58 @@
+"""Request serializers for backup destinations."""
+
+from typing import Any
+
+from rest_framework import serializers
+
+from clusters.api.fields import StrictCharField, StrictSerializer, body_fields
+from clusters.core.backups.destination_fields import DESTINATION_FIELDS, SECRET_FIELDS
+from clusters.core.backups.destinations import (
+    DestinationRequest,
+    build_destination_request,
+)
+
+
+class PlaceBody(StrictSerializer):
+    """A folder on the panel's machine, or a bucket of an S3-compatible server."""
+
+    def get_fields(self) -> dict[str, Any]:
+        secret = {name: DESTINATION_FIELDS[name] for name in SECRET_FIELDS}
+        return {
+            "name": StrictCharField(help_text="Lowercase letters, digits and hyphens."),
+            **body_fields(DESTINATION_FIELDS),
+            **body_fields(secret, write_only=True),
+        }
+
+    def as_request(self) -> DestinationRequest:
+        return build_destination_request(self.validated_data)
+
+
+class KeyBody(StrictSerializer):
+    """A new access key for a bucket."""
+
+    access_key = StrictCharField(max_length=200, help_text="Access key ID.")
+    secret_key = StrictCharField(
+        max_length=500, write_only=True, help_text="Stored encrypted, never shown."
+    )
+
+
+class SnapshotDeleteQuery(StrictSerializer):
+    """Accepted warnings about the snapshot's copies."""
+
+    accept = serializers.CharField(
+        default="",
+        allow_blank=True,
+        max_length=300,
+        help_text="`foreign_copy`, to delete a copy that another panel made.",
+    )
+
+
+class PlaceDeleteQuery(StrictSerializer):
+    """Confirmation for removing a backup destination."""
+
+    confirm = serializers.CharField(
+        default="",
+        allow_blank=True,
+        max_length=100,
+        help_text="The destination's name again, as confirmation. Required.",
+    )

@@ -1,0 +1,66 @@
+"""Request serializers for cluster export and Compose import."""
+
+from rest_framework import serializers
+
+from clusters.api.fields import StrictCharField, StrictSerializer, StringListField
+from clusters.core.compose.tokens import TokenChoice
+from clusters.queries.compose.import_preview import ImportView, read_import
+from clusters.queries.compose.yaml_io import MAX_COMPOSE_SIZE
+from clusters.queries.exports import FORMATS
+
+
+class ExportQuery(StrictSerializer):
+    """The export format."""
+
+    format = serializers.ChoiceField(
+        choices=FORMATS,
+        default="compose",
+        help_text="Compose file, shell commands, systemd units or DNS records.",
+    )
+
+
+class ImportBody(StrictSerializer):
+    """A Compose file with etcd services, and the settings it does not specify."""
+
+    compose = StrictCharField(
+        max_length=MAX_COMPOSE_SIZE, help_text="Content of the Compose file (YAML)."
+    )
+    env_file = StrictCharField(
+        default="",
+        allow_blank=True,
+        max_length=MAX_COMPOSE_SIZE,
+        help_text=(
+            "Content of the `.env` file next to it. Only the variables that etcd "
+            "services use are read; the rest is neither stored nor returned."
+        ),
+    )
+    name = StrictCharField(max_length=100, help_text="Name of the new cluster.")
+    version = StrictCharField(
+        default="",
+        allow_blank=True,
+        help_text="etcd version. Empty: that of the images in the file.",
+    )
+    service = StrictCharField(
+        default="",
+        allow_blank=True,
+        max_length=100,
+        help_text="If the file has several clusters: a service of the one to import.",
+    )
+    hosts = StringListField(
+        default=(),
+        help_text="Host names. Empty: the first usable host, "
+        "containers before processes.",
+    )
+    discovery = StrictCharField(
+        default=TokenChoice.KEEP.value,
+        help_text="What to do with a discovery token in the file: keep or renew.",
+    )
+    accept = StringListField(
+        default=(),
+        help_text="Codes of warnings to accept, such as size_even.",
+    )
+
+    def read(self) -> ImportView:
+        given = dict(self.validated_data)
+        given.pop("accept")
+        return read_import(given.pop("compose"), **given)

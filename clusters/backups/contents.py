@@ -1,0 +1,162 @@
+"""Reading a snapshot file's revision, key count and members without etcd.
+
+Sources: https://github.com/etcd-io/etcd, `server/storage/schema` for the buckets and
+`api/mvccpb/kv.proto` for the values in the `key` bucket.
+"""
+
+import json
+import mmap
+import re
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+
+from clusters.backups.bbolt import (
+    DamagedDatabaseError,
+    Database,
+    map_file,
+    newest_meta,
+)
+from clusters.backups.live_keys import LiveKeyCounter, count_passes
+
+# A key in the `key` bucket is 8 bytes, `_` and 8 bytes, plus `t` for a deletion.
+_REVISION_BYTES, _TOMBSTONE_BYTES = 17, 18
+# More than a member could load. Each takes at least a leaf entry and a revision key.
+_MAX_REVISIONS = 50_000_000
+_MIN_ENTRY_BYTES = 16 + _REVISION_BYTES
+_LOW_SEVEN_BITS = 0x7F
+# The protobuf tag with which every KeyValue begins.
+_KEY_FIELD = 0x0A
+_MAX_NAME_LENGTH = 100
+_RELEASE = re.compile(r"\d{1,3}\.\d{1,3}\.\d{1,4}", re.ASCII)
+
+_Entries = dict[bytes, bytes]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SnapshotContents:
+    """A summary of a snapshot.
+
+    `version` is its cluster's version, such as 3.5.0, or empty if none is recorded.
+    `members` are the member names.
+    """
+
+    revision: int
+    compact_revision: int
+    keys: int
+    version: str
+    members: tuple[str, ...]
+    authentication: bool
+    raft_term: int
+
+
+def read_contents(path: Path) -> SnapshotContents:
+    """Summarize a snapshot; raise DamagedDatabaseError if it is not valid."""
+    # Only the pages that are read are loaded, and most of the file is values.
+    with path.open("rb") as file, map_file(file) as data:
+        meta = newest_meta(data)
+        if meta is None or len(data) < meta.size:
+            raise DamagedDatabaseError
+        return _contents(Database(data, meta))
+
+
+def _contents(database: Database) -> SnapshotContents:
+    buckets = database.buckets()
+    if b"key" not in buckets:
+        raise DamagedDatabaseError
+    meta = _read_bucket(database, buckets, b"meta")
+    cluster = _read_bucket(database, buckets, b"cluster")
+    members = _read_bucket(database, buckets, b"members")
+    auth = _read_bucket(database, buckets, b"auth")
+    compacted = _read_int(meta, b"finishedCompactRev")
+    last, keys = _scan_history(database, buckets[b"key"])
+    return SnapshotContents(
+        # After a compaction, the last revision may be a deletion that is no longer
+        # stored.
+        revision=max(1, last, compacted, _read_int(meta, b"scheduledCompactRev")),
+        compact_revision=compacted,
+        keys=keys,
+        version=_first_version(
+            cluster.get(b"clusterVersion"), meta.get(b"storageVersion")
+        ),
+        members=tuple(filter(None, map(_member_name, members.values()))),
+        authentication=auth.get(b"authEnabled") == b"\x01",
+        raft_term=_read_int(meta, b"term"),
+    )
+
+
+def _read_bucket(
+    database: Database, buckets: dict[bytes, int], name: bytes
+) -> _Entries:
+    return database.read_small_bucket(buckets[name]) if name in buckets else {}
+
+
+def _read_int(entries: _Entries, name: bytes) -> int:
+    return int.from_bytes(entries.get(name, b"")[:8])
+
+
+def _first_version(*candidates: bytes | None) -> str:
+    """Return the first candidate that is a valid version, or ""."""
+    texts = (text.decode("ascii", "replace") for text in candidates if text)
+    return next((text for text in texts if _RELEASE.fullmatch(text)), "")
+
+
+def _member_name(member: bytes) -> str:
+    """Return a member's name, or "" if it was added but never started."""
+    try:
+        name = json.loads(member).get("name", "")
+    except (ValueError, AttributeError, RecursionError) as error:
+        raise DamagedDatabaseError from error
+    return str(name)[:_MAX_NAME_LENGTH]
+
+
+def _scan_history(database: Database, bucket: int) -> tuple[int, int]:
+    """Return the last revision and the number of live keys at it."""
+    revisions = 0
+    for leaf in database.leaves(bucket):
+        revisions += leaf.count
+        if leaf.count * _MIN_ENTRY_BYTES > leaf.end - leaf.start:
+            raise DamagedDatabaseError
+    if revisions > _MAX_REVISIONS:
+        raise DamagedDatabaseError
+    last, count, parts = 0, 0, count_passes(revisions)
+    for part in range(parts):
+        with closing(LiveKeyCounter(revisions, part, parts)) as counter:
+            last = _record_revisions(database, bucket, counter)
+            count += counter.count
+    return last, count
+
+
+def _record_revisions(database: Database, bucket: int, counter: LiveKeyCounter) -> int:
+    """Record every revision in the counter and return the last one.
+
+    Revisions must increase, which also rules out cycles between pages.
+    """
+    data, previous = database.data, b""
+    for leaf in database.leaves(bucket):
+        for revision, value, end in database.entries(leaf):
+            is_valid = (
+                len(revision) in {_REVISION_BYTES, _TOMBSTONE_BYTES}
+                and revision > previous
+            )
+            if not is_valid:
+                raise DamagedDatabaseError
+            previous = revision
+            if value == end:  # written by --bump-revision: a revision without a key
+                continue
+            key, key_end = _read_length_prefixed(data, value + 1)
+            if data[value] != _KEY_FIELD or key_end > end:
+                raise DamagedDatabaseError
+            counter.record(data[key:key_end], is_live=len(revision) == _REVISION_BYTES)
+    return int.from_bytes(previous[:8])
+
+
+def _read_length_prefixed(data: mmap.mmap, at: int) -> tuple[int, int]:
+    """Return the start and end of a field that is prefixed by a varint length."""
+    size = 0
+    for index, byte in enumerate(data[at : at + 5]):
+        size |= (byte & _LOW_SEVEN_BITS) << 7 * index
+        if byte <= _LOW_SEVEN_BITS:
+            start = at + index + 1
+            return start, start + size
+    raise DamagedDatabaseError

@@ -1,0 +1,353 @@
+"""Backup destination: snapshot copies in another folder or an S3 bucket.
+
+The layout matches the panel's own folder: CLUSTER-UUID/TIME-rREVISION.db and .json,
+with `.age` appended if encrypted. `etcdpanel.json` marks the location as a destination.
+The manifest is written last, so a copy without one is unfinished.
+"""
+
+import json
+import os
+import re
+from collections.abc import Generator, Iterable
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import obstore
+from obstore import exceptions as refusals
+from obstore.store import LocalStore, S3Store
+
+from clusters.backups.destination_errors import UNSUPPORTED, translate_store_errors
+from clusters.backups.encryption import (
+    decrypt_stream,
+    encrypt_stream,
+    lock_identity,
+    new_identity,
+    unlock_identity,
+)
+from clusters.backups.object_stores import (
+    list_folder_files,
+    open_bucket_store,
+    open_folder_store,
+)
+from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
+from clusters.core.backups.manifest import KEY, Manifest
+from clusters.core.errors import BackendError
+from clusters.core.text import say
+from clusters.disk import sync_folder, translate_os_errors
+
+_MARKER_FILE, _KEY_FILE = "etcdpanel.json", "etcdpanel-key.age"
+_DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
+# S3's limits for multipart uploads: 10,000 parts, less a margin for encryption.
+_MIN_PART_BYTES, _MAX_PARTS = 5 << 20, 9_900
+_READ_BYTES = 1 << 20
+_MAX_MANIFEST_BYTES = 1 << 20
+_ABANDONED_AFTER = timedelta(days=1)
+# Matches only names that the panel creates; other files on the disk or bucket are not
+# its own. In a folder, the client writes to NAME#1 and then renames the file.
+_OWN_FILE = re.compile(
+    r"(?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
+    r"(?P<ending>\.(db|json)(\.age)?)(?P<unfinished>#\d+)?"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class StoredManifest:
+    """A destination's manifest and the ID of the panel that wrote it, if recorded."""
+
+    manifest: Manifest
+    panel: str
+
+
+class SnapshotDestination:
+    """One backup destination.
+
+    Methods raise BackendError if it rejects a call and Unavailable if it is
+    unreachable.
+    """
+
+    def __init__(
+        self,
+        location: DestinationAddress,
+        secrets: DestinationSecrets,
+        *,
+        checksums: bool = True,
+    ) -> None:
+        self._location = location
+        self._identity = secrets.identity
+        self._store: S3Store | LocalStore
+        self._uploads: S3Store | LocalStore
+        if location.is_bucket:
+            client = partial(open_bucket_store, location, secrets, checksums=checksums)
+            self._store = client(for_uploads=False)
+            self._uploads = client(for_uploads=True)
+        else:
+            self._store = self._uploads = open_folder_store(location)
+
+    def shares_disk_with(self, path: Path) -> bool:
+        """Return whether this is a folder on the file system that would hold `path`."""
+        if self._location.is_bucket:
+            return False
+        existing = next(entry for entry in (path, *path.parents) if entry.exists())
+        return existing.stat().st_dev == Path(self._location.address).stat().st_dev
+
+    def initialize(self, passphrase: str, *, is_known: bool) -> str:
+        """Open or set up the destination, and return its encryption key, if any.
+
+        A destination that `is_known` must already be set up: an empty folder may be an
+        unmounted disk. An encrypted destination never falls back to unencrypted.
+        """
+        marker = self._read_small(_MARKER_FILE)
+        if marker is None and (is_known or self._identity):
+            raise BackendError(
+                say(
+                    "The destination is empty, although the panel has written to it "
+                    "before."
+                ),
+                code="place_empty",
+                advice=say(
+                    "Mount its disk, or remove the destination and add it again."
+                ),
+            )
+        if marker is None:
+            self._list_files()  # a wrong address fails here, before anything is written
+            if passphrase:
+                self._create(_KEY_FILE, lock_identity(new_identity(), passphrase))
+            marker = json.dumps({"format": 1, "encrypted": bool(passphrase)}).encode()
+            self._create(_MARKER_FILE, marker)
+            marker = (
+                self._read_small(_MARKER_FILE) or marker
+            )  # another panel may have been first
+        is_encrypted = _is_encrypted(marker)
+        if is_encrypted and not self._identity:
+            self._identity = self._unlock_identity(passphrase)
+        if (passphrase or self._identity) and not is_encrypted:
+            raise BackendError(
+                say("The copies at this destination are not encrypted."),
+                code="place_open",
+                advice=say(
+                    "Add the destination without a passphrase, or choose another "
+                    "folder."
+                ),
+            )
+        return self._identity if is_encrypted else ""
+
+    def keys(self) -> frozenset[str]:
+        """Return FOLDER/NAME of every complete snapshot at the destination."""
+        return frozenset(self.manifest_times())
+
+    def manifest_times(self) -> dict[str, datetime]:
+        """Map each complete snapshot's key to its manifest's modification time."""
+        names = self._list_files()
+        data_suffix, manifest_suffix = (
+            self._suffix(_DATA_SUFFIX),
+            self._suffix(_MANIFEST_SUFFIX),
+        )
+        keys = (
+            name.removesuffix(manifest_suffix)
+            for name in names
+            if name.endswith(manifest_suffix)
+        )
+        return {
+            k: names[f"{k}{manifest_suffix}"]
+            for k in keys
+            if KEY.fullmatch(k) and f"{k}{data_suffix}" in names
+        }
+
+    def clean_up(self) -> None:
+        """Delete unfinished copies that a killed panel left more than a day ago."""
+        cutoff = datetime.now(UTC) - _ABANDONED_AFTER
+        found = self._list_files()
+        data_suffix, manifest_suffix = (
+            self._suffix(_DATA_SUFFIX),
+            self._suffix(_MANIFEST_SUFFIX),
+        )
+        for name, modified in found.items():
+            file = _OWN_FILE.fullmatch(name)
+            if file is None or modified >= cutoff:
+                continue
+            if file["unfinished"] and not self._location.is_bucket:
+                path = Path(self._location.address, name)
+                with translate_os_errors(path):
+                    path.unlink(missing_ok=True)
+            elif (
+                file["ending"] == data_suffix
+                and f"{file['key']}{manifest_suffix}" not in found
+            ):
+                self.remove(file["key"])
+
+    def manifest(self, key: str) -> Manifest | None:
+        """Return a snapshot's manifest, or None if it is unreadable."""
+        found = self.read_stored_manifest(key)
+        return found.manifest if found else None
+
+    def read_stored_manifest(self, key: str) -> StoredManifest | None:
+        """Return a snapshot's manifest and the panel that wrote it, or None."""
+        content = self._read_manifest(key)
+        with suppress(ValueError):
+            return StoredManifest(
+                Manifest.from_json(content), str(content.get("copied_by", ""))
+            )
+        return None
+
+    def save(
+        self, manifest: Manifest, chunks: Iterable[bytes], panel: str = ""
+    ) -> None:
+        """Upload a snapshot. If reading `chunks` fails, nothing is left behind."""
+        name = f"{manifest.key}{self._suffix(_DATA_SUFFIX)}"
+        with translate_store_errors():
+            obstore.put(
+                self._uploads,
+                name,
+                iter(self._encrypt_if_enabled(chunks)),
+                use_multipart=True,
+                chunk_size=max(_MIN_PART_BYTES, manifest.size // _MAX_PARTS),
+                max_concurrency=2,
+            )
+        self._sync(name)
+        self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})
+
+    def pin(self, key: str, *, pinned: bool) -> None:
+        """Record a pin in the manifest, where other panels see it."""
+        if content := self._read_manifest(key):
+            self._write_manifest(key, {**content, "pinned": pinned})
+
+    def read_chunks(self, key: str) -> Generator[bytes]:
+        """Stream a snapshot's data, decrypted if necessary."""
+        with translate_store_errors():
+            try:
+                found = obstore.get(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
+            except (refusals.NotFoundError, FileNotFoundError) as error:
+                text = say("The copy {name} no longer exists.", name=key)
+                raise BackendError(text, code="copy_missing") from error
+        stream = _with_translated_errors(
+            map(bytes, found.stream(min_chunk_size=_READ_BYTES))
+        )
+        return decrypt_stream(stream, self._identity) if self._identity else stream
+
+    def remove(self, key: str) -> None:
+        """Delete a copy if it exists; the manifest goes first to unlist it."""
+        for suffix in (_MANIFEST_SUFFIX, _DATA_SUFFIX):
+            with (
+                translate_store_errors(),
+                suppress(refusals.NotFoundError, FileNotFoundError),
+            ):
+                obstore.delete(self._store, f"{key}{self._suffix(suffix)}")
+
+    def _list_files(self) -> dict[str, datetime]:
+        """Map each file name to its modification time."""
+        if not self._location.is_bucket:
+            return list_folder_files(Path(self._location.address))
+        with translate_store_errors():
+            pages = obstore.list(self._store)
+            return {
+                entry["path"]: entry["last_modified"]
+                for page in pages
+                for entry in page
+            }
+
+    def _read_manifest(self, key: str) -> dict[str, Any]:
+        """Return a manifest's JSON, or {} if it is missing or damaged."""
+        found = self._read_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}")
+        if found is None:
+            return {}
+        with suppress(ValueError, BackendError):
+            plaintext = (
+                b"".join(decrypt_stream([found], self._identity))
+                if self._identity
+                else found
+            )
+            content = json.loads(plaintext)
+            return content if isinstance(content, dict) else {}
+        return {}
+
+    def _write_manifest(self, key: str, content: dict[str, Any]) -> None:
+        chunks = self._encrypt_if_enabled([json.dumps(content, indent=2).encode()])
+        self._write_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}", b"".join(chunks))
+
+    def _encrypt_if_enabled(self, chunks: Iterable[bytes]) -> Iterable[bytes]:
+        return encrypt_stream(chunks, self._identity) if self._identity else chunks
+
+    def _suffix(self, suffix: str) -> str:
+        return f"{suffix}{_ENCRYPTED_SUFFIX}" if self._identity else suffix
+
+    def _unlock_identity(self, passphrase: str) -> str:
+        if not passphrase:
+            raise BackendError(
+                say("The copies at this destination are encrypted."),
+                code="passphrase_missing",
+                advice=say(
+                    "Remove this destination and add it again with its passphrase."
+                ),
+            )
+        locked = self._read_small(_KEY_FILE)
+        if locked is None:
+            text = say(
+                "The encryption key file ({file}) is missing from the destination.",
+                file=_KEY_FILE,
+            )
+            raise BackendError(text, code="place_key_missing")
+        return unlock_identity(locked, passphrase)
+
+    def _read_small(self, name: str) -> bytes | None:
+        with translate_store_errors():
+            try:
+                found = obstore.get(self._store, name)
+            except (refusals.NotFoundError, FileNotFoundError):
+                return None
+            if found.meta["size"] > _MAX_MANIFEST_BYTES:
+                return None
+            return bytes(found.bytes())
+
+    def _create(self, name: str, content: bytes) -> None:
+        """Write a file unless it exists. The caller reads back the one that won.
+
+        Some servers ignore the condition and some reject it. In a folder it needs hard
+        links, which FAT and many network file systems lack.
+        """
+        if self._read_small(name) is not None:
+            return
+        try:
+            with translate_store_errors(), suppress(refusals.AlreadyExistsError):
+                obstore.put(self._store, name, content, mode="create")
+        except BackendError as error:
+            if self._location.is_bucket and error.code != UNSUPPORTED:
+                raise
+            if self._read_small(name) is None:
+                self._write_small(name, content)
+        self._sync(name)
+
+    def _write_small(self, name: str, content: bytes) -> None:
+        with translate_store_errors():
+            obstore.put(self._store, name, content)
+        self._sync(name)
+
+    def _sync(self, name: str) -> None:
+        """Flush a folder's file to survive a power failure; buckets are durable."""
+        if self._location.is_bucket:
+            return
+        path = Path(self._location.address, name)
+        with translate_os_errors(path), path.open("rb") as file:
+            os.fsync(file.fileno())
+            sync_folder(path.parent)
+
+
+def _is_encrypted(marker: bytes) -> bool:
+    try:
+        content = json.loads(marker)
+        if content["format"] == 1:
+            return bool(content["encrypted"])
+    except (ValueError, KeyError, TypeError):
+        pass
+    text = say(
+        "The destination's contents were not written by this version of the panel."
+    )
+    raise BackendError(text, code="place_unknown")
+
+
+def _with_translated_errors(chunks: Iterable[bytes]) -> Generator[bytes]:
+    with translate_store_errors():
+        yield from chunks

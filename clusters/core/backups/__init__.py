@@ -1,0 +1,1 @@
+"""Types and rules for snapshots, backup destinations, restore and recovery."""

@@ -1,0 +1,166 @@
+"""Backup destinations (folders and S3 buckets) and their validation."""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from clusters.core.errors import Problem
+from clusters.core.names import is_dns_label
+from clusters.core.network.urls import url_problem
+from clusters.core.provisioning.validation import dns_label_message
+from clusters.core.text import Text, say
+
+BUCKET = "s3://"
+MIN_PASSPHRASE_LENGTH = 8
+_REGION = re.compile(r"[a-z0-9][a-z0-9-]{0,60}")
+_BUCKET_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
+_FOLDER_NAME = re.compile(r"[A-Za-z0-9_.=+-]{1,200}")
+_PEM = "-----BEGIN CERTIFICATE-----"
+_DEFAULT_REGION = "us-east-1"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DestinationSecrets:
+    """A destination's access keys and encryption secrets."""
+
+    access_key: str = ""
+    secret_key: str = field(default="", repr=False)
+    # Stored only until the destination is first opened; `identity` replaces it.
+    passphrase: str = field(default="", repr=False)
+    identity: str = field(default="", repr=False)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DestinationAddress:
+    """A destination's location: /FOLDER, or s3://BUCKET/FOLDER at `endpoint`."""
+
+    address: str
+    endpoint: str = ""
+    region: str = ""
+    virtual_host: bool = False
+    ca: str = ""
+
+    @property
+    def is_bucket(self) -> bool:
+        return self.address.startswith(BUCKET)
+
+    @property
+    def bucket(self) -> str:
+        return self.address.removeprefix(BUCKET).partition("/")[0]
+
+    @property
+    def prefix(self) -> str:
+        return self.address.removeprefix(BUCKET).partition("/")[2].strip("/")
+
+    @property
+    def server(self) -> str:
+        """Return the server URL, which defaults to AWS."""
+        region = self.region or _DEFAULT_REGION
+        domain = "amazonaws.com.cn" if region.startswith("cn-") else "amazonaws.com"
+        url = self.endpoint.rstrip("/") or f"https://s3.{region}.{domain}"
+        if not self.virtual_host:
+            return url
+        scheme, _, host = url.partition("://")
+        return f"{scheme}://{self.bucket}.{host}"
+
+    @property
+    def home_region(self) -> str:
+        """Return the region for signatures, needed even by servers without regions."""
+        return self.region or _DEFAULT_REGION
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DestinationRequest:
+    """A request to add a backup destination."""
+
+    name: str
+    where: DestinationAddress
+    secrets: DestinationSecrets
+
+
+def build_destination_request(values: Mapping[str, Any]) -> DestinationRequest:
+    """Build the request from field values, as every interface names them."""
+    address_fields = ("address", "endpoint", "region", "virtual_host", "ca")
+    secrets = ("access_key", "secret_key", "passphrase")
+    return DestinationRequest(
+        name=values["name"],
+        where=DestinationAddress(**{name: values[name] for name in address_fields}),
+        secrets=DestinationSecrets(**{name: values[name] for name in secrets}),
+    )
+
+
+def destination_problems(request: DestinationRequest) -> Iterator[Problem]:
+    """Yield the problems that can be found without contacting the destination."""
+    location, secrets = request.where, request.secrets
+    if not is_dns_label(request.name):
+        yield _problem("name", "name_invalid", dns_label_message())
+    yield from (
+        _bucket_problems(location) if location.is_bucket else _folder_problems(location)
+    )
+    yield from key_problems(location, secrets)
+    if secrets.passphrase and len(secrets.passphrase) < MIN_PASSPHRASE_LENGTH:
+        text = say("Use at least {least} characters.", least=MIN_PASSPHRASE_LENGTH)
+        yield _problem("passphrase", "passphrase_short", text)
+
+
+def key_problems(
+    location: DestinationAddress, secrets: DestinationSecrets
+) -> Iterator[Problem]:
+    """Validate the access keys.
+
+    A bucket requires them: without keys, some clients query the cloud's metadata
+    service.
+    """
+    given = {"access_key": secrets.access_key, "secret_key": secrets.secret_key}
+    for name, value in given.items():
+        if location.is_bucket and not value:
+            text = say("An S3 server needs an access key ID and its secret.")
+            yield _problem(name, "key_missing", text)
+        if value and not (value.isascii() and value.isprintable() and " " not in value):
+            text = say("Use the key as the server shows it, without spaces.")
+            yield _problem(name, "key_invalid", text)
+
+
+def _folder_problems(location: DestinationAddress) -> Iterator[Problem]:
+    parts = location.address.split("/")
+    if not location.address.startswith("/") or not location.address.isprintable():
+        text = say(
+            "Enter a folder that begins with /, or a bucket such as s3://backups/etcd."
+        )
+        yield _problem("address", "address_invalid", text)
+        return  # a bucket may be intended
+    if ".." in parts or "." in parts or location.address.strip("/") == "":
+        text = say("Enter the folder's full path, without “.” and “..”.")
+        yield _problem("address", "address_invalid", text)
+    for name in ("endpoint", "region", "virtual_host", "ca"):
+        if getattr(location, name):
+            text = say("This is for S3 only. Leave it empty for a folder.")
+            yield _problem(name, "only_for_buckets", text)
+
+
+def _bucket_problems(location: DestinationAddress) -> Iterator[Problem]:
+    if not _BUCKET_NAME.fullmatch(location.bucket):
+        text = say(
+            "The name of a bucket has 3 to 63 lowercase letters, digits, dots and "
+            "hyphens."
+        )
+        yield _problem("address", "bucket_invalid", text)
+    segments = location.prefix.split("/") if location.prefix else []
+    if not all(_FOLDER_NAME.fullmatch(s) and s.strip(".") for s in segments):
+        text = say(
+            "The folder in the bucket may contain letters, digits and _ . = + - "
+            "between single slashes."
+        )
+        yield _problem("address", "folder_invalid", text)
+    if location.endpoint and (problem := url_problem(location.endpoint)):
+        yield _problem("endpoint", "endpoint_invalid", problem)
+    if location.region and not _REGION.fullmatch(location.region):
+        text = say("Use lowercase letters, digits and hyphens, such as eu-central-1.")
+        yield _problem("region", "region_invalid", text)
+    if location.ca and _PEM not in location.ca:
+        yield _problem("ca", "ca_invalid", say("This is not a PEM certificate."))
+
+
+def _problem(name: str, code: str, text: Text) -> Problem:
+    return Problem(field=name, code=code, text=text)

@@ -1,0 +1,272 @@
+"""The manifest that is stored next to each snapshot file.
+
+It makes the snapshot folder usable without the panel: it records the source cluster,
+the snapshot's consistency and how to create a similar cluster.
+"""
+
+import re
+from collections.abc import Callable, Mapping
+from dataclasses import asdict, dataclass, field, fields
+from enum import StrEnum
+from typing import Any, Self
+
+from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.spec import LOOPBACK, ClusterSpec
+from clusters.core.text import Text, say
+
+# A snapshot's FOLDER/NAME, without the extension of its two files.
+KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
+# Relative to the panel's home folder.
+FOLDER = "snapshots"
+# Used in a definition instead of a key: the snapshot that the same operation takes.
+OWN_SNAPSHOT = "own"
+FILE_DAMAGED = say("The snapshot's file is damaged: its checksum does not match.")
+USE_A_COPY = say(
+    "If a destination has a copy, move the .db file out of the snapshot folder and "
+    "retry: the panel then downloads the copy. Otherwise restore another snapshot."
+)
+_MAX_TIME = 2**36
+_MAX_SEQUENCE = 999_999
+_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ", re.ASCII)
+
+
+class DataComparison(StrEnum):
+    """The result of comparing a member's data with the snapshot's source member."""
+
+    SAME = "same"
+    OTHER = "other"
+    SILENT = "silent"
+    # Not compared: the snapshot was uploaded, or taken from a stopped member.
+    UNKNOWN = "unknown"
+
+
+class SnapshotReason(StrEnum):
+    """The reason a snapshot was taken, which determines its retention."""
+
+    MANUAL = "manual"
+    SCHEDULED = "scheduled"
+    BEFORE_CHANGE = "before_change"
+    BEFORE_RESTORE = "before_restore"
+    RECOVERY = "recovery"
+    BEFORE_DELETE = "before_delete"
+
+    @classmethod
+    def parse(cls, stored: object) -> "SnapshotReason":
+        """Parse a reason; a missing or unknown one is manual, which never expires."""
+        return next((reason for reason in cls if reason == stored), cls.MANUAL)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Manifest:
+    """The metadata of a snapshot.
+
+    `taken_at` is UTC, as in 2026-12-18T14:00:00Z. `hash_kv` is etcd's HashKV at
+    `revision`, and `members` has each member's DataComparison at that revision. Without
+    a quorum, the newest writes may be missing. `create` is a `POST /clusters/` body for
+    a similar cluster, and `operation` is the one that took the snapshot. `proof` is the
+    result of the last test restore, if any.
+
+    An `uploaded` snapshot belongs to no cluster of this panel; its values come from the
+    file and its time is that of the upload. `sequence` numbers a cluster's snapshots
+    within one second. `ports` has the client and peer port of each voter.
+    `keys_dropped_at` is when the next snapshot held far fewer keys, and
+    `schedule_version` when the schedule last changed, both as Unix timestamps.
+    """
+
+    cluster: str
+    cluster_uuid: str
+    cluster_id: str
+    taken_at: str
+    revision: int
+    compact_revision: int
+    hash_kv: int
+    keys: int
+    members: Mapping[str, str]
+    has_quorum: bool
+    member: str
+    member_id: str
+    raft_term: int
+    etcd_version: str
+    authentication: bool
+    create: Mapping[str, Any]
+    operation: str
+    size: int = 0
+    sha256: str = ""
+    pinned: bool = False
+    proof: Mapping[str, Any] = field(default_factory=dict)
+    uploaded: bool = False
+    reason: SnapshotReason = SnapshotReason.MANUAL
+    sequence: int = 0
+    keys_dropped_at: float = 0
+    schedule_version: float = 0
+    ports: list[list[int]] = field(default_factory=list)
+    format: int = 1
+
+    @property
+    def key(self) -> str:
+        """Return the snapshot's key: FOLDER/NAME."""
+        stamp = self.taken_at.replace(":", "-")
+        suffix = f"-{self.sequence}" if self.sequence else ""
+        return f"{self.cluster_uuid}/{stamp}-r{self.revision}{suffix}"
+
+    @property
+    def is_verified(self) -> bool:
+        """Return whether a test restore produced the expected data."""
+        return bool(self.proof.get("sound"))
+
+    @property
+    def verified_at(self) -> str:
+        return str(self.proof["at"]) if self.is_verified else ""
+
+    @property
+    def is_consistent(self) -> bool:
+        """Return whether it was taken with a quorum and no member's data differed."""
+        return self.has_quorum and DataComparison.OTHER not in self.members.values()
+
+    def as_json(self) -> dict[str, Any]:
+        return asdict(self) | {"reason": str(self.reason)}
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        """Parse a manifest, ignoring unknown fields; raise ValueError if invalid."""
+        known = {
+            one.name: stored[one.name]
+            for one in fields(cls)
+            if stored.get(one.name) is not None
+        }
+        if not all(is_valid(known.get(name)) for name, is_valid in _VALIDATORS.items()):
+            raise ValueError("no manifest of a snapshot")
+        known["reason"] = SnapshotReason.parse(known.get("reason"))
+        try:
+            return cls(**known)
+        except TypeError as error:
+            raise ValueError("no manifest of a snapshot") from error
+
+
+def snapshot_file_path(key: str) -> str:
+    """Return the path of the snapshot's data file, relative to the panel's home."""
+    return f"{FOLDER}/{key}.db"
+
+
+def _is_valid_verification(record: Mapping[str, Any]) -> bool:
+    return not record or (
+        _TIME.fullmatch(str(record.get("at"))) is not None
+        and all(_is_count(record.get(name)) for name in ("revision", "keys", "seconds"))
+    )
+
+
+def _is_count(value: object) -> bool:
+    return type(value) is int and value >= 0
+
+
+def _is_optional_time(value: object) -> bool:
+    return value is None or (isinstance(value, int | float) and 0 <= value < _MAX_TIME)
+
+
+# Manifests are untrusted, and these fields are displayed, compared and searched.
+_VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
+    **dict.fromkeys(("revision", "compact_revision", "keys", "size"), _is_count),
+    **dict.fromkeys(("cluster", "cluster_uuid"), lambda v: isinstance(v, str)),
+    "taken_at": lambda v: isinstance(v, str) and _TIME.fullmatch(v) is not None,
+    "members": lambda v: isinstance(v, dict),
+    "pinned": lambda v: isinstance(v, bool),
+    # Missing in manifests from before uploads were supported.
+    "uploaded": lambda v: v is None or isinstance(v, bool),
+    "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
+    **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
+    # Missing until the first test restore.
+    "proof": lambda v: v is None or (isinstance(v, dict) and _is_valid_verification(v)),
+}
+
+
+def build_create_body(spec: ClusterSpec) -> dict[str, Any]:
+    """Return a request body for a cluster of the same size on the same hosts.
+
+    Ports are omitted, because the old cluster's may still be in use.
+    """
+    body: dict[str, Any] = {
+        "name": spec.name,
+        "size": spec.size,
+        "version": spec.version,
+        "hosts": list(spec.hosts),
+        "options": dict(spec.options),
+    }
+    settings = {name: getattr(spec, name) for name in SETTINGS}
+    body |= {name: value for name, value in settings.items() if value}
+    if spec.bind_address != LOOPBACK:
+        body["bind_address"] = spec.bind_address
+    return body
+
+
+def reason_label(manifest: Manifest) -> Text:
+    labels = {
+        SnapshotReason.MANUAL: say("manual"),
+        SnapshotReason.SCHEDULED: say("scheduled"),
+        SnapshotReason.BEFORE_CHANGE: say("before a change"),
+        SnapshotReason.BEFORE_RESTORE: say("before a restore"),
+        SnapshotReason.RECOVERY: say("for a recovery"),
+        SnapshotReason.BEFORE_DELETE: say("before deletion"),
+    }
+    return labels[manifest.reason]
+
+
+def describe_snapshot(manifest: Manifest) -> Text:
+    """Describe the key count, the revision and the members' agreement."""
+    contents = say(
+        "{keys} keys, revision {revision}",
+        keys=f"{manifest.keys:,}",
+        revision=manifest.revision,
+    )
+    return say("{what}, {how}", what=contents, how=describe_agreement(manifest))
+
+
+def describe_agreement(manifest: Manifest) -> Text:
+    """Describe whether the members held the same data, and which did not."""
+    if manifest.uploaded or not manifest.has_quorum:
+        return _not_compared(manifest)
+    others = _names(manifest, DataComparison.OTHER)
+    if others:
+        return say("{names} had different data", names=others)
+    if len(manifest.members) == 1 or _names(manifest, DataComparison.UNKNOWN):
+        stopped = say("from {name}, after writes had stopped", name=manifest.member)
+        return say("from the only member") if len(manifest.members) == 1 else stopped
+    same = sum(
+        comparison == DataComparison.SAME for comparison in manifest.members.values()
+    )
+    if same == len(manifest.members):
+        return say("identical on all {count} members", count=same)
+    return say(
+        "identical on {same} of {count} members ({names} did not answer)",
+        same=same,
+        count=len(manifest.members),
+        names=_names(manifest, DataComparison.SILENT),
+    )
+
+
+def _not_compared(manifest: Manifest) -> Text:
+    if not manifest.uploaded:
+        return say("without a quorum: the newest writes may be missing")
+    if not manifest.has_quorum:
+        return say(
+            "uploaded from a member's database: the newest writes may be missing"
+        )
+    return say("uploaded")
+
+
+def get_divergent_members(manifest: Manifest) -> tuple[str, ...]:
+    """Return the members whose data differs from the majority's; none on a tie."""
+    others = tuple(
+        n for n, result in manifest.members.items() if result == DataComparison.OTHER
+    )
+    same = [
+        n for n, result in manifest.members.items() if result == DataComparison.SAME
+    ]
+    if len(others) < len(same):
+        return others
+    return tuple(same) if len(same) < len(others) else ()
+
+
+def _names(manifest: Manifest, comparison: DataComparison) -> str:
+    return ", ".join(
+        name for name, result in manifest.members.items() if result == comparison
+    )

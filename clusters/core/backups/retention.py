@@ -1,0 +1,225 @@
+"""Snapshot retention: which snapshots expire, and which the disk cap may delete.
+
+Only scheduled snapshots are thinned: the newest of each of the last N hours, days and
+weeks that have any is kept. All times are Unix timestamps.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from itertools import pairwise
+
+from clusters.core.backups.manifest import SnapshotReason
+
+_HOUR = 3600
+_DAY = 24 * _HOUR
+# 1970 began on a Thursday, weeks begin on a Monday.
+_THURSDAY = 3 * _DAY
+# Seven days are guaranteed after the change ends; the snapshot precedes its start.
+SAFETY_SECONDS = 8 * _DAY
+KEY_DROP_SECONDS = 30 * _DAY
+_SAFETY = (
+    SnapshotReason.BEFORE_CHANGE,
+    SnapshotReason.BEFORE_RESTORE,
+    SnapshotReason.RECOVERY,
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RetentionRule:
+    """The number of hourly, daily and weekly snapshots to retain."""
+
+    hourly: int = 24
+    daily: int = 7
+    weekly: int = 4
+
+    @property
+    def periods(self) -> tuple[tuple[int, int], ...]:
+        """Return each period's length in seconds and its number of snapshots."""
+        return ((_HOUR, self.hourly), (_DAY, self.daily), (7 * _DAY, self.weekly))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RetentionEntry:
+    """One snapshot of a cluster; `size` is what it occupies on the panel's disk."""
+
+    key: str
+    at: float
+    reason: SnapshotReason = SnapshotReason.MANUAL
+    size: int = 0
+    keys: int = 0
+    keys_dropped_at: float = 0
+    pinned: bool = False
+    verified: bool = False
+    in_use: bool = False
+
+
+def key_drops(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
+    """Map snapshots whose successor lost at least a third of the keys to that time."""
+    found = {
+        older.key: newer.at
+        for newer, older in pairwise(_newest_first(snapshots))
+        if older.keys and 3 * newer.keys <= 2 * older.keys
+    }
+    return found | {o.key: o.keys_dropped_at for o in snapshots if o.keys_dropped_at}
+
+
+def select_expired(
+    snapshots: Collection[RetentionEntry], rule: RetentionRule, now: float
+) -> tuple[RetentionEntry, ...]:
+    """Return one cluster's expired snapshots, oldest first."""
+    retained = _protected(snapshots)
+    for seconds, count in rule.periods:
+        retained |= set(_newest_per_period(snapshots, seconds)[:count])
+    earliest = _earliest_expiry(snapshots)
+    return tuple(
+        snapshot
+        for snapshot in reversed(_newest_first(snapshots))
+        if snapshot.key in earliest
+        and earliest[snapshot.key] <= now
+        and snapshot.key not in retained
+    )
+
+
+def predict_expiry(
+    snapshots: Collection[RetentionEntry], rule: RetentionRule, hours: int, now: float
+) -> dict[str, float]:
+    """Return when each snapshot expires if one is taken every `hours`.
+
+    Permanent snapshots are omitted. The newest one, the newest verified one and those
+    in use are retained beyond that time.
+    """
+    times = {key: max(at, now) for key, at in _earliest_expiry(snapshots).items()}
+    scheduled = _scheduled(snapshots)
+    if not scheduled:
+        return times
+    interval = hours * _HOUR
+    due = max(now, max(snapshot.at for snapshot in snapshots) + interval)
+    ends = [(scheduled[0].key, due)]
+    for seconds, count in rule.periods:
+        is_open = _period(due, seconds) == _period(scheduled[0].at, seconds)
+        for rank, key in enumerate(_newest_per_period(snapshots, seconds)[:count]):
+            # The next snapshot replaces the newest one, or begins a new period.
+            left = (count - rank if rank else 0) if is_open else count - rank - 1
+            ends.append((key, _after_periods(due, interval, seconds, left)))
+    for key, end in ends:
+        if key in times:
+            times[key] = max(times[key], end)
+    return times
+
+
+def select_expendable(
+    snapshots: Collection[RetentionEntry], now: float
+) -> list[RetentionEntry]:
+    """Return one cluster's snapshots that the disk cap may delete, oldest first.
+
+    Of those before a drop in keys, only the latest and the fullest are spared, so a
+    cluster whose key count fluctuates cannot fill the cap for all others.
+    """
+    retained, drops = _protected(snapshots), key_drops(snapshots)
+    before_drop = [
+        snapshot
+        for snapshot in _scheduled(snapshots)
+        if snapshot.key in drops and now < drops[snapshot.key] + KEY_DROP_SECONDS
+    ]
+    if before_drop:
+        retained |= {
+            before_drop[0].key,
+            max(before_drop, key=lambda snapshot: snapshot.keys).key,
+        }
+    return [
+        o for o in reversed(_scheduled(snapshots)) if o.size and o.key not in retained
+    ]
+
+
+def select_over_cap(
+    clusters: Mapping[str, Collection[RetentionEntry]],
+    cap: int,
+    now: float,
+    exempt: Collection[str] = (),
+) -> tuple[RetentionEntry, ...]:
+    """Return the snapshots to delete to get below `cap` bytes.
+
+    The oldest snapshot of the cluster that uses the most space goes first. If the cap
+    cannot be met anyway, clusters within an equal share of it lose nothing.
+    """
+    used = {cluster: total_size(snapshots) for cluster, snapshots in clusters.items()}
+    excess = sum(used.values()) - cap
+    if excess <= 0:
+        return ()
+    queues = {
+        c: select_expendable(clusters[c], now) for c in clusters if c not in exempt
+    }
+    is_reachable = sum(map(total_size, queues.values())) >= excess
+    share = 0 if is_reachable else cap // len(used)
+    deleted = []
+    while excess > 0 and (
+        users := [c for c in queues if queues[c] and used[c] > share]
+    ):
+        largest = max(users, key=lambda cluster: (used[cluster], cluster))
+        deleted.append(queues[largest].pop(0))
+        used[largest] -= deleted[-1].size
+        excess -= deleted[-1].size
+    return tuple(deleted)
+
+
+def total_size(snapshots: Iterable[RetentionEntry]) -> int:
+    return sum(snapshot.size for snapshot in snapshots)
+
+
+def _protected(snapshots: Collection[RetentionEntry]) -> set[str]:
+    """Return the keys that neither retention nor the cap may delete."""
+    ordered = _newest_first(snapshots)
+    verified = [snapshot for snapshot in ordered if snapshot.verified]
+    held = [snapshot for snapshot in snapshots if snapshot.pinned or snapshot.in_use]
+    return {
+        o.key for o in (*ordered[:1], *_scheduled(snapshots)[:1], *verified[:1], *held)
+    }
+
+
+def _earliest_expiry(snapshots: Collection[RetentionEntry]) -> dict[str, float]:
+    """Return the earliest expiry time of each snapshot that can expire."""
+    drops = key_drops(snapshots)
+    return {
+        snapshot.key: max(
+            snapshot.at + SAFETY_SECONDS if snapshot.reason in _SAFETY else 0,
+            drops[snapshot.key] + KEY_DROP_SECONDS if snapshot.key in drops else 0,
+        )
+        for snapshot in snapshots
+        if snapshot.reason in (SnapshotReason.SCHEDULED, *_SAFETY)
+        and not snapshot.pinned
+    }
+
+
+def _newest_first(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:
+    return sorted(
+        snapshots, key=lambda snapshot: (snapshot.at, snapshot.key), reverse=True
+    )
+
+
+def _scheduled(snapshots: Iterable[RetentionEntry]) -> list[RetentionEntry]:
+    return _newest_first(
+        snapshot
+        for snapshot in snapshots
+        if snapshot.reason == SnapshotReason.SCHEDULED
+    )
+
+
+def _period(at: float, seconds: int) -> int:
+    return int(at + _THURSDAY) // seconds
+
+
+def _newest_per_period(
+    snapshots: Collection[RetentionEntry], seconds: int
+) -> list[str]:
+    periods: dict[int, str] = {}
+    for snapshot in _scheduled(snapshots):
+        periods.setdefault(_period(snapshot.at, seconds), snapshot.key)
+    return list(periods.values())
+
+
+def _after_periods(due: float, interval: int, seconds: int, count: int) -> float:
+    """Return when the schedule has covered `count` periods after that of `due`."""
+    if interval >= seconds or not count:
+        return due + count * interval
+    start = (_period(due, seconds) + count) * seconds - _THURSDAY
+    return start + (due - start) % interval

@@ -1,0 +1,19 @@
+"""Revision bump that keeps a cluster's revision rising across restores.
+
+A client that watches from a revision above the cluster's gets neither events nor an
+error. A restore therefore continues above every revision that was served, and marks the
+lower ones as compacted, so that clients list again.
+"""
+
+from clusters.core.etcd.releases import Version
+
+FIRST_ETCDUTL = Version(3, 5, 0)
+FIRST_WITH_BUMP = Version(3, 5, 10)
+CANNOT_RAISE = "cannot_raise_revision"
+# Covers the writes after the panel last read the revision: 11 days at 1,000 a second.
+MARGIN = 1_000_000_000
+
+
+def revision_bump(snapshot_revision: int, highest_served: int) -> int:
+    """Return the `--bump-revision` value, which etcdutl adds to the snapshot's."""
+    return max(highest_served - snapshot_revision, 0) + MARGIN

@@ -1,0 +1,175 @@
+"""Import of etcd options from a Compose file, and notes on unsupported ones."""
+
+from collections.abc import Sequence
+
+from clusters.core.compose.notes import ImportNotes, quote_value
+from clusters.core.compose.peers import Peer, urls_of
+from clusters.core.compose.services import Service
+from clusters.core.compose.variables import interpolate
+from clusters.core.etcd.option_values import parse_flag_value
+from clusters.core.etcd.options import OPTIONS
+from clusters.core.spec import CLIENT_PORT, PEER_PORT
+from clusters.core.text import say
+
+_DATA_DIR = "/var/lib/etcd"
+
+# Settings that are handled elsewhere or do not affect the members.
+_HANDLED = frozenset(
+    {
+        "advertise_client_urls",
+        "data_dir",
+        "discovery",
+        "discovery_endpoints",
+        "discovery_fallback",
+        "discovery_srv",
+        "discovery_srv_name",
+        "discovery_token",
+        "initial_advertise_peer_urls",
+        "initial_cluster",
+        "initial_cluster_state",
+        "initial_cluster_token",
+        "listen_client_urls",
+        "listen_peer_urls",
+        "log_outputs",
+        "logger",
+        "name",
+        "proxy",
+        "root_password",
+        "root_password_file",
+    }
+)
+_TLS_FILES = frozenset({"cert_file", "key_file", "trusted_ca_file", "ca_file"})
+_TLS_SWITCHES = frozenset({"auto_tls", "client_cert_auth"})
+_FALSE = frozenset({"", "0", "false", "no"})
+_URLS = (
+    "advertise_client_urls",
+    "initial_advertise_peer_urls",
+    "listen_client_urls",
+    "listen_peer_urls",
+    "initial_cluster",
+)
+
+
+def read_options(
+    members: Sequence[Peer], notes: ImportNotes
+) -> dict[str, str | int | bool]:
+    """Return the supported options; the first member's value wins a conflict."""
+    options: dict[str, str | int | bool] = {}
+    for peer in members:
+        for name, written in peer.service.settings.values.items():
+            option = OPTIONS.get(name)
+            if option is None or not written:
+                continue
+            value = parse_flag_value(option, written)
+            if options.setdefault(name, value) != value:
+                text = say(
+                    "{flag} is {value} here but {taken} in an earlier service. All "
+                    "members share one value: {taken}.",
+                    flag=option.flag,
+                    value=quote_value(written),
+                    taken=quote_value(options[name]),
+                )
+                notes.note_changed(peer.service.name, option.flag, text)
+            else:
+                text = say(
+                    "{flag} is {value}.", flag=option.flag, value=quote_value(written)
+                )
+                notes.note_imported(peer.service.name, option.flag, text)
+    return options
+
+
+def check_settings(service: Service, notes: ImportNotes) -> None:
+    """Add a note or a problem for each setting that is not imported."""
+    settings = service.settings
+    _reject_tls(service, notes)
+    for name, value in settings.values.items():
+        key = _key(service, name)
+        if name == "config_file" and value:
+            text = say(
+                "With this option, etcd reads all its settings from a "
+                "configuration file, which is not available here."
+            )
+            notes.reject(service.name, key, "compose_config_file", text)
+        elif name == "initial_cluster_state" and _joins_existing(value):
+            text = say(
+                "“{value}” joins an existing cluster. An import creates a new one.",
+                value=quote_value(value),
+            )
+            notes.reject(service.name, key, "compose_state_existing", text)
+        elif name == "discovery_fallback" and value == "proxy":
+            text = say("Members become proxies only if extra members are requested.")
+            notes.note_changed(service.name, key, text)
+        elif name == "enable_v2" and value not in _FALSE:
+            text = say("Only discovery stores serve the v2 API.")
+            notes.note_changed(service.name, key, text)
+        elif _is_unknown(name, value) and not _is_tls(name, value):
+            notes.ignore(service.name, key)
+    _check_data_dir_and_urls(service, notes)
+
+
+def _reject_tls(service: Service, notes: ImportNotes) -> None:
+    """Report all TLS settings of a service as one problem."""
+    settings = service.settings.values.items()
+    if keys := [_key(service, n) for n, value in settings if _is_tls(n, value)]:
+        text = say(
+            "TLS is not imported. To create the cluster without TLS, remove the TLS "
+            "settings and change https URLs to http."
+        )
+        location = ", ".join(key.removeprefix("environment: ") for key in keys)
+        notes.reject(service.name, location, "compose_tls", text)
+
+
+def _joins_existing(state: str) -> bool:
+    """Return whether the state joins an existing cluster.
+
+    An unset variable does not count: it is reported once, where it is used.
+    """
+    return state not in {"", "new"} and not interpolate(state).missing
+
+
+def _is_unknown(name: str, value: str) -> bool:
+    is_switch_off = name.removeprefix("peer_") in _TLS_SWITCHES
+    return bool(value) and not (name in _HANDLED or name in OPTIONS or is_switch_off)
+
+
+def _key(service: Service, name: str) -> str:
+    if name in service.settings.by_environment:
+        return f"environment: ETCD_{name.upper()}"
+    return f"--{name.replace('_', '-')}"
+
+
+def _is_tls(name: str, value: str) -> bool:
+    if name in _URLS:
+        return "https://" in value or "unixs://" in value
+    named = name.removeprefix("peer_")
+    return (named in _TLS_FILES and bool(value)) or (
+        named in _TLS_SWITCHES and value.lower() not in _FALSE
+    )
+
+
+def _check_data_dir_and_urls(service: Service, notes: ImportNotes) -> None:
+    """Note a data directory or listen URLs that differ from the panel's fixed ones."""
+    if not notes.capabilities.containers:
+        return
+    data_dir = service.settings.get("data_dir", _DATA_DIR)
+    if data_dir.rstrip("/") != _DATA_DIR:
+        text = say(
+            "In its container, the data directory is {path}, not {old}.",
+            path=_DATA_DIR,
+            old=quote_value(data_dir),
+        )
+        notes.note_changed(service.name, _key(service, "data_dir"), text)
+    if service.networks.is_host:
+        return
+    for name, port in (
+        ("listen_client_urls", CLIENT_PORT),
+        ("listen_peer_urls", PEER_PORT),
+    ):
+        urls = urls_of(service, name)
+        if urls and urls != [f"http://0.0.0.0:{port}"]:
+            text = say(
+                "In its container, it listens on http://0.0.0.0:{port}, not on {old}.",
+                port=port,
+                old=quote_value(urls),
+            )
+            notes.note_changed(service.name, _key(service, name), text)

@@ -1,0 +1,1 @@
+"""Types and rules for bootstrap modes, discovery stores and tokens."""

@@ -1,0 +1,1 @@
+"""Types and rules for exporting a cluster to run without the panel."""

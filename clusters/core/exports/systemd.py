@@ -1,0 +1,149 @@
+"""Export of a cluster as systemd units, one per member, that need no panel."""
+
+import re
+
+from clusters.core.exports.shell import (
+    CONTAINER_NOTICE,
+    PROCESS_NOTICE,
+    docker_run_args,
+    network_create_args,
+)
+from clusters.core.exports.standalone import build_standalone_container, static_flags
+from clusters.core.hosts.container import ETCD, OPEN_FILES
+from clusters.core.spec import ClusterSpec, MemberSpec
+
+_DOCKER = "/usr/bin/docker"
+# Arguments made of these characters need no quotes in systemd.
+_PLAIN = re.compile(r"[A-Za-z0-9_./:=,@+-]+")
+
+
+def export_units(spec: ClusterSpec, *, repository: str = "") -> dict[str, str]:
+    """Return the text of each unit, by file name."""
+    return {
+        f"{spec.instance(member)}.service": _unit(spec, member, repository)
+        for member in spec.members
+    }
+
+
+def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
+    notes: tuple[str, ...]
+    if spec.capabilities.containers:
+        notes, after = (
+            CONTAINER_NOTICE,
+            " ".join(("docker.service", *_preceding_units(spec, member))),
+        )
+        needs, service = (
+            "Requires=docker.service",
+            _docker_service(spec, member, repository),
+        )
+    else:
+        notes, after = (
+            (*_requirement_notes(spec), *PROCESS_NOTICE),
+            "network-online.target",
+        )
+        needs, service = "Wants=network-online.target", _process_service(spec, member)
+    lines = (
+        *notes,
+        "#",
+        *_install_notes(spec, member),
+        "[Unit]",
+        f"Description=etcd {spec.version}: {member.name} of {spec.name}",
+        "Documentation=https://etcd.io/docs/",
+        f"After={after}",
+        needs,
+        "",
+        "[Service]",
+        *service,
+        "Restart=always",
+        "RestartSec=5s",
+        "",
+        "[Install]",
+        "WantedBy=multi-user.target",
+    )
+    return "\n".join(lines) + "\n"
+
+
+def _preceding_units(spec: ClusterSpec, member: MemberSpec) -> list[str]:
+    """Return the units that must start before this member's.
+
+    Members that start together would each create the network. Old engines allow that,
+    then refuse to use the ambiguous name.
+    """
+    names = [f"{spec.instance(other)}.service" for other in spec.on(member.host)]
+    position = names.index(f"{spec.instance(member)}.service")
+    return names[:position] if spec.owns_network else []
+
+
+def _install_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+    """Return instructions to start a machine's members together, for a quorum."""
+    names = [spec.instance(other) for other in spec.on(member.host)]
+    command = f"#   systemctl enable --now {' '.join(names)}"
+    if spec.size == 1:
+        return "# Put it into /etc/systemd/system, then start it:", command
+    return (
+        "# Put the units of all members into /etc/systemd/system, then start them",
+        "# together, for a member waits until most of them run:",
+        command,
+    )
+
+
+def _requirement_notes(spec: ClusterSpec) -> tuple[str, ...]:
+    return (
+        f"# It needs etcd {spec.version} as {ETCD}, and a user etcd:",
+        "#   useradd --system --shell /usr/sbin/nologin etcd",
+        "#",
+    )
+
+
+def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+    """Return the service lines for a process, which needs an `etcd` user.
+
+    systemd creates the data folder. etcd reports readiness only with a quorum, which
+    may have to wait for the other members, so the start has no timeout.
+    """
+    folder = spec.instance(member)
+    flags = static_flags(spec, member, f"/var/lib/{folder}")
+    return (
+        "Type=notify",
+        "TimeoutStartSec=0",
+        "User=etcd",
+        f"StateDirectory={folder}",
+        "StateDirectoryMode=0700",
+        f"ExecStart={format_exec_line(ETCD, *flags)}",
+        f"LimitNOFILE={OPEN_FILES}",
+        "NoNewPrivileges=true",
+        "ProtectSystem=strict",
+        "ProtectHome=true",
+        "PrivateTmp=true",
+    )
+
+
+def _docker_service(
+    spec: ClusterSpec, member: MemberSpec, repository: str
+) -> tuple[str, ...]:
+    """Return the service lines for a container that systemd restarts.
+
+    An existing container of that name is removed first, even if it runs: it is left
+    over when the docker client that systemd supervised was killed.
+    """
+    container = build_standalone_container(spec, member, repository)
+    create = network_create_args(spec)
+    return (
+        *((f"ExecStartPre=-{format_exec_line(_DOCKER, *create)}",) if create else ()),
+        f"ExecStartPre=-{format_exec_line(_DOCKER, 'rm', '--force', container.name)}",
+        f"ExecStart={format_exec_line(_DOCKER, 'run', '--rm', *docker_run_args(container))}",
+        f"ExecStop={format_exec_line(_DOCKER, 'stop', container.name)}",
+    )
+
+
+def format_exec_line(*words: str) -> str:
+    """Format a command line with systemd's quoting, doubling `%` and `$`."""
+    return " ".join(_quoted(word) for word in words)
+
+
+def _quoted(word: str) -> str:
+    doubled = word.replace("%", "%%").replace("$", "$$")
+    if _PLAIN.fullmatch(doubled):
+        return doubled
+    escaped = doubled.replace("\\", "\\\\").replace('"', '\\"').replace("\n", "\\n")
+    return f'"{escaped}"'

@@ -1,0 +1,163 @@
+"""Detection of health issues from the members' reports."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.health.alarms import find_alarm_issues
+from clusters.core.health.cluster_id_check import CheckedReports
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.observed import MemberReport, PortHolder
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import Text, say, say_count
+
+_NO_WATERMARK = RevisionWatermark()
+
+
+def find_health_issues(
+    spec: ClusterSpec,
+    checked: CheckedReports,
+    known_id: int,
+    emptied: Sequence[str] = (),
+    watermark: RevisionWatermark = _NO_WATERMARK,
+    divergent: Sequence[str] = (),
+) -> tuple[HealthIssue, ...]:
+    """Return all issues other than members being down, most severe first.
+
+    `emptied` members still run although their data was deleted. `divergent` members
+    held different data from the rest at the last comparison.
+    """
+    serving = {n: r for n, r in checked.reports.items() if r.serves}
+    found = [
+        *find_alarm_issues(spec, serving),
+        *_divergence_issues(divergent),
+        *_data_removed_issues(emptied),
+        *_data_reset_issues(watermark),
+        *_cluster_id_issues(checked, known_id),
+        *_foreign_process_issues(spec, checked.reports),
+    ]
+    return tuple(sorted(found, key=lambda one: list(IssueCode).index(one.code)))
+
+
+def _divergence_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
+    if names:
+        yield HealthIssue(
+            code=IssueCode.DIFFERS,
+            what=say_count(
+                len(names),
+                "The data of {names} differs from the majority, and clients can read "
+                "it.",
+                "The members {names} have data that differs from the majority, and "
+                "clients can read it.",
+                names=", ".join(names),
+            ),
+            do=say("Replace the member: a new one copies the data from the others."),
+        )
+
+
+def _data_removed_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
+    if names:
+        yield HealthIssue(
+            code=IssueCode.DATA_REMOVED,
+            what=say_count(
+                len(names),
+                "The data of {names} was deleted outside the panel. The member still "
+                "runs on open files.",
+                "The data of {names} was deleted outside the panel. The members still "
+                "run on open files.",
+                names=", ".join(names),
+            ),
+            do=say("See the member table for how to save its data before it stops."),
+        )
+
+
+def _data_reset_issues(watermark: RevisionWatermark) -> Iterator[HealthIssue]:
+    if watermark.went_back:
+        yield HealthIssue(
+            code=IssueCode.DATA_RESET,
+            what=say(
+                "The data went back from revision {before} ({when} UTC) to {after} "
+                "({then} UTC): it was reset or restored outside the panel.",
+                before=watermark.revision,
+                when=_minute(watermark.seen_at),
+                after=watermark.fell_to,
+                then=_minute(watermark.fell_at),
+            ),
+            do=say(
+                "If this was intended, accept the new data. Otherwise stop all "
+                "clients that write to it and restore a backup."
+            ),
+        )
+
+
+def _minute(moment: str) -> str:
+    return moment[:16].replace("T", " ")
+
+
+def _cluster_id_issues(checked: CheckedReports, known_id: int) -> Iterator[HealthIssue]:
+    if checked.found_id:
+        yield HealthIssue(
+            code=IssueCode.OTHER_ID,
+            what=say(
+                "The members report another cluster ID: {found} instead of {known}.",
+                found=as_hex(checked.found_id),
+                known=as_hex(known_id),
+            ),
+            do=say(
+                "If you restored this cluster yourself, accept the new ID. Otherwise "
+                "find out who replaced its data."
+            ),
+        )
+
+
+def _foreign_process_issues(
+    spec: ClusterSpec, reports: Mapping[str, MemberReport]
+) -> Iterator[HealthIssue]:
+    occupied = {name: report for name, report in reports.items() if report.port_holder}
+    if not occupied:
+        return
+    ports = [spec.member(name).client_port for name in occupied]
+    yield HealthIssue(
+        code=IssueCode.FOREIGN_PROCESS,
+        what=describe_port_holders(
+            ports, [PortHolder(report.port_holder) for report in occupied.values()]
+        ),
+        do=say(
+            "Stop it, or move it to another port: clients of this cluster may "
+            "otherwise write to it."
+        ),
+    )
+
+
+def describe_port_holders(ports: Sequence[int], holders: Sequence[PortHolder]) -> Text:
+    """Describe the foreign processes that answer on members' ports."""
+    numbers = ", ".join(map(str, ports))
+    if set(holders) == {PortHolder.ETCD}:
+        return say_count(
+            len(ports),
+            "Another etcd answers on port {ports}.",
+            "Another etcd answers on ports {ports}.",
+            ports=numbers,
+        )
+    if set(holders) == {PortHolder.TLS}:
+        return say_count(
+            len(ports),
+            "A TLS service answers on port {ports}, but the members do not use TLS.",
+            "A TLS service answers on ports {ports}, but the members do not use TLS.",
+            ports=numbers,
+        )
+    if set(holders) == {PortHolder.SILENT}:
+        return say_count(
+            len(ports),
+            "Another program holds port {ports} of a stopped member: it accepts "
+            "connections but never answers.",
+            "Other programs hold ports {ports} of stopped members: they accept "
+            "connections but never answer.",
+            ports=numbers,
+        )
+    return say_count(
+        len(ports),
+        "Another program answers on port {ports}.",
+        "Other programs answer on ports {ports}.",
+        ports=numbers,
+    )

@@ -1,0 +1,143 @@
+"""Differences between a running cluster and its definition.
+
+Each is worded as the step that would fix it. The panel never fixes them by itself,
+because the change may have been intended.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.health.cluster_id_check import CheckedReports
+from clusters.core.observed import (
+    ListedMember,
+    MemberReport,
+    ObservedCluster,
+    ObservedInstance,
+)
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import Text, say
+
+RESTART_POLICY = "unless-stopped"
+
+# How a member is recognized in a list: by its ID or its peer URLs.
+MemberKey = int | tuple[str, ...]
+
+
+def describe_drift(
+    spec: ClusterSpec,
+    observed: ObservedCluster,
+    checked: CheckedReports,
+    known_id: int,
+    next_version: str = "",
+) -> tuple[Text, ...]:
+    """Describe the changes made outside the panel, as hosts and etcd report them.
+
+    Members may already run `next_version`, the target of an upgrade. While the cluster
+    reports an unaccepted ID, its member list is not compared.
+    """
+    if checked.found_id:
+        message = say(
+            "accept the cluster ID {found}: all members report it instead of {known}.",
+            found=as_hex(checked.found_id),
+            known=as_hex(known_id),
+        )
+        return (*_host_drift(spec, observed), message)
+    listed = _describe_membership_drift(find_membership_drift(spec, checked, known_id))
+    versions = _version_drift(spec, checked.reports, next_version)
+    return (*_host_drift(spec, observed), *listed, *versions)
+
+
+def _host_drift(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Text]:
+    if not spec.capabilities.containers:
+        return
+    for member in spec.members:
+        host = observed.hosts.get(member.host)
+        instance = host.instances.get(spec.instance(member)) if host else None
+        if instance is not None:
+            yield from _container_drift(spec, member, instance)
+
+
+def _container_drift(
+    spec: ClusterSpec, member: MemberSpec, instance: ObservedInstance
+) -> Iterator[Text]:
+    if instance.restart_policy != RESTART_POLICY:
+        yield say(
+            "set the restart policy of {name}: it is “{policy}”, so the engine does "
+            "not restart it.",
+            name=member.name,
+            policy=instance.restart_policy or "no",
+        )
+    if spec.network_name not in instance.networks:
+        yield say(
+            "connect {name}: it is not on the network {network}, which the other "
+            "members use.",
+            name=member.name,
+            network=spec.network_name,
+        )
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MembershipDrift:
+    """Members that were added or removed manually."""
+
+    unknown: tuple[ListedMember, ...] = ()
+    missing: tuple[str, ...] = ()
+
+
+def find_membership_drift(
+    spec: ClusterSpec, checked: CheckedReports, known_id: int
+) -> MembershipDrift:
+    """Compare etcd's member list with the definition.
+
+    IDs in a restored cluster cannot be predicted, so its members are matched by peer
+    URL.
+    """
+    reports = [r for r in checked.reports.values() if r.serves and r.members]
+    if checked.found_id or not reports:
+        return MembershipDrift()
+    by_id = known_id == spec.predicted_cluster_id()
+    planned = {
+        _planned_key(spec, member, by_id=by_id): member.name
+        for member in spec.peers
+        if not member.waits_to_join
+    }
+    listed = {_listed_key(member, by_id=by_id): member for member in reports[0].members}
+    return MembershipDrift(
+        unknown=tuple(m for key, m in listed.items() if key not in planned),
+        missing=tuple(name for key, name in planned.items() if key not in listed),
+    )
+
+
+def _describe_membership_drift(found: MembershipDrift) -> Iterator[Text]:
+    for member in found.unknown:
+        yield say(
+            "remove {name} ({id}) from etcd's member list: it is not in the cluster's "
+            "configuration.",
+            name=member.name or "?",
+            id=as_hex(member.id),
+        )
+    for name in found.missing:
+        yield say("add {name}: it is missing from etcd's member list.", name=name)
+
+
+def _planned_key(spec: ClusterSpec, member: MemberSpec, *, by_id: bool) -> MemberKey:
+    return spec.member_id(member) if by_id else (spec.peer_url(member),)
+
+
+def _listed_key(member: ListedMember, *, by_id: bool) -> MemberKey:
+    return member.id if by_id else member.peer_urls
+
+
+def _version_drift(
+    spec: ClusterSpec, reports: Mapping[str, MemberReport], next_version: str
+) -> Iterator[Text]:
+    for member in spec.voters:
+        report = reports.get(member.name)
+        if report and report.version not in {"", spec.version, next_version}:
+            yield say(
+                "recreate {name}: it runs etcd {found}, not {version}.",
+                name=member.name,
+                found=report.version,
+                version=spec.version,
+            )

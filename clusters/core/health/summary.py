@@ -1,0 +1,246 @@
+"""Health summary of a cluster: its state, the cause and the advice.
+
+`healthy` means that the cluster's own members answer linearizable reads, that no known
+alarm or quota blocks writes, and that nothing threatens the data.
+"""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import reduce
+from typing import Any
+
+from clusters.core.etcd.topology import quorum
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.lost_data import (
+    choose_data_loss_remedy,
+    data_loss_advice,
+    is_lost,
+)
+from clusters.core.health.status import (
+    ClusterState,
+    MemberStatus,
+    describe_fault_tolerance,
+)
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import NOTHING, Text, quote, say, say_count
+
+_SERVING = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
+_FROM_THE_DEFINITION = {
+    IssueCode.DEFINITION_OUTDATED,
+    IssueCode.OTHER_ID,
+    IssueCode.FOREIGN_PROCESS,
+    IssueCode.DATA_RESET,
+    IssueCode.DATA_REMOVED,
+}
+_STATUS_LABELS: Mapping[MemberStatus, Text] = {
+    MemberStatus.UNSTARTED: say("stopped"),
+    MemberStatus.UNREACHABLE: say("does not answer"),
+    MemberStatus.CRASH_LOOP: say("keeps crashing"),
+    MemberStatus.LOST: say("its data is gone"),
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MemberHealth:
+    """The health of one voter as last observed.
+
+    `error` explains why a reachable member does not serve, and `advice` how to fix it.
+    `is_port_taken` means another program holds its port. `is_emptied` means it still
+    runs although its data was deleted. `is_stopped` means a user stopped it. `cause` is
+    the code for why it is down.
+    """
+
+    name: str
+    status: MemberStatus
+    serves: bool = False
+    error: str = ""
+    advice: Text = NOTHING
+    is_port_taken: bool = False
+    is_emptied: bool = False
+    is_stopped: bool = False
+    cause: str = ""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class HealthSummary:
+    """A cluster's state with a headline (`what`), cause (`why`) and advice (`do`).
+
+    `code` and `commands` belong to the main issue; `notes` are the issues that the
+    messages do not cover.
+    """
+
+    state: ClusterState
+    what: Text
+    why: Text = NOTHING
+    do: Text = NOTHING
+    code: str = ""
+    commands: tuple[str, ...] = ()
+    notes: tuple[HealthIssue, ...] = ()
+
+    def as_json(self) -> dict[str, Any]:
+        """Serialize for storage; the state is stored separately."""
+        return {
+            "what": self.what.as_json(),
+            "why": self.why.as_json(),
+            "do": self.do.as_json(),
+            "code": self.code,
+            "commands": list(self.commands),
+            "notes": [note.as_json() for note in self.notes],
+        }
+
+
+def summarize_health(
+    members: Sequence[MemberHealth],
+    issues: Sequence[HealthIssue] = (),
+    *,
+    restarts: bool = True,
+) -> HealthSummary:
+    """Summarize a cluster's health. `restarts` is whether automatic repair is on."""
+    if not members or all(m.status == MemberStatus.UNKNOWN for m in members):
+        return HealthSummary(state=ClusterState.UNKNOWN, what=say("Not checked yet."))
+    state, what = _quorum_state(members)
+    down = [member for member in members if not member.serves]
+    why = _describe_down_members(down)
+    do = _recovery_advice(members, down, restarts=restarts)
+    first = next((issue for issue in issues if issue.is_threat), None)
+    if first is not None and first.code == IssueCode.DEFINITION_OUTDATED:
+        # Counts and advice that follow from the definition would mislead.
+        return HealthSummary(
+            state=ClusterState.DEGRADED if state in _SERVING else state,
+            what=first.what,
+            do=first.do,
+            code=first.code.value,
+            notes=tuple(c for c in issues if c.code not in _FROM_THE_DEFINITION),
+        )
+    if first is None or (
+        state not in _SERVING and first.code != IssueCode.FOREIGN_PROCESS
+    ):
+        codes = (
+            issue.code.value for issue in issues if issue.code != IssueCode.LOGGED_IN
+        )
+        code = next(codes, "")
+        return HealthSummary(
+            state=state, what=what, why=why, do=do, code=code, notes=tuple(issues)
+        )
+    notes = tuple(issue for issue in issues if issue is not first)
+    is_served = state in _SERVING
+    return HealthSummary(
+        state=ClusterState.DEGRADED if is_served else state,
+        what=first.what if is_served else _join_messages(what, first.what),
+        why=_join_messages(what, why) if is_served else why,
+        do=_join_messages(first.do, do),
+        code=first.code.value,
+        commands=first.commands,
+        notes=notes,
+    )
+
+
+def shared_host_note(spec: ClusterSpec) -> Text:
+    """Return a caveat if the quorum depends on a single host."""
+    hosts = Counter(member.host for member in spec.voters if member.counts)
+    size = hosts.total()
+    for host, count in hosts.most_common(1):
+        if count > 1 and size - count < quorum(size):
+            return say(
+                "{count} of {size} members run on the host {host}. If that host fails, "
+                "the cluster loses its quorum.",
+                count=count,
+                size=size,
+                host=host,
+            )
+    return NOTHING
+
+
+def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
+    size, serving = len(members), sum(member.serves for member in members)
+    if serving >= quorum(size):
+        state = ClusterState.HEALTHY if serving == size else ClusterState.DEGRADED
+        return state, describe_fault_tolerance(serving, size)
+    # If no member answers, the quorum is unknown, unless a foreign process has a port.
+    if all(
+        m.status == MemberStatus.UNREACHABLE and not m.is_port_taken for m in members
+    ):
+        what = say("None of the {size} members answers the panel.", size=size)
+        if size == 1:
+            what = say("The only member does not answer the panel.")
+        return ClusterState.UNREACHABLE, what
+    if size == 1:
+        what = say("No quorum: the only member is not serving.")
+        return ClusterState.NO_QUORUM, what
+    return ClusterState.NO_QUORUM, say(
+        "No quorum: {serving} of {size} members serving, {needed} needed.",
+        serving=serving,
+        size=size,
+        needed=quorum(size),
+    )
+
+
+def _describe_down_members(down: Sequence[MemberHealth]) -> Text:
+    if not down:
+        return NOTHING
+    named = [say("{name} ({how})", name=m.name, how=_status_label(m)) for m in down]
+    return say_count(
+        len(down),
+        "{count} member is not serving: {statuses}.",
+        "{count} members are not serving: {statuses}.",
+        statuses=reduce(
+            lambda a, b: say("{first}, {second}", first=a, second=b), named
+        ),
+    )
+
+
+def _status_label(member: MemberHealth) -> Text:
+    if member.is_port_taken:
+        return say("its port is in use")
+    if member.status in _STATUS_LABELS:
+        return _STATUS_LABELS[member.status]
+    return quote(member.error) if member.error else say("not serving")
+
+
+def _recovery_advice(
+    members: Sequence[MemberHealth], down: Sequence[MemberHealth], *, restarts: bool
+) -> Text:
+    """Return advice that promises only what the panel will actually do."""
+    statuses = {member.status for member in down if not member.is_port_taken}
+    if not statuses:
+        return NOTHING  # a taken port is reported as a separate issue
+    is_out_of_reach = statuses == {MemberStatus.UNREACHABLE}
+    known = (
+        member.advice for member in down if member.advice and not member.is_port_taken
+    )
+    advice = next(known, say("Check the member's last log lines."))
+    serving = sum(member.serves for member in members)
+    if lost := [m.name for m in down if is_lost(m.status, m.cause)]:
+        remedy = choose_data_loss_remedy(
+            voters=len(members), serving=serving, lost=len(lost)
+        )
+        advice = data_loss_advice(remedy, ", ".join(lost))
+    elif all(member.is_stopped for member in down):
+        advice = say("Start it again when you are done; the panel does not.")
+    elif MemberStatus.UNSTARTED in statuses:
+        advice = (
+            say(
+                "The panel restarts stopped members whose data is intact, at most "
+                "three times in ten minutes."
+            )
+            if restarts
+            else say("Automatic repair is paused: start the stopped members yourself.")
+        )
+    elif is_out_of_reach and not any(m.serves for m in members):
+        advice = say("Check the hosts first, then the members' last log lines.")
+    needed = quorum(len(members))
+    if serving >= needed or (is_out_of_reach and not serving):
+        return advice
+    writes_stop = say("Writes are blocked until it serves again.")
+    if needed > 1:
+        writes_stop = say(
+            "Writes are blocked until {needed} members serve again.", needed=needed
+        )
+    return _join_messages(writes_stop, advice)
+
+
+def _join_messages(first: Text, second: Text) -> Text:
+    if not (first and second):
+        return first or second
+    return say("{first} {second}", first=first, second=second)

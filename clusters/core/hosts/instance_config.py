@@ -1,0 +1,39 @@
+"""The settings that a member's container or process was created with."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from clusters.core.etcd.option_values import parse_flag_value
+from clusters.core.etcd.options import OPTIONS
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class InstanceConfig:
+    """An instance's settings as read from its host, whether or not it runs.
+
+    A process has a `version`; a container has `images`, the references of its image.
+    `labels` are those set by the user.
+    """
+
+    volume: str
+    flags: tuple[str, ...]
+    bind_address: str
+    client_port: int
+    peer_port: int
+    version: str = ""
+    images: tuple[str, ...] = ()
+    network: str = ""
+    address: str = ""
+    memory: str = ""
+    cpus: str = ""
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def options(self) -> dict[str, str | int | bool]:
+        """Return the etcd options among the flags."""
+        values = dict(flag.partition("=")[::2] for flag in self.flags)
+        return {
+            name: parse_flag_value(option, values[option.flag])
+            for name, option in OPTIONS.items()
+            if option.flag in values
+        }

@@ -1,0 +1,238 @@
+"""Derive a cluster's definition from the members that exist on its hosts.
+
+A panel whose database was restored from a backup has an outdated definition of every
+cluster that changed after the backup. A user replaces it with the one derived here.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.etcd.images import full_reference, image_version
+from clusters.core.etcd.releases import Version
+from clusters.core.hosts.instance_config import InstanceConfig
+from clusters.core.observed import (
+    ListedMember,
+    MemberReport,
+    ObservedInstance,
+    RunState,
+)
+from clusters.core.plan.definition import with_computed_size
+from clusters.core.plan.replace import next_volume
+from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
+
+# Days for which unused volumes are retained after an adoption.
+UNUSED_VOLUME_DAYS = 7
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FoundMember:
+    """A member's container or process. `report` is None unless it answered."""
+
+    host: str
+    instance: ObservedInstance
+    config: InstanceConfig
+    is_recorded: bool
+    report: MemberReport | None = None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FoundVolume:
+    """A member's volume, and whether the database has a record of it."""
+
+    host: str
+    name: str
+    member: str
+    is_recorded: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class FoundResources:
+    """Members and volumes of one cluster found on its hosts.
+
+    `repositories` maps each host to its image repository.
+    """
+
+    members: Mapping[str, FoundMember]
+    volumes: tuple[FoundVolume, ...] = ()
+    repositories: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def reports(self) -> list[MemberReport]:
+        """Return the members' reports, those created after the backup first."""
+        members = sorted(self.members.values(), key=lambda one: one.is_recorded)
+        return [member.report for member in members if member.report]
+
+    @property
+    def cluster_id(self) -> str:
+        return next((as_hex(r.cluster_id) for r in self.reports if r.cluster_id), "")
+
+    @property
+    def listed(self) -> tuple[ListedMember, ...]:
+        """Return etcd's member list; empty without a quorum."""
+        return next((r.members for r in self.reports if r.serves and r.members), ())
+
+    def candidates(self, member: str) -> list[FoundVolume]:
+        """Return unrecorded volumes that may belong to a member with no instance."""
+        if member in self.members:
+            return []
+        return [v for v in self.volumes if v.member == member and not v.is_recorded]
+
+
+def member_of_volume(cluster: str, volume: str) -> str:
+    """Return the member a volume is named after, or "" for other volumes."""
+    match = re.fullmatch(rf"{re.escape(cluster)}-(.+)-data(-[-0-9a-f]+)?", volume)
+    return match[1] if match else ""
+
+
+def has_left(spec: ClusterSpec, member: MemberSpec, found: FoundResources) -> bool:
+    """Return whether a member has no instance and is not in etcd's member list."""
+    if member.role == Role.PROXY or member.name in found.members:
+        return False
+    return bool(found.listed) and _listed(spec, member, found) is None
+
+
+def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
+    """Return the definition that describes the resources found."""
+    configured = _with_settings(spec, found)
+    result = with_computed_size(
+        replace(configured, members=tuple(_members(configured, found)))
+    )
+    return replace(result, old_data=_unused_volumes(spec, result, found))
+
+
+def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
+    """Apply the settings of the unrecorded members.
+
+    With mixed versions the newest wins, because etcd cannot open newer data.
+    """
+    changed = [member for member in found.members.values() if not member.is_recorded]
+    if not changed:
+        return spec
+    newest = max(changed, key=lambda member: _version(member) or Version(0, 0, 0))
+    config, version = newest.config, str(_version(newest) or spec.version)
+    expected = full_reference(spec.image, found.repositories[newest.host], version)
+    is_same_image = not config.images or expected in config.images
+    is_same_network = config.network in {"", spec.network_name}
+    options = {
+        name: spec.options[name] if str(spec.options.get(name)) == value else value
+        for name, value in config.options.items()
+    }
+    return replace(
+        spec,
+        version=version,
+        image=spec.image if is_same_image else config.images[0],
+        options=options,
+        bind_address=config.bind_address,
+        network=spec.network if is_same_network else config.network,
+        memory=config.memory,
+        cpus=config.cpus,
+        labels=config.labels,
+    )
+
+
+def _version(member: FoundMember) -> Version | None:
+    reported = member.report.version if member.report else ""
+    tagged = next(filter(None, map(image_version, member.config.images)), None)
+    return Version.parse(reported or member.config.version) or tagged
+
+
+def _members(spec: ClusterSpec, found: FoundResources) -> Iterator[MemberSpec]:
+    defined = {member.name: member for member in spec.members}
+    for name in dict.fromkeys([*defined, *sorted(found.members)]):
+        if name in found.members:
+            member = _from_instance(spec, defined.get(name), found.members[name])
+        elif has_left(spec, defined[name], found):
+            continue
+        else:
+            member = _without_instance(spec, defined[name], found)
+        yield _with_identity(spec, member, found)
+
+
+def _from_instance(
+    spec: ClusterSpec, defined: MemberSpec | None, found: FoundMember
+) -> MemberSpec:
+    config = found.config
+    member = MemberSpec(
+        name=found.instance.member,
+        host=found.host,
+        client_port=config.client_port,
+        peer_port=config.peer_port,
+        address=config.address,
+        volume=config.volume,
+    )
+    if defined is None:
+        return member
+    if spec.volume(defined) == config.volume:
+        member = replace(member, etcd_id=defined.etcd_id)
+    return replace(
+        member,
+        role=Role.PROXY if defined.role == Role.PROXY else Role.VOTER,
+        aliases=defined.aliases,
+        is_stopped=defined.is_stopped and found.instance.state != RunState.RUNNING,
+    )
+
+
+def _without_instance(
+    spec: ClusterSpec, member: MemberSpec, found: FoundResources
+) -> MemberSpec:
+    """Assign a volume to a member that has no container or process.
+
+    If there are several candidates, none is guessed: the member gets the name of a
+    nonexistent volume and so counts as lost.
+    """
+    candidates = found.candidates(member.name)
+    if not candidates:
+        return member
+    if len(candidates) == 1:
+        return replace(member, host=candidates[0].host, volume=candidates[0].name)
+    volume = spec.volume(member)
+    while any(volume == existing.name for existing in found.volumes):
+        volume = next_volume(volume)
+    return replace(member, volume=volume)
+
+
+def _with_identity(
+    spec: ClusterSpec, member: MemberSpec, found: FoundResources
+) -> MemberSpec:
+    listed = _listed(spec, member, found)
+    if listed is None:
+        return member
+    member = replace(member, etcd_id=as_hex(listed.id))
+    if not listed.is_learner:
+        return replace(member, role=Role.VOTER, counts=True)
+    peers = ",".join(f"{m.name or member.name}={m.peer_urls[0]}" for m in found.listed)
+    return replace(member, role=Role.LEARNER, counts=False, initial_cluster=peers)
+
+
+def _listed(
+    spec: ClusterSpec, member: MemberSpec, found: FoundResources
+) -> ListedMember | None:
+    url = spec.peer_url(member)
+    same = (m for m in found.listed if url in m.peer_urls or m.name == member.name)
+    return next(same, None)
+
+
+def _unused_volumes(
+    before: ClusterSpec, after: ClusterSpec, found: FoundResources
+) -> tuple[OldData, ...]:
+    """Return the volumes that no member uses, as old data.
+
+    Their retention restarts because they may have been used since the backup. Volumes
+    that may hold a member's current data never expire.
+    """
+    protected = {(member.host, after.volume(member)) for member in after.members}
+    protected |= {
+        (v.host, v.name) for m in after.peers for v in found.candidates(m.name)
+    }
+    owners = {
+        **{(old.host, old.volume): old.member for old in before.old_data},
+        **{(m.host, before.volume(m)): m.name for m in before.members},
+        **{(v.host, v.name): v.member for v in found.volumes if not v.is_recorded},
+    }
+    return tuple(
+        OldData(member=member, host=host, volume=volume, days=UNUSED_VOLUME_DAYS)
+        for (host, volume), member in sorted(owners.items())
+        if (host, volume) not in protected
+    )

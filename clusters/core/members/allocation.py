@@ -1,0 +1,126 @@
+"""Allocation of names, hosts, ports and addresses for new members."""
+
+import re
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from ipaddress import IPv4Address
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.topology import LAST_PORT, PEER_OFFSET, free_block
+from clusters.core.names import default_member_names, is_dns_label
+from clusters.core.network.urls import parse_url
+from clusters.core.plan.replace import next_volume
+from clusters.core.request import HostCandidate
+from clusters.core.spec import ClusterSpec, MemberSpec, Role
+from clusters.core.text import say
+
+_NUMBERED = re.compile(r"(.*?)(\d+)")
+
+
+def allocate_members(
+    spec: ClusterSpec,
+    count: int,
+    candidates: Mapping[str, HostCandidate],
+    *,
+    hosts: Sequence[str] = (),
+    name: str = "",
+) -> tuple[MemberSpec, ...]:
+    """Return `count` new members, assigned to `hosts` round-robin.
+
+    Without `hosts`, each goes to the cluster's host with the fewest members.
+    """
+    names = (name,) if name else tuple(_names(spec, count))
+    load = _members_per_host(spec, candidates)
+    taken = {host: set(candidates[host].leased) for host in candidates}
+    addresses = [m.address for m in spec.members if m.address]
+    found = []
+    for number, chosen in enumerate(names):
+        host = hosts[number % len(hosts)] if hosts else min(load, key=lambda h: load[h])
+        load[host] += 1
+        client, peer = _ports(spec, host, taken[host])
+        taken[host] |= {client, peer}
+        address = _next_address(addresses) if addresses else ""
+        addresses += [address] if address else []
+        found.append(
+            MemberSpec(
+                name=chosen,
+                host=host,
+                client_port=client,
+                peer_port=peer,
+                role=Role.LEARNER,
+                address=address,
+                volume=_volume(spec, chosen),
+                counts=False,
+            )
+        )
+    return tuple(found)
+
+
+def allocate_for_peer_url(
+    spec: ClusterSpec, url: str, candidates: Mapping[str, HostCandidate]
+) -> MemberSpec | None:
+    """Return a member for a peer URL that was added to etcd manually.
+
+    Return None if the panel cannot run a member at that URL.
+    """
+    address = parse_url(url)
+    if address is None:
+        return None
+    name = address.host if spec.capabilities.networks else ""
+    if spec.capabilities.networks and not is_dns_label(name):
+        return None
+    found = allocate_members(spec, 1, candidates, name=name)[0]
+    if not spec.capabilities.networks:
+        found = replace(found, peer_port=address.port)
+    return found if spec.peer_url(found) == url else None
+
+
+def _members_per_host(
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
+) -> Counter[str]:
+    """Count the members on each host, omitting unusable hosts if others remain."""
+    load = Counter(member.host for member in spec.peers)
+    usable = [h for h in load if (facts := candidates[h].facts) is None or facts.usable]
+    return Counter({host: load[host] for host in usable or load})
+
+
+def _names(spec: ClusterSpec, count: int) -> Iterator[str]:
+    """Yield names in the existing pattern, skipping those with retained data."""
+    taken = {m.name for m in spec.members} | {old.member for old in spec.old_data}
+    last = _NUMBERED.fullmatch(spec.peers[-1].name)
+    start = last[1] if last else default_member_names(1)[0].rstrip("1")
+    number = 0
+    while count:
+        number += 1
+        if (name := f"{start}{number}") not in taken:
+            count -= 1
+            yield name
+
+
+def _ports(spec: ClusterSpec, host: str, taken: Collection[int]) -> tuple[int, int]:
+    """Return a free port pair, next to those of the other members if possible."""
+    last = max((m.client_port for m in spec.on(host)), default=LAST_PORT)
+    for client in range(last + 1, min(last + PEER_OFFSET, LAST_PORT - PEER_OFFSET)):
+        pair = client, client + PEER_OFFSET
+        if not set(pair).intersection(taken):
+            return pair
+    block = free_block(1, taken)
+    if block is None:
+        text = say("{host} has no free range of ports left.", host=host)
+        raise SpecError([Problem(field="hosts", code="ports_used_up", text=text)])
+    return block[0]
+
+
+def _next_address(taken: Sequence[str]) -> str:
+    return str(max(map(IPv4Address, taken)) + 1)
+
+
+def _volume(spec: ClusterSpec, name: str) -> str:
+    """Return "" for the default volume, or a new name if that one holds old data."""
+    retained = {old.volume for old in spec.old_data}
+    default = f"{spec.name}-{name}-data"
+    volume = default
+    while volume in retained:
+        volume = next_volume(volume)
+    return "" if volume == default else volume

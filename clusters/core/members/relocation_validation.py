@@ -1,0 +1,152 @@
+"""Validation of moving members away from unreachable hosts."""
+
+from collections.abc import Iterator
+from ipaddress import IPv4Address
+
+from clusters.core.errors import Problem
+from clusters.core.hosts.validation import (
+    exposed_address_problem,
+    mixed_hosts_problem,
+    unknown_host_problem,
+    unusable_host_problems,
+)
+from clusters.core.members.relocation import (
+    Relocation,
+    relocate_members,
+    relocated_bind_address,
+)
+from clusters.core.spec import ANY_ADDRESS, LOOPBACK, BootstrapMode, Role
+from clusters.core.text import Text, say
+
+
+def relocation_problems(relocation: Relocation) -> Iterator[Problem]:
+    """Yield problems with the cluster itself, else with the hosts or the address."""
+    if not relocation.moving_members:
+        yield from _unneeded_host_problems(relocation)
+        return
+    found = [*_cluster_problems(relocation)] or [*_host_problems(relocation)]
+    yield from found or _address_problems(relocation)
+
+
+def _unneeded_host_problems(relocation: Relocation) -> Iterator[Problem]:
+    if relocation.hosts:
+        text = say(
+            "All hosts of {name} are reachable, so its members are not moved.",
+            name=relocation.spec.name,
+        )
+        yield _problem("nobody_moves", text)
+
+
+def _cluster_problems(relocation: Relocation) -> Iterator[Problem]:
+    spec = relocation.spec
+    if spec.serves:
+        text = say(
+            "{name} is a discovery store: other clusters use its address on {hosts}. "
+            "Create another store.",
+            name=spec.name,
+            hosts=_unreachable_hosts(relocation),
+        )
+        yield _cluster_problem("store_host_away", text)
+    elif spec.bootstrap == BootstrapMode.DNS_SRV:
+        text = say(
+            "The members discover one another through DNS records that point to "
+            "{hosts}. Restore a snapshot as a new cluster instead.",
+            hosts=_unreachable_hosts(relocation),
+        )
+        yield _cluster_problem("places_in_dns", text)
+    elif any(
+        m.role == Role.PROXY and m.host in relocation.unreachable for m in spec.members
+    ):
+        text = say(
+            "The cluster has proxies on {hosts}, and proxies cannot be moved. Restore "
+            "a snapshot as a new cluster instead.",
+            hosts=_unreachable_hosts(relocation),
+        )
+        yield _cluster_problem("proxy_away", text)
+
+
+def _host_problems(relocation: Relocation) -> Iterator[Problem]:
+    if not relocation.hosts and not relocation.eligible_hosts:
+        yield _problem("host_missing", _no_host_message(relocation))
+    for host in dict.fromkeys(relocation.hosts):
+        yield from _single_host_problems(relocation, host)
+    if (
+        relocation.shares_bridge
+        and len(relocation.remaining_hosts.union(relocation.hosts)) > 1
+    ):
+        text = say(
+            "The members share the network {network}, which is on one engine only. "
+            "Choose one host for all of them.",
+            network=relocation.spec.network_name,
+        )
+        yield _problem("network_missing", text)
+
+
+def _single_host_problems(relocation: Relocation, host: str) -> Iterator[Problem]:
+    candidate = relocation.candidates.get(host)
+    if candidate is None:
+        yield unknown_host_problem(host, relocation.candidates)
+    elif candidate.kind != relocation.spec.host_kind:
+        yield mixed_hosts_problem()
+    else:
+        yield from unusable_host_problems(candidate)
+
+
+def _address_problems(relocation: Relocation) -> Iterator[Problem]:
+    """Check that all members can share one bind address."""
+    target = relocate_members(relocation)
+    address = relocated_bind_address(relocation, target)
+    if address is None:
+        text = say(
+            "The panel reaches all members of a cluster at one address, but {hosts} "
+            "are different machines. Choose hosts on one machine.",
+            hosts=", ".join(target.hosts),
+        )
+        yield _problem("several_machines", text)
+    elif not _is_address(address):
+        text = say(
+            "The address of {host} is a hostname, but member ports are published on an "
+            "IPv4 address. Use that IPv4 address in the host's address.",
+            host=", ".join(target.hosts),
+        )
+        yield _problem("address_unknown", text)
+    elif relocation.spec.bind_address == LOOPBACK and address not in {
+        LOOPBACK,
+        ANY_ADDRESS,
+    }:
+        yield exposed_address_problem(address, "hosts")
+
+
+def _is_address(written: str) -> bool:
+    try:
+        IPv4Address(written)
+    except ValueError:
+        return False
+    return True
+
+
+def _no_host_message(relocation: Relocation) -> Text:
+    if relocation.spec.capabilities.networks and not relocation.spec.owns_network:
+        return say(
+            "Cannot reach {hosts}, and no other known host has the network {network}. "
+            "Specify hosts that have this network.",
+            hosts=_unreachable_hosts(relocation),
+            network=relocation.spec.network,
+        )
+    return say(
+        "Cannot reach {hosts}, and there is no other host for the members. Add one in "
+        "the admin site.",
+        hosts=_unreachable_hosts(relocation),
+    )
+
+
+def _unreachable_hosts(relocation: Relocation) -> str:
+    return ", ".join(h for h in relocation.spec.hosts if h in relocation.unreachable)
+
+
+def _problem(code: str, text: Text) -> Problem:
+    return Problem(field="hosts", code=code, text=text)
+
+
+def _cluster_problem(code: str, text: Text) -> Problem:
+    return Problem(field="name", code=code, text=text)

@@ -1,0 +1,88 @@
+"""Validation of a member replacement, by each interface and again by the worker."""
+
+from collections.abc import Collection, Iterator
+
+from clusters.core.errors import Problem
+from clusters.core.etcd.releases import Version
+from clusters.core.etcd.topology import quorum
+from clusters.core.spec import ClusterSpec, MemberSpec, Role
+from clusters.core.text import Text, say
+
+# The first patch of each minor version that adds a member while another is down.
+_ADDS_WHILE_DOWN_SINCE = {(3, 5): Version(3, 5, 30), (3, 6): Version(3, 6, 11)}
+FIELD = "member"
+
+
+def replace_problems(
+    spec: ClusterSpec, member: MemberSpec, serving: Collection[str], *, is_lost: bool
+) -> Iterator[Problem]:
+    """Yield the problems with a replacement; `serving` names the serving members."""
+    if member.role == Role.PROXY:
+        yield _problem(
+            "member_is_proxy",
+            say(
+                "{name} is a proxy. It has no data, and the panel restarts it.",
+                name=member.name,
+            ),
+        )
+        return
+    others = [m for m in spec.peers if m != member and not m.waits_to_join]
+    down = [other.name for other in others if other.name not in serving]
+    if not others:
+        yield _problem(
+            "last_member",
+            say(
+                "{name} is the only member, so no other one has its data. Recover the "
+                "cluster instead.",
+                name=member.name,
+            ),
+        )
+    elif len(others) - len(down) < quorum(len(others)):
+        yield _problem("breaks_quorum", _no_quorum_message(others, down))
+    elif down and not can_add_while_member_down(spec.version):
+        yield _problem(
+            "other_member_down",
+            say(
+                "{names} must serve first: etcd {version} adds no member while "
+                "another one is down.",
+                names=", ".join(down),
+                version=spec.version,
+            ),
+        )
+    if not is_lost:
+        text = say(
+            "{name} has not lost its data. The panel would set that data aside and "
+            "copy it again from the other members.",
+            name=member.name,
+        )
+        yield _problem("member_not_lost", text, can_accept=True)
+
+
+def _no_quorum_message(others: Collection[MemberSpec], down: Collection[str]) -> Text:
+    """Describe the missing quorum and how to proceed."""
+    count = say(
+        "{serving} of {voters} other members serving, {needed} needed.",
+        serving=len(others) - len(down),
+        voters=len(others),
+        needed=quorum(len(others)),
+    )
+    serving = [other for other in others if other.name not in down]
+    if not serving:
+        advice = say("Start the other members first, or recover the cluster.")
+        return say("{first} {then}", first=count, then=advice)
+    advice = say(
+        "Start {names} first. If that is impossible, recover the cluster.",
+        names=", ".join(down),
+    )
+    return say("{first} {then}", first=count, then=advice)
+
+
+def can_add_while_member_down(version: str) -> bool:
+    release = Version.parse(version)
+    if release is None or release.major_minor < (3, 5):
+        return False
+    return release >= _ADDS_WHILE_DOWN_SINCE.get(release.major_minor, release)
+
+
+def _problem(code: str, text: Text, *, can_accept: bool = False) -> Problem:
+    return Problem(field=FIELD, code=code, text=text, can_accept=can_accept)

@@ -1,0 +1,287 @@
+"""Validation of changes to a cluster's members.
+
+Each interface validates against the last observation, and the worker validates again
+with fresh reports.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from clusters.core.errors import Problem
+from clusters.core.etcd.topology import MAX_SIZE, SIZES
+from clusters.core.hosts.validation import (
+    mixed_hosts_problem,
+    unknown_host_problem,
+    unusable_host_problems,
+)
+from clusters.core.members.fault_tolerance import FaultTolerance, QuorumState
+from clusters.core.members.replacement import can_add_while_member_down
+from clusters.core.names import is_dns_label
+from clusters.core.provisioning.validation import dns_label_message
+from clusters.core.request import HostCandidate
+from clusters.core.spec import ClusterSpec, MemberSpec, Role
+from clusters.core.text import Text, say
+
+BREAKS_QUORUM = "breaks_quorum"
+# From this many voters on, newer releases can add a member while another is down.
+_MIN_VOTERS_TO_ADD_WHILE_DOWN = 5
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ObservedMembers:
+    """Names of the members that serve, run, have lost their data, or lead.
+
+    `releases` are the etcd versions that they run.
+    """
+
+    serving: frozenset[str] = frozenset()
+    running: frozenset[str] = frozenset()
+    lost: frozenset[str] = frozenset()
+    leader: str = ""
+    releases: frozenset[str] = frozenset()
+
+
+def quorum_problems(
+    tolerance: FaultTolerance, *, can_accept: bool
+) -> Iterator[Problem]:
+    """Yield a problem if the cluster has no quorum or would lose it.
+
+    etcd itself rejects membership changes that break the quorum, so those cannot be
+    accepted.
+    """
+    if not tolerance.now.has_quorum:
+        text = say("The cluster has no quorum. Start its members first.")
+        yield _problem("members", "no_quorum", text)
+    elif not tolerance.keeps_quorum:
+        worst = tolerance.after if tolerance.during.has_quorum else tolerance.during
+        yield Problem(
+            field="members",
+            code=BREAKS_QUORUM,
+            text=_quorum_loss_message(worst, tolerance.now),
+            can_accept=can_accept,
+        )
+
+
+def _quorum_loss_message(worst: QuorumState, now: QuorumState) -> Text:
+    if now.voters == 1:
+        return say("This is the only member: reads and writes fail while it is down.")
+    return say(
+        "No quorum: fewer than {needed} of {voters} voters would serve. Writes and "
+        "linearizable reads would stop.",
+        voters=worst.voters,
+        needed=worst.needed,
+    )
+
+
+def size_problems(spec: ClusterSpec, size: int, field: str) -> Iterator[Problem]:
+    """Validate the number of voters."""
+    if spec.serves:
+        text = say(
+            "{name} is a discovery store, which always has exactly one member.",
+            name=spec.name,
+        )
+        yield _problem(field, "store_has_one_member", text)
+    elif not 1 <= size <= MAX_SIZE:
+        text = say("A cluster has 1 to {most} members.", most=MAX_SIZE)
+        yield _problem(field, "size_invalid", text)
+
+
+def resize_problems(spec: ClusterSpec, size: int) -> Iterator[Problem]:
+    """Validate the target size of a resize, which must be odd."""
+    yield from size_problems(spec, size, "size")
+    if 1 <= size <= MAX_SIZE and size not in SIZES:
+        text = say(
+            "Choose 1, 3, 5 or 7 members: an even number adds no fault tolerance."
+        )
+        yield _problem("size", "size_invalid", text)
+    elif size == spec.size:
+        text = say("The cluster already has this size ({size}).", size=size)
+        yield _problem("size", "size_unchanged", text)
+
+
+def even_size_problems(size: int) -> Iterator[Problem]:
+    """Warn if adding or removing a member results in an even size."""
+    if size % 2 == 0:
+        text = say(
+            "With {size} voters the cluster survives no more failures than with "
+            "{less}, and a failure is more likely.",
+            size=size,
+            less=size - 1,
+        )
+        yield Problem(field="members", code="size_even", text=text, can_accept=True)
+
+
+def joining_problems(
+    spec: ClusterSpec,
+    observed: ObservedMembers,
+    hosts: Sequence[str],
+    candidates: Mapping[str, HostCandidate],
+) -> Iterator[Problem]:
+    """Check that members can join now, and on these hosts."""
+    voters = [member.name for member in spec.voters if member.counts]
+    down = [name for name in voters if name not in observed.serving]
+    can_add_while_down = (
+        can_add_while_member_down(spec.version)
+        and len(voters) >= _MIN_VOTERS_TO_ADD_WHILE_DOWN
+    )
+    if down and not can_add_while_down:
+        text = say(
+            "{names} must serve first: etcd {version} adds no member while another one "
+            "is down. Start or remove {names}.",
+            names=", ".join(down),
+            version=spec.version,
+        )
+        yield _problem("members", "other_member_down", text)
+    for host in dict.fromkeys(hosts):
+        yield from _host_problems(spec, host, candidates)
+
+
+def get_eligible_hosts(
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
+) -> tuple[str, ...]:
+    """Return the hosts on which a new member of the cluster can run."""
+    return tuple(
+        h for h in sorted(candidates) if not any(_host_problems(spec, h, candidates))
+    )
+
+
+def _host_problems(
+    spec: ClusterSpec, host: str, candidates: Mapping[str, HostCandidate]
+) -> Iterator[Problem]:
+    candidate = candidates.get(host)
+    if candidate is None:
+        yield unknown_host_problem(host, candidates)
+    elif candidate.kind != spec.host_kind:
+        yield mixed_hosts_problem()
+    elif spec.capabilities.networks and spec.owns_network and host not in spec.hosts:
+        text = say(
+            "The members share the network {network} on {hosts}. A member on another "
+            "engine would not reach them.",
+            network=spec.network_name,
+            hosts=", ".join(spec.hosts),
+        )
+        yield _problem("hosts", "network_missing", text)
+    else:
+        yield from unusable_host_problems(candidate)
+
+
+def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
+    """Validate a new member's name; if it is empty, the panel chooses one."""
+    if name and not is_dns_label(name):
+        yield _problem("name", "name_invalid", dns_label_message())
+    elif any(member.name == name for member in spec.members):
+        text = say(
+            "{cluster} already has a member named {name}.", cluster=spec.name, name=name
+        )
+        yield _problem("name", "name_taken", text)
+    elif any(old.member == name for old in spec.old_data):
+        text = say(
+            "The data of an earlier {name} is kept for a day. Choose another name.",
+            name=name,
+        )
+        yield _problem("name", "name_taken", text)
+
+
+def leaving_problems(spec: ClusterSpec, member: MemberSpec) -> Iterator[Problem]:
+    if member.role == Role.PROXY:
+        text = say("{name} is a proxy, not a member.", name=member.name)
+        yield _problem("member", "member_is_proxy", text)
+    elif spec.size == 1 and member.counts:
+        text = say(
+            "{name} is the only member. Delete the cluster if you no longer need it.",
+            name=member.name,
+        )
+        yield _problem("member", "last_member", text)
+
+
+def move_leader_problems(
+    member: MemberSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
+    """Check that the member can lead; writes block while etcd waits for it."""
+    if member.role != Role.VOTER:
+        text = say(
+            "{name} is not a voting member, so it cannot be the leader.",
+            name=member.name,
+        )
+        yield _problem("member", "member_not_voter", text)
+    elif member.name not in observed.serving:
+        text = say(
+            "{name} is not serving, so it cannot be the leader.", name=member.name
+        )
+        yield _problem("member", "member_down", text)
+
+
+def starting_problems(
+    member: MemberSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
+    if member.name in observed.lost:
+        text = say(
+            "{name} has lost its data and cannot start. Replace it.", name=member.name
+        )
+        yield _problem("member", "member_lost", text)
+    elif member.name in observed.running and not member.is_stopped:
+        text = say("{name} is already running.", name=member.name)
+        yield _problem("member", "member_running", text)
+
+
+def stopping_problems(
+    member: MemberSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
+    if member.is_stopped or member.name not in observed.running:
+        text = say("{name} is not running.", name=member.name)
+        yield _problem("member", "member_not_running", text)
+
+
+def get_restart_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:
+    """Return the running voters with the leader last, so leadership moves once."""
+    running = [
+        m.name for m in spec.voters if m.name in observed.running and not m.is_stopped
+    ]
+    return tuple(sorted(running, key=lambda name: name == observed.leader))
+
+
+def get_rollout_order(spec: ClusterSpec, observed: ObservedMembers) -> tuple[str, ...]:
+    """Return all members: those that are not running voters, then the restart order."""
+    running = get_restart_order(spec, observed)
+    return (*(m.name for m in spec.members if m.name not in running), *running)
+
+
+def all_serve_problems(
+    spec: ClusterSpec, observed: ObservedMembers
+) -> Iterator[Problem]:
+    """Require all members not stopped by a user to serve before others restart."""
+    expected = [m.name for m in spec.peers if not m.is_stopped]
+    down = ", ".join(name for name in expected if name not in observed.serving)
+    if down:
+        text = say("{names} must serve first. Start or replace {names}.", names=down)
+        yield _problem("members", "other_member_down", text)
+
+
+def choose_members_to_remove(
+    spec: ClusterSpec, count: int, observed: ObservedMembers
+) -> tuple[str, ...]:
+    """Choose the members to remove when the user names none.
+
+    Members that are down go first, then those on the fullest host, the newest first and
+    the leader last.
+    """
+    staying = [member for member in spec.peers if member.counts]
+    removed: list[str] = []
+    while len(removed) < count:
+        load = Counter(member.host for member in staying)
+        ranks = [
+            (
+                m.name in observed.serving,
+                -load[m.host],
+                m.name == observed.leader,
+                -number,
+            )
+            for number, m in enumerate(staying)
+        ]
+        removed.append(staying.pop(ranks.index(min(ranks))).name)
+    return tuple(removed)
+
+
+def _problem(field: str, code: str, text: Text) -> Problem:
+    return Problem(field=field, code=code, text=text)

@@ -1,0 +1,1 @@
+"""Types and rules for operations, their steps and their log."""

@@ -1,0 +1,444 @@
+"""What can be done to a cluster: one row for each kind of operation.
+
+A new kind is a value of `clusters.models.operation.OperationKind`, a row here and a
+planner.
+"""
+
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from typing import Any
+
+from clusters.core.health.status import ClusterState
+from clusters.core.observed import ObservedCluster
+from clusters.core.plan import Plan
+from clusters.core.plan.lifecycle import plan_create, plan_removal, plan_repair
+from clusters.core.plan.membership import (
+    membership_rollback_target,
+    plan_align,
+    plan_membership_change,
+    plan_membership_rollback,
+    plan_move_leader,
+    plan_restart,
+    plan_start,
+    plan_stop,
+    with_alignment,
+    with_stopped,
+    with_target_members,
+)
+from clusters.core.plan.old_data import plan_clean_up, with_old_data_of
+from clusters.core.plan.recover import plan_recovery, with_recovery
+from clusters.core.plan.recreate import (
+    plan_configure,
+    plan_recreate_rollback,
+    recreate_rollback_target,
+    turn_rollback_target,
+    with_new_settings,
+)
+from clusters.core.plan.replace import plan_replace, with_replacement
+from clusters.core.plan.restore import (
+    plan_restore,
+    plan_verification,
+    with_restore,
+    with_revision_choice,
+    with_snapshot,
+)
+from clusters.core.plan.restore_rollback import (
+    plan_restore_rollback,
+    restore_rollback_target,
+)
+from clusters.core.plan.snapshots import plan_snapshot, with_safety_snapshot
+from clusters.core.plan.space import (
+    plan_clear_alarms,
+    plan_compact,
+    plan_defragment,
+    plan_free_space,
+)
+from clusters.core.plan.turns import RolloutProgress, Turn
+from clusters.core.plan.upgrade import (
+    plan_downgrade,
+    plan_downgrade_rollback,
+    plan_upgrade,
+    with_requested_version,
+)
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import NOTHING, Text, say
+
+
+class ClusterPermission(StrEnum):
+    """The Django permission on clusters that an operation requires."""
+
+    ADD = "add"
+    CHANGE = "change"
+    DELETE = "delete"
+
+
+def unchanged_spec(spec: ClusterSpec, _request: Mapping[str, Any]) -> ClusterSpec:
+    """Return the definition as is, for operations that do not change it."""
+    return spec
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RollbackRules:
+    """Rules for rolling back a partly applied change.
+
+    `target` builds the definition to roll back to from the current one, the planned one
+    and the stopped members, latest first. `turn_target` does so for a single member's
+    turn, if turns can be undone one by one. `cancelled_advice` is shown after a cancel,
+    and `failed_advice` if the rollback fails too.
+    """
+
+    planner: Callable[[ClusterSpec, ObservedCluster], Plan]
+    target: Callable[[ClusterSpec, ClusterSpec, Collection[str]], ClusterSpec]
+    cancelled_advice: Text
+    failed_advice: Text
+    turn_target: Callable[[ClusterSpec, ClusterSpec, Turn], ClusterSpec] | None = None
+
+
+_MEMBERSHIP_ROLLBACK = RollbackRules(
+    planner=plan_membership_rollback,
+    target=membership_rollback_target,
+    cancelled_advice=say("New members that had not finished joining were removed."),
+    failed_advice=say("Fix the cause, then resize the cluster again."),
+)
+_OPTIONS_ROLLBACK = RollbackRules(
+    planner=plan_recreate_rollback,
+    target=recreate_rollback_target,
+    cancelled_advice=say("All members were rolled back to their previous options."),
+    failed_advice=say("Fix the cause, then change the options again."),
+    turn_target=turn_rollback_target,
+)
+_RESTORE_ROLLBACK = RollbackRules(
+    planner=plan_restore_rollback,
+    target=restore_rollback_target,
+    cancelled_advice=say("The cluster has its previous data."),
+    failed_advice=say("Fix the cause, then restore it again."),
+)
+_VERSION_ROLLBACK = RollbackRules(
+    planner=plan_recreate_rollback,
+    target=recreate_rollback_target,
+    cancelled_advice=say("All members were rolled back to their previous version."),
+    failed_advice=say("Fix the cause, then try again."),
+    turn_target=turn_rollback_target,
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class OperationRules:
+    """Rules for planning, running and displaying one kind of operation."""
+
+    planner: Callable[[ClusterSpec, ObservedCluster], Plan]
+    # Builds the target definition from the current one and the request.
+    target: Callable[[ClusterSpec, Mapping[str, Any]], ClusterSpec] = unchanged_spec
+    # Counted from when the plan is frozen; a rollback has its own limit.
+    deadline_minutes: int
+    permission: ClusterPermission
+    title: Callable[[str], Text]
+    watch_label: Text
+    # The success message; if empty, the engine describes the result.
+    success: Text = NOTHING
+    # The cluster state to show while it runs, instead of the observed one.
+    state: ClusterState | None = None
+    state_message: Text = NOTHING
+
+    # It creates the cluster: members may be registering, and after a failure or cancel
+    # its resources are removed unless they may hold data.
+    rolls_back: bool = False
+    # For changes to a running cluster: how to undo a failed or cancelled one.
+    rollback: RollbackRules | None = None
+    # It deletes the cluster; a step may wait a long time for an unreachable engine.
+    removes: bool = False
+    # The cluster has already formed, so each member has data that must not be lost.
+    has_data: bool = False
+    can_cancel_once_begun: bool = True
+    # Set if it changes one member at a time and can be paused in between.
+    progress_message: Text = NOTHING
+    # If the panel started it, it ends at once when a user requests another operation.
+    is_preemptible: bool = False
+    # Periodic health checks skip the cluster while it runs.
+    pauses_health_checks: bool = True
+
+    def describe_progress(self, progress: RolloutProgress) -> Text:
+        """Describe how many members have been changed so far."""
+        done, total = len(progress.changed), len(progress.members)
+        return replace(self.progress_message, params={"done": done, "total": total})
+
+
+OPERATIONS: dict[str, OperationRules] = {
+    "create": OperationRules(
+        planner=plan_create,
+        target=with_revision_choice,
+        deadline_minutes=45,  # mostly for a slow image pull
+        permission=ClusterPermission.ADD,
+        title=lambda name: say("Create {name}", name=name),
+        watch_label=say("Watch the create"),
+        success=say("All members are serving."),
+        state=ClusterState.CREATING,
+        state_message=say("The cluster is being created."),
+        rolls_back=True,
+    ),
+    "delete": OperationRules(
+        planner=plan_removal,
+        target=with_safety_snapshot,
+        deadline_minutes=30,
+        permission=ClusterPermission.DELETE,
+        title=lambda name: say("Delete {name}", name=name),
+        watch_label=say("Watch the delete"),
+        success=say("Done."),
+        state=ClusterState.DELETING,
+        state_message=say("The cluster is being deleted."),
+        removes=True,
+        can_cancel_once_begun=False,
+    ),
+    "repair": OperationRules(
+        planner=plan_repair,
+        deadline_minutes=10,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Repair {name}", name=name),
+        watch_label=say("Watch the repair"),
+        has_data=True,
+        is_preemptible=True,
+        pauses_health_checks=False,
+    ),
+    "replace": OperationRules(
+        planner=plan_replace,
+        target=with_replacement,
+        deadline_minutes=60,  # mostly for copying a large database
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Replace a member of {name}", name=name),
+        watch_label=say("Watch the replacement"),
+        success=say("The new member is serving."),
+        can_cancel_once_begun=False,
+        pauses_health_checks=False,
+    ),
+    "add": OperationRules(
+        planner=plan_membership_change,
+        target=with_target_members,
+        deadline_minutes=60,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Add a member to {name}", name=name),
+        watch_label=say("Watch the new member join"),
+        success=say("The new member is serving."),
+        rollback=_MEMBERSHIP_ROLLBACK,
+        pauses_health_checks=False,
+    ),
+    "remove": OperationRules(
+        planner=plan_membership_change,
+        target=with_target_members,
+        deadline_minutes=10,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Remove a member of {name}", name=name),
+        watch_label=say("Watch the removal"),
+        success=say("The member was removed. Its data is kept for a day."),
+        can_cancel_once_begun=False,
+        pauses_health_checks=False,
+    ),
+    "resize": OperationRules(
+        planner=plan_membership_change,
+        target=with_target_members,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Resize {name}", name=name),
+        watch_label=say("Watch the resize"),
+        success=say("The cluster has its new size."),
+        rollback=_MEMBERSHIP_ROLLBACK,
+        progress_message=say("Members that have joined or left: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "align": OperationRules(
+        planner=plan_align,
+        target=with_alignment,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Sync the members of {name}", name=name),
+        watch_label=say("Watch the member sync"),
+        success=say("etcd's member list matches the configuration."),
+        can_cancel_once_begun=False,
+        pauses_health_checks=False,
+    ),
+    "lead": OperationRules(
+        planner=plan_move_leader,
+        target=with_target_members,
+        deadline_minutes=2,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Move the leader of {name}", name=name),
+        watch_label=say("Watch the leader move"),
+        success=say("The member is now the leader."),
+        pauses_health_checks=False,
+    ),
+    "stop": OperationRules(
+        planner=plan_stop,
+        target=with_stopped,
+        deadline_minutes=5,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Stop a member of {name}", name=name),
+        watch_label=say("Watch the member stop"),
+        success=say("The member is stopped. The panel will not restart it."),
+        has_data=True,
+        pauses_health_checks=False,
+    ),
+    "start": OperationRules(
+        planner=plan_start,
+        target=with_target_members,
+        deadline_minutes=10,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Start a member of {name}", name=name),
+        watch_label=say("Watch the member start"),
+        success=say("The member is serving."),
+        has_data=True,
+        pauses_health_checks=False,
+    ),
+    "restart": OperationRules(
+        planner=plan_restart,
+        target=with_target_members,
+        deadline_minutes=10,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Restart members of {name}", name=name),
+        watch_label=say("Watch the restart"),
+        success=say("All restarted members are serving again."),
+        has_data=True,
+        can_cancel_once_begun=False,
+        progress_message=say("Restarted members: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "configure": OperationRules(
+        planner=plan_configure,
+        target=with_new_settings,
+        deadline_minutes=60,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Change the options of {name}", name=name),
+        watch_label=say("Watch the members restart"),
+        success=say("All members have the new options."),
+        has_data=True,
+        rollback=_OPTIONS_ROLLBACK,
+        progress_message=say("Members with the new options: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "upgrade": OperationRules(
+        planner=plan_upgrade,
+        target=with_requested_version,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Upgrade {name}", name=name),
+        watch_label=say("Watch the upgrade"),
+        success=say("All members run the new version."),
+        has_data=True,
+        rollback=_VERSION_ROLLBACK,
+        progress_message=say("Members on the new version: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "downgrade": OperationRules(
+        planner=plan_downgrade,
+        target=with_requested_version,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Downgrade {name}", name=name),
+        watch_label=say("Watch the downgrade"),
+        success=say("All members run the older version."),
+        has_data=True,
+        rollback=replace(_VERSION_ROLLBACK, planner=plan_downgrade_rollback),
+        progress_message=say("Members on the older version: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "compact": OperationRules(
+        planner=plan_compact,
+        target=with_target_members,
+        deadline_minutes=10,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Compact {name}", name=name),
+        watch_label=say("Watch the compaction"),
+        success=say("Old revisions were compacted."),
+        pauses_health_checks=False,
+    ),
+    "defragment": OperationRules(
+        planner=plan_defragment,
+        target=with_target_members,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Defragment {name}", name=name),
+        watch_label=say("Watch the defragmentation"),
+        success=say("All members are defragmented."),
+        progress_message=say("Defragmented members: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "clear_alarms": OperationRules(
+        planner=plan_clear_alarms,
+        target=with_target_members,
+        deadline_minutes=5,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Clear the alarms of {name}", name=name),
+        watch_label=say("Watch the alarms being cleared"),
+        success=say("The cluster accepts writes again."),
+        pauses_health_checks=False,
+    ),
+    "free_space": OperationRules(
+        planner=plan_free_space,
+        target=with_target_members,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Compact and defragment {name}", name=name),
+        watch_label=say("Watch the compaction and defragmentation"),
+        success=say("The database is compacted and defragmented, and accepts writes."),
+        progress_message=say("Defragmented members: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "clean_up": OperationRules(
+        planner=plan_clean_up,
+        target=with_old_data_of,
+        deadline_minutes=10,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Remove old data of {name}", name=name),
+        watch_label=say("Watch the clean-up"),
+        success=say("The old data is removed."),
+        is_preemptible=True,
+        pauses_health_checks=False,
+    ),
+    "snapshot": OperationRules(
+        planner=plan_snapshot,
+        deadline_minutes=60,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Take a snapshot of {name}", name=name),
+        watch_label=say("Watch the snapshot"),
+        success=say("The snapshot is complete."),
+        is_preemptible=True,
+        pauses_health_checks=False,
+    ),
+    "prove": OperationRules(
+        planner=plan_verification,
+        target=with_snapshot,
+        deadline_minutes=60,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Verify a snapshot of {name}", name=name),
+        watch_label=say("Watch the verification"),
+        success=say("The snapshot can be restored."),
+        is_preemptible=True,
+        pauses_health_checks=False,
+    ),
+    "restore": OperationRules(
+        planner=plan_restore,
+        target=with_restore,
+        deadline_minutes=120,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Restore {name}", name=name),
+        watch_label=say("Watch the restore"),
+        success=say("The cluster serves the restored data."),
+        has_data=True,
+        rollback=_RESTORE_ROLLBACK,
+    ),
+    "recover": OperationRules(
+        planner=plan_recovery,
+        target=with_recovery,
+        deadline_minutes=180,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Recover {name}", name=name),
+        watch_label=say("Watch the recovery"),
+        success=say("The cluster is recovered and accepts writes."),
+        has_data=True,
+        rollback=_RESTORE_ROLLBACK,
+    ),
+}
+
+
+def select_kinds(predicate: Callable[[OperationRules], bool]) -> tuple[str, ...]:
+    """Return the operation kinds whose rules satisfy the predicate."""
+    return tuple(kind for kind, rules in OPERATIONS.items() if predicate(rules))

@@ -1,0 +1,286 @@
+"""Plans that create, delete and repair a cluster."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from clusters.core.etcd.topology import quorum
+from clusters.core.health.lost_data import find_data_volume
+from clusters.core.observed import ObservedCluster, ObservedHost, RunState
+from clusters.core.plan import Plan, Step, StepKind, member_step
+from clusters.core.plan.discovery import (
+    detach_store_steps,
+    discovery_check_steps,
+    discovery_removal_steps,
+    discovery_setup_steps,
+    dns_repair_steps,
+    proxy_steps,
+    registration_steps,
+)
+from clusters.core.plan.join import image_steps, promotion_steps
+from clusters.core.plan.order import in_sequence, with_dependencies, with_first_starter
+from clusters.core.plan.snapshots import safety_snapshot_steps
+from clusters.core.plan.writes import verify_writes
+from clusters.core.spec import BY_REGISTRY, ClusterSpec, MemberSpec, Role
+from clusters.core.text import Text, say
+
+
+def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan creating whatever is missing, ordered so that members form quickly."""
+    plan = with_dependencies(_create_steps(spec, observed))
+    if spec.snapshot:  # it may carry alarms, or exceed the quota
+        plan += in_sequence([verify_writes(spec)], after=plan)
+    # Members that use a registry do not ask each other whether the cluster exists.
+    return (
+        plan
+        if spec.bootstrap in BY_REGISTRY
+        else with_first_starter(plan, spec.asked_first.name)
+    )
+
+
+def plan_removal(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan removing all resources of the cluster, then its definition.
+
+    The steps follow the definition, not the observation, so an engine that was
+    unreachable during planning is cleaned up once it is back.
+    """
+    removal = _removal_steps(spec, observed, say("the cluster is being deleted"))
+    snapshot = tuple(safety_snapshot_steps(spec))
+    # Every step waits for the snapshot, also those that remove old data or a network.
+    first = tuple(step.key for step in snapshot)
+    return (
+        *snapshot,
+        *(replace(s, needs=(*first, *s.needs)) for s in with_dependencies(removal)),
+    )
+
+
+def plan_create_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Undo a create that did not succeed: the same steps as a removal."""
+    return with_dependencies(
+        _removal_steps(spec, observed, say("the create is being rolled back"))
+    )
+
+
+def plan_repair(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan restarting the stopped members whose data is intact, and no others.
+
+    If most voters are permanently lost, no member can serve, so none is awaited. A user
+    can then recover the cluster from the running ones.
+    """
+    return with_dependencies(_repair_steps(spec, observed))
+
+
+def joining_members(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> tuple[MemberSpec, ...]:
+    """Return the running learners that have not been promoted yet."""
+    return tuple(
+        member
+        for member in spec.members
+        if member.role == Role.LEARNER
+        and not member.waits_to_join
+        and (host := observed.hosts.get(member.host)) is not None
+        and is_member_running(spec, member, host)
+    )
+
+
+def restartable_members(
+    spec: ClusterSpec, observed: ObservedCluster
+) -> tuple[MemberSpec, ...]:
+    """Return the members that should run but do not, and still have their data."""
+    return tuple(
+        member
+        for member in spec.members
+        if (host := observed.hosts.get(member.host)) is not None
+        and host.facts.usable
+        and not member.is_stopped
+        and not is_member_running(spec, member, host)
+        and (volume := find_data_volume(spec, member, observed)) is not None
+        and not volume.read_error
+    )
+
+
+def can_have_quorum(spec: ClusterSpec, observed: ObservedCluster) -> bool:
+    """Return whether enough voters remain, counting those on unreachable hosts."""
+    members = [member for member in spec.voters if not member.waits_to_join]
+    remaining = [member for member in members if not _is_gone(spec, member, observed)]
+    return len(remaining) >= quorum(len(members))
+
+
+def _is_gone(spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster) -> bool:
+    """Return whether the member is not running and its data is lost."""
+    host = observed.hosts.get(member.host)
+    if host is None or not host.facts.usable or is_member_running(spec, member, host):
+        return False
+    return find_data_volume(spec, member, observed) is None
+
+
+def _create_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+    for host in spec.hosts:
+        yield from _host_steps(spec, host, observed)
+    yield from discovery_check_steps(spec)
+    if spec.raises_revision:
+        cause = say("clients of the deleted cluster may reconnect")
+        yield Step(kind=StepKind.PREPARE_RESTORE, target=spec.name, cause=cause)
+    yield from discovery_setup_steps(spec, observed)
+    for member in spec.members:
+        yield from _member_steps(spec, member, observed.hosts.get(member.host))
+    yield from registration_steps(spec)
+    yield Step(
+        kind=StepKind.AWAIT_HEALTH,
+        target=spec.name,
+        cause=_all_must_serve(spec.size),
+    )
+    yield from proxy_steps(spec)
+    if spec.capabilities.restarts_members:
+        yield from _policy_steps(spec)
+    yield from detach_store_steps(spec)
+
+
+def _all_must_serve(size: int) -> Text:
+    if size == 1:
+        return say("its only member must answer a linearizable read")
+    return say("all {size} members must answer a linearizable read", size=size)
+
+
+def _host_steps(
+    spec: ClusterSpec, host: str, observed: ObservedCluster
+) -> Iterator[Step]:
+    cause = say("everything is checked before the first change")
+    yield Step(kind=StepKind.CHECK_HOST, target=host, host=host, cause=cause)
+    yield from image_steps(spec, host, observed)
+    if not spec.capabilities.networks:
+        return
+    observed_host = observed.hosts.get(host)
+    if spec.owns_network and (observed_host is None or observed_host.network is None):
+        cause = say("members reach one another by name")
+        yield Step(
+            kind=StepKind.CREATE_NETWORK,
+            target=spec.network_name,
+            host=host,
+            cause=cause,
+        )
+    if observed_host is not None and observed_host.panel_inside:
+        cause = say(
+            "the panel runs in a container on this engine and connects to "
+            "members by name"
+        )
+        yield Step(
+            kind=StepKind.JOIN_NETWORK, target=spec.network_name, host=host, cause=cause
+        )
+
+
+def _member_steps(
+    spec: ClusterSpec, member: MemberSpec, observed_host: ObservedHost | None
+) -> Iterator[Step]:
+    instance = (
+        observed_host.instances.get(spec.instance(member)) if observed_host else None
+    )
+    if instance is None:
+        if spec.snapshot and member.role == Role.VOTER:
+            cause = say("holds the snapshot's data")
+            yield member_step(member, StepKind.RESTORE_DATA, cause)
+        elif observed_host is None or spec.volume(member) not in observed_host.volumes:
+            yield member_step(
+                member, StepKind.CREATE_VOLUME, say("stores the member's data")
+            )
+        yield member_step(member, StepKind.CREATE_MEMBER, say("needs to be created"))
+    elif spec.bootstrap in BY_REGISTRY and instance.state == RunState.CREATED:
+        # An earlier attempt created it with a token that is now spent.
+        yield member_step(member, StepKind.CREATE_MEMBER, say("needs the new token"))
+    if member.role == Role.PROXY:
+        return  # started when the cluster has formed
+    if instance is None or instance.state != RunState.RUNNING:
+        cause = say("not running") if instance else say("needs to be started")
+        yield member_step(member, StepKind.START_MEMBER, cause)
+
+
+def _policy_steps(spec: ClusterSpec) -> Iterator[Step]:
+    cause = say("restarts automatically once the cluster has formed")
+    for member in spec.members:
+        yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
+
+
+def _removal_steps(
+    spec: ClusterSpec, observed: ObservedCluster, cause: Text
+) -> Iterator[Step]:
+    for host in spec.hosts:
+        for member in spec.on(host):
+            yield member_step(member, StepKind.REMOVE_MEMBER, cause)
+            yield member_step(member, StepKind.REMOVE_VOLUME, cause)
+        if spec.capabilities.networks and spec.owns_network:
+            yield from _network_removal(spec, host, observed.hosts.get(host), cause)
+    for old in spec.old_data:
+        yield Step(
+            kind=StepKind.REMOVE_OLD_DATA, target=old.volume, host=old.host, cause=cause
+        )
+    yield from discovery_removal_steps(spec, cause)
+    yield Step(kind=StepKind.FORGET_CLUSTER, target=spec.name, cause=cause)
+
+
+def _network_removal(
+    spec: ClusterSpec, host: str, observed_host: ObservedHost | None, cause: Text
+) -> Iterator[Step]:
+    """Yield steps that remove the cluster's own network; external ones stay."""
+    if observed_host is not None and observed_host.panel_inside:
+        yield Step(
+            kind=StepKind.LEAVE_NETWORK,
+            target=spec.network_name,
+            host=host,
+            cause=say("a network cannot be removed while the panel is connected to it"),
+        )
+    yield Step(
+        kind=StepKind.REMOVE_NETWORK, target=spec.network_name, host=host, cause=cause
+    )
+
+
+def _repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+    yield from dns_repair_steps(spec, observed)
+    missing = restartable_members(spec, observed)
+    is_awaited = can_have_quorum(spec, observed)
+    if not spec.capabilities.images:  # a container keeps its image
+        for name in dict.fromkeys(member.host for member in missing):
+            yield from image_steps(spec, name, observed)
+    for member in missing:
+        yield from _restart_steps(spec, member, observed, is_awaited=is_awaited)
+    for member in joining_members(spec, observed):
+        yield from promotion_steps(spec, member)
+
+
+def _restart_steps(
+    spec: ClusterSpec,
+    member: MemberSpec,
+    observed: ObservedCluster,
+    *,
+    is_awaited: bool,
+) -> Iterator[Step]:
+    if spec.instance(member) not in observed.hosts[member.host].instances:
+        cause = say("missing, but its data is intact")
+        yield member_step(member, StepKind.CREATE_MEMBER, cause)
+    cause = say("stopped, but its data is intact")
+    start, wait = get_start_step_kinds(member)
+    yield member_step(member, start, cause)
+    if member.role == Role.LEARNER:
+        yield from promotion_steps(spec, member)
+        return
+    if is_awaited:
+        yield member_step(member, wait, say("the member must serve again"))
+    if spec.capabilities.restarts_members:
+        cause = say("restarts automatically once it serves")
+        yield member_step(member, StepKind.SET_RESTART_POLICY, cause)
+
+
+def get_start_step_kinds(member: MemberSpec) -> tuple[StepKind, StepKind]:
+    """Return the step kinds that start the member and wait for it."""
+    if member.role == Role.PROXY:
+        return StepKind.START_PROXY, StepKind.AWAIT_PROXY
+    return StepKind.START_MEMBER, StepKind.AWAIT_MEMBER
+
+
+def is_member_running(
+    spec: ClusterSpec, member: MemberSpec, host: ObservedHost
+) -> bool:
+    instance = host.instances.get(spec.instance(member))
+    return instance is not None and instance.state in {
+        RunState.RUNNING,
+        RunState.RESTARTING,
+    }

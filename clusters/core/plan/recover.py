@@ -1,0 +1,54 @@
+"""Plan that recovers a cluster after the permanent loss of most members.
+
+Members on unreachable hosts move to other hosts.
+"""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+from clusters.core.backups.manifest import OWN_SNAPSHOT
+from clusters.core.observed import ObservedCluster
+from clusters.core.plan import Plan, Step, StepKind
+from clusters.core.plan.order import in_phases
+from clusters.core.plan.restore import collect_old_data, restore_phases, with_restore
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+
+# The member fields that change when a member moves to another host.
+LOCATION_FIELDS = ("host", "client_port", "peer_port", "address")
+
+
+def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
+    """Return the definition of the recovered cluster.
+
+    Its data comes from the surviving members, or from a snapshot if there are none.
+    Members on unreachable hosts get the locations in the request's `places`.
+    """
+    locations = request.get("places", {})
+    members = (replace(m, **locations.get(m.name, {})) for m in spec.members)
+    address = request.get("bind_address", spec.bind_address)
+    moved = replace(spec, members=tuple(members), bind_address=address)
+    target = with_restore(moved, {"snapshot": OWN_SNAPSHOT, **request})
+    # Unreachable hosts are tried once more before their data is abandoned.
+    return replace(target, old_data=collect_old_data(spec, target))
+
+
+def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan a restore, preceded by checks of the hosts that members move to."""
+    cause = say("new host for members whose host is unreachable")
+    checks = [
+        Step(kind=StepKind.CHECK_HOST, target=host, host=host, cause=cause)
+        for host in _new_hosts(spec)
+    ]
+    return in_phases((checks, *restore_phases(spec, observed)))
+
+
+def _new_hosts(spec: ClusterSpec) -> tuple[str, ...]:
+    """Return the hosts whose members all moved there."""
+    previous = {(old.member, old.host) for old in spec.old_data}
+    return tuple(
+        host
+        for host in spec.hosts
+        if all((member.name, host) not in previous for member in spec.on(host))
+    )

@@ -1,0 +1,89 @@
+"""Plans for rolling upgrades and downgrades.
+
+The new version is stored once the cluster version has changed, because etcd then
+rejects older members.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from clusters.core.observed import ObservedCluster
+from clusters.core.plan import Plan, Step, StepKind
+from clusters.core.plan.join import image_steps
+from clusters.core.plan.membership import with_target_members
+from clusters.core.plan.order import in_sequence
+from clusters.core.plan.recreate import recreate_rollback_steps, recreate_steps
+from clusters.core.plan.snapshots import safety_snapshot_steps, with_safety_snapshot
+from clusters.core.reconfiguration.upgrades import with_version
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+
+
+def with_requested_version(
+    spec: ClusterSpec, request: Mapping[str, Any]
+) -> ClusterSpec:
+    """Return the definition with the requested release."""
+    version = request.get("version_then", spec.version)
+    target = with_version(spec, version, request.get("image_then", ""))
+    target = with_safety_snapshot(with_target_members(target, request), request)
+    return replace(target, former_version=spec.version)
+
+
+def plan_upgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    return in_sequence(
+        (
+            *_preparation_steps(spec, observed),
+            *_member_steps(spec, observed),
+            _commit_step(spec),
+        )
+    )
+
+
+def plan_downgrade(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan a downgrade; the data is converted before any older member starts."""
+    prepare = Step(
+        kind=StepKind.PREPARE_DOWNGRADE,
+        target=spec.name,
+        cause=say("an older version must be able to read the data"),
+    )
+    members = _member_steps(spec, observed)
+    return in_sequence(
+        (*_preparation_steps(spec, observed), prepare, *members, _commit_step(spec))
+    )
+
+
+def plan_downgrade_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
+    """Plan returning members to the newer release and cancelling the downgrade."""
+    return in_sequence((*recreate_rollback_steps(spec, observed), _commit_step(spec)))
+
+
+def plan_commit_version(spec: ClusterSpec) -> Plan:
+    """Plan only the commit, for when etcd no longer accepts the older release."""
+    return in_sequence((_commit_step(spec),))
+
+
+def _preparation_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+    """Yield the steps that can fail without changing the cluster."""
+    yield Step(
+        kind=StepKind.CHECK_CHANGE,
+        target=spec.name,
+        cause=say("the cluster must keep its quorum"),
+    )
+    for host in spec.hosts:
+        yield from image_steps(spec, host, observed)
+    yield from safety_snapshot_steps(spec)
+
+
+def _member_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+    cause = say("switching to etcd {version}", version=spec.version)
+    for member in spec.about:
+        yield from recreate_steps(spec, member, observed, cause)
+
+
+def _commit_step(spec: ClusterSpec) -> Step:
+    return Step(
+        kind=StepKind.COMMIT_VERSION,
+        target=spec.name,
+        cause=say("all members run this version"),
+    )

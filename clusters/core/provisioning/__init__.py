@@ -1,0 +1,1 @@
+"""Types and rules for creating and deleting clusters."""

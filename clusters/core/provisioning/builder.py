@@ -1,0 +1,230 @@
+"""Construction of a cluster definition: version, names, hosts and ports."""
+
+from collections.abc import Mapping, Sequence
+
+from clusters.core.discovery.builder import (
+    build_discovery_config,
+    default_port_pair,
+    with_fixed_addresses,
+)
+from clusters.core.discovery.validation import (
+    is_compatible_version,
+    version_compatibility_problems,
+)
+from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.images import image_version
+from clusters.core.etcd.option_values import without_default_zeros
+from clusters.core.etcd.options import option_problems
+from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, known_version
+from clusters.core.etcd.topology import free_block
+from clusters.core.hosts.container_settings import normalize_cpus, normalize_memory
+from clusters.core.hosts.default_host import with_default_host
+from clusters.core.names import default_member_names
+from clusters.core.provisioning.placement import unique_hosts
+from clusters.core.provisioning.validation import (
+    request_problems,
+    unaccepted_problems,
+    version_problems,
+)
+from clusters.core.provisioning.versions import with_full_version
+from clusters.core.request import (
+    NO_DISCOVERY_RESOURCES,
+    ClusterRequest,
+    DiscoveryResources,
+    HostCandidate,
+)
+from clusters.core.spec import (
+    BootstrapMode,
+    ClusterSpec,
+    MemberSpec,
+    Role,
+)
+from clusters.core.text import say
+
+EMPTY_REQUEST = ClusterRequest(name="")
+
+
+def build_spec(
+    request: ClusterRequest,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources = NO_DISCOVERY_RESOURCES,
+) -> ClusterSpec:
+    """Validate a request and build its definition; SpecError lists all problems."""
+    request = with_default_host(request, candidates)
+    found = tuple(request_problems(request, candidates, resources))
+    problems = unaccepted_problems(found, request.accept)
+    if problems:
+        raise SpecError(problems)
+    return build_validated_spec(request, candidates, resources)
+
+
+def build_validated_spec(
+    request: ClusterRequest,
+    candidates: Mapping[str, HostCandidate],
+    resources: DiscoveryResources,
+) -> ClusterSpec:
+    """Build the definition for a request that passed `request_problems`.
+
+    Raise SpecError if the version chosen for it is unsuitable.
+    """
+    request = with_full_version(request, candidates)
+    chosen = [candidates[name] for name in unique_hosts(request)]
+    version = _version(request, chosen)
+    discovery_config = build_discovery_config(request, chosen, resources)
+    return ClusterSpec(
+        name=request.name,
+        size=request.size,
+        version=str(version),
+        host_kind=chosen[0].kind,
+        members=with_fixed_addresses(
+            _members(request, chosen), request, discovery_config
+        ),
+        token=request.cluster_token or request.name,
+        bootstrap=BootstrapMode(request.bootstrap),
+        image=request.image,
+        memory=normalize_memory(request.memory),
+        cpus=normalize_cpus(request.cpus),
+        labels=dict(request.labels),
+        bind_address=request.bind_address,
+        network=request.network,
+        options=without_default_zeros(request.options),
+        ticket=discovery_config,
+        serves=request.serves,
+        store_volume=request.volume,
+        snapshot=request.snapshot,
+    )
+
+
+def default_version(
+    candidates: Sequence[HostCandidate], request: ClusterRequest = EMPTY_REQUEST
+) -> Version:
+    """Return the newest compatible release that all hosts have or can download.
+
+    Fall back to the newest compatible release known. Process hosts offer only installed
+    releases, so that a first create does not wait for a download.
+    """
+    offered = [
+        available_releases(candidate)
+        for candidate in candidates
+        if candidate.facts is not None
+    ]
+    common = set.intersection(*offered) if offered else set()
+    compatible = [
+        version for version in common if is_compatible_version(request, version)
+    ]
+    newest = [
+        line.newest
+        for line in MINOR_RELEASES.values()
+        if is_compatible_version(request, line.newest)
+    ]
+    return max(compatible, default=max(newest, default=NEWEST))
+
+
+def available_releases(candidate: HostCandidate) -> set[Version]:
+    """Return the releases a host has or can get; process hosts prefer installed
+    ones.
+    """
+    facts = candidate.facts
+    written = (*facts.versions, *facts.pullable) if facts else ()
+    if facts and facts.versions and not candidate.capabilities.images:
+        written = facts.versions
+    return {version for text in written if (version := known_version(text))}
+
+
+def _version(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> Version:
+    requested = known_version(request.version) or image_version(request.image)
+    version = requested or default_version(chosen, request)
+    dangers = unaccepted_problems(tuple(version_problems(str(version))), request.accept)
+    incompatible = tuple(version_compatibility_problems(request, version))
+    missing = tuple(
+        p for candidate in chosen if (p := _missing_release_problem(version, candidate))
+    )
+    too_new = tuple(option_problems(request.options, version))
+    problems = (*incompatible, *dangers, *missing, *too_new)
+    if problems:
+        raise SpecError(problems)
+    return version
+
+
+def _missing_release_problem(
+    version: Version, candidate: HostCandidate
+) -> Problem | None:
+    """Return a problem if a process host lacks the release and cannot download it."""
+    if candidate.capabilities.images or candidate.facts is None:
+        return None
+    if candidate.facts.pullable or str(version) in candidate.facts.versions:
+        return None
+    return Problem(
+        field="version",
+        code="version_not_on_host",
+        text=say(
+            "etcd {version} is not available on {host}. Available: {versions}.",
+            host=candidate.name,
+            version=str(version),
+            versions=", ".join(candidate.facts.versions) or "-",
+        ),
+    )
+
+
+def _members(
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
+) -> tuple[MemberSpec, ...]:
+    """Assign members to the hosts round-robin, with one port block per host."""
+    count = request.size + request.extra_members
+    names = request.member_names or default_member_names(count)
+    blocks = {offer.name: _port_block(request, offer) for offer in chosen}
+    named = {*request.client_ports, *request.peer_ports}
+    taken = {offer.name: {*offer.leased, *named} for offer in chosen}
+    members = []
+    for index, name in enumerate(names):
+        candidate = chosen[index % len(chosen)]
+        client, peer = blocks[candidate.name][index]
+        if index < len(request.preferred_ports):
+            old_client, old_peer = request.preferred_ports[index]
+            client = _reserve(old_client, taken[candidate.name]) or client
+            peer = _reserve(old_peer, taken[candidate.name]) or peer
+        members.append(
+            MemberSpec(
+                name=name,
+                host=candidate.name,
+                client_port=_port_or_default(request.client_ports, index, client),
+                peer_port=_port_or_default(request.peer_ports, index, peer),
+                role=Role.VOTER if index < request.size else Role.PROXY,
+                aliases=tuple(request.member_aliases.get(name, ())),
+            )
+        )
+    return tuple(members)
+
+
+def _reserve(port: int, taken: set[int]) -> int | None:
+    """Add the port to `taken` and return it; None if it was taken already."""
+    if port in taken:
+        return None
+    taken.add(port)
+    return port
+
+
+def _port_or_default(ports: Sequence[int], index: int, default: int) -> int:
+    return ports[index] if ports else default
+
+
+def _port_block(
+    request: ClusterRequest, candidate: HostCandidate
+) -> tuple[tuple[int, int], ...]:
+    named = {*request.client_ports, *request.peer_ports}
+    usual = default_port_pair(candidate.leased) if request.serves else None
+    if usual is not None and not _swaps_ports(usual, request):
+        return (usual,)
+    count = request.size + request.extra_members
+    preferred = {port for pair in request.preferred_ports for port in pair}
+    block = free_block(count, {*candidate.leased, *named, *preferred})
+    if block is None:
+        text = say("{host} has no free range of ports left.", host=candidate.name)
+        raise SpecError([Problem(field="hosts", code="ports_used_up", text=text)])
+    return block
+
+
+def _swaps_ports(pair: tuple[int, int], request: ClusterRequest) -> bool:
+    """Return whether the request uses one of the pair's ports in the other role."""
+    client, peer = pair
+    return client in request.peer_ports or peer in request.client_ports

@@ -1,0 +1,172 @@
+"""Validation of the hosts, addresses and ports of a request.
+
+Members are assigned to the hosts round-robin; ports are checked per host.
+"""
+
+import ipaddress
+import re
+from collections.abc import Iterator, Mapping, Sequence
+
+from clusters.core.capabilities import HostCapabilities
+from clusters.core.errors import Problem
+from clusters.core.etcd.topology import FIRST_PORT, LAST_PORT
+from clusters.core.hosts.default_host import no_host_problems
+from clusters.core.hosts.validation import (
+    exposed_address_problem,
+    mixed_hosts_problem,
+    unknown_host_problem,
+    unusable_host_problems,
+)
+from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
+from clusters.core.text import Text, say
+
+_OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
+
+
+def placement_problems(
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
+) -> Iterator[Problem]:
+    """Yield all problems with the request's hosts, bind address and ports."""
+    yield from _host_problems(request, candidates)
+    yield from _address_problems(request)
+    yield from _port_problems(request, candidates)
+
+
+def unique_hosts(request: ClusterRequest) -> tuple[str, ...]:
+    """Return the request's hosts in assignment order, without duplicates."""
+    return tuple(dict.fromkeys(request.hosts))
+
+
+def is_object_name(name: str) -> bool:
+    """Return whether Docker accepts the name for a network or volume."""
+    return _OBJECT.fullmatch(name) is not None
+
+
+def _problem(field: str, code: str, text: Text) -> Problem:
+    return Problem(field=field, code=code, text=text)
+
+
+def _host_problems(
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
+) -> Iterator[Problem]:
+    if not request.hosts:
+        yield from no_host_problems(candidates)
+        yield from _usable_problems(tuple(candidates.values()))
+        return
+    names = unique_hosts(request)
+    for name in names:
+        if name not in candidates:
+            yield unknown_host_problem(name, candidates)
+    chosen = [candidates[name] for name in names if name in candidates]
+    yield from _usable_problems(chosen)
+    kinds = {candidate.kind for candidate in chosen}
+    if len(kinds) > 1:
+        yield mixed_hosts_problem()
+    yield from _process_problems(request, capabilities_of(chosen))
+    yield from _network_problems(request, chosen)
+
+
+def _usable_problems(chosen: Sequence[HostCandidate]) -> Iterator[Problem]:
+    for candidate in chosen:
+        yield from unusable_host_problems(candidate)
+
+
+def _process_problems(
+    request: ClusterRequest, capabilities: HostCapabilities
+) -> Iterator[Problem]:
+    if request.network and not capabilities.networks:
+        text = say("Processes on this machine have no network of their own.")
+        yield _problem("network", "network_on_processes", text)
+    if request.image and not capabilities.images:
+        text = say(
+            "Processes on this machine run an installed etcd, not an image. Choose a "
+            "version instead."
+        )
+        yield _problem("image", "image_on_processes", text)
+
+
+def _network_problems(
+    request: ClusterRequest, chosen: Sequence[HostCandidate]
+) -> Iterator[Problem]:
+    if request.network and not is_object_name(request.network):
+        text = say("Use letters, digits, dots, hyphens and underscores.")
+        yield _problem("network", "network_invalid", text)
+    engines = [
+        candidate for candidate in chosen if candidate.capabilities.needs_overlay
+    ]
+    if len(engines) > 1 and not request.network:
+        text = say(
+            "Members on several engines need a network that spans them. Choose an "
+            "attachable overlay network."
+        )
+        yield _problem("network", "network_missing", text)
+
+
+def _address_problems(request: ClusterRequest) -> Iterator[Problem]:
+    try:
+        address = ipaddress.ip_address(request.bind_address)
+    except ValueError:
+        text = say("Use an IP address of the host, such as 127.0.0.1.")
+        yield _problem("bind_address", "address_invalid", text)
+        return
+    if address.version != 4:  # noqa: PLR2004 (IPv4)
+        text = say("Use an IPv4 address.")
+        yield _problem("bind_address", "address_invalid", text)
+    elif not address.is_loopback:
+        yield exposed_address_problem(str(address), "bind_address")
+
+
+def _port_problems(
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate]
+) -> Iterator[Problem]:
+    hosts = unique_hosts(request) or ("",)
+    first_named: dict[tuple[str, int], str] = {}
+    for field, ports in (
+        ("client_ports", request.client_ports),
+        ("peer_ports", request.peer_ports),
+    ):
+        count = request.size + request.extra_members
+        if ports and len(ports) != count:
+            text = say(
+                "Ports: {count}, members: {size}. Enter one port per member.",
+                count=len(ports),
+                size=count,
+            )
+            yield _problem(field, "ports_count", text)
+        for index, port in enumerate(ports):
+            host = hosts[index % len(hosts)]
+            yield from _one_port_problems(field, port, candidates.get(host))
+            if (host, port) in first_named:
+                text = _duplicate_port_message(
+                    port, same_list=first_named[host, port] == field
+                )
+                yield _problem(field, "port_twice", text)
+            first_named.setdefault((host, port), field)
+
+
+def _duplicate_port_message(port: int, *, same_list: bool) -> Text:
+    if same_list:
+        return say("Port {port} is listed twice.", port=port)
+    return say("Port {port} is used as both a client port and a peer port.", port=port)
+
+
+def _one_port_problems(
+    field: str, port: int, candidate: HostCandidate | None
+) -> Iterator[Problem]:
+    if not FIRST_PORT <= port <= LAST_PORT:
+        text = say(
+            "Port {port} is outside {low}-{high}. The system may use higher ports for "
+            "outgoing connections.",
+            port=port,
+            low=FIRST_PORT,
+            high=LAST_PORT,
+        )
+        yield _problem(field, "port_out_of_range", text)
+    if candidate is not None and port in candidate.leased:
+        text = say(
+            "The cluster {cluster} already uses port {port} on {host}.",
+            port=port,
+            host=candidate.name,
+            cluster=candidate.leased[port],
+        )
+        yield _problem(field, "port_leased", text)

@@ -1,0 +1,1 @@
+"""Types and rules for the recommended next step for a cluster."""

@@ -1,0 +1,1 @@
+"""Types and rules for option changes and upgrades."""

@@ -1,0 +1,87 @@
+"""Changes to the etcd options of an existing cluster, and their validation."""
+
+from collections.abc import Iterator, Mapping
+
+from clusters.core.errors import Problem
+from clusters.core.etcd.option_values import Value, without_default_zeros
+from clusters.core.etcd.options import (
+    DEFAULT_ELECTION,
+    DEFAULT_HEARTBEAT,
+    option_problems,
+)
+from clusters.core.etcd.releases import Version
+from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.hosts.container_settings import ContainerChanges, with_settings
+from clusters.core.quantities import format_in_unit, get_unit_name
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+
+Options = Mapping[str, Value]
+# The options to change; None restores etcd's default.
+OptionChanges = Mapping[str, Value | None]
+
+QUOTA = "quota_backend_bytes"
+
+
+def apply_option_changes(current: Options, changes: OptionChanges) -> dict[str, Value]:
+    """Return all options of the cluster after the changes."""
+    merged = {**current, **changes}
+    return without_default_zeros(
+        {n: value for n, value in merged.items() if value is not None}
+    )
+
+
+def plan_option_rounds(current: Options, target: Options) -> tuple[Options, ...]:
+    """Return the option sets to roll out, one per round of restarts.
+
+    While members differ, no election timeout may be shorter than another member's
+    heartbeat interval, or elections would repeat endlessly. If both change a lot, an
+    intermediate round uses the shorter interval and the longer timeout.
+    """
+    heartbeats = [
+        _milliseconds(o, "heartbeat_interval", DEFAULT_HEARTBEAT)
+        for o in (current, target)
+    ]
+    elections = [
+        _milliseconds(o, "election_timeout", DEFAULT_ELECTION)
+        for o in (current, target)
+    ]
+    if max(heartbeats) < min(elections):
+        return (target,)
+    between = {
+        **target,
+        "heartbeat_interval": min(heartbeats),
+        "election_timeout": max(elections),
+    }
+    return between, target
+
+
+def option_change_problems(
+    spec: ClusterSpec, changes: OptionChanges, container: ContainerChanges, db_size: int
+) -> Iterator[Problem]:
+    """Validate a change of options for a database of `db_size` bytes."""
+    target = apply_option_changes(spec.options, changes)
+    if target == dict(spec.options) and with_settings(spec, container) == spec:
+        text = say("The cluster already has these options.")
+        yield Problem(field="options", code="options_unchanged", text=text)
+        return
+    yield from option_problems(target, Version.parse(spec.version))
+    yield from quota_problems(target, db_size)
+
+
+def quota_problems(options: Options, db_size: int) -> Iterator[Problem]:
+    """Reject a quota below the database size, which would block all writes."""
+    quota = options.get(QUOTA) or DEFAULT_QUOTA
+    if isinstance(quota, int) and 0 < quota <= db_size:
+        text = say(
+            "The database size is {size} {unit}: with this quota, etcd would refuse "
+            "all writes. Choose a larger quota, or compact and defragment first.",
+            size=format_in_unit(db_size, db_size),
+            unit=get_unit_name(db_size),
+        )
+        yield Problem(field=f"options.{QUOTA}", code="quota_below_data", text=text)
+
+
+def _milliseconds(options: Options, name: str, default: int) -> int:
+    value = options.get(name, default)
+    return value if isinstance(value, int) else default

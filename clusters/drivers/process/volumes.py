@@ -1,0 +1,56 @@
+"""Inspection of a local volume: whether it holds member data and is readable."""
+
+import errno
+import os
+import pwd
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
+
+from clusters.core.observed import ObservedVolume
+from clusters.core.text import Text, quote, say
+from clusters.drivers.base import WAL_DIR
+from clusters.drivers.process.relocation import DATA_FOLDER
+
+
+def inspect_volume(folder: Path, labels: Mapping[str, str]) -> ObservedVolume:
+    """Return a volume with its labels and the state of its data."""
+    name = folder.name
+    try:
+        holds_data = _has_wal_files(folder / DATA_FOLDER / WAL_DIR)
+    except OSError as error:
+        error_text = say(
+            "Its data exists but cannot be read ({path}: {why}).",
+            path=str(error.filename or folder),
+            why=quote(error.strerror or str(error)),
+        )
+        advice = _read_error_advice(folder, error)
+        return ObservedVolume(
+            id=name, name=name, labels=labels, read_error=error_text, advice=advice
+        )
+    return ObservedVolume(id=name, name=name, labels=labels, holds_data=holds_data)
+
+
+def _has_wal_files(folder: Path) -> bool:
+    """Apply etcd's own test for whether a member has existing data."""
+    try:
+        return any(name.endswith(".wal") for name in os.listdir(folder))  # noqa: PTH208
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+
+
+def _read_error_advice(folder: Path, error: OSError) -> Text:
+    if error.errno not in {errno.EACCES, errno.EPERM}:
+        return say("Its disk may be damaged or not mounted. Check the machine.")
+    user, path = _current_user(), shlex.quote(str(folder))
+    return say(
+        "Change its owner back to the user that runs the panel ({command}).",
+        command=f"chown -R {user} {path} && chmod -R u+rwX {path}",
+    )
+
+
+def _current_user() -> str:
+    try:
+        return pwd.getpwuid(os.geteuid()).pw_name
+    except KeyError:
+        return str(os.geteuid())

@@ -1,0 +1,1 @@
+"""Worker code for snapshots, backup destinations, restore and recovery."""

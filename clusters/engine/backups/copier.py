@@ -1,0 +1,176 @@
+"""Upload, download and delete snapshot copies at a backup destination."""
+
+import fcntl
+import hashlib
+import os
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
+
+from django.db.models import QuerySet
+from django.utils import timezone
+
+from clusters.backups.destination import SnapshotDestination
+from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import BackendError
+from clusters.core.text import say
+from clusters.disk import translate_os_errors
+from clusters.engine.backups.copy_index import CopyIndex
+from clusters.engine.backups.interruption import Interrupter
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.models import Installation, Place, PlaceCopy, Snapshot
+from clusters.models.snapshot_capacity import get_keys_in_use
+
+_CHUNK_BYTES = 1 << 20
+# Reading back every copy would double the traffic cost.
+_READ_BACK_INTERVAL = timedelta(days=1)
+# Error codes that mean a bad copy rather than an unreachable destination.
+DAMAGED_COPY_CODES = ("copy_altered", "copy_damaged", "copy_missing")
+
+
+def pending_uploads(destination: Place) -> QuerySet[Snapshot]:
+    """Return local snapshots that the destination lacks, newest first."""
+    local_snapshots = Snapshot.objects.filter(is_here=True, deleted_at=None)
+    return local_snapshots.exclude(copies__place=destination).order_by("-taken_at")
+
+
+def pending_deletions(destination: Place) -> QuerySet[PlaceCopy]:
+    copies = PlaceCopy.objects.filter(
+        place=destination, snapshot__deleted_at__isnull=False
+    )
+    return copies.exclude(snapshot__key__in=get_keys_in_use())
+
+
+def pending_downloads(destination: Place) -> QuerySet[PlaceCopy]:
+    """Return the copies that were requested on the panel's disk."""
+    wanted = PlaceCopy.objects.filter(place=destination, snapshot__wanted_here=True)
+    return wanted.filter(snapshot__is_here=False, snapshot__deleted_at=None)
+
+
+class SnapshotCopier:
+    """The file transfers of one sync with a destination."""
+
+    def __init__(
+        self,
+        destination: Place,
+        files: SnapshotDestination,
+        catalog: SnapshotCatalog,
+        interrupter: Interrupter,
+    ) -> None:
+        self._destination = destination
+        self._files = files
+        self._catalog = catalog
+        self._pace = interrupter
+        self.index = CopyIndex(destination, files, interrupter)
+
+    def download(self, row: Snapshot) -> None:
+        """Download one snapshot, unless another destination delivers it first."""
+        with _lock_folder(self._catalog.folder.data(row.key).parent):
+            if not pending_downloads(self._destination).filter(snapshot=row).exists():
+                return
+            manifest = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
+            self._catalog.folder.discard_partial(row.key)
+            chunks = _verify_checksum(self._files.read_chunks(row.key), manifest.sha256)
+            self._catalog.folder.save(
+                manifest, self._pace.wrap(chunks), self._pace.check
+            )
+            Snapshot.objects.filter(pk=row.pk).update(
+                is_here=True, wanted_here=False, fetched_at=timezone.now()
+            )
+
+    def delete_removed(self) -> None:
+        """Delete the copies of deleted snapshots, unless another panel needs them."""
+        for copy in pending_deletions(self._destination).select_related("snapshot"):
+            self._pace.check()
+            self.index.read(copy.snapshot.key)
+            if pending_deletions(self._destination).filter(pk=copy.pk).exists():
+                self._files.remove(copy.snapshot.key)
+                copy.delete()
+
+    def upload(self, row: Snapshot) -> bool:
+        """Upload one snapshot; False if it was deleted meanwhile."""
+        self._pace.check()
+        manifest = self._catalog.folder.manifest(row.key)
+        if manifest is None and row.key in self._catalog.folder.keys():  # noqa: SIM118
+            raise BackendError(
+                say(
+                    "The snapshot {name} on the panel's disk is damaged or unreadable.",
+                    name=row.key,
+                ),
+                code="snapshot_damaged",
+                advice=say("Check the permissions of its files, or delete it."),
+            )
+        if manifest is None:
+            return False
+        self._files.save(
+            manifest, self._pace.wrap(self._read(row.key)), Installation.mark()
+        )
+        if not Snapshot.objects.filter(pk=row.pk, deleted_at=None).exists():
+            self._files.remove(row.key)  # or it would be indexed as new
+            return False
+        copy, _ = PlaceCopy.objects.get_or_create(
+            place=self._destination, snapshot=row, defaults={"pinned": manifest.pinned}
+        )
+        if self._needs_read_back(row):
+            self._read_back(copy, manifest)
+        return True
+
+    def _needs_read_back(self, row: Snapshot) -> bool:
+        if self._destination.rejects_checksums:
+            return True
+        since = timezone.now() - _READ_BACK_INTERVAL
+        copies = PlaceCopy.objects.filter(
+            place=self._destination, compared_at__gt=since
+        )
+        return not copies.filter(snapshot__cluster_uuid=row.cluster_uuid).exists()
+
+    def _read_back(self, copy: PlaceCopy, manifest: Manifest) -> None:
+        """Read a copy back: a server may accept an upload but store other bytes."""
+        try:
+            downloaded = _verify_checksum(
+                self._files.read_chunks(manifest.key), manifest.sha256
+            )
+            for _chunk in self._pace.wrap(downloaded):
+                pass
+        except BackendError as error:
+            if error.code in DAMAGED_COPY_CODES or self._destination.rejects_checksums:
+                self._files.remove(manifest.key)
+                copy.delete()
+            raise
+        copy.compared_at = timezone.now()
+        copy.save(update_fields=["compared_at"])
+
+    def _read(self, key: str) -> Iterator[bytes]:
+        path = self._catalog.folder.data(key)
+        with translate_os_errors(path), path.open("rb") as file:
+            while chunk := file.read(_CHUNK_BYTES):
+                yield chunk
+
+
+@contextmanager
+def _lock_folder(folder: Path) -> Iterator[None]:
+    """Lock a folder: two sync processes may download the same snapshot."""
+    with translate_os_errors(folder):
+        folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        folder.mkdir(mode=0o700, exist_ok=True)
+        handle = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(handle, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(handle)
+
+
+def _verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
+    """Yield the chunks, then raise BackendError if their SHA-256 differs."""
+    digest = hashlib.sha256()
+    for chunk in chunks:
+        digest.update(chunk)
+        yield chunk
+    if sha256 and digest.hexdigest() != sha256:
+        text = say(
+            "The data read back from the destination differs from the data written."
+        )
+        raise BackendError(text, code="copy_altered")

@@ -1,0 +1,331 @@
+"""Schedule and run the sync of snapshots with backup destinations."""
+
+import logging
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import datetime, timedelta
+
+from django.db import InterfaceError, OperationalError
+from django.utils import timezone
+
+from clusters.backups.destination import SnapshotDestination
+from clusters.backups.destination_errors import UNSUPPORTED
+from clusters.core.errors import BackendError
+from clusters.core.text import quote, say
+from clusters.engine.backups.copier import (
+    DAMAGED_COPY_CODES,
+    SnapshotCopier,
+    pending_deletions,
+    pending_downloads,
+    pending_uploads,
+)
+from clusters.engine.backups.copy_index import unwritten_pins
+from clusters.engine.backups.interruption import Interrupted, Interrupter
+from clusters.engine.error_isolation import ignore_errors_if_deleted
+from clusters.engine.lease.owner import current_owner, is_dead
+from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
+from clusters.models import Place, PlaceCopy, Snapshot
+from clusters.models.encryption import DecryptionError
+
+log = logging.getLogger(__name__)
+
+LEASE = timedelta(seconds=60)
+# Others may add or remove files at a destination.
+LIST_INTERVAL = timedelta(minutes=10)
+# One bad snapshot must not block the rest; after this many, blame the destination.
+_MAX_FAILED_COPIES = 3
+_MAX_FAILURE_COUNT = 10_000  # the column is a small integer
+_MIN_BACKOFF, _MAX_BACKOFF = timedelta(seconds=30), timedelta(hours=1)
+
+
+def get_due_destinations() -> tuple[int, ...]:
+    """Return the IDs of the destinations that need a sync now."""
+    now = timezone.now()
+    free = (
+        destination
+        for destination in Place.objects.all()
+        if not _is_busy(destination, now)
+    )
+    return tuple(destination.pk for destination in free if _is_due(destination, now))
+
+
+def _is_busy(destination: Place, now: datetime) -> bool:
+    if destination.busy_until is None or destination.busy_until < now:
+        return False
+    return not is_dead(destination.owner)
+
+
+def _is_due(destination: Place, now: datetime) -> bool:
+    if pending_downloads(destination).exists() and _may_fetch(destination, now):
+        return True
+    if destination.next_try_at is not None and destination.next_try_at > now:
+        return False
+    work = (
+        pending_downloads(destination),
+        pending_uploads(destination),
+        pending_deletions(destination),
+        unwritten_pins(destination),
+    )
+    return _is_listing_stale(destination) or any(queryset.exists() for queryset in work)
+
+
+def _may_fetch(destination: Place, now: datetime) -> bool:
+    """Return whether a download may skip the backoff.
+
+    A restore should not wait it out: a full destination can still be read.
+    """
+    if destination.failures == 0 or destination.looked_at is None:
+        return True
+    return (
+        destination.code not in DAMAGED_COPY_CODES
+        and destination.looked_at < now - _MIN_BACKOFF
+    )
+
+
+def _is_listing_stale(destination: Place) -> bool:
+    return (
+        destination.listed_at is None
+        or destination.listed_at < timezone.now() - LIST_INTERVAL
+    )
+
+
+def acquire_destination(
+    destination_id: int, owner: str, reservation: str = ""
+) -> Place | None:
+    """Lease a destination; return None if it was removed or is already leased."""
+    destination = Place.objects.filter(pk=destination_id).first()
+    if destination is None:
+        return None
+    if reservation:
+        destination.take_over(reservation, owner)
+    if is_dead(destination.owner):
+        destination.let_go(destination.owner)
+    return destination if destination.hold(owner, LEASE) else None
+
+
+def sync_destination(
+    destination_id: int,
+    catalog: SnapshotCatalog,
+    should_stop: Callable[[], bool],
+    reservation: str = "",
+) -> None:
+    """Sync one destination, unless another process is already doing so.
+
+    Ends early once `should_stop()` is true; an interrupted transfer restarts later.
+    """
+    owner = current_owner()
+    destination = acquire_destination(destination_id, owner, reservation)
+    if destination is None:
+        return
+    try:
+        with ignore_errors_if_deleted(destination):
+            _sync_with_fallback(
+                destination,
+                catalog,
+                lambda: should_stop() or not destination.hold(owner, LEASE),
+            )
+    except Interrupted:
+        pass
+    except BackendError as error:
+        _record_failure(destination, error)
+    except (OperationalError, InterfaceError):
+        raise  # without the database nothing can be recorded
+    except Exception as error:
+        log.exception("Copying to %s failed.", destination)
+        _record_failure(destination, _wrap_unexpected_error(error))
+    finally:
+        destination.let_go(owner)
+
+
+def _sync_with_fallback(
+    destination: Place, catalog: SnapshotCatalog, should_stop: Callable[[], bool]
+) -> None:
+    """Sync; if the server lacks a feature, retry without upload checksums."""
+    try:
+        _Sync(destination, catalog, should_stop).run()
+    except BackendError as error:
+        if error.code != UNSUPPORTED or destination.rejects_checksums:
+            raise
+        destination.rejects_checksums = True
+        _Sync(destination, catalog, should_stop).run()
+
+
+class _Sync:
+    """One sync: downloads first, then the index, deletions, pins and uploads.
+
+    A failed part does not stop the next; the first error is raised at the end. An
+    earlier failure stays on the destination until a copy succeeds or all work is done.
+    """
+
+    def __init__(
+        self,
+        destination: Place,
+        catalog: SnapshotCatalog,
+        should_stop: Callable[[], bool],
+    ) -> None:
+        self._destination = destination
+        self._shelf = catalog
+        self._must_go = should_stop
+        self._errors: list[BackendError] = []
+        self._skipped: set[str] = set()
+        self._failed_copies = 0
+
+    def run(self) -> None:
+        destination, interrupter = self._destination, Interrupter(self._must_go)
+        wanted = list(pending_downloads(destination).select_related("snapshot"))
+        with interrupter.polling():
+            files = _open(destination)
+            _update_destination(
+                destination,
+                on_panel_disk=files.shares_disk_with(self._shelf.folder.root),
+            )
+            for copy in wanted:
+                with self._collect_errors():
+                    SnapshotCopier(
+                        destination, files, self._shelf, interrupter
+                    ).download(copy.snapshot)
+        # A newly requested download interrupts even a running upload.
+        newly_wanted = pending_downloads(destination).exclude(
+            pk__in=[copy.pk for copy in wanted]
+        )
+        interrupter = Interrupter(lambda: self._must_go() or newly_wanted.exists())
+        with interrupter.polling():
+            self._update(
+                files, SnapshotCopier(destination, files, self._shelf, interrupter)
+            )
+        if self._errors:
+            raise self._errors[0]
+        _record_success(destination)
+
+    def _update(self, files: SnapshotDestination, copier: SnapshotCopier) -> None:
+        began = timezone.now()
+        copier.index.refresh()
+        _update_destination(self._destination, listed_at=began)
+        with self._collect_errors():
+            files.clean_up()
+        if not self._destination.failures and not self._errors:
+            _record_success(
+                self._destination
+            )  # `add-place` does not wait for the copies
+        while self._failed_copies < _MAX_FAILED_COPIES:
+            with self._collect_errors():
+                copier.delete_removed()
+            with self._collect_errors():
+                copier.index.write_pins()
+            if not (rows := self._next_round()):
+                return
+            for row in rows:
+                self._copy(copier, row)
+
+    def _next_round(self) -> list[Snapshot]:
+        """Return each cluster's newest missing snapshot, smallest first."""
+        newest: dict[str, Snapshot] = {}
+        for row in (
+            pending_uploads(self._destination)
+            .exclude(key__in=self._skipped)
+            .defer("manifest")
+        ):
+            newest.setdefault(row.cluster_uuid, row)
+        return sorted(newest.values(), key=lambda row: row.size)
+
+    def _copy(self, copier: SnapshotCopier, row: Snapshot) -> None:
+        if self._failed_copies >= _MAX_FAILED_COPIES:
+            return
+        try:
+            has_arrived = copier.upload(row)
+        except BackendError as error:
+            self._record(error)
+            if error.code != "snapshot_damaged":  # not the destination's fault
+                self._failed_copies += 1
+            has_arrived = False
+        if not has_arrived:
+            self._skipped.add(row.key)
+            return
+        _update_destination(
+            self._destination, rejects_checksums=self._destination.rejects_checksums
+        )
+        if not self._errors:
+            _record_success(self._destination)
+
+    @contextmanager
+    def _collect_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except BackendError as error:
+            self._record(error)
+
+    def _record(self, error: BackendError) -> None:
+        """Store the first error at once: the rest of the sync may take hours."""
+        if error.code == UNSUPPORTED and not self._destination.rejects_checksums:
+            raise error
+        if not self._errors:
+            self._errors.append(error)
+            _record_failure(self._destination, error)
+
+
+def _open(destination: Place) -> SnapshotDestination:
+    try:
+        secrets = destination.secrets
+    except DecryptionError as error:
+        raise BackendError(
+            say(
+                "The destination's keys cannot be decrypted: the panel's secret key "
+                "has changed."
+            ),
+            code=error.code,
+            advice=say(
+                "Add the previous key to ETCDPANEL_SECRET_KEY_FALLBACKS, or remove "
+                "this destination and add it again."
+            ),
+        ) from error
+    files = SnapshotDestination(
+        destination.address, secrets, checksums=not destination.rejects_checksums
+    )
+    is_known = PlaceCopy.objects.filter(place=destination).exists()
+    identity = files.initialize(secrets.passphrase, is_known=is_known)
+    if identity != secrets.identity:  # it decrypts the copies from now on
+        destination.seal_secrets(replace(secrets, identity=identity, passphrase=""))
+        sealed = destination.sealed_secrets
+        _update_destination(
+            destination, sealed_secrets=sealed, is_encrypted=bool(identity)
+        )
+    return files
+
+
+def _wrap_unexpected_error(error: Exception) -> BackendError:
+    return BackendError(
+        say("Copying failed unexpectedly: {why}", why=quote(repr(error), 200)),
+        code="place_error",
+        advice=say("The worker's log has the details."),
+    )
+
+
+def _record_success(destination: Place) -> None:
+    _update_destination(
+        destination,
+        looked_at=timezone.now(),
+        failures=0,
+        next_try_at=None,
+        code="",
+        reason={},
+        cure={},
+    )
+
+
+def _record_failure(destination: Place, error: BackendError) -> None:
+    """Store the error and schedule the next try with exponential backoff."""
+    backoff = min(_MIN_BACKOFF * 2 ** min(destination.failures, 10), _MAX_BACKOFF)
+    _update_destination(
+        destination,
+        code=error.code,
+        reason=error.text.as_json(),
+        cure=error.advice.as_json(),
+        looked_at=timezone.now(),
+        failures=min(destination.failures + 1, _MAX_FAILURE_COUNT),
+        next_try_at=timezone.now() + backoff,
+    )
+
+
+def _update_destination(destination: Place, **changes: object) -> None:
+    Place.objects.filter(pk=destination.pk).update(**changes)

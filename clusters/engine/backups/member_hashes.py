@@ -1,0 +1,66 @@
+"""Compare the key-value hashes of all members at one revision."""
+
+import threading
+from collections.abc import Collection, Mapping
+from concurrent.futures import ThreadPoolExecutor
+
+from clusters.core.backups.manifest import DataComparison
+from clusters.core.errors import Unavailable
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.engine.job import Backends
+from clusters.etcd.snapshots import KeyspaceHash
+
+# A follower, or its compaction, may lag briefly.
+_MAX_ATTEMPTS = 10
+_PAUSE_SECONDS = 0.2
+
+
+def fetch_hashes(
+    spec: ClusterSpec, backends: Backends, names: Collection[str], revision: int
+) -> Mapping[str, KeyspaceHash]:
+    """Return each member's hash, omitting members that do not respond.
+
+    Retries until all report the same compaction revision, because a different one gives
+    a different hash for the same data.
+    """
+    by_member: dict[str, KeyspaceHash] = {}
+    for attempt in range(_MAX_ATTEMPTS):
+        if attempt:
+            threading.Event().wait(_PAUSE_SECONDS)
+        with ThreadPoolExecutor(max_workers=max(len(names), 1)) as threads:
+            results = threads.map(
+                lambda n: _fetch_hash(spec, backends, n, revision), names
+            )
+            answers = dict(zip(names, results, strict=True))
+        by_member = {name: hashed for name, hashed in answers.items() if hashed}
+        compacted = {hashed.compact_revision for hashed in by_member.values()}
+        if len(by_member) == len(names) and len(compacted) == 1:
+            break
+    return by_member
+
+
+def compare_hashes(
+    members: Collection[MemberSpec], by_member: Mapping[str, KeyspaceHash], source: str
+) -> dict[str, str]:
+    """Return for each member a `Copy` value: whether it matches the source."""
+    source_hash = by_member[source]
+    states = {}
+    for member in members:
+        hashed = by_member.get(member.name)
+        if hashed is None or hashed.compact_revision != source_hash.compact_revision:
+            states[member.name] = DataComparison.SILENT.value
+        else:
+            same = hashed.hash_kv == source_hash.hash_kv
+            states[member.name] = (
+                DataComparison.SAME if same else DataComparison.OTHER
+            ).value
+    return states
+
+
+def _fetch_hash(
+    spec: ClusterSpec, backends: Backends, name: str, revision: int
+) -> KeyspaceHash | None:
+    try:
+        return backends.etcd(spec).snapshots(name).hashed(revision)
+    except Unavailable:
+        return None

@@ -1,0 +1,1 @@
+"""Worker code for bootstrap modes, discovery stores and tokens."""

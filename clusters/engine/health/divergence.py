@@ -1,0 +1,35 @@
+"""Find members whose data differs from the rest, which etcd does not notice."""
+
+from clusters.core.backups.manifest import Manifest, get_divergent_members
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.operation import OperationKind, OperationState
+
+# After these operations, a member has a different copy of the data.
+_REPLACES_DATA = (
+    OperationKind.REPLACE,
+    OperationKind.RESTORE,
+    OperationKind.RECOVER,
+    OperationKind.REMOVE,
+    OperationKind.RESIZE,
+)
+
+
+def find_divergent_members(cluster: Cluster) -> tuple[str, ...]:
+    """Return the members whose hash differed in the newest snapshot.
+
+    Every snapshot compares the members: hourly with the default schedule.
+    """
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    newest = snapshots.order_by("-taken_at").first()
+    divergent = (
+        get_divergent_members(Manifest.from_json(newest.manifest)) if newest else ()
+    )
+    if newest is None or not divergent:
+        return ()
+    since = Operation.objects.filter(
+        cluster=cluster,
+        kind__in=_REPLACES_DATA,
+        state=OperationState.SUCCEEDED,
+        finished_at__gt=newest.taken_at,
+    )
+    return () if since.exists() else divergent

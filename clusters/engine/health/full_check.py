@@ -1,0 +1,504 @@
+"""Run health checks on hosts and clusters, and store the observations."""
+
+import logging
+import zlib
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, replace
+from typing import Any, NamedTuple
+
+from django.utils import timezone
+
+from clusters.core.errors import BackendError
+from clusters.core.etcd.ids import as_hex
+from clusters.core.health.alarms import corrupt_members, with_quota_advice
+from clusters.core.health.authentication import find_auth_issues
+from clusters.core.health.brief import build_health_brief
+from clusters.core.health.cluster_id_check import CheckedReports
+from clusters.core.health.detection import find_health_issues
+from clusters.core.health.drift import (
+    MembershipDrift,
+    describe_drift,
+    find_membership_drift,
+)
+from clusters.core.health.lost_data import DATA_REMOVED, find_data_volume
+from clusters.core.health.space import get_space_usage
+from clusters.core.health.status import ClusterState, MemberStatus, member_status
+from clusters.core.health.summary import (
+    MemberHealth,
+    shared_host_note,
+    summarize_health,
+)
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.members.outdated import OUTDATED_ISSUE
+from clusters.core.names import LABEL
+from clusters.core.observed import (
+    NO_ANSWER,
+    HostFacts,
+    MemberReport,
+    ObservedCluster,
+    ObservedInstance,
+    RunState,
+)
+from clusters.core.spec import ClusterSpec, MemberSpec, Role
+from clusters.core.text import Text, quote, say
+from clusters.drivers.base import Driver, networks_of
+from clusters.engine import wiring
+from clusters.engine.health import outdated_definition, results
+from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
+from clusters.engine.health.divergence import find_divergent_members
+from clusters.engine.health.member_diagnosis import (
+    diagnose_down_member,
+    diagnose_member_data,
+)
+from clusters.engine.health.quota import propose_quota
+from clusters.engine.health.results import CheckResult, CheckStart
+from clusters.engine.health.threads import network_call
+from clusters.engine.health.unresponsive import diagnose_unresponsive_member
+from clusters.engine.hosts import orphans, stale_members
+from clusters.engine.hosts.inspection import inspect_hosts as observe
+from clusters.engine.hosts.listings import Listing, list_host
+from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
+from clusters.engine.job import Backends
+from clusters.engine.probes import PROBE_TIMEOUT, probe_members
+from clusters.etcd.connection import Connection
+from clusters.models import Cluster, Host, Installation, Member, Observation, Operation
+from clusters.models.credentials import LoginLostError
+from clusters.models.operation import ACTIVE_STATES
+
+log = logging.getLogger(__name__)
+
+_NO_REPORTS: Mapping[str, MemberReport] = {}
+# Members answer their peers at once, even while they bootstrap or have no leader.
+PEER_SECONDS = 0.5
+
+
+class Check(NamedTuple):
+    """The cluster that a health check is about, and the drivers of its hosts.
+
+    A check that `is_quick` follows one that found the same instances, a current
+    definition and no divergent members, and does not query these again.
+    """
+
+    cluster: Cluster
+    spec: ClusterSpec
+    members: Sequence[Member]
+    drivers: Mapping[str, Driver]
+    start: CheckStart
+    is_quick: bool = False
+
+
+class EtcdProbes(NamedTuple):
+    """The responses of a cluster's members, by member name.
+
+    `silent_peers` timed out on both the client port and the peer port. `proxies` holds
+    the results of `Connection.probe_proxy`.
+    """
+
+    reports: Mapping[str, MemberReport]
+    silent_peers: frozenset[str]
+    proxies: Mapping[str, bool | None]
+
+
+def observe_host(
+    host: Host, lister: Callable[[Driver, str], Listing | None] = list_host
+) -> HostFacts:
+    """Check whether a host is usable, find its orphans, and store the result."""
+    if host.engine_id and not host.members.exists():
+        host.engine_id = ""  # no members there: accept any engine
+    driver = wiring.driver_for(host)
+    installation = Installation.mark()
+    with network_call():
+        facts = replace(driver.facts(), repository=wiring.repository_of(host))
+        listing = lister(driver, installation) if facts.usable else None
+    if facts.usable:
+        remaining = orphans.remove_safe_orphans(
+            orphans.find_orphans(host, listing), host, driver
+        )
+        facts = replace(facts, orphans=remaining)
+        _store_engine_id(host, facts)
+        stale_members.remove_stale_members(host, driver)
+    status = "usable" if facts.usable else "unusable"
+    Observation.keep(status, facts.as_json(), host=host)
+    return facts
+
+
+def _store_engine_id(host: Host, facts: HostFacts) -> None:
+    """Pin the host to this engine; another one must be accepted by a user."""
+    if facts.engine_id and facts.engine_id != host.engine_id:
+        Host.objects.filter(pk=host.pk).update(engine_id=facts.engine_id)
+
+
+def observe_cluster(
+    cluster: Cluster, heard: Mapping[str, MemberReport] = _NO_REPORTS
+) -> ObservedCluster:
+    """Check a cluster's health and store the result; return the state of its hosts.
+
+    The members are probed unless `heard` has a fresh report for each of them.
+    """
+    start = CheckStart.read(cluster)
+    members = _members(cluster)
+    spec = cluster.to_spec(members)
+    backends = wiring.build_backends(spec)
+    with network_call():
+        observed = inspect_hosts(cluster, spec, backends)
+        probes = probe_etcd(spec, backends, heard)
+    if outdated_definition.store_adopted_ids(cluster, spec, observed, probes.reports):
+        members = _members(cluster)
+        spec = cluster.to_spec(members)
+    check = Check(cluster, spec, members, backends.drivers, start)
+    results.store([evaluate(check, observed, probes)], wait=True)
+    return observed
+
+
+def _members(cluster: Cluster) -> list[Member]:
+    return list(cluster.members.select_related("host").order_by("ordinal"))
+
+
+def inspect_hosts(
+    cluster: Cluster, spec: ClusterSpec, backends: Backends
+) -> ObservedCluster:
+    """Return the cluster's instances and volumes, and rejoin its network if needed."""
+    observed = inspect_volume_data(cluster, spec, backends, observe(spec, backends))
+    _rejoin_networks(spec, backends, observed)
+    return observed
+
+
+def probe_etcd(
+    spec: ClusterSpec,
+    backends: Backends,
+    heard: Mapping[str, MemberReport] = _NO_REPORTS,
+) -> EtcdProbes:
+    """Probe the members and proxies, without using the database."""
+    etcd = backends.etcd(spec)
+    has_all_reports = heard.keys() >= {member.name for member in spec.peers}
+    reports = heard if has_all_reports else probe_members(spec, backends)
+    return EtcdProbes(
+        reports=reports,
+        silent_peers=silent_peers(etcd, {m.name: reports[m.name] for m in spec.peers}),
+        proxies={m.name: etcd.probe_proxy(m.name, PROBE_TIMEOUT) for m in spec.proxies},
+    )
+
+
+def silent_peers(
+    etcd: Connection, reports: Mapping[str, MemberReport]
+) -> frozenset[str]:
+    """Return the members that timed out and do not respond on the peer port either."""
+    timed_out = [name for name, report in reports.items() if report.error == NO_ANSWER]
+    return frozenset(
+        name for name in timed_out if not etcd.await_peer_answer(name, PEER_SECONDS)
+    )
+
+
+def evaluate(
+    check: Check, observed: ObservedCluster, probes: EtcdProbes
+) -> CheckResult:
+    """Return the status of each member and of the cluster.
+
+    Hosts are only called for a member that is down or a definition that looks outdated.
+    """
+    cluster, spec = check.cluster, check.spec
+    verified = verify_reports(cluster, spec, observed, probes.reports)
+    members, observations = [], []
+    for row in check.members:
+        member = spec.member(row.name)
+        driver = check.drivers[member.host]
+        if member.role == Role.PROXY:
+            is_proxy = probes.proxies[row.name]
+            observations.append(_proxy(row, spec, observed, driver, is_proxy=is_proxy))
+            continue
+        if member.waits_to_join and not member.counts:
+            continue  # not created yet, or already removed
+        report = verified.reports[row.name]
+        status = _status(spec, member, observed, report)
+        facts = _member_facts(spec, member, observed, verified.reports)
+        instance = _instance(spec, member, observed)
+        is_peer_silent = row.name in probes.silent_peers
+        silence = diagnose_unresponsive_member(
+            member, report, instance, is_peer_silent=is_peer_silent
+        )
+        facts |= silence or diagnose_down_member(row, status, instance, driver)
+        facts |= diagnose_member_data(
+            spec, member, observed, hands_off=cluster.hands_off
+        )
+        if member.is_stopped and not report.reachable:
+            facts |= _stopped_by_user_facts(row)
+        observations.append(Observation(member=row, status=status.value, facts=facts))
+        if member.counts:
+            now = _build_member_state(row.name, status, report, facts)
+            members.append(replace(now, is_stopped=member.is_stopped))
+    return _store_cluster_health(
+        check, observed, verified, members, tuple(observations)
+    )
+
+
+def instance_signature(observed: ObservedCluster) -> int:
+    """Return a checksum that changes when a member is restarted or reconfigured."""
+    details = sorted(
+        (instance.id, instance.started_at, instance.restart_policy)
+        for host in observed.hosts.values()
+        for instance in host.instances.values()
+    )
+    return zlib.crc32(repr(details).encode())
+
+
+def _stopped_by_user_facts(row: Member) -> dict[str, Any]:
+    """Return the facts of a member stopped by a user, in place of a diagnosis."""
+    when = row.stopped_at.strftime("%Y-%m-%d %H:%M") if row.stopped_at else ""
+    reason = say(
+        "Stopped by {who} ({when} UTC). The panel will not restart the member until a "
+        "user starts it.",
+        who=row.stopped_by,
+        when=when,
+    )
+    return {"why": reason.as_json(), "advice": None, "cause": "stopped", "evidence": []}
+
+
+def _proxy(
+    row: Member,
+    spec: ClusterSpec,
+    observed: ObservedCluster,
+    driver: Driver,
+    *,
+    is_proxy: bool | None,
+) -> Observation:
+    """Observe a proxy, which is outside the quorum and the cluster's health."""
+    member = spec.member(row.name)
+    unreachable = MemberReport(endpoint=spec.endpoint(member), reachable=False)
+    status = (
+        MemberStatus.PROXY if is_proxy else _status(spec, member, observed, unreachable)
+    )
+    facts = _member_facts(spec, member, observed, {member.name: unreachable})
+    facts |= diagnose_down_member(
+        row, status, _instance(spec, member, observed), driver
+    )
+    facts["role"] = Role.PROXY.value
+    return Observation(member=row, status=status.value, facts=facts)
+
+
+def _rejoin_networks(
+    spec: ClusterSpec, backends: Backends, observed: ObservedCluster
+) -> None:
+    """Reconnect the panel's own container to the networks of its clusters.
+
+    A recreated container is on none of them and could not reach members by name.
+    """
+    for host in observed.hosts.values():
+        if not host.panel_inside or host.panel_on_network or host.network is None:
+            continue
+        if spec.owns_network and not host.network.belongs_to(
+            observed.installation, spec.name
+        ):
+            continue
+        try:
+            networks_of(backends.drivers[host.name]).join_network(spec.network_name)
+        except BackendError as error:
+            log.warning(
+                "The panel could not join the network of %s: %s", spec.name, error
+            )
+
+
+def _status(
+    spec: ClusterSpec,
+    member: MemberSpec,
+    observed: ObservedCluster,
+    report: MemberReport,
+) -> MemberStatus:
+    host = observed.hosts[member.host]
+    if not host.facts.usable and not report.reachable:
+        return MemberStatus.UNREACHABLE
+    status = member_status(
+        _instance(spec, member, observed),
+        has_data=find_data_volume(spec, member, observed) is not None,
+        report=report,
+    )
+    is_taken = report.port_holder and status == MemberStatus.UNSTARTED
+    return MemberStatus.UNREACHABLE if is_taken else status
+
+
+def _instance(
+    spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
+) -> ObservedInstance | None:
+    return observed.hosts[member.host].instances.get(spec.instance(member))
+
+
+def _member_facts(
+    spec: ClusterSpec,
+    member: MemberSpec,
+    observed: ObservedCluster,
+    reports: Mapping[str, MemberReport],
+) -> dict[str, Any]:
+    report = reports[member.name]
+    instance = _instance(spec, member, observed)
+    facts: dict[str, Any] = {
+        "started_at": instance.started_at if instance else "",
+        "exit_code": _exit_code(instance),
+        "instance": instance.id if instance else "",
+        "operation": instance.labels.get(f"{LABEL}.operation", "") if instance else "",
+        "serves": report.serves,
+        "why": quote(report.error).as_json() if report.error else None,
+    }
+    if not report.reachable:
+        return facts
+    listed = next((m for m in report.members if m.id == report.member_id), None)
+    return facts | {
+        "id": as_hex(report.member_id),
+        "cluster_id": as_hex(report.cluster_id),
+        "is_leader": report.leader_id == report.member_id != 0,
+        "role": "learner" if report.is_learner else "voter",
+        "version": report.version,
+        "db_size": report.db_size,
+        "db_size_in_use": report.db_size_in_use,
+        "raft_index": report.raft_index,
+        "revision": report.revision,
+        "alarms": list(report.alarms),
+        "peer_urls": list(listed.peer_urls) if listed else [],
+        "client_urls": list(listed.client_urls) if listed else [],
+    }
+
+
+def _exit_code(instance: ObservedInstance | None) -> int | None:
+    """Return the exit code only after an exit; Docker reports one while running."""
+    has_ended = instance is not None and instance.state == RunState.EXITED
+    return instance.exit_code if instance is not None and has_ended else None
+
+
+def _build_member_state(
+    name: str, status: MemberStatus, report: MemberReport, facts: Mapping[str, Any]
+) -> MemberHealth:
+    return MemberHealth(
+        name=name,
+        status=status,
+        serves=report.serves,
+        error=report.error,
+        advice=Text.from_json(facts.get("advice")),
+        cause=facts.get("cause", ""),
+        is_port_taken=bool(report.port_holder),
+        is_emptied=status == MemberStatus.STARTED
+        and facts.get("cause") == DATA_REMOVED,
+    )
+
+
+def _store_cluster_health(
+    check: Check,
+    observed: ObservedCluster,
+    verified: CheckedReports,
+    members: Sequence[MemberHealth],
+    observations: tuple[Observation, ...],
+) -> CheckResult:
+    """Derive the cluster's status from those of its members."""
+    cluster, spec = check.cluster, check.spec
+    before = RevisionWatermark.from_facts(check.start.previous)
+    known = get_expected_cluster_id(cluster, spec)
+    emptied = [member.name for member in members if member.is_emptied]
+    reached = before.advance(_revision(verified), timezone.now().isoformat())
+    divergent = () if check.is_quick else find_divergent_members(cluster)
+    is_lost = _is_login_lost(cluster)
+    has_login = bool(cluster.sealed_login) and not is_lost
+    login = find_auth_issues(
+        verified.reports, has_login=has_login, is_undecryptable=is_lost
+    )
+    found = (
+        *find_health_issues(spec, verified, known, emptied, reached, divergent),
+        *login,
+    )
+    stale = (
+        None
+        if check.is_quick
+        else outdated_definition.detect_outdated(
+            cluster, spec, observed, verified.reports
+        )
+    )
+    found = (OUTDATED_ISSUE, *found) if stale else found
+    space = get_space_usage(spec, verified.reports)
+    quota = propose_quota(cluster, space, _revision(verified))
+    found = tuple(with_quota_advice(issue, spec.name, quota) for issue in found)
+    all_serve = all(member.serves for member in members)
+    restarts = all_serve or _restarts_automatically(cluster)
+    summary = summarize_health(members, found, restarts=restarts)
+    if summary.state == ClusterState.HEALTHY:
+        summary = replace(summary, why=shared_host_note(spec))
+    found_drift = describe_drift(
+        spec, observed, verified, known, _next_version(cluster, spec, verified)
+    )
+    facts = summary.as_json() | {
+        "brief": build_health_brief(
+            summary, members, found, restarts=restarts
+        ).as_json(),
+        "serving": sum(member.serves for member in members),
+        "db_size": max(
+            (r.db_size for r in verified.reports.values() if r.serves), default=None
+        ),
+        "space": asdict(space) if space else None,
+        "found_id": as_hex(verified.found_id) if verified.found_id else "",
+        "drift": [line.as_json() for line in found_drift],
+        "odd": divergent,
+        "corrupt": corrupt_members(spec, verified.reports),
+        "proposed_quota": quota,
+        "authentication": max(
+            (r.wants_login for r in verified.reports.values() if r.serves), default=None
+        ),
+        "instances": instance_signature(observed),
+        "by_hand": _serialize_external_changes(
+            find_membership_drift(spec, verified, known)
+        ),
+        "outdated": stale.as_json() if stale else None,
+    }
+    if stale and stale.unrecorded:  # not a manual change
+        facts |= {
+            "drift": [],
+            "by_hand": _serialize_external_changes(MembershipDrift()),
+        }
+    return CheckResult(
+        cluster=cluster,
+        start=check.start,
+        observation=Observation(
+            cluster=cluster, status=summary.state.value, facts=facts
+        ),
+        members=observations,
+        reached=reached,
+        space=space,
+    )
+
+
+def _is_login_lost(cluster: Cluster) -> bool:
+    try:
+        _ = cluster.login
+    except LoginLostError:
+        return True
+    return False
+
+
+def _next_version(cluster: Cluster, spec: ClusterSpec, verified: CheckedReports) -> str:
+    """Return the version that an upgrade is installing, or has installed since this
+    check began. It is only read if a member runs another one than `spec` has."""
+    if all(
+        report.version in {"", spec.version} for report in verified.reports.values()
+    ):
+        return ""
+    running = Operation.objects.filter(cluster=cluster, state__in=ACTIVE_STATES).first()
+    if running and "version_then" in running.request:
+        return str(running.request["version_then"])
+    rows = Cluster.objects.filter(pk=cluster.pk)
+    return rows.values_list("version", flat=True).first() or ""
+
+
+def _serialize_external_changes(found: MembershipDrift) -> dict[str, Any]:
+    """List externally added or removed members, for an align operation."""
+    unknown_members = [
+        {"id": as_hex(m.id), "name": m.name, "url": next(iter(m.peer_urls), "")}
+        for m in found.unknown
+    ]
+    return {"strangers": unknown_members, "missing": list(found.missing)}
+
+
+def _revision(verified: CheckedReports) -> int:
+    """Return the highest reported revision; 0 if the cluster ID is unexpected."""
+    revisions = [
+        report.revision for report in verified.reports.values() if report.serves
+    ]
+    return 0 if verified.found_id else max(revisions, default=0)
+
+
+def _restarts_automatically(cluster: Cluster) -> bool:
+    """Return whether the sweep restarts members: formed, and repair not paused."""
+    return not cluster.hands_off and has_formed(cluster)

@@ -1,0 +1,147 @@
+"""Diagnose a down member from its last log lines, for its observation.
+
+The log is read when the member's status changes or it was restarted, and at each
+observation until a cause is found. After that it is read at most every 30 s, because a
+crashing member is observed every few seconds.
+"""
+
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.utils import timezone
+
+from clusters.core.errors import BackendError
+from clusters.core.health import lost_data
+from clusters.core.health.diagnosis import (
+    LINES_TO_READ,
+    Explanation,
+    explain_log,
+    select_evidence,
+)
+from clusters.core.health.diagnosis.exits import describe_exit
+from clusters.core.health.status import MemberStatus
+from clusters.core.observed import ObservedCluster, ObservedInstance, RunState
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.drivers.base import Driver
+from clusters.engine.health.threads import network_call
+from clusters.models import Member, Observation
+
+LOG_READ_INTERVAL = timedelta(seconds=30)
+# How long a known cause is kept when later reads do not show it.
+CAUSE_LIFETIME = timedelta(seconds=60)
+_READ_AT = "log_read_at"
+_FACTS = ("why", "advice", "cause", "remedy", "evidence", _READ_AT)
+_DOWN = (MemberStatus.CRASH_LOOP, MemberStatus.UNREACHABLE)
+
+
+def diagnose_member_data(
+    spec: ClusterSpec,
+    member: MemberSpec,
+    observed: ObservedCluster,
+    *,
+    hands_off: bool,
+) -> dict[str, Any]:
+    """Return facts for a member whose data is gone or unreadable, else nothing."""
+    host, volume = (
+        observed.hosts[member.host],
+        lost_data.find_data_volume(spec, member, observed),
+    )
+    if not host.facts.usable or (volume is not None and not volume.read_error):
+        return {}
+    if volume is not None:
+        next_step = lost_data.describe_next_start(hands_off)
+        advice = say("{first} {then}", first=volume.advice, then=next_step)
+        return _build_facts(volume.read_error, advice, lost_data.DATA_UNREADABLE)
+    instance = host.instances.get(spec.instance(member))
+    if instance is not None and instance.state == RunState.RUNNING:
+        return _build_facts(
+            lost_data.describe_removed_data(spec, member),
+            lost_data.save_snapshot_advice(spec, member),
+            lost_data.DATA_REMOVED,
+        )
+    return _build_facts(
+        lost_data.describe_lost_data(spec, member),
+        lost_data.REPLACE_ADVICE,
+        lost_data.CODE,
+    )
+
+
+def _build_facts(reason: Text, advice: Text, cause: str) -> dict[str, Any]:
+    return {"why": reason.as_json(), "advice": advice.as_json(), "cause": cause}
+
+
+def diagnose_down_member(
+    row: Member, status: MemberStatus, instance: ObservedInstance | None, driver: Driver
+) -> dict[str, Any]:
+    """Return the facts that a down member's log yields; empty if it is up."""
+    if instance is None or (status not in _DOWN and instance.state != RunState.EXITED):
+        return {}
+    cached = _get_cached_diagnosis(row, status, instance)
+    if cached and _age(cached) <= LOG_READ_INTERVAL:
+        return cached
+    try:
+        with network_call():
+            lines = driver.log_tail(instance.name, LINES_TO_READ)
+    except BackendError:
+        return {}
+    facts = _diagnose_log(status, instance, lines)
+    loops = status == MemberStatus.CRASH_LOOP
+    if loops and cached and not facts["cause"] and _age(cached) <= CAUSE_LIFETIME:
+        return cached  # a restarting member has not logged it yet
+    return facts | {_READ_AT: timezone.now().isoformat()}
+
+
+def _get_cached_diagnosis(
+    row: Member, status: MemberStatus, instance: ObservedInstance
+) -> dict[str, Any]:
+    """Return the earlier diagnosis if nothing has changed since."""
+    before = Observation.objects.filter(member=row, status=status.value).first()
+    facts = before.facts if before else {}
+    if not (facts.get("cause") and facts.get(_READ_AT)):
+        return {}  # it may have been read while the member was just starting
+    ran_again = facts.get("started_at") != instance.started_at
+    if ran_again and status != MemberStatus.CRASH_LOOP:
+        return {}  # the log now describes another exit
+    return {name: facts[name] for name in _FACTS if name in facts}
+
+
+def _age(cached: dict[str, Any]) -> timedelta:
+    return timezone.now() - datetime.fromisoformat(cached[_READ_AT])
+
+
+def _diagnose_log(
+    status: MemberStatus, instance: ObservedInstance, lines: tuple[str, ...]
+) -> dict[str, Any]:
+    found = explain_log(lines)
+    if found and found.is_wait and instance.state != RunState.RUNNING:
+        found = None  # an exited member is not waiting
+    if found is None and status == MemberStatus.UNREACHABLE:
+        return {}
+    return {
+        "why": _format_reason(status, instance, found).as_json(),
+        "advice": found.advice.as_json() if found else None,
+        "cause": found.code if found else "",
+        "remedy": found.remedy.value if found else "",
+        "evidence": list(select_evidence(lines, found)),
+    }
+
+
+def _format_reason(
+    status: MemberStatus, instance: ObservedInstance, found: Explanation | None
+) -> Text:
+    cause = found.cause if found else NOTHING
+    if status == MemberStatus.UNREACHABLE:
+        return cause
+    exit_text = _describe_exit(status, instance)
+    return say("{why} {cause}", why=exit_text, cause=cause) if cause else exit_text
+
+
+def _describe_exit(status: MemberStatus, instance: ObservedInstance) -> Text:
+    if status == MemberStatus.CRASH_LOOP:
+        return say_count(
+            instance.restarts,
+            "It exited unexpectedly and was restarted {count} time.",
+            "It exited unexpectedly and was restarted {count} times.",
+        )
+    return describe_exit(instance)

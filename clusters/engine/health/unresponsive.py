@@ -1,0 +1,51 @@
+"""Diagnose an unresponsive member: its port is taken, or it is frozen."""
+
+from typing import Any
+
+from clusters.core.health.detection import describe_port_holders
+from clusters.core.health.issue import IssueCode
+from clusters.core.observed import (
+    NO_ANSWER,
+    MemberReport,
+    ObservedInstance,
+    PortHolder,
+    RunState,
+)
+from clusters.core.spec import MemberSpec
+from clusters.core.text import Text, say
+
+
+def diagnose_unresponsive_member(
+    member: MemberSpec,
+    report: MemberReport,
+    instance: ObservedInstance | None,
+    *,
+    is_peer_silent: bool,
+) -> dict[str, Any]:
+    """Return the diagnosis of a member whose port is taken or whose process is frozen.
+
+    The result is empty for any other member.
+    """
+    if report.port_holder:
+        return _build_facts(
+            IssueCode.FOREIGN_PROCESS,
+            describe_port_holders(
+                [member.client_port], [PortHolder(report.port_holder)]
+            ),
+            say("Stop it, or move it to another port. The member needs this port."),
+        )
+    is_running = instance is not None and instance.state == RunState.RUNNING
+    if report.error != NO_ANSWER or not is_running or not is_peer_silent:
+        return {}
+    return _build_facts(
+        "frozen",
+        say(
+            "It is running but does not answer on any of its ports. The process is "
+            "frozen, or the machine is overloaded."
+        ),
+        say("Resume it (kill -CONT, docker unpause), or restart it."),
+    )
+
+
+def _build_facts(cause: str, reason: Text, advice: Text) -> dict[str, Any]:
+    return {"why": reason.as_json(), "advice": advice.as_json(), "cause": cause}

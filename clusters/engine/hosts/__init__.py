@@ -1,0 +1,1 @@
+"""Worker code for the hosts that run members."""

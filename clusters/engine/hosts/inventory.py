@@ -1,0 +1,144 @@
+"""List what the hosts have of a cluster, by labels rather than by its definition."""
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from clusters.core.errors import BackendError
+from clusters.core.members.adoption import (
+    FoundMember,
+    FoundResources,
+    FoundVolume,
+    member_of_volume,
+)
+from clusters.core.observed import ObservedInstance, ObservedObject, RunState
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.drivers.base import Driver
+from clusters.engine import wiring
+from clusters.engine.hosts import provenance
+from clusters.engine.probes import probe_members
+from clusters.models import Cluster, Host, Installation
+
+
+class Inventory:
+    """The member instances and volumes of one cluster on every host of its kind.
+
+    Hosts that were unusable at their last check are not waited for, except `required`.
+    """
+
+    def __init__(self, cluster: Cluster, required: str = "") -> None:
+        self.cluster = cluster
+        self.spec = cluster.to_spec()
+        self.instances: list[tuple[str, ObservedInstance]] = []
+        self._volumes: list[tuple[str, ObservedObject]] = []
+        self._hosts: dict[str, Host] = {}
+        hosts = Host.objects.filter(kind=cluster.host_kind).order_by("name")
+        for host in hosts.select_related("observation"):
+            self._list(host, is_required=host.name == required)
+        defined = {self.spec.volume(member) for member in self.spec.members}
+        defined |= {old.volume for old in self.spec.old_data}
+        others = [
+            observed for _, observed in self._volumes if observed.name not in defined
+        ]
+        instances = [observed for _, observed in self.instances]
+        self.unrecorded = provenance.find_unrecorded(cluster, [*instances, *others])
+
+    @property
+    def hosts(self) -> Collection[str]:
+        """Return the names of the hosts that responded."""
+        return self._hosts.keys()
+
+    def inspect(self) -> FoundResources:
+        """Read the settings of every instance, and probe those that run."""
+        members = {}
+        for host, observed in sorted(self.instances, key=self._precedence):
+            is_recorded = observed.id not in self.unrecorded
+            if is_recorded and not self._is_defined_on(host, observed.member):
+                continue  # a former member on a host that was down
+            config = self._driver(host).instance_config(observed.id)
+            members[observed.member] = FoundMember(
+                host=host, instance=observed, config=config, is_recorded=is_recorded
+            )
+        return FoundResources(
+            members={name: self._probe(one) for name, one in members.items()},
+            volumes=self._found_volumes(members),
+            repositories={n: wiring.repository_of(h) for n, h in self._hosts.items()},
+        )
+
+    def _list(self, host: Host, *, is_required: bool) -> None:
+        observation = getattr(host, "observation", None)
+        if observation and observation.status != "usable" and not is_required:
+            return
+        driver, installation, name = (
+            wiring.driver_for(host),
+            Installation.mark(),
+            self.spec.name,
+        )
+        try:
+            instances, volumes = (
+                driver.find_all(installation),
+                driver.find_volumes(installation),
+            )
+        except BackendError:
+            if is_required:
+                raise
+            return
+        self._hosts[host.name] = host
+        self.instances += [
+            (host.name, observed)
+            for observed in instances
+            if observed.belongs_to(installation, name) and observed.member
+        ]
+        self._volumes += [
+            (host.name, observed)
+            for observed in volumes
+            if observed.belongs_to(installation, name)
+            and member_of_volume(name, observed.name)
+        ]
+
+    def _driver(self, host: str) -> Driver:
+        return wiring.driver_for(self._hosts[host])
+
+    def _is_defined_on(self, host: str, member: str) -> bool:
+        return any(defined.name == member for defined in self.spec.on(host))
+
+    def _precedence(self, found: tuple[str, ObservedInstance]) -> tuple[bool, ...]:
+        """Rank duplicates, found if a member moved or two hosts share an engine."""
+        host, observed = found
+        is_defined = self._is_defined_on(host, observed.member)
+        return observed.id in self.unrecorded, is_defined, host in self.spec.hosts
+
+    def _found_volumes(
+        self, members: dict[str, FoundMember]
+    ) -> tuple[FoundVolume, ...]:
+        """Return each volume once, preferring the host of its member."""
+        hosts = {member.name: member.host for member in self.spec.members}
+        hosts |= {name: member.host for name, member in members.items()}
+        found: dict[str, FoundVolume] = {}
+        for host, observed in self._volumes:
+            member = member_of_volume(self.spec.name, observed.name)
+            if observed.name not in found or hosts.get(member) == host:
+                is_recorded = observed.id not in self.unrecorded
+                found[observed.name] = FoundVolume(
+                    host=host,
+                    name=observed.name,
+                    member=member,
+                    is_recorded=is_recorded,
+                )
+        return tuple(found.values())
+
+    def _probe(self, found: FoundMember) -> FoundMember:
+        if found.instance.state != RunState.RUNNING:
+            return found
+        spec = _build_single_member_spec(self.spec, found)
+        report = probe_members(spec, wiring.build_backends(spec))[found.instance.member]
+        return replace(found, report=report) if report.reachable else found
+
+
+def _build_single_member_spec(spec: ClusterSpec, found: FoundMember) -> ClusterSpec:
+    member = MemberSpec(
+        name=found.instance.member,
+        host=found.host,
+        client_port=found.config.client_port,
+        peer_port=found.config.peer_port,
+    )
+    return replace(spec, members=(member,), bind_address=found.config.bind_address)

@@ -1,0 +1,133 @@
+"""Find the panel's objects that no cluster owns, and remove them where safe.
+
+A failed listing proves nothing, and neither does a cluster with a running operation:
+absence alone is never a reason to act.
+"""
+
+import logging
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from clusters.core.errors import BackendError
+from clusters.core.names import LABEL
+from clusters.core.observed import (
+    ObservedInstance,
+    ObservedObject,
+    Orphan,
+    OrphanKind,
+    RunState,
+)
+from clusters.drivers.base import Driver
+from clusters.engine.hosts.listings import Listing
+from clusters.models import Cluster, Host, Observation, Operation
+from clusters.models.clock import database_now
+from clusters.models.operation import ACTIVE_STATES
+
+log = logging.getLogger(__name__)
+
+# The minimum age of an orphan before it is removed.
+MIN_ORPHAN_AGE = timedelta(minutes=10)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class _KnownClusters:
+    """The names of existing clusters and of those with an active operation."""
+
+    clusters: frozenset[str]
+    busy: frozenset[str]
+
+    def has(self, name: str) -> bool:
+        return name in self.clusters or name in self.busy
+
+
+def find_orphans(host: Host, listing: Listing | None) -> tuple[Orphan, ...]:
+    """Return the listed objects that belong to no known cluster, each with the time
+    when it was first found. Without a listing, return the stored ones."""
+    before = _load_previous_orphans(host)
+    if listing is None:
+        return tuple(before.values())
+    known = _load_known_clusters()  # after listing, to include concurrent creates
+    now = _now(host).isoformat()
+    return tuple(
+        Orphan(
+            kind=kind.value,
+            name=observed.name,
+            cluster=_get_cluster_label(observed),
+            state=observed.state.value
+            if isinstance(observed, ObservedInstance)
+            else "",
+            since=before[observed.id].since if observed.id in before else now,
+            id=observed.id,
+        )
+        for kind, observed in _list_objects(listing)
+        if not known.has(_get_cluster_label(observed))
+    )
+
+
+def _list_objects(listing: Listing) -> Iterator[tuple[OrphanKind, ObservedObject]]:
+    for instance in listing.instances.values():
+        yield OrphanKind.INSTANCE, instance
+    for volume in listing.volumes.values():
+        yield OrphanKind.VOLUME, volume
+    for network in listing.networks.values():
+        yield OrphanKind.NETWORK, network
+
+
+def remove_safe_orphans(
+    orphans: tuple[Orphan, ...], host: Host, driver: Driver
+) -> tuple[Orphan, ...]:
+    """Remove instances that were never started, and return the remaining orphans.
+
+    Volumes and instances that have run may hold data, so only a user removes them.
+    """
+    before = _now(host) - MIN_ORPHAN_AGE
+    return tuple(
+        orphan
+        for orphan in orphans
+        if datetime.fromisoformat(orphan.since) >= before
+        or orphan.state != RunState.CREATED
+        or not _try_remove(orphan, driver)
+    )
+
+
+def _try_remove(orphan: Orphan, driver: Driver) -> bool:
+    try:
+        observed = driver.find_instance(orphan.name)
+        if (
+            observed is None
+            or observed.id != orphan.id
+            or observed.state != RunState.CREATED
+        ):
+            return False
+        driver.remove_instance(observed.id)
+    except BackendError as error:
+        log.warning("The orphan %s was not removed: %s", orphan.name, error)
+        return False
+    log.warning(
+        "The orphan %s of the cluster %s is removed.", observed.name, orphan.cluster
+    )
+    return True
+
+
+def _now(host: Host) -> datetime:
+    """Return the database's time, so that all workers agree on ages."""
+    return database_now(Host.objects.filter(pk=host.pk))
+
+
+def _load_known_clusters() -> _KnownClusters:
+    active = Operation.objects.filter(state__in=ACTIVE_STATES)
+    return _KnownClusters(
+        busy=frozenset(active.values_list("cluster_name", flat=True)),
+        clusters=frozenset(Cluster.objects.values_list("name", flat=True)),
+    )
+
+
+def _load_previous_orphans(host: Host) -> Mapping[str, Orphan]:
+    observed = Observation.objects.filter(host=host).first()
+    stored = observed.facts.get("orphans", ()) if observed else ()
+    return {row["id"]: Orphan(**row) for row in stored}
+
+
+def _get_cluster_label(observed: ObservedObject) -> str:
+    return observed.labels.get(f"{LABEL}.cluster", "")

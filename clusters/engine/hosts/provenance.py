@@ -1,0 +1,65 @@
+"""Detect instances and volumes of which the database has no record.
+
+Each is labeled with the operation that created it, and the journal records a step
+before the step runs. One without a record was therefore created after the backup that
+this database comes from, or by a copy of this panel.
+
+Read the host first and the database second, so that a running operation's own instances
+are always recorded.
+"""
+
+import uuid
+from collections.abc import Collection
+
+from clusters.core.names import LABEL
+from clusters.core.observed import ObservedInstance, ObservedObject
+from clusters.core.operations.kinds import select_kinds
+from clusters.core.plan import StepKind
+from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.operation import OperationState
+
+
+def find_unrecorded(cluster: Cluster, objects: Collection[ObservedObject]) -> set[str]:
+    """Return the IDs of objects that no known operation created or user adopted."""
+    adopted = cluster.adopted.get("objects", ())
+    creators = {
+        observed.id: creator
+        for observed in objects
+        if observed.id not in adopted and (creator := get_creator_id(observed))
+    }
+    rows = Operation.objects.only("kind", "state").in_bulk(set(creators.values()))
+    return {
+        observed.id
+        for observed in objects
+        if observed.id in creators
+        and not _has_created(rows.get(creators[observed.id]), observed)
+    }
+
+
+def get_creator_id(observed: ObservedObject) -> uuid.UUID | None:
+    try:
+        return uuid.UUID(observed.labels.get(f"{LABEL}.operation", ""))
+    except ValueError:
+        return None
+
+
+def _has_created(operation: Operation | None, observed: ObservedObject) -> bool:
+    """Return whether the journal shows that the operation created the object.
+
+    An operation that was active in the backup may have continued after it.
+    """
+    if operation is None:
+        return False
+    if operation.state == OperationState.SUCCEEDED or not isinstance(
+        observed, ObservedInstance
+    ):
+        return True
+    steps = StepRecord.objects.filter(
+        operation=operation, target=observed.member, fence__gt=0
+    )
+    # A single-member rollback recreates it in steps that are then deleted.
+    if operation.kind in select_kinds(
+        lambda r: bool(r.rollback and r.rollback.turn_target)
+    ):
+        return steps.exists()
+    return steps.filter(kind=StepKind.CREATE_MEMBER).exists()

@@ -1,0 +1,96 @@
+"""Find out whether the volumes of stopped members hold data.
+
+A process host reads its folders. Docker is queried through the member's container, and
+only while that is stopped, because Docker mounts the volume to answer.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from django.db.models import Q
+
+from clusters.core.errors import BackendError
+from clusters.core.health.write_blockers import WRITES_BLOCKED
+from clusters.core.observed import (
+    ObservedCluster,
+    ObservedHost,
+    ObservedVolume,
+    RunState,
+)
+from clusters.core.spec import ClusterSpec, Role
+from clusters.drivers.base import Driver
+from clusters.engine.job import Backends
+from clusters.models import Cluster, Operation
+from clusters.models.operation import OperationKind, OperationState
+
+
+def inspect_volume_data(
+    cluster: Cluster, spec: ClusterSpec, backends: Backends, observed: ObservedCluster
+) -> ObservedCluster:
+    """Return the observation with `holds_data` set on its volumes.
+
+    It stays unknown until the cluster has formed, since empty volumes are normal then.
+    """
+    volumes = {
+        name: dict(_inspect_volumes(spec, host, backends.drivers[name]))
+        for name, host in observed.hosts.items()
+    }
+    is_any_empty = any(
+        v.holds_data is False
+        for host_volumes in volumes.values()
+        for v in host_volumes.values()
+    )
+    if is_any_empty and not has_formed(cluster):
+        volumes = {
+            name: {
+                key: replace(volume, holds_data=None)
+                for key, volume in host_volumes.items()
+            }
+            for name, host_volumes in volumes.items()
+        }
+    hosts = {n: replace(host, volumes=volumes[n]) for n, host in observed.hosts.items()}
+    return replace(observed, hosts=hosts)
+
+
+def has_formed(cluster: Cluster) -> bool:
+    """Return whether the cluster was adopted or successfully created.
+
+    A create that failed only its write check counts too.
+    """
+    creates = Operation.objects.filter(cluster=cluster, kind=OperationKind.CREATE)
+    return (
+        bool(cluster.adopted)
+        or creates.filter(
+            Q(state=OperationState.SUCCEEDED) | Q(code=WRITES_BLOCKED)
+        ).exists()
+    )
+
+
+def _inspect_volumes(
+    spec: ClusterSpec, host: ObservedHost, driver: Driver
+) -> Iterator[tuple[str, ObservedVolume]]:
+    for member in spec.on(host.name):
+        volume = host.volumes.get(spec.volume(member))
+        if volume is None:
+            continue
+        instance = host.instances.get(spec.instance(member))
+        needs_container = (
+            not spec.capabilities.readable_volumes and member.role != Role.PROXY
+        )
+        if (
+            needs_container
+            and instance is not None
+            and instance.state != RunState.RUNNING
+        ):
+            volume = _inspect_volume(volume, driver, instance.id)
+        yield volume.name, volume
+
+
+def _inspect_volume(
+    volume: ObservedVolume, driver: Driver, instance: str
+) -> ObservedVolume:
+    """Set `holds_data`; on an error, leave it for the next health check."""
+    try:
+        return replace(volume, holds_data=driver.holds_data(instance))
+    except BackendError:
+        return volume

@@ -1,0 +1,1 @@
+"""Worker code for operations, their steps and their log."""

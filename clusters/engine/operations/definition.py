@@ -1,0 +1,202 @@
+"""Apply step results to the cluster definition, in the step's transaction."""
+
+from dataclasses import asdict, replace
+from typing import Any
+
+from django.db.models import F, Q
+from django.utils import timezone
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.hosts.container_settings import SETTINGS
+from clusters.core.plan import StepKind
+from clusters.core.plan.definition import apply_step, with_member
+from clusters.core.plan.restore import collect_old_data
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.models import (
+    Cluster,
+    Host,
+    Member,
+    Observation,
+    Operation,
+    StepRecord,
+)
+from clusters.models.operation import OperationKind
+
+# Observations of the old member do not apply to the new one.
+_RESETS_OBSERVATION = {StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}
+_MEMBER_FIELDS = ("role", "etcd_id", "volume", "initial_cluster", "counts")
+_PORT_FIELDS = ("client_port", "peer_port")
+_CHANGES_DEFINITION = {
+    StepKind.LEAVE_CLUSTER,
+    StepKind.JOIN_CLUSTER,
+    StepKind.AWAIT_MEMBER,
+    StepKind.STOP_MEMBER,
+    StepKind.COMMIT_OPTIONS,
+    StepKind.COMMIT_VERSION,
+    StepKind.COMMIT_DATA,
+    StepKind.FORGET_MEMBER,
+    StepKind.REMOVE_OLD_DATA,
+}
+
+
+def get_planned_spec(operation: Operation) -> ClusterSpec:
+    """Return the frozen spec of the plan, or of its rollback."""
+    plan = operation.plan
+    if plan is None:
+        raise RuntimeError("the plan is not frozen yet")
+    rollback_spec = plan.get("way_back") if operation.ending else None
+    return ClusterSpec.from_json(rollback_spec or plan["spec"])
+
+
+def apply_step_result(operation: Operation, record: StepRecord) -> None:
+    """Update the definition to reflect a step that succeeded.
+
+    Each change increments the generation, so earlier readers must reload.
+    """
+    if record.kind == StepKind.FORGET_CLUSTER:
+        Cluster.objects.filter(operations=operation).delete()
+    elif record.kind in _CHANGES_DEFINITION and operation.plan is not None:
+        _save_definition(operation, record, get_planned_spec(operation))
+
+
+def discard_new_members(operation: Operation) -> None:
+    """Delete the members that an operation was to add, if it changed nothing."""
+    names = operation.request.get("joining", ())
+    if names and not operation.touched:
+        rows = Member.objects.filter(cluster__operations=operation, name__in=names)
+        rows.filter(counts=False, etcd_id="").delete()
+
+
+def _save_definition(
+    operation: Operation, record: StepRecord, target: ClusterSpec
+) -> None:
+    cluster = Cluster.objects.select_for_update().get(operations=operation)
+    before = cluster.to_spec()
+    spec = _apply_step(before, record, target)
+    if spec == before:
+        return
+    for member in before.members:
+        _save_member(operation, cluster, member, spec)
+    if record.kind in _RESETS_OBSERVATION:
+        Observation.objects.filter(
+            member__cluster=cluster, member__name=record.target
+        ).delete()
+    since = timezone.now().isoformat()
+    cluster.old_data = [
+        asdict(replace(old, since=old.since or since)) for old in spec.old_data
+    ]
+    if record.kind == StepKind.COMMIT_DATA:
+        _save_restored_identity(cluster, spec)
+        can_undo = operation.kind == OperationKind.RESTORE
+        previous = {
+            "spec": before.as_json(),
+            "since": since,
+            "snapshot": record.result.get("replaced", ""),
+        }
+        # A recovery cannot be undone: most members had lost their data.
+        cluster.earlier = previous if can_undo else None
+    elif not cluster.etcd_id and before.predicted_cluster_id():
+        # The ID derives from the initial members, which may be removed.
+        cluster.etcd_id = as_hex(before.predicted_cluster_id())
+    cluster.size = spec.size
+    cluster.options = dict(spec.options)
+    cluster.version, cluster.image = spec.version, spec.image
+    cluster.memory, cluster.cpus = spec.memory, spec.cpus
+    cluster.labels = dict(spec.labels)
+    cluster.generation = F("generation") + 1
+    cluster.save(
+        update_fields=[
+            *("old_data", "etcd_id", "size", "options", "version", *SETTINGS),
+            *("token", "snapshot", "earlier", "bind_address", "generation"),
+        ]
+    )
+
+
+def _save_restored_identity(cluster: Cluster, after: ClusterSpec) -> None:
+    """Store the new identity and drop observations: to etcd it is a new cluster."""
+    cluster.token, cluster.snapshot = after.token, after.snapshot
+    cluster.bind_address = after.bind_address
+    cluster.etcd_id = as_hex(after.predicted_cluster_id())
+    Observation.objects.filter(Q(cluster=cluster) | Q(member__cluster=cluster)).delete()
+
+
+def _apply_step(
+    before: ClusterSpec, record: StepRecord, target: ClusterSpec
+) -> ClusterSpec:
+    """Return the current definition with this step's changes applied."""
+    name = record.target
+    if record.kind in _DEFINITION_ONLY_STEPS:
+        return _DEFINITION_ONLY_STEPS[StepKind(record.kind)](before, record, target)
+    if record.kind == StepKind.LEAVE_CLUSTER and name not in target.named:
+        known = {old.volume for old in before.old_data}
+        new = (old for old in target.old_data if old.volume not in known)
+        spec = with_member(before, target.member(name))
+        return replace(spec, old_data=(*before.old_data, *new))
+    if record.kind == StepKind.STOP_MEMBER:
+        stays = target.member(name).is_stopped
+        member = replace(before.member(name), is_stopped=stays)
+        return with_member(before, member)
+    named_spec = replace(before, named=target.named)
+    return replace(apply_step(named_spec, record.to_step(), record.result), named=())
+
+
+def _apply_options(
+    before: ClusterSpec, record: StepRecord, target: ClusterSpec
+) -> ClusterSpec:
+    """Apply the new options once the last round has finished."""
+    if record.turn != len(target.rounds):
+        return before
+    container_settings = {name: getattr(target, name) for name in SETTINGS}
+    return replace(before, options=target.rounds[-1], **container_settings)
+
+
+def _apply_version(
+    before: ClusterSpec, _record: StepRecord, target: ClusterSpec
+) -> ClusterSpec:
+    return replace(before, version=target.version, image=target.image)
+
+
+def _apply_restore(
+    before: ClusterSpec, record: StepRecord, target: ClusterSpec
+) -> ClusterSpec:
+    return replace(
+        before,
+        members=target.members,
+        size=target.size,
+        token=target.token,
+        snapshot=record.result.get("snapshot", target.snapshot),
+        bind_address=target.bind_address,
+        old_data=collect_old_data(before, target),
+    )
+
+
+# Steps that change nothing but the definition.
+_DEFINITION_ONLY_STEPS = {
+    StepKind.COMMIT_OPTIONS: _apply_options,
+    StepKind.COMMIT_VERSION: _apply_version,
+    StepKind.COMMIT_DATA: _apply_restore,
+}
+
+
+def _save_member(
+    operation: Operation, cluster: Cluster, before: MemberSpec, spec: ClusterSpec
+) -> None:
+    rows = Member.objects.filter(cluster=cluster, name=before.name)
+    after = next((m for m in spec.members if m.name == before.name), None)
+    if after is None:
+        rows.delete()
+    elif after != before:
+        changed: dict[str, Any] = {
+            name: getattr(after, name) for name in _MEMBER_FIELDS
+        }
+        if after.is_stopped != before.is_stopped:
+            changed["stopped_by"] = operation.actor_name
+            changed["stopped_at"] = timezone.now() if after.is_stopped else None
+        rows.update(**changed, **_get_location_fields(after))
+
+
+def _get_location_fields(member: MemberSpec) -> dict[str, Any]:
+    """Return the member's host, address and ports, which may have changed."""
+    ports = {name: getattr(member, name) for name in _PORT_FIELDS}
+    host = Host.objects.get(name=member.host)
+    return {"host": host, "address": member.address or None, **ports}

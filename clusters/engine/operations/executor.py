@@ -1,0 +1,142 @@
+"""Run one attempt at a step: observe, evaluate, check the fence, apply, verify."""
+
+from typing import Any
+
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.outcome import Failed, NotYet, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import say
+from clusters.drivers.fence import fenced
+from clusters.engine import failpoints
+from clusters.engine.job import Job
+from clusters.engine.steps import (
+    change_checks,
+    discovery,
+    dns,
+    health,
+    hosts,
+    images,
+    leadership,
+    members,
+    membership,
+    networks,
+    pre_restore_snapshots,
+    proxies,
+    replacement_check,
+    restore,
+    snapshots,
+    space,
+    stop,
+    versions,
+    volumes,
+    writes,
+)
+from clusters.engine.steps.base import StepHandler
+
+HANDLERS: dict[StepKind, StepHandler] = {
+    StepKind.CHECK_HOST: hosts.CheckHost(),
+    StepKind.CHECK_DISCOVERY: discovery.CheckDiscovery(),
+    StepKind.PULL_IMAGE: images.PullImage(),
+    StepKind.CREATE_NETWORK: networks.CreateNetwork(),
+    StepKind.JOIN_NETWORK: networks.JoinNetwork(),
+    StepKind.PREPARE_DISCOVERY: discovery.PrepareToken(),
+    StepKind.ATTACH_STORE: discovery.AttachStore(),
+    StepKind.CREATE_DNS: dns.CreateDns(),
+    StepKind.START_DNS: dns.StartDns(),
+    StepKind.AWAIT_DNS: dns.AwaitDns(),
+    StepKind.CREATE_VOLUME: volumes.CreateVolume(),
+    StepKind.CREATE_MEMBER: members.CreateMember(),
+    StepKind.START_MEMBER: members.StartMember(),
+    StepKind.AWAIT_REGISTRATION: discovery.AwaitRegistration(),
+    StepKind.AWAIT_HEALTH: health.AwaitHealth(),
+    StepKind.CHECK_MEMBER: replacement_check.CheckReplacement(),
+    StepKind.CHECK_CHANGE: change_checks.CheckChange(),
+    StepKind.MOVE_LEADER: leadership.MoveLeader(),
+    StepKind.HAND_OVER: leadership.HandOverLeadership(),
+    StepKind.STOP_MEMBER: stop.StopMember(),
+    StepKind.COMPACT: space.Compact(),
+    StepKind.DEFRAGMENT: space.Defragment(),
+    StepKind.CLEAR_ALARMS: writes.ClearAlarms(),
+    StepKind.VERIFY_WRITES: writes.VerifyWrites(),
+    StepKind.TAKE_SNAPSHOT: snapshots.TakeSnapshot(),
+    StepKind.COPY_FIRST: snapshots.TakeSafetySnapshot(),
+    StepKind.VERIFY_SNAPSHOT: restore.VerifySnapshot(),
+    StepKind.PREPARE_RESTORE: restore.PrepareRestore(),
+    StepKind.SAVE_PREVIOUS_DATA: pre_restore_snapshots.SavePreviousData(),
+    StepKind.SAVE_RUNNING_DATA: pre_restore_snapshots.SaveRunningData(),
+    StepKind.TAKE_OFFLINE_SNAPSHOT: pre_restore_snapshots.SaveOfflineSnapshot(),
+    StepKind.RESTORE_DATA: restore.RestoreData(),
+    StepKind.COMMIT_DATA: restore.CommitRestore(),
+    StepKind.COMMIT_OPTIONS: change_checks.CommitOptions(),
+    StepKind.PREPARE_DOWNGRADE: versions.PrepareDowngrade(),
+    StepKind.COMMIT_VERSION: versions.CommitVersion(),
+    StepKind.UNSET_RESTART_POLICY: members.UnsetRestartPolicy(),
+    StepKind.REMOVE_UNKNOWN_MEMBER: membership.RemoveUnknownMember(),
+    StepKind.LEAVE_CLUSTER: membership.LeaveCluster(),
+    StepKind.JOIN_CLUSTER: membership.JoinCluster(),
+    StepKind.PROMOTE_MEMBER: membership.PromoteMember(),
+    StepKind.AWAIT_MEMBER: health.AwaitMember(),
+    StepKind.START_PROXY: proxies.StartProxy(),
+    StepKind.AWAIT_PROXY: proxies.AwaitProxy(),
+    StepKind.DETACH_STORE: discovery.DetachStore(),
+    StepKind.SET_RESTART_POLICY: members.SetRestartPolicy(),
+    StepKind.REMOVE_MEMBER: members.RemoveMember(),
+    StepKind.FORGET_MEMBER: members.ForgetMember(),
+    StepKind.REMOVE_VOLUME: volumes.RemoveVolume(),
+    StepKind.REMOVE_OLD_DATA: volumes.RemoveOldData(),
+    StepKind.REMOVE_DNS: dns.RemoveDns(),
+    StepKind.LEAVE_NETWORK: networks.LeaveNetwork(),
+    StepKind.REMOVE_NETWORK: networks.RemoveNetwork(),
+    StepKind.FORGET_CLUSTER: hosts.ForgetCluster(),
+}
+
+_MIN_RETRY_SECONDS = 0.1
+_MAX_RETRY_SECONDS = 1.0
+# These errors mean a concurrent call won, usually an earlier attempt at this step that
+# is still in flight: Docker reserves a name before it lists the object.
+_RACE_CODES = {"name_taken", "members_changing"}
+
+
+def execute_step(job: Job) -> Outcome:
+    """Run one attempt at a step, turning backend errors into outcomes."""
+    handler = HANDLERS[job.step.kind]
+    try:
+        return _attempt(handler, job)
+    except Unavailable as error:
+        # An election ends quickly; a Docker restart takes longer.
+        retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
+        return NotYet(why=error.text, retry_in=retry_in)
+    except BackendError as error:
+        return Failed(code=error.code, why=error.text, advice=error.advice)
+
+
+def _attempt(handler: StepHandler, job: Job) -> Outcome:
+    observed = handler.observe(job)
+    outcome = handler.evaluate(job, observed)
+    if outcome is not None:
+        return outcome
+    # The failpoint precedes the fence check, which stops a worker that hung there past
+    # its lease.
+    failpoints.trigger_failpoint(job.step.kind, "before_call")
+    job.guard()
+    with fenced(job.guard):
+        error = _apply(handler, job, observed)
+    failpoints.trigger_failpoint(job.step.kind, "after_call")
+    outcome = handler.verify(job, handler.observe(job))
+    if outcome is not None:
+        return outcome
+    if error is not None:
+        return NotYet(why=error.text, retry_in=_MIN_RETRY_SECONDS)
+    return NotYet(why=say("not visible on the host yet"), retry_in=_MIN_RETRY_SECONDS)
+
+
+def _apply(handler: StepHandler, job: Job, observed: Any) -> BackendError | None:
+    try:
+        handler.apply(job, observed)
+    except Unavailable:
+        raise
+    except BackendError as error:
+        if error.code not in _RACE_CODES:
+            raise
+        return error
+    return None

@@ -1,0 +1,378 @@
+"""Record operation state transitions: continue, pause, roll back or end.
+
+The decision itself is made by `next_move` in `clusters.core`.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from datetime import timedelta
+from functools import partial
+from typing import Any
+
+from django.db.models.functions import Now
+
+from clusters.core.health.write_blockers import WRITES_BLOCKED
+from clusters.core.observed import MemberReport
+from clusters.core.operations.transitions import (
+    Continue,
+    End,
+    EndState,
+    OperationStatus,
+    Pause,
+    RollBack,
+    Transition,
+    decide_transition,
+)
+from clusters.core.outcome import Failed
+from clusters.core.plan import PLAN_VERSION, Plan, Step, StepKind
+from clusters.core.plan.lifecycle import plan_create_rollback
+from clusters.core.plan.order import with_dependencies
+from clusters.core.plan.restore_rollback import plan_keep_restored
+from clusters.core.plan.upgrade import plan_commit_version
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import NOTHING, Text, say
+from clusters.engine import wiring
+from clusters.engine.discovery import store_monitor, token_lifecycle
+from clusters.engine.health import full_check
+from clusters.engine.health.repair_report import summarize_repair
+from clusters.engine.hosts.inspection import inspect_hosts
+from clusters.engine.operations import log_lines
+from clusters.engine.operations.definition import discard_new_members, get_planned_spec
+from clusters.engine.operations.journal import (
+    Journal,
+    JournalEntry,
+    cancel_open_steps,
+    failure_fields,
+)
+from clusters.engine.operations.planning import get_pinned_images
+from clusters.engine.operations.relocation import release_unused_ports
+from clusters.engine.operations.restore_rollback import (
+    commit_if_started,
+    may_have_served,
+)
+from clusters.engine.operations.upgrade_rollback import is_upgrade_irreversible
+from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.operation import OperationKind, OperationState
+from clusters.models.step import StepState, get_rolling_progress, is_applied, reset_turn
+
+ROLLBACK_DEADLINE = timedelta(minutes=15)
+# The pause actor when a member fails to come back during an operation.
+PANEL_ACTOR_NAME = "etcdpanel"
+
+
+@dataclass(frozen=True, slots=True)
+class RollbackPlan:
+    """The steps that undo an operation, with their own spec and images if needed.
+
+    `advice` explains the result when nothing can be undone any more. `to` is the state
+    that the rollback leads to.
+    """
+
+    steps: Plan
+    spec: ClusterSpec | None = None
+    images: Mapping[str, str] = field(default_factory=dict)
+    advice: Text = NOTHING
+    to: EndState = EndState.FAILED
+
+
+def apply_next_move(
+    journal: Journal,
+    problem: Failed | None,
+    reports: Mapping[str, MemberReport],
+    *,
+    is_complete: bool,
+) -> bool:
+    """Decide what follows when no step runs; False if it ended or is paused.
+
+    The final observation reuses `reports` instead of probing those members again.
+    """
+    operation = journal.operation
+    is_blocked = problem is not None and problem.code == WRITES_BLOCKED
+    if (is_complete or is_blocked) and not operation.ending:
+        _observe(operation, reports)
+    move = _decide(journal, problem, is_complete=is_complete)
+    rollback_plan: RollbackPlan | None = None
+    while isinstance(move, RollBack) and (
+        rollback_plan is None or rollback_plan.to != move.to
+    ):
+        # Query the hosts without holding a lock, then decide again.
+        rollback_plan = replace(_plan_rollback(operation, move.to), to=move.to)
+        move = _decide(journal, problem, rollback_plan, is_complete=is_complete)
+    return not isinstance(move, End | Pause)
+
+
+def end_after_crashes(journal: Journal) -> None:
+    """End an operation that repeatedly crashed its worker; a user must check it."""
+    problem = Failed(
+        code="poison",
+        why=say(
+            "The worker process crashed {count} times at the same step.",
+            count=journal.operation.crashes,
+        ),
+        advice=say("Check the worker's log, then retry or delete the cluster."),
+    )
+    _abort(journal, OperationState.NEEDS_OPERATOR, problem)
+
+
+def end_incompatible_plan(journal: Journal) -> None:
+    """End an operation planned by another panel version, whose steps may differ."""
+    problem = Failed(
+        code="plan_version",
+        why=say(
+            "Another version of the panel created its plan (plan version {theirs}; "
+            "this panel uses {ours}).",
+            theirs=journal.operation.plan_version,
+            ours=PLAN_VERSION,
+        ),
+        advice=say(
+            "The operation has stopped. Finish it with that version of the panel, or "
+            "delete the cluster and create it again."
+        ),
+    )
+    _abort(journal, OperationState.NEEDS_OPERATOR, problem)
+
+
+def end_outdated(journal: Journal, problem: Failed) -> None:
+    """End without a rollback because the definition is outdated."""
+
+    def build_entry(row: Operation) -> JournalEntry:
+        state = (
+            OperationState.NEEDS_OPERATOR if row.touched else OperationState.REJECTED
+        )
+        return _build_end_entry(row, state, problem)
+
+    journal.decide(build_entry)
+    _observe(journal.operation, {})
+
+
+def end_with_internal_error(journal: Journal) -> None:
+    """End after a bug in the panel, which is never blamed on the user."""
+    problem = Failed(
+        code="internal_error",
+        why=say("Internal error. See the worker's log for details."),
+        advice=say("Retry the operation. If it fails again, report a bug."),
+    )
+    _abort(journal, OperationState.ERRORED, problem)
+
+
+def _abort(journal: Journal, state: OperationState, problem: Failed) -> None:
+    """End the operation regardless of the state of its steps."""
+    journal.decide(partial(_build_end_entry, state=state, problem=problem))
+
+
+def _observe(operation: Operation, reports: Mapping[str, MemberReport]) -> None:
+    """Refresh the observation, so pages show the new state along with the end."""
+    # The steps may have changed its definition, or removed it.
+    before = operation.cluster
+    cluster = before and Cluster.objects.filter(pk=before.pk).first()
+    if cluster is None:
+        return
+    full_check.observe_cluster(cluster, reports)
+    if cluster.serves:
+        store_monitor.observe_store(cluster.store.pk)
+
+
+def _decide(
+    journal: Journal,
+    problem: Failed | None,
+    rollback_plan: RollbackPlan | None = None,
+    *,
+    is_complete: bool,
+) -> Transition:
+    move: Transition = Continue()
+
+    def build_entry(row: Operation) -> JournalEntry | None:
+        nonlocal move
+        move = decide_transition(_build_status(row), problem, is_complete=is_complete)
+        match move:
+            case End(state, reason):
+                return _build_end_entry(row, OperationState(state), reason)
+            case Pause(reason):
+                return _build_pause_entry(row, reason)
+            case RollBack(to, reason) if (
+                rollback_plan is not None and rollback_plan.to == to
+            ):
+                return _build_rollback_entry(row, to, reason, rollback_plan)
+        return None
+
+    journal.decide(build_entry)
+    return move
+
+
+def _build_status(row: Operation) -> OperationStatus:
+    is_cancelled = (
+        row.cancel_requested_at is not None and not row.has_started_restored_members
+    )
+    return OperationStatus(
+        rules=row.rules,
+        touched=row.touched,
+        keep_on_failure=row.keep,
+        ending=EndState(row.ending) if row.ending else None,
+        may_hold_data=_may_hold_data(row),
+        cancelled_by=row.cancel_actor if is_cancelled else None,
+        is_delete=row.removes,
+        paused_by=row.pause_actor,
+        rolls_back_turn=row.takes_back,
+        pauses_on_failure=row.request.get("pause_on_failure", False),
+        is_applied=is_applied(row),
+        progress=get_rolling_progress(row),
+    )
+
+
+def _may_hold_data(operation: Operation) -> bool:
+    """Return whether an earlier attempt created something that may hold data."""
+    if operation.cluster is None:
+        return False
+    others = operation.cluster.operations.exclude(pk=operation.pk)
+    return others.filter(touched=True).exists()
+
+
+def _build_end_entry(
+    row: Operation, state: OperationState, problem: Failed | None
+) -> JournalEntry:
+    if problem is not None:
+        reason, changes = problem.why, failure_fields(problem)
+    elif state == OperationState.SUCCEEDED:
+        reason = row.rules.success or summarize_repair(row)
+        changes = {"explanation": reason.as_json()}
+    else:  # after a rollback: keep its cause
+        reason, changes = Text.from_json(row.explanation), {}
+
+    def close() -> None:
+        if problem is not None and problem.code in {"poison", "internal_error"}:
+            commit_if_started(row)
+        cancel_open_steps(row)
+        token_lifecycle.release_token(row, state)
+        discard_new_members(row)
+        release_unused_ports(row)
+
+    ended = {"owner": "", "lease_until": None, "finished_at": Now()}
+    line = log_lines.operation_ended(row, state, reason)
+    return JournalEntry(
+        line=line, changes={"state": state, **ended, **changes}, body=close
+    )
+
+
+def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
+    """Build the entry that pauses an operation, with no worker or deadline.
+
+    A member that did not come back has a failed step, from which a user resumes. A
+    rolled-back member is as it was before its turn.
+    """
+    progress = get_rolling_progress(row)
+    changes: dict[str, Any] = failure_fields(problem) if problem else {}
+    if row.ending and problem is None and progress.latest:
+        name = progress.latest.member
+        changes["advice"] = say(
+            "{name} was rolled back to its previous state.", name=name
+        ).as_json()
+
+    def reset_steps() -> None:
+        row.steps.filter(rollback=True).delete()
+        if problem is not None:
+            _mark_last_step_failed(row, problem)
+        elif row.ending and progress.latest:
+            reset_turn(row, progress.latest)
+
+    changes |= {
+        "paused_at": Now(),
+        "pause_actor": row.pause_actor or PANEL_ACTOR_NAME,
+        "takes_back": False,
+        "ending": "",
+        "deadline": None,
+        "owner": "",
+        "lease_until": None,
+    }
+    return JournalEntry(
+        line=log_lines.operation_paused(row, problem), changes=changes, body=reset_steps
+    )
+
+
+def _mark_last_step_failed(row: Operation, problem: Failed) -> None:
+    """Ensure that the current member's turn has a failed step."""
+    steps = row.steps.exclude(state=StepState.QUEUED)
+    last = steps.order_by("seq").last()
+    if last is not None and not steps.filter(state=StepState.FAILED).exists():
+        last.state, last.result = StepState.FAILED, failure_fields(problem)
+        last.message = problem.why.as_json()
+        last.save(update_fields=["state", "result", "message"])
+
+
+def _build_rollback_entry(
+    row: Operation, ending: EndState, problem: Failed, rollback_plan: RollbackPlan
+) -> JournalEntry:
+    """Build the entry that starts a rollback leading to `ending`.
+
+    Open steps are canceled, unless the operation pauses and may resume.
+    """
+
+    def replan() -> None:
+        if ending != EndState.PAUSED:
+            cancel_open_steps(row)
+        row.steps.filter(rollback=True).delete()  # from a single-member rollback
+        first = StepRecord.objects.filter(operation=row).count()
+        StepRecord.objects.bulk_create(
+            StepRecord.of(row, number, step, rollback=True)
+            for number, step in enumerate(rollback_plan.steps, first)
+        )
+
+    if rollback_plan.advice:
+        problem = replace(problem, advice=rollback_plan.advice)
+    deadline = Now() + ROLLBACK_DEADLINE
+    changes = {"ending": ending, "deadline": deadline, **failure_fields(problem)}
+    if rollback_plan.spec is not None:
+        changes["plan"] = {
+            **(row.plan or {}),
+            "way_back": rollback_plan.spec.as_json(),
+            "way_back_images": dict(rollback_plan.images),
+        }
+    line = log_lines.rollback_started(ending, problem.why)
+    return JournalEntry(line=line, changes=changes, body=replan)
+
+
+def _plan_rollback(operation: Operation, to: EndState) -> RollbackPlan:
+    rules = operation.rules.rollback
+    if rules and operation.cluster is not None:
+        current, planned = operation.cluster.to_spec(), get_planned_spec(operation)
+        backends = wiring.build_backends(current)
+        if is_upgrade_irreversible(current, planned, backends):
+            advice = say(
+                "All members already run etcd {version}, so they cannot be rolled "
+                "back.",
+                version=planned.version,
+            )
+            return RollbackPlan(plan_commit_version(planned), planned, advice=advice)
+        if may_have_served(operation, planned):
+            advice = say(
+                "The restored data is kept, because clients may have written to it. "
+                "The pre-restore data is also kept: see the cluster's snapshots."
+            )
+            return RollbackPlan(plan_keep_restored(planned), planned, advice=advice)
+        spec = rules.target(current, planned, _get_stopped_members(operation))
+        latest = get_rolling_progress(operation).latest
+        if to == EndState.PAUSED and rules.turn_target and latest:
+            spec = rules.turn_target(current, planned, latest)
+        observed = inspect_hosts(spec, backends)
+        return RollbackPlan(
+            rules.planner(spec, observed), spec, get_pinned_images(observed)
+        )
+    if operation.plan is None or not (operation.touched or _may_hold_data(operation)):
+        cause = say("nothing was created; only the configuration is removed")
+        forget = Step(
+            kind=StepKind.FORGET_CLUSTER, target=operation.cluster_name, cause=cause
+        )
+        return RollbackPlan(with_dependencies([forget]))
+    spec = get_planned_spec(operation)
+    return RollbackPlan(
+        plan_create_rollback(spec, inspect_hosts(spec, wiring.build_backends(spec)))
+    )
+
+
+def _get_stopped_members(operation: Operation) -> tuple[str, ...]:
+    """Return the members that the operation stopped or recreated, latest first."""
+    kinds = [StepKind.STOP_MEMBER, StepKind.REMOVE_MEMBER]
+    if operation.kind in {OperationKind.RESTORE, OperationKind.RECOVER}:
+        kinds.append(StepKind.CREATE_MEMBER)  # a lost member had nothing to stop
+    begun = operation.steps.filter(kind__in=kinds, started_at__isnull=False)
+    names = begun.order_by("-seq").values_list("target", flat=True)
+    return tuple(dict.fromkeys(names))

@@ -1,0 +1,63 @@
+"""Run the preflight checks of a planned cluster and store each finding."""
+
+import uuid
+from collections.abc import Iterator
+from dataclasses import replace
+
+from clusters.core.discovery_config import DnsKind
+from clusters.core.findings import Finding, FindingLevel
+from clusters.core.network.subnets import is_auto_subnet
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import NOTHING, say
+from clusters.engine import wiring
+from clusters.engine.job import Backends
+from clusters.engine.lease.owner import current_owner
+from clusters.engine.preflight import check_host
+from clusters.engine.preflight.discovery import check_discovery
+from clusters.models import Check
+from clusters.models.check import CheckState
+
+
+def run_check(check_id: uuid.UUID) -> bool:
+    """Run one check; False when it no longer exists or another worker runs it."""
+    check = Check.objects.filter(pk=check_id).first()
+    owner = current_owner()
+    if check is None or not check.claim(owner, wiring.get_lease_duration()):
+        return False
+    spec = ClusterSpec.from_json(check.spec)
+    backends = wiring.build_backends(spec)
+    lines: list[dict[str, object]] = []
+    for finding in _all_findings(spec, backends):
+        lines.append(_serialize_finding(check, finding))
+        if not _update_check(check_id, owner, lines=lines):
+            return False
+    return _update_check(check_id, owner, lines=lines, state=CheckState.DONE)
+
+
+def _all_findings(spec: ClusterSpec, backends: Backends) -> Iterator[Finding]:
+    for host in spec.hosts:
+        yield from check_host(spec, host, backends)
+    yield from check_discovery(spec, backends)
+
+
+def _serialize_finding(check: Check, finding: Finding) -> dict[str, object]:
+    if check.ports_may_move and finding.code == "port_in_use":
+        text = say("{why} The members will use other free ports.", why=finding.text)
+        finding = replace(finding, level=FindingLevel.NOTE, text=text, advice=NOTHING)
+    if finding.code == "subnet_taken" and _subnet_may_move(check):
+        text = say("{why} The network will use another subnet.", why=finding.text)
+        finding = replace(finding, level=FindingLevel.NOTE, text=text, advice=NOTHING)
+    return finding.as_json()
+
+
+def _subnet_may_move(check: Check) -> bool:
+    """Return whether the subnet was proposed by the panel, not set by a user."""
+    discovery_config = ClusterSpec.from_json(check.spec).ticket
+    return discovery_config.dns == DnsKind.MANAGED and is_auto_subnet(
+        discovery_config.subnet
+    )
+
+
+def _update_check(check_id: uuid.UUID, owner: str, **changes: object) -> bool:
+    owned = Check.objects.filter(pk=check_id, owner=owner, state=CheckState.RUNNING)
+    return bool(owned.update(**changes))

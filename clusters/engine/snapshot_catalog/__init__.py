@@ -1,0 +1,1 @@
+"""Worker code for the index of local snapshots and their retention."""

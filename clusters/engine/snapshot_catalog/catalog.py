@@ -1,0 +1,265 @@
+"""Snapshot catalog: the files in the snapshot folder and their database index."""
+
+import logging
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Any
+
+from django.db import transaction
+
+from clusters.backups.folder import SnapshotFolder
+from clusters.core.backups.manifest import Manifest, SnapshotReason
+from clusters.core.backups.retention import key_drops
+from clusters.core.errors import BackendError
+from clusters.core.text import Text, say
+from clusters.engine.snapshot_catalog.retention import apply_retention
+from clusters.engine.snapshot_catalog.stale_schedules import mark_stale_schedules
+from clusters.models import Cluster, Operation, Place, Snapshot, SnapshotSchedule
+from clusters.models.folder_identity import require_folder
+from clusters.models.operation import ACTIVE_STATES
+from clusters.models.snapshot_capacity import (
+    SnapshotsByCluster,
+    get_available_bytes,
+    get_keys_in_use,
+    load_snapshots_by_cluster,
+)
+
+log = logging.getLogger(__name__)
+
+
+class SnapshotCatalog:
+    """The panel's snapshots, used by operation steps and periodic maintenance."""
+
+    def __init__(self, folder: SnapshotFolder, max_bytes: int) -> None:
+        self.folder = folder
+        self.max_bytes = max_bytes
+
+    def is_usable(self, *, writing: bool = True) -> bool:
+        """Return whether this process has the panel's snapshot folder; log if not."""
+        try:
+            require_folder(self.folder.root, writing=writing)
+        except BackendError as error:
+            log.warning("%s %s", error.text, error.advice)
+            return False
+        return True
+
+    def available_bytes(
+        self, cluster_name: str, reason: SnapshotReason = SnapshotReason.SCHEDULED
+    ) -> int:
+        """Return the bytes that the disk cap leaves for a cluster's next snapshot."""
+        return get_available_bytes(
+            self.cluster_uuid(cluster_name), self.max_bytes, reason
+        )
+
+    def cluster_uuid(self, name: str) -> str:
+        return str(Cluster.objects.values_list("pk", flat=True).get(name=name))
+
+    def find_by_operation(self, operation: str, cluster_name: str) -> Manifest | None:
+        """Return the snapshot that an operation has finished, on any worker.
+
+        Nothing else writes snapshots of this cluster while the operation runs.
+        """
+        require_folder(self.folder.root)
+        self._remove_partial_files(idle=self.cluster_uuid(cluster_name))
+        self.index()
+        row = Snapshot.objects.filter(manifest__operation=operation).first()
+        return Manifest.from_json(row.manifest) if row else None
+
+    def save(
+        self,
+        manifest: Manifest,
+        chunks: Iterable[bytes],
+        guard: Callable[[], None],
+        complete: Callable[[Manifest], Manifest] = lambda manifest: manifest,
+    ) -> Manifest:
+        """Store a new snapshot, without checking the disk cap.
+
+        It never replaces another one, so use the key of the returned manifest.
+        """
+        require_folder(self.folder.root)
+        schedule = SnapshotSchedule.objects.filter(
+            cluster__name=manifest.cluster
+        ).first()
+        numbered = replace(
+            manifest,
+            sequence=self._next_sequence(manifest),
+            schedule_version=schedule.version if schedule else 0,
+        )
+        return self.folder.save(numbered, chunks, guard, complete)
+
+    def _next_sequence(self, manifest: Manifest) -> int:
+        """Return the key's next sequence number, counting remote-only snapshots too."""
+        prefix = manifest.key.rpartition("-r")[0] + "-r"
+        rows = Snapshot.objects.filter(key__startswith=prefix)
+        keys = self.folder.keys() | set(rows.values_list("key", flat=True))
+        suffixes = (
+            key.removeprefix(prefix).partition("-")[2]
+            for key in keys
+            if key.startswith(prefix)
+        )
+        return max((int(s) + 1 if s.isdecimal() else 1 for s in suffixes), default=0)
+
+    def request_download(self, key: str) -> Text | None:
+        """Request a remote-only snapshot and return the download's status.
+
+        Returns None if no destination has it.
+        """
+        require_folder(self.folder.root)
+        remote = Snapshot.objects.filter(key=key, is_here=False, deleted_at=None)
+        destinations = list(Place.objects.filter(copies__snapshot__in=remote))
+        if not destinations:
+            return None
+        remote.update(wanted_here=True)
+        if all(destination.code for destination in destinations):
+            return say(
+                "The snapshot is at the destination {place}: {why}",
+                place=destinations[0].name,
+                why=Text.from_json(destinations[0].reason),
+            )
+        return say("The snapshot is being copied to the panel's disk.")
+
+    def record_verification(self, key: str, verification: Mapping[str, Any]) -> None:
+        """Store a verification result in the manifest and in the database."""
+        self._update_manifest(key, proof=verification)
+
+    @transaction.atomic
+    def _update_manifest(self, key: str, **changes: Any) -> None:
+        """Update a manifest and its row; the row lock excludes other writers."""
+        rows = Snapshot.objects.filter(key=key)
+        row = rows.select_for_update().first()
+        if row and (at := row.manifest.get("keys_dropped_at")):
+            changes.setdefault("keys_dropped_at", at)  # the file may lack it
+        self.folder.change(key, **changes)
+        if row is not None:
+            known = self.folder.manifest(key) or Manifest.from_json(row.manifest)
+            new = Snapshot.of(key, replace(known, **changes))
+            rows.update(manifest=new.manifest, proven_at=new.proven_at)
+
+    def maintain(self) -> None:
+        """Index the folder, apply retention, and carry out deletions and pins."""
+        if not self.is_usable(writing=False):
+            return
+        self.folder.uploads.clean_up()
+        self._remove_partial_files()
+        self.index()
+        self._apply_pending_changes()  # frees a full disk before anything is written
+        self._read_protections()
+        mark_stale_schedules(self.folder.root)
+        clusters = load_snapshots_by_cluster()
+        self._record_key_drops(clusters)
+        apply_retention(clusters, self.max_bytes)
+        self._apply_pending_changes()
+
+    def _read_protections(self) -> None:
+        """Load pins and key-drop protections from the manifests.
+
+        A manifest wins over its row, which may come from an older database.
+        """
+        rows = Snapshot.objects.filter(is_here=True, is_settled=True, pinned=False)
+        for key, dropped_at in rows.values_list("key", "manifest__keys_dropped_at"):
+            found = self.folder.protections(key)
+            if "pinned" in found:
+                rows.filter(key=key).update(pinned=True)
+            if "pinned" in found or (found and not dropped_at):
+                with _logging_failure(key):
+                    self._update_manifest(key)
+
+    def _record_key_drops(self, clusters: SnapshotsByCluster) -> None:
+        """Store key-drop protections, which must outlast the revealing snapshot."""
+        for snapshots in clusters.values():
+            drops = key_drops(snapshots)
+            for one in snapshots:
+                if one.key in drops and not one.keys_dropped_at:
+                    self._record_key_drop(one.key, drops[one.key])
+
+    @transaction.atomic
+    def _record_key_drop(self, key: str, at: float) -> None:
+        """Store one protection; the row keeps it even if the manifest write fails."""
+        rows = Snapshot.objects.filter(key=key)
+        if row := rows.select_for_update().first():
+            rows.update(manifest=row.manifest | {"keys_dropped_at": at})
+            with _logging_failure(key):
+                self._update_manifest(key, keys_dropped_at=at)
+
+    def index(self) -> None:
+        """Update the database index to match the folder.
+
+        Rows are read first, so a snapshot finished meanwhile is not marked as missing.
+        """
+        require_folder(self.folder.root, writing=False)
+        rows = Snapshot.objects.order_by()
+        known = dict(rows.values_list("key", "is_here"))
+        on_disk = self.folder.keys()
+        self._mark_missing({key for key, is_here in known.items() if is_here} - on_disk)
+        remote = {key for key, is_here in known.items() if not is_here}
+        for key in remote & on_disk:  # unless it is being evicted
+            rows.filter(key=key, is_settled=True).update(
+                is_here=True, wanted_here=False
+            )
+        found = (
+            (key, self.folder.manifest(key)) for key in sorted(on_disk - known.keys())
+        )
+        new = [Snapshot.of(key, manifest) for key, manifest in found if manifest]
+        Snapshot.objects.bulk_create(new, ignore_conflicts=True)
+
+    def _mark_missing(self, gone: Collection[str]) -> None:
+        """Mark files as missing locally; drop rows that have no copy either."""
+        for key in gone:
+            Snapshot.objects.filter(key=key).update(is_here=False)
+        without_files = Snapshot.objects.filter(
+            is_here=False, is_settled=True, copies=None
+        )
+        without_files.delete()
+
+    def _apply_pending_changes(self) -> None:
+        """Apply pending deletions, then pins: writing a pin needs free space."""
+        pending = Snapshot.objects.filter(is_settled=False)
+        for row in sorted(pending, key=lambda row: row.deleted_at is None):
+            with _logging_failure(row.key):
+                self._apply_pending_change(row)
+        self._mark_missing(())
+
+    def _apply_pending_change(self, row: Snapshot) -> None:
+        unchanged = Snapshot.objects.filter(
+            pk=row.pk,
+            is_settled=False,
+            pinned=row.pinned,
+            deleted_at__isnull=not row.deleted_at,
+        )
+        is_evicted = not (row.is_here or row.pinned) and row.copies.exists()
+        if row.deleted_at is None:
+            self._update_manifest(row.key, pinned=row.pinned)
+        if row.deleted_at is None and not is_evicted:
+            unchanged.update(is_settled=True)
+        elif row.key not in get_keys_in_use():  # an operation may have just begun
+            self.folder.remove(row.key)
+            unchanged.update(is_here=False, is_settled=True)
+
+    def _remove_partial_files(self, idle: str = "") -> None:
+        """Clean up partial files that no operation or download is writing.
+
+        Files are listed before their writers, so one that is begun meanwhile is safe.
+        `idle` is the cluster of the calling operation.
+        """
+        unfinished = self.folder.unfinished()
+        if not unfinished:
+            return
+        running = Operation.objects.filter(state__in=ACTIVE_STATES)
+        busy = {str(pk) for pk in running.values_list("cluster", flat=True)} - {idle}
+        downloading = Snapshot.objects.filter(wanted_here=True).values_list(
+            "key", flat=True
+        )
+        for key in unfinished - set(downloading):
+            if key.partition("/")[0] not in busy:
+                with _logging_failure(key):
+                    self.folder.clean_up(key)
+
+
+@contextmanager
+def _logging_failure(key: str) -> Iterator[None]:
+    """Log errors, so that one unwritable snapshot does not stop all backups."""
+    try:
+        yield
+    except BackendError as error:
+        log.warning("Cannot update the snapshot %s: %s", key, error.text)

@@ -1,0 +1,77 @@
+"""Apply retention and the disk cap to the snapshot index."""
+
+from collections.abc import Collection
+
+from django.db import transaction
+from django.utils import timezone
+
+from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.backups.retention import select_expired, select_over_cap
+from clusters.core.backups.storage_warnings import CAPPED, FULL, SUSPENDED
+from clusters.models import Cluster, Installation, PlaceCopy, Snapshot, SnapshotSchedule
+from clusters.models.snapshot_capacity import (
+    SnapshotCapacity,
+    SnapshotsByCluster,
+    get_capped_clusters,
+)
+
+_CAPPED_WARNING_SECONDS = 24 * 3600
+
+
+def apply_retention(clusters: SnapshotsByCluster, max_bytes: int) -> None:
+    """Mark expired snapshots as deleted, then those that exceed the cap.
+
+    The cap removes only the local file of a snapshot that a destination has too.
+    """
+    now = timezone.now()
+    expired = {
+        one.key
+        for row in SnapshotSchedule.objects.filter(is_stale=False)
+        for one in select_expired(
+            clusters.get(str(row.pk), ()), row.rule, now.timestamp()
+        )
+    }
+    remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
+    exempt = remaining.keys() - get_capped_clusters()
+    over = {
+        one.key
+        for one in select_over_cap(remaining, max_bytes, now.timestamp(), exempt)
+    }
+    copies = PlaceCopy.objects.filter(snapshot__key__in=over)
+    copied = set(copies.values_list("snapshot__key", flat=True))
+    lost = over - copied
+    rows = Snapshot.objects.filter(pinned=False, deleted_at=None)
+    rows.filter(key__in=copied).update(is_here=False, is_settled=False)
+    deletable = rows.exclude(copies__is_foreign=True)  # another panel decides on those
+    deletable.filter(key__in=expired | lost).update(deleted_at=now, is_settled=False)
+    capped = [c for c in remaining if any(one.key in lost for one in remaining[c])]
+    _record_warnings(
+        _find_full_clusters(SnapshotCapacity(remaining, max_bytes)), capped
+    )
+
+
+def _find_full_clusters(capacity: SnapshotCapacity) -> list[str]:
+    clusters = Cluster.objects.filter(serves="")
+    return [
+        str(pk)
+        for pk, size in clusters.values_list("pk", "observation__facts__db_size")
+        if capacity.for_next(str(pk), SnapshotReason.SCHEDULED) < (size or 1)
+    ]
+
+
+@transaction.atomic
+def _record_warnings(full: Collection[str], capped: Collection[str]) -> None:
+    now = timezone.now().timestamp()
+    before = Installation.objects.select_for_update().get().snapshot_warnings
+    stale = [str(row.pk) for row in SnapshotSchedule.objects.filter(is_stale=True)]
+    warnings = {
+        code: {cluster: before.get(code, {}).get(cluster, now) for cluster in clusters}
+        for code, clusters in ((FULL, full), (SUSPENDED, stale))
+    }
+    warnings[CAPPED] = {
+        cluster: at
+        for cluster, at in before.get(CAPPED, {}).items()
+        if now - at < _CAPPED_WARNING_SECONDS
+    } | dict.fromkeys(capped, now)
+    if warnings != before:
+        Installation.objects.update(snapshot_warnings=warnings)

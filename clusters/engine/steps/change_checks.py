@@ -1,0 +1,100 @@
+"""Steps that check a cluster before a change and commit its new options."""
+
+from collections.abc import Iterator, Mapping
+
+from clusters.core.etcd.releases import Version
+from clusters.core.etcd.topology import quorum
+from clusters.core.findings import Finding, FindingLevel
+from clusters.core.members.validation import ObservedMembers, joining_problems
+from clusters.core.observed import MemberReport
+from clusters.core.outcome import Done, Outcome
+from clusters.core.reconfiguration.options import quota_problems
+from clusters.core.reconfiguration.upgrades import upgrade_path_problems
+from clusters.core.spec import BootstrapMode, ClusterSpec, MemberSpec
+from clusters.core.text import say
+from clusters.engine.job import Job
+from clusters.engine.preflight import check_new_members
+from clusters.engine.preflight.discovery import check_discovery
+from clusters.engine.probes import probe_members
+from clusters.engine.steps.base import StepHandler, evaluate_findings
+
+
+class CommitOptions(StepHandler):
+    """Store the new options in the definition once all members use them."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome | None:
+        return Done(message=say("all members use these settings"))
+
+
+class CheckChange(StepHandler):
+    """Check that the cluster has a quorum and that new members can join."""
+
+    def observe(self, job: Job) -> tuple[Finding, ...]:
+        return tuple(_findings(job))
+
+    def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
+        return evaluate_findings(observed, job.accepted)
+
+
+def _findings(job: Job) -> Iterator[Finding]:
+    spec, reports = job.spec, probe_members(job.spec, job.backends)
+    serving = frozenset(name for name, report in reports.items() if report.serves)
+    voters = [member.name for member in spec.voters if member.counts]
+    alive = len(serving.intersection(voters))
+    if alive < quorum(len(voters)):
+        text = say(
+            "There is no quorum: {serving} of {size} serving, {needed} needed.",
+            serving=alive,
+            size=len(voters),
+            needed=quorum(len(voters)),
+        )
+        yield Finding(
+            code="no_quorum",
+            level=FindingLevel.BLOCK,
+            text=text,
+            advice=say("Start the other members first, then try again."),
+        )
+        return
+    if spec.former_version:
+        yield from _check_version_change(spec, reports)
+    if spec.rounds:
+        db_size = max(report.db_size for report in reports.values())
+        for found in quota_problems(spec.rounds[-1], db_size):
+            yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
+    joining = [m for m in spec.peers if m.waits_to_join and m.name not in spec.named]
+    if not joining:
+        return
+    for found in joining_problems(spec, ObservedMembers(serving=serving), (), {}):
+        yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
+    yield from _check_hosts(job, joining)
+
+
+def _check_version_change(
+    spec: ClusterSpec, reports: Mapping[str, MemberReport]
+) -> Iterator[Finding]:
+    """Check that all members serve, no alarm is active, and the version is allowed."""
+    down = [name for name, report in reports.items() if not report.serves]
+    if down:
+        names = ", ".join(down)
+        text = say("{names} must serve first.", names=names)
+        yield Finding(code="other_member_down", level=FindingLevel.BLOCK, text=text)
+    alarms = sorted({alarm for report in reports.values() for alarm in report.alarms})
+    if alarms:
+        text = say("There is an alarm: {names}.", names=", ".join(alarms))
+        advice = say("Clear its cause first, then try again.")
+        yield Finding(
+            code="alarm_raised", level=FindingLevel.BLOCK, text=text, advice=advice
+        )
+    target = Version.parse(spec.version)
+    running = [v for report in reports.values() if (v := Version.parse(report.version))]
+    if target is not None and running and min(running) < target:
+        for found in upgrade_path_problems(min(running), target):
+            yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
+
+
+def _check_hosts(job: Job, joining: list[MemberSpec]) -> Iterator[Finding]:
+    for host in dict.fromkeys(member.host for member in joining):
+        members = [member for member in joining if member.host == host]
+        yield from check_new_members(job.spec, host, job.backends, members)
+    if job.spec.bootstrap == BootstrapMode.DNS_SRV and not job.spec.has_own_dns:
+        yield from check_discovery(job.spec, job.backends)

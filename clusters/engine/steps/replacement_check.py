@@ -1,0 +1,40 @@
+"""The step that checks a cluster before a member is replaced."""
+
+from collections.abc import Iterator
+
+from clusters.core.findings import Finding, FindingLevel
+from clusters.core.members.replacement import replace_problems
+from clusters.core.outcome import Outcome
+from clusters.core.spec import Role
+from clusters.engine.job import Job
+from clusters.engine.preflight import check_member_requirements
+from clusters.engine.probes import probe_members
+from clusters.engine.steps.base import StepHandler, evaluate_findings
+
+
+class CheckReplacement(StepHandler):
+    """Check that the cluster and the host allow the replacement."""
+
+    def observe(self, job: Job) -> tuple[Finding, ...]:
+        return tuple(_findings(job))
+
+    def evaluate(self, job: Job, observed: tuple[Finding, ...]) -> Outcome | None:
+        return evaluate_findings(observed, job.accepted)
+
+
+def _findings(job: Job) -> Iterator[Finding]:
+    """Yield the findings for a replacement.
+
+    A serving member has its data, whatever was observed before. A learner from an
+    earlier attempt is continued.
+    """
+    reports = probe_members(job.spec, job.backends)
+    serving = [name for name, report in reports.items() if report.serves]
+    is_resuming = job.member.role == Role.LEARNER and not job.member.waits_to_join
+    is_lost = is_resuming or job.member.name not in serving
+    for found in replace_problems(job.spec, job.member, serving, is_lost=is_lost):
+        level = FindingLevel.WARN if found.can_accept else FindingLevel.BLOCK
+        yield Finding(code=found.code, level=level, text=found.text)
+    yield from check_member_requirements(
+        job.spec, job.member.host, job.backends, (job.member,)
+    )

@@ -1,0 +1,207 @@
+"""Steps that verify a snapshot or restore a cluster from one."""
+
+import time
+from dataclasses import asdict, dataclass, replace
+from datetime import UTC, datetime
+
+from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.revisions import CANNOT_RAISE, revision_bump
+from clusters.core.backups.verification import build_verification, verification_outcome
+from clusters.core.errors import BackendError
+from clusters.core.hosts.flags import restore_flags
+from clusters.core.names import LABEL
+from clusters.core.observed import ObservedObject
+from clusters.core.outcome import Done, Failed, NotYet, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import say
+from clusters.drivers.base import VolumeRestoreSpec
+from clusters.drivers.restore_support import STANDALONE_FLAGS
+from clusters.engine.backups.etcdutl import ensure_etcdutl, ensure_image
+from clusters.engine.job import Job
+from clusters.engine.steps.base import VOLUME, StepHandler, name_conflict_failure
+from clusters.engine.steps.restore_state import (
+    HIGHEST_REVISION_KEY,
+    TAKEN_BY,
+    build_commit_result,
+    find_highest_revision,
+    get_source_snapshot,
+    get_step_result,
+    require_no_quorum,
+    with_old_members,
+)
+from clusters.models import Operation
+from clusters.models.operation import OperationKind
+
+_RESTORED, _PREPARED = "restored", "prepared"
+
+
+class PrepareRestore(StepHandler):
+    """Prepare a restore before any member stops.
+
+    Ensures that the snapshot is local and every host has a suitable etcdutl, and
+    records the highest served revision so that all members get the same bump.
+    """
+
+    def observe(self, job: Job) -> bool:
+        return job.spec.snapshot in TAKEN_BY or get_source_snapshot(job) is not None
+
+    def evaluate(self, job: Job, observed: object) -> Outcome | None:
+        if not observed:
+            return _await_download(job)
+        if CANNOT_RAISE in job.scratch:
+            text = say(
+                "This etcdutl cannot raise the revision. Restart all clients of the "
+                "deleted cluster."
+            )
+            return Done(message=text, result={CANNOT_RAISE: True})
+        if _PREPARED not in job.scratch:
+            return None
+        highest = int(job.scratch[_PREPARED])
+        text = say("highest revision so far: {revision}", revision=highest)
+        return Done(message=text, result={HIGHEST_REVISION_KEY: highest})
+
+    def apply(self, job: Job, observed: object) -> None:
+        try:
+            for host in job.spec.hosts:
+                ensure_etcdutl(job, host)
+        except BackendError as error:
+            if job.formed or error.code != CANNOT_RAISE:
+                raise
+            job.scratch[CANNOT_RAISE] = error.code  # a new cluster replaces nothing
+            return
+        old = with_old_members(job)
+        if Operation.objects.filter(
+            pk=job.operation, kind=OperationKind.RECOVER
+        ).exists():
+            require_no_quorum(old)
+        job.scratch[_PREPARED] = str(
+            find_highest_revision(old, get_source_snapshot(job))
+        )
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoreTarget:
+    """A member's target volume, and the snapshot to restore into it."""
+
+    volume: ObservedObject | None
+    is_complete: bool
+    snapshot: Manifest | None
+
+
+class RestoreData(StepHandler):
+    """Restore the snapshot into a member's volume.
+
+    A volume not known to be complete is recreated: etcd would start on partial data.
+    """
+
+    def observe(self, job: Job) -> RestoreTarget:
+        observed = job.driver.find_volume(job.volume)
+        return RestoreTarget(
+            volume=observed,
+            is_complete=observed is not None
+            and not _is_leftover(job, observed)
+            and (bool(observed.holds_data) or _RESTORED in job.scratch),
+            snapshot=get_source_snapshot(job),
+        )
+
+    def evaluate(self, job: Job, observed: RestoreTarget) -> Outcome | None:
+        if observed.volume is not None and not job.owns(observed.volume):
+            return name_conflict_failure(VOLUME, observed.volume)
+        if observed.is_complete:
+            return Done(message=say("volume {name}", name=job.volume))
+        return _await_download(job) if observed.snapshot is None else None
+
+    def apply(self, job: Job, observed: RestoreTarget) -> None:
+        if observed.snapshot is None:
+            return
+        if observed.volume is not None and _is_leftover(job, observed.volume):
+            job.driver.remove_volume(job.volume)
+        prepared = get_step_result(job, StepKind.PREPARE_RESTORE)
+        if CANNOT_RAISE in prepared:
+            job = replace(job, spec=replace(job.spec, raises_revision=False))
+        bump = revision_bump(
+            observed.snapshot.revision, prepared.get(HIGHEST_REVISION_KEY, 0)
+        )
+        flags = restore_flags(job.spec, job.member, bump)
+        request = _build_restore_request(job, observed.snapshot, job.volume, flags)
+        job.driver.restore_volume(request, job.progress, job.stop)
+        job.scratch[_RESTORED] = job.volume
+
+
+class VerifySnapshot(StepHandler):
+    """Test-restore a snapshot and record the result in its manifest."""
+
+    def observe(self, job: Job) -> Manifest | None:
+        return job.backends.catalog.folder.manifest(job.spec.snapshot)
+
+    def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        if observed is None:
+            return _await_download(job)
+        is_tested = observed.proof.get("operation") == job.operation
+        return verification_outcome(observed) if is_tested else None
+
+    def apply(self, job: Job, observed: Manifest | None) -> None:
+        if observed is None:
+            return
+        if not job.spec.capabilities.images:
+            ensure_image(job, job.step.host, job.spec.version)
+        began = time.monotonic()
+        request = _build_restore_request(
+            job, observed, f"{job.spec.name}-trial", STANDALONE_FLAGS
+        )
+        result = job.driver.try_snapshot(request, observed.revision, job.stop)
+        verification = build_verification(
+            observed,
+            asdict(result),
+            at=datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+            seconds=round(time.monotonic() - began),
+            version=job.spec.version,
+            operation=job.operation,
+        )
+        job.guard()
+        job.backends.catalog.record_verification(observed.key, verification)
+
+
+class CommitRestore(StepHandler):
+    """Store the restored volumes in the definition once the members use them."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome | None:
+        result = build_commit_result(job.operation, job.spec)
+        return Done(message=say("the members use the restored volumes"), result=result)
+
+
+def _is_leftover(job: Job, volume: ObservedObject) -> bool:
+    """Return whether an earlier attempt restored the volume but never used it.
+
+    It may have another revision bump, and members with different bumps would diverge.
+    """
+    return job.formed and volume.labels.get(f"{LABEL}.operation") != job.operation
+
+
+def _build_restore_request(
+    job: Job, manifest: Manifest, volume: str, flags: tuple[str, ...]
+) -> VolumeRestoreSpec:
+    return VolumeRestoreSpec(
+        volume=volume,
+        labels=job.labels,
+        snapshot=job.backends.catalog.folder.data(manifest.key),
+        version=job.spec.version,
+        flags=flags,
+        image=ensure_etcdutl(job, job.step.host),
+        login=job.backends.login,
+    )
+
+
+def _await_download(job: Job) -> Outcome:
+    """Wait for the snapshot's download from a destination; fail if none has it."""
+    reason = job.backends.catalog.request_download(job.spec.snapshot)
+    return NotYet(why=reason, retry_in=1) if reason else _snapshot_missing_failure()
+
+
+def _snapshot_missing_failure() -> Failed:
+    return Failed(
+        code="snapshot_missing",
+        why=say("The snapshot is no longer in the panel's snapshot folder."),
+        advice=say("Choose another one."),
+        touched=False,
+    )

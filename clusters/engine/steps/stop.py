@@ -1,0 +1,70 @@
+"""The step that stops a member once the others can do without it."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from clusters.core.etcd.topology import quorum
+from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.observed import ObservedInstance, RunState
+from clusters.core.outcome import Done, NotYet, Outcome
+from clusters.core.text import say
+from clusters.engine.job import Job
+from clusters.engine.probes import probe_members
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.members import missing_instance_failure
+
+POLL_SECONDS = 0.2
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class StopState:
+    """The member's instance, and the members that must serve before it stops."""
+
+    instance: ObservedInstance | None
+    awaited: tuple[str, ...]
+
+
+class StopMember(StepHandler):
+    """Stop a member gracefully, so that only the panel starts it again."""
+
+    def observe(self, job: Job) -> StopState:
+        instance = job.driver.find_instance(job.instance)
+        runs = instance is not None and instance.state == RunState.RUNNING
+        awaited = tuple(_find_awaited_members(job)) if runs else ()
+        return StopState(instance=instance, awaited=awaited)
+
+    def evaluate(self, job: Job, observed: StopState) -> Outcome | None:
+        if (failure := missing_instance_failure(job, observed.instance)) is not None:
+            return failure
+        instance = observed.instance
+        if instance is not None and instance.state in {
+            RunState.EXITED,
+            RunState.CREATED,
+        }:
+            return Done(message=say("{name} is stopped", name=job.member.name))
+        if observed.awaited:
+            names = ", ".join(observed.awaited)
+            reason = say(
+                "{names} must be serving before this member stops", names=names
+            )
+            return NotYet(why=reason, retry_in=POLL_SECONDS)
+        return None
+
+    def apply(self, job: Job, observed: StopState) -> None:
+        if observed.instance is not None and job.owns(observed.instance):
+            job.driver.stop_instance(observed.instance.id)
+
+
+def _find_awaited_members(job: Job) -> Iterator[str]:
+    """Yield down members that were restarted earlier or that the quorum needs."""
+    if BREAKS_QUORUM in job.accepted:
+        return
+    reports = probe_members(job.spec, job.backends)
+    voters = [member for member in job.spec.voters if member.counts]
+    others = [member for member in voters if member != job.member]
+    down = [member for member in others if not reports[member.name].serves]
+    lacks_quorum = len(others) - len(down) < quorum(len(voters))
+    for member in down:
+        comes_back = member.name in job.spec.named and not member.is_stopped
+        if lacks_quorum or comes_back:
+            yield member.name

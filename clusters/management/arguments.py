@@ -1,0 +1,139 @@
+"""Define command-line arguments and parse them into a cluster request."""
+
+from argparse import Namespace
+from argparse import _ActionsContainer as ActionsContainer
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.etcd.option_input import option_name, option_value
+from clusters.core.etcd.options import OPTIONS, OptionKind
+from clusters.core.provisioning.fields import (
+    CLUSTER_FIELDS,
+    DISCOVERY_FIELDS,
+    FieldKind,
+    RequestField,
+)
+from clusters.core.request import ClusterRequest, DiscoveryRequest
+from clusters.core.text import say
+from clusters.queries.texts import translate
+
+_REPEATED = (
+    FieldKind.TEXTS,
+    FieldKind.NUMBERS,
+    FieldKind.ALIASES,
+    FieldKind.LABELS,
+)
+
+
+def add_request_arguments(parser: CommandParser) -> None:
+    parser.add_argument("name", help=translate(CLUSTER_FIELDS["name"].help))
+    discovery = parser.add_argument_group(_("how members find each other"))
+    for name, row in CLUSTER_FIELDS.items():
+        if name != "name":
+            add_argument(discovery if name == "bootstrap" else parser, row)
+    for row in DISCOVERY_FIELDS.values():
+        add_argument(discovery, row)
+    parser.add_argument(
+        "--option",
+        action="append",
+        default=[],
+        metavar="KEY=VALUE",
+        help=_("an etcd option (repeatable)"),
+    )
+
+
+def add_argument(parser: ActionsContainer, row: RequestField) -> None:
+    """Add the option for one request field; list fields are repeatable."""
+    help_text = translate(row.help)
+    if row.kind == FieldKind.FLAG:
+        parser.add_argument(row.option, action="store_true", help=help_text)
+        return
+    kwargs: dict[str, Any] = {"default": row.default, "metavar": row.metavar}
+    if row.kind in _REPEATED:
+        help_text = _("%s Repeatable.") % help_text
+        kwargs |= {"default": [], "action": "append"}
+    if row.kind in {FieldKind.NUMBER, FieldKind.NUMBERS}:
+        kwargs["type"] = int
+    parser.add_argument(row.option, help=help_text.replace("%", "%%"), **kwargs)
+
+
+def parse_fields(args: Namespace, rows: Mapping[str, RequestField]) -> dict[str, Any]:
+    """Return the parsed arguments keyed by request field name."""
+    return {name: _field_value(args, row) for name, row in rows.items()}
+
+
+def _field_value(args: Namespace, row: RequestField) -> Any:
+    value = getattr(args, row.option.lstrip("-").replace("-", "_"))
+    if row.kind == FieldKind.ALIASES:
+        return _parse_aliases(value)
+    if row.kind == FieldKind.LABELS:
+        return parse_label_pairs(value)
+    return tuple(value) if row.kind in _REPEATED else value
+
+
+def parse_cluster_request(args: Namespace) -> ClusterRequest:
+    return ClusterRequest(
+        **parse_fields(args, CLUSTER_FIELDS),
+        options=parse_option_pairs(args.option),
+        discovery=DiscoveryRequest(**parse_fields(args, DISCOVERY_FIELDS)),
+    )
+
+
+def _parse_aliases(pairs: Sequence[str]) -> dict[str, tuple[str, ...]]:
+    """Parse member aliases such as `etcd1=store`."""
+    names: dict[str, tuple[str, ...]] = {}
+    for pair in pairs:
+        member, equals, alias = pair.partition("=")
+        if not equals:
+            text = say("Write MEMBER=NAME instead of {words}.", words=pair[:60])
+            problem = Problem(field="member_aliases", code="not_a_pair", text=text)
+            raise SpecError([problem])
+        names[member] = (*names.get(member, ()), alias)
+    return names
+
+
+def parse_label_pairs(pairs: Sequence[str]) -> dict[str, str]:
+    """Parse container labels such as `team=payments`."""
+    split = (pair.partition("=") for pair in pairs)
+    return {name: value for name, _equals, value in split}
+
+
+def parse_option_pairs(pairs: Sequence[str]) -> dict[str, str | int | bool]:
+    """Parse options such as `heartbeat-interval=100`; the action validates them."""
+    options = {}
+    for pair in pairs:
+        key, equals, value = pair.partition("=")
+        if not equals:
+            text = say("Write KEY=VALUE instead of {words}.", words=pair[:60])
+            raise SpecError([Problem(field="option", code="not_a_pair", text=text)])
+        name = option_name(key.strip().lstrip("-").replace("-", "_"))
+        options[name] = option_value(name, value.strip())
+    return options
+
+
+def rewrite_etcd_flags(argv: Sequence[str]) -> list[str]:
+    """Turn `--max-wals=3` and `--max-wals 3` into `--option=max_wals=3`.
+
+    Registering the flags with argparse would make abbreviations such as `--me`
+    ambiguous.
+    """
+    names = {option.flag: option for option in OPTIONS.values()}
+    rest, result = list(argv), []
+    while rest and rest[0] != "--":
+        argument = rest.pop(0)
+        flag, equals, value = argument.partition("=")
+        if (option := names.get(flag)) is None:
+            result.append(argument)
+            continue
+        if not equals and option.kind == OptionKind.BOOLEAN:
+            equals, value = "=", "true"
+        elif not equals and rest and not rest[0].startswith("--"):
+            equals, value = "=", rest.pop(0)
+        if result[-1:] == ["--option"]:
+            result.pop()
+        result.append(f"--option={option.name}{equals}{value}")
+    return [*result, *rest]

@@ -1,0 +1,110 @@
+"""Progress displays: a redrawn bar for terminals, plain lines otherwise."""
+
+import shutil
+from collections.abc import Mapping
+from typing import Protocol
+
+from django.utils import timezone
+
+from clusters.management.progress import ProgressDisplay
+from clusters.management.tables import truncate
+from clusters.models.step import StepState
+from clusters.queries import EventLine, OperationProgress
+from clusters.queries.codes import translate_code
+
+BAR_WIDTH = 24
+_CLEAR_LINE = "\r\x1b[K"
+_LEVEL_PREFIXES: Mapping[str, str] = {"info": "", "warn": "! ", "error": "x "}
+
+
+class Output(Protocol):
+    """The output stream interface of Django commands."""
+
+    def write(self, msg: str, *, ending: str | None = None) -> None: ...
+    def flush(self) -> None: ...
+    def isatty(self) -> bool: ...
+
+
+def select_display(output: Output) -> ProgressDisplay:
+    return BarDisplay(output) if output.isatty() else LineDisplay(output)
+
+
+class LineDisplay:
+    """Prints each log line with the number of steps completed so far."""
+
+    def __init__(self, output: Output) -> None:
+        self.output = output
+        self.done = 0
+
+    def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
+        for line in lines:
+            self.done += line.code == "step_done"
+            self.output.write(
+                f"[{self.done}/{progress.steps_total}] {_format_line(line)}"
+            )
+        self.output.flush()
+
+    def note(self, message: str) -> None:
+        self.output.write(message)
+        self.output.flush()
+
+    def end(self) -> None:
+        self.output.flush()
+
+
+class BarDisplay:
+    """Redraws a progress bar, printing only warnings and errors above it."""
+
+    def __init__(self, output: Output) -> None:
+        self.output = output
+
+    def show(self, progress: OperationProgress, lines: tuple[EventLine, ...]) -> None:
+        for line in lines:
+            if line.level != "info":
+                self.output.write(f"{_CLEAR_LINE}{_format_line(line)}")
+        columns = shutil.get_terminal_size().columns - 1
+        self.output.write(
+            _CLEAR_LINE + truncate(format_bar(progress), columns), ending=""
+        )
+        self.output.flush()
+
+    def note(self, message: str) -> None:
+        self.output.write(f"{_CLEAR_LINE}{message}")
+
+    def end(self) -> None:
+        self.output.write(_CLEAR_LINE, ending="")
+        self.output.flush()
+
+
+def format_bar(progress: OperationProgress) -> str:
+    """Format the progress, the running steps and the elapsed time."""
+    done, total = progress.steps_done, progress.steps_total
+    filled = BAR_WIDTH * done // total if total else 0
+    drawn = "#" * filled + "-" * (BAR_WIDTH - filled)
+    until = progress.finished_at or timezone.now()
+    seconds = max((until - progress.created_at).total_seconds(), 0)
+    activity = _running_steps(progress) or translate_code(progress.state)
+    return f"[{drawn}] {done}/{total}  {activity}  {seconds:.0f} s"
+
+
+def _running_steps(progress: OperationProgress) -> str:
+    """Describe the running steps, with their targets grouped by kind."""
+    running: dict[str, list[str]] = {}
+    for step in progress.steps:
+        if step.state == StepState.RUNNING:
+            name = step.target + _percentage(step.progress)
+            running.setdefault(translate_code(step.kind).replace("_", " "), []).append(
+                name
+            )
+    return "; ".join(f"{kind} {', '.join(names)}" for kind, names in running.items())
+
+
+def _percentage(progress: Mapping[str, object]) -> str:
+    current, total = progress.get("current"), progress.get("total")
+    if isinstance(current, int) and isinstance(total, int) and total:
+        return f" {100 * current // total}%"
+    return ""
+
+
+def _format_line(line: EventLine) -> str:
+    return f"{line.at:%H:%M:%S} {_LEVEL_PREFIXES.get(line.level, '')}{line.message}"

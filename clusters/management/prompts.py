@@ -1,0 +1,81 @@
+"""Terminal prompts to accept warnings and confirm names."""
+
+import sys
+from argparse import Namespace
+from collections.abc import Callable, Iterable
+from typing import TypeVar
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+
+from clusters.core.errors import SpecError
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.queries.texts import translate
+
+Result = TypeVar("Result")
+
+
+def add_accept(parser: CommandParser) -> None:
+    parser.add_argument(
+        "--accept",
+        action="append",
+        default=[],
+        metavar="CODE",
+        help=_("accept a warning by its code (repeatable)"),
+    )
+
+
+def with_accepted_warnings(
+    command: PanelCommand,
+    args: Namespace,
+    create: Callable[[tuple[str, ...]], Result],
+    question: str = "",
+) -> Result:
+    """Call `create` with the accepted warning codes, prompting to accept more.
+
+    The SpecError is re-raised if it contains errors, if there is no terminal, and under
+    `manage.py`, which older scripts call without expecting a prompt.
+    """
+    accepted = tuple(args.accept)
+    while True:
+        try:
+            return create(accepted)
+        except SpecError as error:
+            only_warnings = all(problem.can_accept for problem in error.problems)
+            if args.json or not only_warnings or not is_interactive(command):
+                raise
+            for problem in error.problems:
+                command.print_error(f"{problem.field}: {translate(problem.text)}")
+            if not _prompt_yes_no(command, question or _("Create it anyway? [y/N] ")):
+                sys.exit(ExitCode.BAD_INPUT)
+            accepted += tuple(problem.code for problem in error.problems)
+
+
+def read_confirmation(
+    command: PanelCommand,
+    args: Namespace,
+    name: str,
+    question: str,
+    preamble: Iterable[str] = (),
+) -> str:
+    """Return `--confirm`, or prompt for the name at a terminal, after `preamble`."""
+    if args.confirm is not None:
+        return str(args.confirm)
+    if args.json or not sys.stdin.isatty():
+        return ""
+    for line in preamble:
+        command.print_line(line)
+    command.stdout.write(question % name, ending="")
+    command.stdout.flush()
+    return sys.stdin.readline().strip()
+
+
+def is_interactive(command: PanelCommand) -> bool:
+    """Return whether stdin is a terminal and the program is not `manage.py`."""
+    return sys.stdin.isatty() and not command.invoked_as.startswith("manage.py")
+
+
+def _prompt_yes_no(command: PanelCommand, question: str) -> bool:
+    command.stdout.write(question, ending="")
+    command.stdout.flush()
+    return sys.stdin.readline().strip().lower() in {"y", "yes"}

@@ -1,0 +1,60 @@
+"""Command-line arguments for restore, undo and recovery."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+
+from clusters.core.backups.restore_settings import RestoreSettings
+from clusters.management.arguments import parse_option_pairs
+
+
+def add_settings_arguments(parser: CommandParser) -> None:
+    group = parser.add_argument_group(_("the new cluster (with --as)"))
+    group.add_argument(
+        "--version",
+        default="",
+        metavar="X.Y.Z",
+        help=_("etcd version (default: the one that wrote the snapshot)"),
+    )
+    group.add_argument(
+        "--size",
+        type=int,
+        metavar="N",
+        help=_("number of members (default: as in the old cluster)"),
+    )
+    for flag in ("--client-port", "--peer-port"):
+        group.add_argument(
+            flag,
+            type=int,
+            action="append",
+            default=[],
+            metavar="PORT",
+            help=_("one per member (default: as in the deleted cluster, if free)"),
+        )
+    group.add_argument(
+        "--option",
+        action="append",
+        default=[],
+        metavar="KEY=VALUE",
+        help=_("an etcd option to change; KEY= removes it (repeatable)"),
+    )
+
+
+def parse_restore_settings(args: Namespace) -> RestoreSettings:
+    options = parse_option_pairs(args.option).items()
+    return RestoreSettings(
+        version=args.version,
+        size=args.size,
+        client_ports=args.client_port,
+        peer_ports=args.peer_port,
+        options={name: None if value == "" else value for name, value in options},
+    )
+
+
+def add_keep_revision(parser: CommandParser) -> None:
+    parser.add_argument(
+        "--keep-revision",
+        action="store_true",
+        help=_("do not raise the revision; restart all clients afterwards"),
+    )

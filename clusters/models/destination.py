@@ -1,0 +1,109 @@
+"""Backup destinations and the snapshot copies stored there."""
+
+from dataclasses import asdict
+from datetime import timedelta
+from typing import ClassVar, Self
+
+from django.conf import settings as django_settings  # noqa: TID251 (the user model)
+from django.db import models
+from django.db.models.functions import Now
+from django.utils.translation import gettext_lazy as _
+
+from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
+from clusters.models.encryption import decrypt_fields, encrypt_fields
+from clusters.models.snapshot import Snapshot
+
+
+class Place(models.Model):
+    """A backup destination: a folder or a bucket outside the panel.
+
+    `code` and `reason` say why it is unusable; `looked_at` is None until it was first
+    opened. One worker at a time leases it, until `busy_until`.
+    """
+
+    name = models.SlugField(_("name"), max_length=40, unique=True)
+    where = models.JSONField(_("address"))
+    sealed_secrets = models.TextField(blank=True, editable=False)
+    is_encrypted = models.BooleanField(_("encrypted"), default=False)
+    # A folder on the same file system as the panel's own snapshots.
+    on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)
+    # The server refused SHA-256 checksums on uploads, so every copy is read back.
+    rejects_checksums = models.BooleanField(
+        default=False, db_default=False, editable=False
+    )
+    looked_at = models.DateTimeField(_("last checked"), null=True, editable=False)
+    listed_at = models.DateTimeField(null=True, editable=False)
+    code = models.CharField(max_length=40, blank=True, editable=False)
+    reason = models.JSONField(default=dict, editable=False)
+    cure = models.JSONField(default=dict, editable=False)
+    failures = models.PositiveSmallIntegerField(default=0, editable=False)
+    next_try_at = models.DateTimeField(null=True, editable=False)
+    owner = models.CharField(max_length=100, blank=True, editable=False)
+    busy_until = models.DateTimeField(null=True, editable=False)
+    created_by = models.ForeignKey(
+        django_settings.AUTH_USER_MODEL,
+        null=True,
+        blank=True,
+        on_delete=models.SET_NULL,
+        related_name="+",
+        verbose_name=_("created by"),
+    )
+    created_at = models.DateTimeField(_("created"), auto_now_add=True)
+
+    class Meta:
+        ordering: ClassVar = ["name"]
+        verbose_name = _("backup destination")
+        verbose_name_plural = _("backup destinations")
+
+    def __str__(self) -> str:
+        return self.name
+
+    @property
+    def address(self) -> DestinationAddress:
+        return DestinationAddress(**self.where)
+
+    @property
+    def secrets(self) -> DestinationSecrets:
+        """Return the secrets; DecryptionError if the secret key has changed."""
+        return DestinationSecrets(**decrypt_fields(self.sealed_secrets))
+
+    def seal_secrets(self, secrets: DestinationSecrets) -> Self:
+        self.sealed_secrets = encrypt_fields(asdict(secrets))
+        return self
+
+    def hold(self, owner: str, lasts: timedelta) -> bool:
+        """Acquire or renew the lease; return False if another owner holds it."""
+        free = models.Q(busy_until=None) | models.Q(busy_until__lt=Now())
+        owned = Place.objects.filter(free | models.Q(owner=owner), pk=self.pk)
+        return bool(owned.update(owner=owner, busy_until=Now() + lasts))
+
+    def take_over(self, previous: str, owner: str) -> None:
+        """Move the lease to another owner, if `previous` still has it."""
+        Place.objects.filter(pk=self.pk, owner=previous).update(owner=owner)
+
+    def let_go(self, owner: str) -> None:
+        Place.objects.filter(pk=self.pk, owner=owner).update(owner="", busy_until=None)
+
+
+class PlaceCopy(models.Model):
+    """One snapshot at one destination; `compared_at` is when it was read back."""
+
+    place = models.ForeignKey(Place, on_delete=models.CASCADE, related_name="copies")
+    snapshot = models.ForeignKey(
+        Snapshot, on_delete=models.CASCADE, related_name="copies"
+    )
+    compared_at = models.DateTimeField(null=True)
+    # Another panel wrote it. This one deletes it only after a user accepts a warning.
+    is_foreign = models.BooleanField(default=False, db_default=False)
+    # The pin in its remote manifest when last read or written; None if not read yet.
+    pinned = models.BooleanField(null=True)
+
+    class Meta:
+        constraints: ClassVar = [
+            models.UniqueConstraint(
+                fields=["place", "snapshot"], name="one_copy_at_a_place"
+            )
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.snapshot} ({self.place})"

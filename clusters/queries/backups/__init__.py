@@ -1,0 +1,1 @@
+"""Queries for snapshots, backup destinations, restore and recovery."""

@@ -1,0 +1,109 @@
+"""Backup destinations and their status."""
+
+import uuid
+from dataclasses import dataclass
+from datetime import datetime
+
+from django.db.models import Count, Sum
+
+from clusters.core.errors import NotFoundError, Problem
+from clusters.core.text import say
+from clusters.models import Host, Place, Snapshot
+from clusters.queries.hosts.candidates import machine_key
+from clusters.queries.texts import translate_stored
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DestinationRow:
+    """One backup destination.
+
+    `usable` is None until the first sync; `waiting` counts snapshots not yet copied.
+    """
+
+    name: str
+    address: str
+    endpoint: str
+    region: str
+    is_bucket: bool
+    is_encrypted: bool
+    usable: bool | None
+    code: str
+    reason: str
+    cure: str
+    copies: int
+    size: int
+    waiting: int
+    looked_at: datetime | None
+    created_at: datetime
+    on_panel_disk: bool = False
+
+
+def destination_list() -> tuple[DestinationRow, ...]:
+    return tuple(_row(destination) for destination in Place.objects.order_by("name"))
+
+
+def destination_row(name: str) -> DestinationRow:
+    return _row(find_destination(name))
+
+
+def is_on_one_machine(cluster: str) -> bool:
+    """Return whether one machine has all members and snapshots of a cluster."""
+    if Place.objects.filter(on_panel_disk=False).exists():
+        return False
+    hosts = Host.objects.filter(members__cluster__name=cluster)
+    return not any(map(machine_key, hosts))
+
+
+def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
+    """Return the warnings to accept before deleting a snapshot and its copies."""
+    shared = Place.objects.filter(copies__snapshot=snapshot_id, copies__is_foreign=True)
+    names = ", ".join(shared.values_list("name", flat=True))
+    if not names:
+        return ()
+    text = say(
+        "Another panel copied this snapshot to {names} and may rely on it. Deleting "
+        "the snapshot also deletes that copy.",
+        names=names,
+    )
+    return (Problem(field="accept", code="foreign_copy", text=text, can_accept=True),)
+
+
+def find_destination(name: str) -> Place:
+    destination = Place.objects.filter(name=name[:100]).first()
+    if destination is None:
+        text = say("There is no backup destination named {name}.", name=name[:60])
+        raise NotFoundError(text, code="no_such_place")
+    return destination
+
+
+def destination_name_problems(name: str) -> tuple[Problem, ...]:
+    if not Place.objects.filter(name=name).exists():
+        return ()
+    text = say("A backup destination named {name} already exists.", name=name)
+    return (Problem(field="name", code="name_taken", text=text),)
+
+
+def _row(destination: Place) -> DestinationRow:
+    totals = Snapshot.objects.filter(
+        copies__place=destination, deleted_at=None
+    ).aggregate(count=Count("pk"), size=Sum("size"))
+    local = Snapshot.objects.filter(is_here=True, deleted_at=None)
+    location = destination.address
+    return DestinationRow(
+        name=destination.name,
+        address=location.address,
+        endpoint=location.server if location.is_bucket else "",
+        region=location.home_region if location.is_bucket else "",
+        is_bucket=location.is_bucket,
+        is_encrypted=destination.is_encrypted,
+        on_panel_disk=destination.on_panel_disk,
+        usable=None if destination.looked_at is None else not destination.code,
+        code=destination.code,
+        reason=translate_stored(destination.reason),
+        cure=translate_stored(destination.cure),
+        copies=totals["count"],
+        size=totals["size"] or 0,
+        waiting=local.exclude(copies__place=destination).count(),
+        looked_at=destination.looked_at,
+        created_at=destination.created_at,
+    )

@@ -1,0 +1,220 @@
+"""Preview the recovery of a cluster that has lost its quorum."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+from urllib.parse import urlsplit
+
+from clusters.core.errors import Problem
+from clusters.core.etcd.topology import quorum
+from clusters.core.health.status import MemberStatus
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.members.relocation import Relocation, relocate_members
+from clusters.core.network.engine_address import is_local_url
+from clusters.core.plan.recover import LOCATION_FIELDS
+from clusters.core.spec import ClusterSpec, Role
+from clusters.models import Host, Member, Snapshot
+from clusters.queries.backups.recovery_reports import describe_lost_writes
+from clusters.queries.backups.recovery_validation import (
+    SurvivorSummary,
+    newest_snapshot,
+    recovery_problems,
+)
+from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
+from clusters.queries.cluster_rows import find_cluster, observed_facts
+from clusters.queries.hosts.candidates import host_candidates
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SurvivorView:
+    """One member of a cluster without a quorum, and the state of its data.
+
+    `answers` means that it still runs, in which case its `revision` is known. `goes_to`
+    is its new host if its own is unreachable.
+    """
+
+    name: str
+    host: str
+    serves: bool
+    answers: bool
+    has_data: bool
+    is_host_usable: bool
+    revision: int = 0
+    goes_to: str = ""
+    is_damaged: bool = False
+
+    @property
+    def is_left(self) -> bool:
+        """Return whether its data can be retrieved."""
+        return self.answers or (self.has_data and self.is_host_usable)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RecoveryView:
+    """The data that a recovery would start from, and its validation problems.
+
+    `can_return` means that enough members have data to lose nothing once they run
+    again. `lost` describes what may be missing. `snapshot` is the source if no member
+    has data. `lone_host` is set if members from several hosts would end up on one.
+    `places` are the hosts to choose from.
+    """
+
+    cluster: str
+    members: tuple[SurvivorView, ...]
+    needed: int
+    can_return: bool
+    problems: tuple[Problem, ...]
+    lost: str = ""
+    snapshot: SnapshotRow | None = None
+    lone_host: str = ""
+    places: tuple[str, ...] = ()
+    request: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def fingerprint(self) -> str:
+        """Return a value that changes when the recovery would use other data."""
+        survivors = ",".join(member.name for member in self.left)
+        return self.snapshot.id if self.snapshot else survivors
+
+    @property
+    def has_quorum(self) -> bool:
+        return sum(member.serves for member in self.members) >= self.needed
+
+    @property
+    def away(self) -> tuple[str, ...]:
+        """Return the unreachable hosts, which may come back with their data."""
+        return tuple(
+            dict.fromkeys(m.host for m in self.members if not m.is_host_usable)
+        )
+
+    @property
+    def left(self) -> tuple[SurvivorView, ...]:
+        return tuple(member for member in self.members if member.is_left)
+
+
+def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
+    """Preview from the last health check; `hosts` replace unreachable ones."""
+    cluster = find_cluster(name)
+    spec = cluster.to_spec()
+    rows = cluster.members.select_related("host__observation", "observation")
+    voters = [row for row in rows if row.role != Role.PROXY and row.counts]
+    relocation = _relocation(spec, voters, hosts)
+    members = tuple(_survivor(row) for row in voters)
+    needed = quorum(len(members))
+    with_data = [m for m in members if m.has_data and m.is_host_usable]
+    remaining = SurvivorSummary(
+        serving=sum(member.serves for member in members),
+        needed=needed,
+        has_data=any(member.is_left for member in members),
+        can_return=len(with_data) >= needed,
+    )
+    snapshot = None if remaining.has_data else newest_snapshot(cluster)
+    problems = tuple(recovery_problems(cluster, remaining, snapshot, relocation))
+    target = (
+        relocate_members(relocation) if all(p.can_accept for p in problems) else spec
+    )
+    reached = RevisionWatermark.from_facts(observed_facts(cluster))
+    known_revision = (
+        snapshot.revision if snapshot else max((m.revision for m in members), default=0)
+    )
+    return RecoveryView(
+        cluster=name,
+        members=tuple(_with_new_host(member, target) for member in members),
+        needed=needed,
+        can_return=remaining.can_return,
+        problems=problems,
+        lost=describe_lost_writes(reached, known_revision),
+        snapshot=snapshot_row(snapshot.pk) if snapshot else None,
+        lone_host=_single_host(spec, target),
+        places=relocation.usable if relocation.moving_members else (),
+        request=_build_request(relocation, target, members, reached, snapshot),
+    )
+
+
+def _relocation(
+    spec: ClusterSpec, voters: Collection[Member], hosts: Sequence[str]
+) -> Relocation:
+    same_network = Member.objects.filter(cluster__network=spec.network or None)
+    rows = Host.objects.all()
+    return Relocation(
+        spec=spec,
+        unreachable=frozenset(
+            row.host.name for row in voters if not _is_usable(row.host)
+        ),
+        candidates=host_candidates(),
+        hosts=tuple(hosts),
+        connected=frozenset(same_network.values_list("host__name", flat=True)),
+        machines={host.name: _machine(host) for host in rows},
+    )
+
+
+def _machine(host: Host) -> str:
+    """Return the host's address or name, or "" for the panel's own machine."""
+    if "://" not in host.address or is_local_url(host.address):
+        return ""
+    return urlsplit(host.address).hostname or ""
+
+
+def _survivor(row: Member) -> SurvivorView:
+    observation = getattr(row, "observation", None)
+    facts = observation.facts if observation else {}
+    is_damaged = facts.get("cause") == "data_damaged"
+    return SurvivorView(
+        name=row.name,
+        host=row.host.name,
+        serves=bool(facts.get("serves")),
+        answers=bool(facts.get("id")),
+        has_data=not is_damaged
+        and (observation is None or observation.status != MemberStatus.LOST),
+        is_damaged=is_damaged,
+        is_host_usable=_is_usable(row.host),
+        revision=facts.get("revision", 0),
+    )
+
+
+def _is_usable(host: Host) -> bool:
+    observation = getattr(host, "observation", None)
+    return observation is None or observation.status == "usable"
+
+
+def _with_new_host(member: SurvivorView, target: ClusterSpec) -> SurvivorView:
+    host = target.member(member.name).host
+    return member if host == member.host else replace(member, goes_to=host)
+
+
+def _single_host(current: ClusterSpec, target: ClusterSpec) -> str:
+    is_single = len(target.voters) > 1 and len(target.hosts) == 1 < len(current.hosts)
+    return target.hosts[0] if is_single else ""
+
+
+def _build_request(
+    relocation: Relocation,
+    target: ClusterSpec,
+    members: Collection[SurvivorView],
+    reached: RevisionWatermark,
+    snapshot: Snapshot | None,
+) -> dict[str, Any]:
+    """Build the operation's request, including what its report will need."""
+    moving = {member.name for member in relocation.moving_members}
+    placements = {
+        member.name: {name: getattr(member, name) for name in LOCATION_FIELDS}
+        for member in target.members
+        if member.name in moving
+    }
+    found: dict[str, Any] = {
+        "reached": {"revision": reached.revision, "seen_at": reached.seen_at},
+        "gone": [m.name for m in members if not m.has_data and not m.is_damaged],
+        "places": {m.name: m.host for m in members},
+    }
+    if snapshot:
+        found |= {
+            "keys": snapshot.manifest["keys"],
+            "revision": snapshot.revision,
+            "taken_at": snapshot.taken_at.strftime("%Y-%m-%d %H:%M"),
+        }
+    moved = (
+        {"places": placements, "bind_address": target.bind_address}
+        if placements
+        else {}
+    )
+    return {"found": found, **moved, **({"snapshot": snapshot.key} if snapshot else {})}

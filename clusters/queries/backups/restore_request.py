@@ -1,0 +1,122 @@
+"""The create request for a new cluster that starts from a snapshot."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+from uuid import UUID
+
+from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.restore_version import choose_restore_version
+from clusters.core.etcd.releases import known_version
+from clusters.core.etcd.topology import FIRST_PORT, LAST_PORT
+from clusters.core.hosts.default_host import choose_default_host
+from clusters.core.request import ClusterRequest
+from clusters.core.spec import ClusterSpec
+from clusters.models import Cluster, Host, Operation, Snapshot
+from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.hosts.candidates import host_candidates
+
+# Fields inherited from a manifest, with their types: manifests are untrusted.
+_INHERITED_FIELDS: Mapping[str, type] = {
+    "size": int,
+    "version": str,
+    "hosts": list,
+    "options": dict,
+    "image": str,
+    "memory": str,
+    "cpus": str,
+    "labels": dict,
+    "bind_address": str,
+}
+
+
+def request_from_snapshot(
+    row: Snapshot, name: str, hosts: Sequence[str], accept: Sequence[str]
+) -> ClusterRequest:
+    """Build the request for a cluster like the one that the snapshot came from.
+
+    It gets a new cluster token, so that no old member can join by mistake.
+    """
+    manifest = Manifest.from_json(row.manifest)
+    create = manifest.create
+    inherited: dict[str, Any] = {
+        field: create[field]
+        for field, kind in _INHERITED_FIELDS.items()
+        if isinstance(create.get(field), kind)
+    }
+    host_names = tuple(hosts) or _existing_hosts(inherited.get("hosts", ()))
+    if manifest.uploaded:
+        inherited["version"] = _choose_release(manifest, host_names)
+    elif version := known_version(str(manifest.etcd_version)):
+        # A snapshot taken before an upgrade has the upgrade's target in `create`.
+        inherited["version"] = str(version)
+    stamp = row.key.rpartition("/")[2]
+    return ClusterRequest(
+        **{
+            **inherited,
+            "name": name,
+            "hosts": host_names,
+            "accept": tuple(accept),
+            "cluster_token": f"{name}-{stamp}"[:128],
+            "snapshot": row.key,
+            "preferred_ports": _old_ports(row),
+            "raise_revision": _is_deleted(row) and not manifest.uploaded,
+        }
+    )
+
+
+def default_request(snapshot_id: UUID | str) -> ClusterRequest:
+    """Return the request that applies if the user changes nothing."""
+    row = get_snapshot(snapshot_id)
+    return request_from_snapshot(row, row.cluster_name, (), ())
+
+
+def _is_deleted(row: Snapshot) -> bool:
+    """Return whether the old cluster is gone, so the new one takes its clients."""
+    same_name = Cluster.objects.filter(name=row.cluster_name)
+    return row.cluster_uuid not in map(str, same_name.values_list("pk", flat=True))
+
+
+def _old_ports(row: Snapshot) -> tuple[tuple[int, int], ...]:
+    """Return the ports of the snapshot's cluster, if that was deleted."""
+    if not _is_deleted(row):
+        return ()
+    pairs = row.manifest.get("ports") or _planned_ports(row)
+    if not isinstance(pairs, list) or not all(map(_is_port_pair, pairs)):
+        return ()
+    return tuple((client, peer) for client, peer in pairs)
+
+
+def _planned_ports(row: Snapshot) -> list[list[int]]:
+    """Read the ports from the snapshot's operation; older manifests have none."""
+    try:
+        operation_id = UUID(str(row.manifest.get("operation")))
+    except ValueError:
+        return []
+    operation = Operation.objects.filter(pk=operation_id).first()
+    if operation is None or not operation.plan:
+        return []
+    spec = ClusterSpec.from_json(operation.plan["spec"])
+    return [[member.client_port, member.peer_port] for member in spec.voters]
+
+
+def _is_port_pair(pair: object) -> bool:
+    match pair:
+        case [int(client), int(peer)]:
+            return all(FIRST_PORT <= port <= LAST_PORT for port in (client, peer))
+        case _:
+            return False
+
+
+def _choose_release(manifest: Manifest, hosts: Sequence[str]) -> str:
+    """Choose the release for an uploaded snapshot from what the hosts have."""
+    candidates = host_candidates()
+    names = hosts or [choose_default_host(candidates.values())]
+    chosen = [candidates[name] for name in names if name in candidates]
+    return choose_restore_version(manifest.etcd_version, chosen)
+
+
+def _existing_hosts(hosts: Sequence[Any]) -> tuple[str, ...]:
+    """Return the same hosts, or () if any of them no longer exists."""
+    names = tuple(host for host in hosts if isinstance(host, str))
+    existing = set(Host.objects.filter(name__in=names).values_list("name", flat=True))
+    return names if existing == set(names) else ()

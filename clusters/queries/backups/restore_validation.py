@@ -1,0 +1,104 @@
+"""Validate an in-place restore of a snapshot."""
+
+from collections.abc import Iterator
+
+from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import NotFoundError, Problem
+from clusters.core.etcd.releases import Version
+from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.quantities import format_in_unit, get_unit_name
+from clusters.core.reconfiguration.options import QUOTA
+from clusters.core.spec import ClusterSpec, Role
+from clusters.core.text import say
+from clusters.models import Cluster, Host, Snapshot
+from clusters.queries.cluster_rows import observed_facts
+
+
+def snapshot_cluster(row: Snapshot) -> Cluster:
+    """Return the snapshot's cluster; raise NotFoundError if it no longer exists."""
+    known = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
+    exists = row.cluster_uuid in known  # it may not be a valid UUID
+    found = Cluster.objects.filter(pk=row.cluster_uuid).first() if exists else None
+    if found is None:
+        text = say("The cluster {name} no longer exists.", name=row.cluster_name)
+        if Cluster.objects.filter(name=row.cluster_name).exists():
+            text = say(
+                "This snapshot belongs to an earlier cluster named {name}.",
+                name=row.cluster_name,
+            )
+        if row.manifest.get("uploaded"):
+            text = say(
+                "This snapshot was uploaded and belongs to no cluster of this panel."
+            )
+        advice = say("Restore the snapshot as a new cluster.")
+        raise NotFoundError(text, code="cluster_gone", advice=advice)
+    return found
+
+
+def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
+    """Yield the problems with restoring this snapshot in place."""
+    spec, manifest = cluster.to_spec(), Manifest.from_json(row.manifest)
+    yield from restore_problems(spec, manifest.etcd_version)
+    quota = int(spec.options.get(QUOTA) or DEFAULT_QUOTA)
+    if 0 < quota <= manifest.size:
+        text = say(
+            "The snapshot size is {size} {unit}, and the quota of {name} is {quota} "
+            "{unit}. The restored cluster refuses writes until you raise the quota or "
+            "free space.",
+            size=format_in_unit(manifest.size, manifest.size),
+            quota=format_in_unit(quota, manifest.size),
+            unit=get_unit_name(manifest.size),
+            name=spec.name,
+        )
+        yield Problem(field="accept", code="exceeds_quota", text=text, can_accept=True)
+    has_auth = observed_facts(cluster).get("authentication")
+    if not manifest.authentication and (
+        cluster.sealed_login if has_auth is None else has_auth
+    ):
+        text = say(
+            "Authentication is off in this snapshot. After the restore, anyone who can "
+            "reach {name} can read and write every key.",
+            name=spec.name,
+        )
+        yield Problem(
+            field="accept", code="disables_authentication", text=text, can_accept=True
+        )
+
+
+def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
+    """Yield the reasons why a cluster cannot take data from this etcd version."""
+    if any(member.role == Role.LEARNER for member in spec.peers):
+        text = say(
+            "A member is still joining. Wait for it to join, or remove it first."
+        )
+        yield Problem(field="snapshot", code="member_joining", text=text)
+    cluster_version, snapshot_version = (
+        Version.parse(spec.version),
+        Version.parse(data_version),
+    )
+    if (
+        cluster_version
+        and snapshot_version
+        and snapshot_version.major_minor > cluster_version.major_minor
+    ):
+        text = say(
+            "The snapshot is from etcd {then}. {name} runs {now}, which cannot read "
+            "it. Upgrade {name} first, or restore the snapshot as a new cluster.",
+            then=data_version,
+            name=spec.name,
+            now=spec.version,
+        )
+        yield Problem(field="snapshot", code="snapshot_newer", text=text)
+
+
+def unreachable_host_problems(cluster: Cluster) -> Iterator[Problem]:
+    """Require all hosts to be reachable, since every member gets new data."""
+    rows = Host.objects.filter(members__cluster=cluster, observation__isnull=False)
+    unreachable = rows.exclude(observation__status="usable").order_by("name").distinct()
+    if names := ", ".join(unreachable.values_list("name", flat=True)):
+        text = say(
+            "Cannot reach {hosts}, where members need this data. Try again when the "
+            "host is reachable, or restore a snapshot as a new cluster.",
+            hosts=names,
+        )
+        yield Problem(field="snapshot", code="host_away", text=text)

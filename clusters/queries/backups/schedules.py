@@ -1,0 +1,115 @@
+"""A cluster's snapshot schedule and retention, and previews of changes."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from django.utils import timezone
+
+from clusters.core.backups.retention import RetentionRule, select_expired
+from clusters.core.errors import Problem
+from clusters.core.text import say, say_count
+from clusters.models import Snapshot, SnapshotSchedule
+from clusters.queries.backups.snapshots import SnapshotRow, snapshot_rows
+from clusters.queries.cluster_rows import find_cluster
+
+MAX_INTERVAL_HOURS = 720
+MAX_RETAINED = 1000
+# The number of snapshots named in a message; the page lists them all.
+_MAX_NAMED = 3
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ScheduleView:
+    """A snapshot schedule; without one, `hours` is None and the rest are defaults.
+
+    `going` are the snapshots that a change would delete at once, and `problems` its
+    validation problems.
+    """
+
+    hours: int | None
+    hourly: int
+    daily: int
+    weekly: int
+    next_at: datetime | None = None
+    going: tuple[SnapshotRow, ...] = ()
+    problems: tuple[Problem, ...] = field(default=())
+
+
+def snapshot_schedule(name: str) -> ScheduleView:
+    """Return the cluster's current schedule."""
+    cluster = find_cluster(name)
+    row = SnapshotSchedule.objects.filter(cluster=cluster).first()
+    if row is None:
+        rule = RetentionRule()
+        return ScheduleView(
+            hours=None, hourly=rule.hourly, daily=rule.daily, weekly=rule.weekly
+        )
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    last = snapshots.order_by("-taken_at").values_list("taken_at", flat=True).first()
+    return ScheduleView(
+        hours=row.hours,
+        hourly=row.hourly,
+        daily=row.daily,
+        weekly=row.weekly,
+        next_at=(last or cluster.created_at) + timedelta(hours=row.hours),
+    )
+
+
+def preview_schedule(name: str, changes: Mapping[str, int | None]) -> ScheduleView:
+    """Return the schedule with `changes` applied, without saving it."""
+    current = snapshot_schedule(name)
+    hours = changes.get("hours", current.hours or 1)
+    rule = RetentionRule(
+        hourly=_value_or_current(changes, "hourly", current.hourly),
+        daily=_value_or_current(changes, "daily", current.daily),
+        weekly=_value_or_current(changes, "weekly", current.weekly),
+    )
+    problems = tuple(_problems(hours, rule))
+    to_delete = () if problems or hours is None else _snapshots_to_delete(name, rule)
+    return ScheduleView(
+        hours=hours,
+        hourly=rule.hourly,
+        daily=rule.daily,
+        weekly=rule.weekly,
+        going=to_delete,
+        problems=problems or tuple(_deletion_warnings(to_delete)),
+    )
+
+
+def _value_or_current(
+    changes: Mapping[str, int | None], name: str, current: int
+) -> int:
+    value = changes.get(name)
+    return current if value is None else value
+
+
+def _snapshots_to_delete(name: str, rule: RetentionRule) -> tuple[SnapshotRow, ...]:
+    cluster = find_cluster(name)
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    taken = [row.as_taken() for row in snapshots]
+    keys = [one.key for one in select_expired(taken, rule, timezone.now().timestamp())]
+    return snapshot_rows(snapshots.filter(key__in=keys))
+
+
+def _problems(hours: int | None, rule: RetentionRule) -> Iterator[Problem]:
+    if hours is not None and not 1 <= hours <= MAX_INTERVAL_HOURS:
+        text = say("Choose from 1 to {most} hours.", most=MAX_INTERVAL_HOURS)
+        yield Problem(field="hours", code="hours_invalid", text=text)
+    for name in ("hourly", "daily", "weekly"):
+        if not 0 <= getattr(rule, name) <= MAX_RETAINED:
+            text = say("Choose from 0 to {most}.", most=MAX_RETAINED)
+            yield Problem(field=name, code="number_invalid", text=text)
+
+
+def _deletion_warnings(to_delete: tuple[SnapshotRow, ...]) -> Iterator[Problem]:
+    if not to_delete:
+        return
+    names = [f"{row.taken_at:%Y-%m-%d %H:%M}" for row in to_delete[:_MAX_NAMED]]
+    text = say_count(
+        len(to_delete),
+        "This deletes {count} snapshot now: {names}.",
+        "This deletes {count} snapshots now: {names}.",
+        names=", ".join([*names, *(["…"] if len(to_delete) > _MAX_NAMED else [])]),
+    )
+    yield Problem(field="hourly", code="snapshots_go", text=text, can_accept=True)

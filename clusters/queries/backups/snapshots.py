@@ -1,0 +1,282 @@
+"""Snapshot lists, totals and verification status."""
+
+import uuid
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.db.models import (
+    CharField,
+    Func,
+    OuterRef,
+    Q,
+    QuerySet,
+    Subquery,
+    Sum,
+)
+from django.utils import timezone
+
+from clusters.core.backups.manifest import (
+    Manifest,
+    describe_agreement,
+    reason_label,
+    snapshot_file_path,
+)
+from clusters.core.backups.verification import describe_verification
+from clusters.core.errors import NotFoundError
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.operation import FAILED_STATES, OperationKind
+from clusters.queries.backups.expiry import expiry_times
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.texts import translate, translate_stored
+
+PAGE_SIZE = 50
+# One snapshot a day is verified, and it was taken within the hour before.
+_MAX_BACKUP_AGE = timedelta(days=2)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SnapshotRow:
+    """One snapshot.
+
+    `agreement` says whether all members had the same data, and `is_sound` whether the
+    cluster had a quorum and no member differed. `proof` describes the last test
+    restore. `is_there` means that its cluster still exists; an `uploaded` one has no
+    cluster. `places` are the destinations with a copy. Unless `is_here`, it must be
+    fetched before it can be downloaded.
+    """
+
+    id: str
+    cluster: str
+    cluster_uuid: str
+    taken_at: datetime
+    revision: int
+    keys: int
+    size: int
+    member: str
+    etcd_version: str
+    agreement: str
+    is_sound: bool
+    pinned: bool
+    reason: str
+    reason_label: str
+    expires_at: datetime | None
+    before_key_drop: bool
+    proof: str
+    proof_failed: bool
+    proven_at: datetime | None
+    sha256: str
+    path: str
+    manifest: Mapping[str, Any]
+    is_there: bool
+    uploaded: bool
+    is_here: bool
+    is_coming: bool
+    places: tuple[str, ...]
+
+    @property
+    def keys_told(self) -> str:
+        """Return the key count with thousands separators."""
+        return f"{self.keys:,}"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SnapshotTotal:
+    """The number of snapshots and their total size in bytes."""
+
+    count: int
+    size: int
+
+
+def snapshot_list(
+    *,
+    cluster: str = "",
+    cluster_uuid: str = "",
+    before: str = "",
+    limit: int = PAGE_SIZE,
+) -> tuple[tuple[SnapshotRow, ...], str | None]:
+    """Return one page of snapshots, newest first, and the next cursor.
+
+    `cluster` matches all clusters that ever had that name; `cluster_uuid` exactly one.
+    """
+    rows = _snapshots(cluster, cluster_uuid)
+    if before:
+        last = get_snapshot(before)
+        same = Q(taken_at=last.taken_at, pk__lt=last.pk)
+        rows = rows.filter(Q(taken_at__lt=last.taken_at) | same)
+    found = list(rows.order_by("-taken_at", "-pk")[: limit + 1])
+    page = _rows(found[:limit])
+    return page, (page[-1].id if len(found) > limit else None)
+
+
+def snapshot_total(*, cluster: str = "", cluster_uuid: str = "") -> SnapshotTotal:
+    rows = _snapshots(cluster, cluster_uuid).filter(is_here=True)
+    return SnapshotTotal(
+        count=rows.count(), size=rows.aggregate(n=Sum("size"))["n"] or 0
+    )
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class VerificationView:
+    """A cluster's newest verified snapshot and how long its test restore took.
+
+    `is_old` means that the snapshot is too old to count as a current backup.
+    """
+
+    taken_at: datetime
+    proven_at: datetime
+    seconds: int
+    is_old: bool
+
+
+class _UuidText(Func):
+    """A UUID as hyphenated text, as in manifests. SQLite stores it without hyphens."""
+
+    template = "CAST(%(expressions)s AS text)"
+    output_field = CharField()
+
+    def as_sqlite(self, compiler: Any, connection: Any, **_: Any) -> Any:
+        parts = ((1, 8), (9, 4), (13, 4), (17, 4), (21, 12))
+        cut = (f"substr(%(expressions)s, {start}, {size})" for start, size in parts)
+        return self.as_sql(compiler, connection, template=" || '-' || ".join(cut))
+
+
+def newest_verified() -> Subquery:
+    """Return a subquery for when each cluster's newest verified snapshot was taken."""
+    verified = _verified(_UuidText(OuterRef("pk")))
+    return Subquery(verified.values("taken_at")[:1])
+
+
+def is_old(taken_at: datetime) -> bool:
+    """Return whether a snapshot is too old to count as a current backup."""
+    return timezone.now() - taken_at > _MAX_BACKUP_AGE
+
+
+def _verified(cluster_uuid: str | Func) -> QuerySet[Snapshot]:
+    rows = Snapshot.objects.filter(deleted_at=None, cluster_uuid=cluster_uuid)
+    return rows.exclude(proven_at=None).order_by("-taken_at")
+
+
+def last_verification(cluster_uuid: str) -> VerificationView | None:
+    """Return the cluster's newest verified snapshot, if there is one."""
+    row = _verified(cluster_uuid).first()
+    if row is None or row.proven_at is None:
+        return None
+    return VerificationView(
+        taken_at=row.taken_at,
+        proven_at=row.proven_at,
+        seconds=max(int(row.manifest["proof"]["seconds"]), 1),
+        is_old=is_old(row.taken_at),
+    )
+
+
+def verification_failure(cluster_uuid: str) -> str:
+    """Return why the cluster's latest test restore failed, or "" if it did not."""
+    failed = _failed_verifications().filter(cluster__pk=cluster_uuid).last()
+    if failed is None:
+        return ""
+    since = failed.created_at.replace(microsecond=0)
+    passed = _verified(cluster_uuid).filter(proven_at__gte=since)
+    return "" if passed.exists() else translate_stored(failed.explanation)
+
+
+def _failed_verifications() -> QuerySet[Operation]:
+    """Return failed test restores, oldest first.
+
+    A test whose member could not start leaves no other record.
+    """
+    tests = Operation.objects.filter(kind=OperationKind.PROVE, state__in=FAILED_STATES)
+    return tests.order_by("created_at")
+
+
+def snapshot_row(snapshot_id: uuid.UUID) -> SnapshotRow:
+    return _rows([get_snapshot(snapshot_id)])[0]
+
+
+def snapshot_rows(rows: QuerySet[Snapshot]) -> tuple[SnapshotRow, ...]:
+    """Convert snapshots to rows, newest first."""
+    return _rows(list(rows.order_by("-taken_at", "-pk")))
+
+
+def cluster_uuid(name: str) -> str:
+    """Return the cluster's UUID, which unlike its name is never reused."""
+    return str(find_cluster(name).pk)
+
+
+def _snapshots(cluster: str, cluster_uuid: str) -> QuerySet[Snapshot]:
+    rows = Snapshot.objects.filter(deleted_at=None)
+    rows = rows.prefetch_related("copies__place")
+    if cluster:
+        rows = rows.filter(cluster_name=cluster)
+    return rows.filter(cluster_uuid=cluster_uuid) if cluster_uuid else rows
+
+
+def get_snapshot(snapshot_id: uuid.UUID | str) -> Snapshot:
+    """Return a snapshot by ID; raise NotFoundError if it is missing or deleted."""
+    try:
+        row = _snapshots("", "").filter(pk=uuid.UUID(str(snapshot_id))).first()
+    except ValueError:
+        row = None
+    if row is None:
+        raise NotFoundError(say("There is no such snapshot."), code="no_such_snapshot")
+    return row
+
+
+def _existing_cluster_ids() -> frozenset[str]:
+    return frozenset(map(str, Cluster.objects.values_list("pk", flat=True)))
+
+
+def _rows(rows: Sequence[Snapshot]) -> tuple[SnapshotRow, ...]:
+    if not rows:
+        return ()
+    existing = _existing_cluster_ids()
+    expiry = expiry_times({row.cluster_uuid for row in rows} & existing)
+    tests = _failed_verifications().filter(
+        cluster_name__in={row.cluster_name for row in rows}
+    )
+    failed = {test.request.get("snapshot"): test for test in tests}
+    return tuple(_row(r, existing, expiry.get(r.key), failed.get(r.key)) for r in rows)
+
+
+def _row(
+    row: Snapshot,
+    existing: frozenset[str],
+    expires_at: datetime | None,
+    failed: Operation | None,
+) -> SnapshotRow:
+    manifest = Manifest.from_json(row.manifest)
+    verification = describe_verification(manifest)
+    if failed and not manifest.proof:
+        reason = Text.from_json(failed.explanation)
+        verification = say("verification failed: {why}", why=reason)
+    return SnapshotRow(
+        id=str(row.pk),
+        cluster=row.cluster_name,
+        cluster_uuid=row.cluster_uuid,
+        taken_at=row.taken_at.replace(microsecond=0),
+        revision=row.revision,
+        keys=manifest.keys,
+        size=row.size,
+        member=manifest.member,
+        etcd_version=manifest.etcd_version,
+        agreement=translate(describe_agreement(manifest)),
+        is_sound=manifest.is_consistent,
+        pinned=row.pinned,
+        reason=str(manifest.reason),
+        reason_label=translate(reason_label(manifest)),
+        expires_at=expires_at,
+        before_key_drop=bool(manifest.keys_dropped_at),
+        proof=translate(verification),
+        proof_failed=bool(failed or manifest.proof) and not manifest.is_verified,
+        proven_at=row.proven_at,
+        sha256=manifest.sha256,
+        path=snapshot_file_path(row.key),
+        manifest=row.manifest,
+        is_there=row.cluster_uuid in existing,
+        uploaded=manifest.uploaded,
+        is_here=row.is_here,
+        is_coming=row.wanted_here and not row.is_here,
+        places=tuple(sorted(copy.place.name for copy in row.copies.all())),
+    )

@@ -1,0 +1,91 @@
+"""The pre-restore data that an undo returns to, and the undo's validation."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.utils import timezone
+
+from clusters.core.errors import Problem
+from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+from clusters.models import Cluster, Snapshot
+from clusters.queries.backups.restore_validation import (
+    in_place_problems,
+    restore_problems,
+    unreachable_host_problems,
+)
+from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
+from clusters.queries.cluster_rows import find_cluster
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PreRestoreData:
+    """The data that the last restore replaced: a snapshot, or else the volumes that
+    `spec` names."""
+
+    spec: ClusterSpec
+    since: datetime
+    snapshot: Snapshot | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PreRestoreView:
+    """A cluster's pre-restore data; `since` is the time of the restore."""
+
+    since: datetime
+    kept_until: datetime
+    snapshot: SnapshotRow | None = None
+
+
+def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
+    """Return the data, or None if there was no restore or the undo has expired."""
+    if not cluster.earlier:
+        return None
+    spec = ClusterSpec.from_json(cluster.earlier["spec"])
+    since = datetime.fromisoformat(cluster.earlier["since"])
+    key = cluster.earlier.get("snapshot", "")
+    snapshot = Snapshot.objects.filter(key=key, deleted_at=None).first()
+    volumes = {old["volume"] for old in cluster.old_data}
+    has_volumes = any(spec.volume(member) in volumes for member in spec.voters)
+    is_recent = timezone.now() < since + timedelta(days=PRE_RESTORE_DATA_DAYS)
+    if has_volumes or (snapshot and is_recent):
+        return PreRestoreData(spec=spec, since=since, snapshot=snapshot)
+    return None
+
+
+def pre_restore_view(name: str) -> PreRestoreView | None:
+    previous = find_pre_restore_data(find_cluster(name))
+    if previous is None:
+        return None
+    until = previous.since + timedelta(days=PRE_RESTORE_DATA_DAYS)
+    snapshot = snapshot_row(previous.snapshot.pk) if previous.snapshot else None
+    return PreRestoreView(since=previous.since, kept_until=until, snapshot=snapshot)
+
+
+def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:
+    """Return request fields that save the previous restore's volumes first.
+
+    Without a snapshot, nothing would refer to them after another restore.
+    """
+    previous = find_pre_restore_data(cluster)
+    return {"earlier": True} if previous and previous.snapshot is None else {}
+
+
+def undo_problems(name: str) -> Iterator[Problem]:
+    """Yield the errors and warnings for an undo."""
+    cluster = find_cluster(name)
+    previous = find_pre_restore_data(cluster)
+    if not cluster.earlier:
+        text = say("{name} was not restored.", name=name)
+        yield Problem(field="name", code="nothing_to_undo", text=text)
+    elif previous is None:
+        text = say("The pre-restore data of {name} has been removed.", name=name)
+        yield Problem(field="name", code="old_data_gone", text=text)
+    elif previous.snapshot is None:
+        yield from restore_problems(cluster.to_spec(), previous.spec.version)
+    else:
+        yield from in_place_problems(cluster, previous.snapshot)
+    yield from unreachable_host_problems(cluster)

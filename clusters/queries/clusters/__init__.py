@@ -1,0 +1,1 @@
+"""Queries for the cluster list and a cluster's details."""

@@ -1,0 +1,67 @@
+"""etcdctl commands that put and get a key, ready to paste into a shell."""
+
+import shlex
+import sysconfig
+from dataclasses import dataclass
+from pathlib import Path
+
+from clusters.core.health.status import MemberStatus
+from clusters.core.spec import HostKind
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.clusters.detail import ClusterPage
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClientCommands:
+    """Shell lines for the Connect drawer.
+
+    `docker` runs etcdctl in a member's container on `docker_host`. It is empty for
+    processes, and for images that are not known to include etcdctl.
+    """
+
+    etcdctl: str
+    member_list: str
+    docker: str = ""
+    docker_host: str = ""
+
+
+def client_commands(cluster: ClusterPage) -> ClientCommands:
+    """Return the commands; with authentication enabled, they prompt for a password."""
+    user = " --user=root" if cluster.verdict.wants_login else ""
+    etcdctl = f"{_executable(cluster)} --endpoints={','.join(cluster.endpoints)}{user}"
+    docker, host = "", ""
+    if cluster.from_containers.etcdctl:
+        container, host = _running_container(cluster)
+        terminal = " -it" if user else ""  # for the password prompt
+        docker = _put_and_get(f"docker exec{terminal} {container} etcdctl{user}")
+    return ClientCommands(
+        etcdctl=_put_and_get(etcdctl),
+        member_list=f"{etcdctl} member list -w table",
+        docker=docker,
+        docker_host=host,
+    )
+
+
+def _executable(cluster: ClusterPage) -> str:
+    """Return the panel's own etcdctl for members that run on the panel's machine.
+
+    An installed panel brings one along, but not on the user's PATH.
+    """
+    bundled = Path(sysconfig.get_path("scripts")) / "etcdctl"
+    if HostKind(cluster.host_kind).capabilities.local and bundled.is_file():
+        return shlex.quote(str(bundled))
+    return "etcdctl"
+
+
+def _put_and_get(etcdctl: str) -> str:
+    # Joined by && so that a password prompt does not read the second line as its input.
+    return f"{etcdctl} put hello world &&\n{etcdctl} get hello"
+
+
+def _running_container(cluster: ClusterPage) -> tuple[str, str]:
+    """Return the container and host of a started voter, or else of the first one."""
+    row = find_cluster(cluster.name)
+    spec = row.to_spec(row.members.all())
+    started = {m.name for m in cluster.members if m.condition == MemberStatus.STARTED}
+    voter = next((m for m in spec.voters if m.name in started), spec.voters[0])
+    return spec.instance(voter), voter.host

@@ -1,0 +1,183 @@
+"""The full details of one cluster."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from clusters.core.discovery.dns import build_zone, zone_lines
+from clusters.core.etcd.ids import as_hex_or_empty
+from clusters.core.etcd.topology import failures_left, failures_survived, quorum
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.plan.discovery import get_discovery_target
+from clusters.core.spec import ClusterSpec, OldData
+from clusters.models import Cluster
+from clusters.queries.cluster_rows import (
+    ClusterRow,
+    active_operations,
+    find_cluster,
+    observed_facts,
+    row_fields,
+    serving_count,
+)
+from clusters.queries.clusters.container_access import ContainerAccess, container_access
+from clusters.queries.health.outdated import OutdatedView, outdated_view
+from clusters.queries.health.recommended_actions import recommended_actions
+from clusters.queries.members.rows import MemberRow, member_rows
+from clusters.queries.operations.progress import OperationRow, operation_list
+from clusters.queries.texts import translate_stored
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DiscoveryView:
+    """A cluster's discovery settings; fields of other modes are empty.
+
+    `url` is the discovery URL (v2, public), `token` the v3 token, and `zone_lines` the
+    DNS SRV records.
+    """
+
+    place: str
+    store: str
+    url: str
+    token: str
+    endpoints: tuple[str, ...]
+    domain: str
+    service_name: str
+    dns: str
+    name_servers: tuple[str, ...]
+    zone_lines: tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClusterPage(ClusterRow):
+    """The definition, state, members and recent operations of one cluster.
+
+    `found_id` is a different cluster ID that all members report, and `went_back` means
+    that their data is older than previously observed; a user must accept either.
+    `can_align` means that etcd's member list was changed by hand. `replace_after` is in
+    minutes and `free_space_days` in days, None for never. `old_data` is the data of
+    replaced members, kept for a day.
+    """
+
+    generation: int
+    replace_after: int | None
+    free_space_days: int | None
+    old_data: tuple[OldData, ...]
+    created_by: str
+    token: str
+    image: str
+    memory: str
+    cpus: str
+    labels: Mapping[str, str]
+    bind_address: str
+    network: str
+    options: Mapping[str, Any]
+    accepted: tuple[str, ...]
+    cluster_id: str
+    found_id: str
+    went_back: bool
+    quorum: int
+    failures_survived: int
+    endpoints: tuple[str, ...]
+    etcdctl: str
+    from_containers: ContainerAccess
+    serves: str
+    drift: tuple[str, ...]
+    can_align: bool
+    outdated: OutdatedView | None
+    meeting: DiscoveryView
+    members: tuple[MemberRow, ...]
+    operations: tuple[OperationRow, ...]
+
+
+def cluster_members(name: str) -> tuple[MemberRow, ...]:
+    cluster = find_cluster(name)
+    return member_rows(cluster, cluster.to_spec(cluster.members.all()))
+
+
+def cluster_page(name: str) -> ClusterPage:
+    cluster = find_cluster(name)
+    spec = cluster.to_spec(cluster.members.all())
+    members = member_rows(cluster, spec)
+    endpoints = _endpoints(spec, members)
+    active = active_operations({name})
+    (row,) = row_fields([cluster], active)
+    return ClusterPage(
+        **row,
+        next_act=recommended_actions({name: row["verdict"]}, active).get(name),
+        generation=cluster.generation,
+        replace_after=cluster.replace_after,
+        free_space_days=cluster.free_space_days,
+        old_data=spec.old_data,
+        created_by=cluster.created_by.get_username() if cluster.created_by else "",
+        token=cluster.token,
+        image=cluster.image,
+        memory=cluster.memory,
+        cpus=cluster.cpus,
+        labels=cluster.labels,
+        bind_address=cluster.bind_address,
+        network=spec.network_name if spec.capabilities.networks else "",
+        options=cluster.options,
+        accepted=tuple(cluster.accepted),
+        cluster_id=cluster.etcd_id or as_hex_or_empty(spec.predicted_cluster_id()),
+        found_id=_found_id(cluster),
+        went_back=RevisionWatermark.from_facts(observed_facts(cluster)).went_back,
+        quorum=quorum(cluster.size),
+        failures_survived=_failures_tolerated(cluster),
+        endpoints=endpoints,
+        etcdctl=_etcdctl(endpoints),
+        from_containers=container_access(spec, endpoints),
+        serves=spec.serves,
+        drift=tuple(
+            translate_stored(line) for line in observed_facts(cluster).get("drift", ())
+        ),
+        can_align=any((observed_facts(cluster).get("by_hand") or {}).values()),
+        outdated=outdated_view(observed_facts(cluster), cluster.generation),
+        meeting=build_discovery_view(spec),
+        members=members,
+        operations=operation_list(cluster_name=name, limit=20)[0],
+    )
+
+
+def _found_id(cluster: Cluster) -> str:
+    """Return the differing cluster ID, or "" as soon as it has been accepted."""
+    found = str(observed_facts(cluster).get("found_id", ""))
+    return found if found != cluster.etcd_id else ""
+
+
+def _endpoints(spec: ClusterSpec, members: tuple[MemberRow, ...]) -> tuple[str, ...]:
+    """Return the voters' endpoints, except ports held by a foreign process."""
+    taken = {
+        member.name for member in members if member.cause == IssueCode.FOREIGN_PROCESS
+    }
+    return tuple(spec.endpoint(m) for m in spec.voters if m.name not in taken)
+
+
+def _etcdctl(endpoints: tuple[str, ...]) -> str:
+    if not endpoints:
+        return ""
+    return f"etcdctl --endpoints={','.join(endpoints)} member list -w table"
+
+
+def build_discovery_view(spec: ClusterSpec) -> DiscoveryView:
+    config = spec.ticket
+    return DiscoveryView(
+        place=get_discovery_target(spec),
+        store=config.store,
+        url=config.url,
+        token=config.token,
+        endpoints=config.endpoints,
+        domain=config.domain,
+        service_name=config.service_name,
+        dns=config.dns,
+        name_servers=config.name_servers,
+        zone_lines=zone_lines(build_zone(spec)) if config.domain else (),
+    )
+
+
+def _failures_tolerated(cluster: Cluster) -> int:
+    """Return how many more members may fail; from the size if health is unknown."""
+    serving = serving_count(cluster)
+    if serving is None:
+        return failures_survived(cluster.size)
+    return failures_left(cluster.size, serving)

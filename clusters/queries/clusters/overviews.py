@@ -1,0 +1,290 @@
+"""The overview page: clusters with their state, cause and next step."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+from django.db.models import (
+    Case,
+    Count,
+    Expression,
+    F,
+    IntegerField,
+    OuterRef,
+    Q,
+    QuerySet,
+    Subquery,
+    Value,
+    When,
+)
+from django.db.models.expressions import OrderBy
+from django.db.models.functions import Coalesce
+
+from clusters.core.etcd.releases import Version
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState
+from clusters.models import Cluster, Member, Observation, Operation
+from clusters.queries.backups.snapshots import is_old, newest_verified
+from clusters.queries.cluster_rows import (
+    PAGE_SIZE,
+    ClusterRow,
+    active_operations,
+    observed_facts,
+    row_fields,
+    with_observation,
+)
+from clusters.queries.health.recommended_actions import recommended_actions
+from clusters.queries.health.summaries import (
+    HealthSummaryView,
+    exception_ids,
+    with_state,
+)
+from clusters.queries.texts import translate_stored
+
+# The worst first; chips and rows come in this order.
+STATES = (
+    ClusterState.NO_QUORUM,
+    ClusterState.UNREACHABLE,
+    ClusterState.DEGRADED,
+    ClusterState.UNKNOWN,
+    ClusterState.DELETING,
+    ClusterState.CREATING,
+    ClusterState.HEALTHY,
+)
+UNHEALTHY_STATES = (
+    ClusterState.NO_QUORUM,
+    ClusterState.UNREACHABLE,
+    ClusterState.DEGRADED,
+)
+# Members respond, but etcd rejects all writes or data is at risk.
+_URGENT = (
+    IssueCode.CORRUPT,
+    IssueCode.DATA_REMOVED,
+    IssueCode.DATA_RESET,
+    IssueCode.NO_SPACE,
+)
+# Groups of `_count` that are not states.
+_ALL, _STORES = "all", "stores"
+SORTS = ("state", "name", "size", "version", "host", "database", "backup", "since")
+_FIELDS: Mapping[str, Expression | F] = {
+    "name": F("name"),
+    "size": F("size"),
+    "database": F("observation__facts__db_size"),
+    "since": F("observation__since"),
+    # A cluster without a backup sorts by its creation time.
+    "backup": Coalesce("backed_up_at", "created_at"),
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class OverviewRow(ClusterRow):
+    """One overview row. `cause` and `act` are short, and empty while healthy.
+
+    `db_size` is the largest member's database in bytes; `since` is when the state
+    began. `backed_up_at` is when the newest verified snapshot was taken.
+    """
+
+    cause: str
+    act: str
+    db_size: int | None
+    since: datetime | None
+    backed_up_at: datetime | None
+    is_backup_old: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Overview:
+    """One page of clusters, with the number in each state.
+
+    `counts` covers the search results; `total` and `ill` cover all clusters.
+    `out_of_date` is one notice for all rows whose health check is stale.
+    """
+
+    rows: tuple[OverviewRow, ...]
+    out_of_date: HealthSummaryView | None
+    counts: Mapping[str, int]
+    total: int
+    ill: int
+    page: int
+    pages: int
+
+    @property
+    def found(self) -> int:
+        return sum(self.counts.values())
+
+
+def overview(
+    *,
+    search: str = "",
+    state: str = "",
+    sort: str = "state",
+    page: int = 1,
+    limit: int = PAGE_SIZE,
+) -> Overview:
+    """Return one sorted page; a `-` before the sort key reverses the order."""
+    name_filter = Q(name__contains=search.lower()) if search else Q()
+    totals = _count(name_filter)
+    counts = {key: found for key, (_, found) in totals.items() if found}
+    matching = counts.get(state, 0) if state else sum(counts.values())
+    pages = max(1, -(-matching // limit))
+    page = min(max(page, 1), pages)
+    rows = with_state(with_observation().filter(name_filter, serves=""))
+    rows = rows.annotate(backed_up_at=newest_verified())
+    if state:
+        rows = rows.filter(state=state)
+    if sort == "state":
+        rows = rows.filter(pk__in=_most_severe(name_filter, page * limit))
+    first = (page - 1) * limit
+    overview_rows = _overview_rows(rows.order_by(*_order(sort))[first : first + limit])
+    stale = (row.verdict for row in overview_rows if row.verdict.is_out_of_date)
+    return Overview(
+        rows=overview_rows,
+        out_of_date=next(stale, None),
+        counts=counts,
+        total=sum(total for total, _ in totals.values()),
+        ill=sum(totals[state.value][0] for state in UNHEALTHY_STATES),
+        page=page,
+        pages=pages,
+    )
+
+
+def _count(name_filter: Q) -> dict[str, tuple[int, int]]:
+    """Return by state, worst first, the number of clusters and of those that match.
+
+    Only the exceptions are grouped by state; all other clusters are healthy.
+    """
+    totals = {
+        "total": Count("*"),
+        "found": Count("pk", filter=name_filter) if name_filter else Count("*"),
+    }
+    exceptions = with_state(Cluster.objects.filter(pk__in=exception_ids())).order_by()
+    overview_rows = Case(When(serves="", then=F("state")), default=Value(_STORES))
+    groups = exceptions.values(group=overview_rows).annotate(**totals)
+    everything = Cluster.objects.order_by().values(group=Value(_ALL))
+    rows = groups.union(everything.annotate(**totals), all=True)
+    numbers = {row["group"]: (row["total"], row["found"]) for row in rows}
+    total, found = numbers.pop(_ALL)
+    numbers.pop(ClusterState.HEALTHY, None)
+    numbers[ClusterState.HEALTHY] = (
+        total - sum(count for count, _ in numbers.values()),
+        found - sum(count for _, count in numbers.values()),
+    )
+    return {state.value: numbers.get(state.value, (0, 0)) for state in STATES}
+
+
+def _most_severe(name_filter: Q, count: int) -> QuerySet:
+    """Return a superset of the IDs of the first `count` clusters sorted by state."""
+    rows = with_state(Cluster.objects.filter(name_filter, serves=""))
+    healthy = rows.filter(state=ClusterState.HEALTHY).order_by("name").values("pk")
+    first = Cluster.objects.filter(pk__in=healthy[:count]).order_by().values("pk")
+    return exception_ids().union(first, all=True)
+
+
+def _overview_rows(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
+    found = list(rows)
+    active = active_operations({cluster.name for cluster in found})
+    pairs = zip(found, row_fields(found, active), strict=True)
+    overview_rows = [
+        _row(cluster, row, active.get(cluster.name)) for cluster, row in pairs
+    ]
+    # The same next step as on each cluster's page.
+    recommended = recommended_actions(
+        {
+            r.name: r.verdict
+            for r in overview_rows
+            if r.verdict.state in UNHEALTHY_STATES
+        },
+        active,
+    )
+    return tuple(
+        replace(row, act=recommended[row.name].words)
+        if row.name in recommended
+        else row
+        for row in overview_rows
+    )
+
+
+def _row(
+    cluster: Cluster, row: Mapping[str, Any], running: Operation | None
+) -> OverviewRow:
+    summary, facts = row["verdict"], observed_facts(cluster)
+    backed_up_at: datetime | None = getattr(cluster, "backed_up_at", None)
+    short: Mapping[str, Any] = facts.get("brief") or {}
+    if summary.state == ClusterState.HEALTHY:
+        cause = act = ""
+    elif short and summary.state in UNHEALTHY_STATES:
+        cause, act = translate_stored(short["cause"]), translate_stored(short["act"])
+    elif summary.is_out_of_date:
+        cause, act = summary.why, ""
+    else:
+        cause, act = summary.what, summary.do
+    return OverviewRow(
+        **row,
+        cause=cause,
+        act=act,
+        db_size=facts.get("db_size"),
+        since=_since(cluster, running, summary.state),
+        backed_up_at=backed_up_at,
+        is_backup_old=backed_up_at is not None and is_old(backed_up_at),
+    )
+
+
+def _since(cluster: Cluster, running: Operation | None, state: str) -> datetime | None:
+    if running and state in {ClusterState.CREATING, ClusterState.DELETING}:
+        return running.created_at
+    observation: Observation | None = getattr(cluster, "observation", None)
+    if observation is None:
+        return cluster.created_at
+    return observation.seen_at if state == ClusterState.UNKNOWN else observation.since
+
+
+def _order(sort: str) -> list[OrderBy]:
+    """Order by the column, then current and last known severity, then name."""
+    value = _value(sort.removeprefix("-"))
+    if sort.removeprefix("-") == "name":  # unique, so the index alone gives the order
+        return [OrderBy(value, descending=sort.startswith("-"))]
+    by = OrderBy(value, descending=sort.startswith("-"), nulls_last=True)
+    return [by, _severity().asc(), _last_known().asc(), F("name").asc()]
+
+
+def _value(key: str) -> Expression | F | Subquery:
+    if key == "version":
+        return _version()
+    if key == "host":
+        return _host()
+    return _FIELDS.get(key) or _severity()
+
+
+def _severity() -> Case:
+    urgent = When(
+        state=ClusterState.DEGRADED,
+        observation__facts__code__in=[code.value for code in _URGENT],
+        then=Value(2 * STATES.index(ClusterState.DEGRADED) - 1),
+    )
+    states = [When(state=s.value, then=Value(2 * n)) for n, s in enumerate(STATES)]
+    return Case(urgent, *states, output_field=IntegerField())
+
+
+def _last_known() -> Case:
+    """Rank by last known state: without a worker, all clusters are unknown."""
+    unknown = ClusterState.UNKNOWN.value
+    ranks = [
+        When(state=unknown, observation__status=state.value, then=Value(number))
+        for number, state in enumerate(STATES)
+    ]
+    return Case(*ranks, default=Value(len(STATES)), output_field=IntegerField())
+
+
+def _version() -> Case:
+    """Rank versions numerically, so that 3.5.9 comes before 3.5.36."""
+    known = set(Cluster.objects.order_by().values_list("version", flat=True).distinct())
+    oldest = Version(0, 0, 0)
+    ordered = sorted(known, key=lambda one: Version.parse(one) or oldest)
+    ranks = [When(version=one, then=Value(n)) for n, one in enumerate(ordered)]
+    return Case(*ranks, default=Value(0), output_field=IntegerField())
+
+
+def _host() -> Subquery:
+    members = Member.objects.filter(cluster=OuterRef("pk")).order_by("ordinal")
+    return Subquery(members.values("host__name")[:1])

@@ -1,0 +1,1 @@
+"""Queries for bootstrap modes, discovery stores and tokens."""

@@ -1,0 +1,29 @@
+"""The discovery stores, public service and subnets that a new cluster can use."""
+
+from django.conf import settings  # noqa: TID251 (an address that is shown, not dialled)
+
+from clusters.core.operations.kinds import select_kinds
+from clusters.core.request import DiscoveryResources
+from clusters.models import Cluster, Operation, Store
+from clusters.models.operation import ACTIVE_STATES
+
+
+def public_service() -> str:
+    """Return the URL of the public discovery service that this panel uses."""
+    return str(settings.PANEL_PUBLIC_DISCOVERY_URL).rstrip("/")
+
+
+def discovery_resources() -> DiscoveryResources:
+    """Return the stores not being deleted, the public service and used subnets."""
+    deletions = Operation.objects.filter(
+        state__in=ACTIVE_STATES, kind__in=select_kinds(lambda rules: rules.removes)
+    )
+    remaining = Store.objects.exclude(name__in=deletions.values("cluster_name"))
+    stores = remaining.select_related("cluster", "observation")
+    rows = stores.prefetch_related("cluster__members__host")
+    configs = Cluster.objects.exclude(ticket={}).values_list("ticket", flat=True)
+    return DiscoveryResources(
+        stores={store.name: store.to_offer() for store in rows},
+        public_service=public_service(),
+        subnets=tuple(sorted({t["subnet"] for t in configs if t.get("subnet")})),
+    )

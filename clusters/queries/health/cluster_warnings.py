@@ -1,0 +1,163 @@
+"""Problems of a cluster that its members' health does not show, such as late backups.
+
+Every interface shows them beside the state, and `list-clusters --check` fails on any.
+To add one, write a function like `_overdue_backups` and list it in `cluster_warnings`.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+
+from django.db.models import Max, Subquery
+from django.utils import timezone
+
+from clusters.core.backups.storage_warnings import MESSAGES
+from clusters.core.health.status import ClusterState
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Installation, Operation, Place, Snapshot
+from clusters.models.folder_identity import ForeignFolderError
+from clusters.queries.texts import translate
+
+# A scheduled snapshot waits for a running operation, and takes time itself.
+BACKUP_GRACE = timedelta(hours=1)
+# Workers take turns at the check, so one with another folder shows up only at times.
+FOREIGN_FOLDER_SHOWN = timedelta(minutes=5)
+COPY_GRACE = timedelta(hours=6)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClusterWarning:
+    """One problem: a stable `code`, a short `label`, what is wrong and what to do."""
+
+    code: str
+    label: str
+    what: str
+    do: str
+
+
+WarningIterator = Iterator[tuple[Cluster, ClusterWarning]]
+
+
+def cluster_warnings(
+    clusters: Sequence[Cluster], running: Mapping[str, Operation]
+) -> dict[str, tuple[ClusterWarning, ...]]:
+    """Return warnings by cluster name, for rows from `with_observation`.
+
+    The number of queries does not depend on the number of clusters.
+    """
+    by_name: dict[str, tuple[ClusterWarning, ...]] = {c.name: () for c in clusters}
+    remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
+    for cluster, found in (
+        *_paused_operations(clusters, running),
+        *_overdue_backups(remaining),
+        *_storage_problems(remaining),
+        *_destination_problems(remaining),
+    ):
+        by_name[cluster.name] += (found,)
+    return by_name
+
+
+def _warning(code: str, label: Text, what: Text, do: Text) -> ClusterWarning:
+    return ClusterWarning(
+        code=code, label=translate(label), what=translate(what), do=translate(do)
+    )
+
+
+def _is_being_deleted(operation: Operation | None) -> bool:
+    return operation is not None and operation.rules.state == ClusterState.DELETING
+
+
+def _paused_operations(
+    clusters: Sequence[Cluster], running: Mapping[str, Operation]
+) -> WarningIterator:
+    what = say("A paused operation blocks automatic repair and scheduled snapshots.")
+    label, do = say("operation paused"), say("Resume or cancel the operation.")
+    for cluster in clusters:
+        operation = running.get(cluster.name)
+        if operation is not None and operation.paused_at is not None:
+            yield cluster, _warning("operation_paused", label, what, do)
+
+
+def _overdue_backups(clusters: Sequence[Cluster]) -> WarningIterator:
+    scheduled = {str(c.pk): c for c in clusters if hasattr(c, "snapshot_schedule")}
+    snapshots = Snapshot.objects.filter(cluster_uuid__in=scheduled, deleted_at=None)
+    newest = dict(snapshots.values_list("cluster_uuid").annotate(Max("taken_at")))
+    for key, cluster in scheduled.items():
+        interval = timedelta(hours=cluster.snapshot_schedule.hours)
+        due = newest.get(key, cluster.created_at) + interval
+        if timezone.now() > due + BACKUP_GRACE:
+            what = say(
+                "The snapshot that was due at {when} UTC has not been taken.",
+                when=f"{due:%Y-%m-%d %H:%M}",
+            )
+            do = say("Take a snapshot now. If that fails, the operation says why.")
+            yield cluster, _warning("backup_overdue", say("backup overdue"), what, do)
+
+
+def storage_state() -> dict[str, Subquery]:
+    """Return annotations that save `_storage_problems` a query of its own."""
+    panel = Installation.objects.all()
+    since = timezone.now() - FOREIGN_FOLDER_SHOWN
+    recent = panel.filter(foreign_folder_seen_at__gt=since)
+    return {
+        "foreign_folder": Subquery(recent.values("foreign_folder_location")),
+        "snapshot_warnings": Subquery(panel.values("snapshot_warnings")),
+    }
+
+
+def _storage_problems(clusters: Sequence[Cluster]) -> WarningIterator:
+    """Yield the snapshot folder, retention and cap problems that workers recorded."""
+    for cluster in clusters:
+        if location := getattr(cluster, "foreign_folder", None):
+            error, label = ForeignFolderError(location), say("wrong snapshot folder")
+            yield cluster, _warning(error.code, label, error.text, error.advice)
+        recorded = getattr(cluster, "snapshot_warnings", None) or {}
+        for code, texts in MESSAGES.items():
+            if str(cluster.pk) in recorded.get(code, ()):
+                yield cluster, _warning(code, *texts)
+
+
+def _destination_problems(clusters: Sequence[Cluster]) -> WarningIterator:
+    for destination in Place.objects.all():
+        if destination.code:
+            yield from _failing_destination(destination, clusters)
+        elif destination.created_at < timezone.now() - COPY_GRACE:
+            yield from _overdue_copies(destination, clusters)
+
+
+def _failing_destination(
+    destination: Place, clusters: Sequence[Cluster]
+) -> WarningIterator:
+    """Warn every cluster that has snapshots or a schedule."""
+    what = say(
+        "The backup destination {name} is failing. {why}",
+        name=destination.name,
+        why=Text.from_json(destination.reason),
+    )
+    do = Text.from_json(destination.cure)
+    found = _warning("destination_failing", say("destination failing"), what, do)
+    snapshots = Snapshot.objects.filter(deleted_at=None).order_by()
+    backed_up = set(snapshots.values_list("cluster_uuid", flat=True).distinct())
+    for cluster in clusters:
+        if str(cluster.pk) in backed_up or hasattr(cluster, "snapshot_schedule"):
+            yield cluster, found
+
+
+def _overdue_copies(destination: Place, clusters: Sequence[Cluster]) -> WarningIterator:
+    """Warn about late copies, since a slow link or hung mount raises no error."""
+    old = Snapshot.objects.filter(
+        is_here=True, deleted_at=None, taken_at__lt=timezone.now() - COPY_GRACE
+    )
+    expected = dict(old.values_list("cluster_uuid").annotate(Max("taken_at")))
+    copies = Snapshot.objects.filter(copies__place=destination)
+    copied = dict(copies.values_list("cluster_uuid").annotate(Max("taken_at")))
+    for cluster in clusters:
+        key = str(cluster.pk)
+        if key in expected and (key not in copied or copied[key] < expected[key]):
+            what = say(
+                "The snapshot of {when} UTC has not reached the destination {name}.",
+                when=f"{expected[key]:%Y-%m-%d %H:%M}",
+                name=destination.name,
+            )
+            do = say("Check the link to the destination and the panel's worker.")
+            yield cluster, _warning("copy_overdue", say("copy overdue"), what, do)

@@ -1,0 +1,173 @@
+"""A cluster's health summary: state, cause, advice and whether it is recent."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+from django.db.models import (
+    Case,
+    CharField,
+    Exists,
+    F,
+    Func,
+    IntegerField,
+    OuterRef,
+    QuerySet,
+    Subquery,
+    Value,
+    When,
+)
+from django.db.models.functions import Now
+from django.db.models.lookups import GreaterThan
+
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState
+from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Observation, Operation
+from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.texts import translate, translate_stored
+
+READ_ONLY = "read-only"
+# Health checks run every 5 s. A result this old is shown but not trusted.
+STALE_AFTER = timedelta(seconds=60)
+# Uses the database clock, as observations do. Annotate it as `is_fresh`.
+IS_FRESH = Case(
+    When(observation__seen_at__gt=Now() - STALE_AFTER, then=Value(value=True)),
+    default=Value(value=False),
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class NoteView:
+    """An additional finding, with advice and the commands that fix it."""
+
+    code: str
+    what: str
+    do: str
+    commands: tuple[str, ...]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class HealthSummaryView:
+    """The state, cause and advice. `code` names a problem other than members down."""
+
+    state: str
+    what: str
+    why: str
+    do: str
+    code: str = ""
+    commands: tuple[str, ...] = ()
+    notes: tuple[NoteView, ...] = ()
+
+    @property
+    def label(self) -> str:
+        """Return the display state. For programs, read-only stays `degraded`."""
+        codes = {self.code, *(note.code for note in self.notes)}
+        has_alarm = bool(codes & {IssueCode.NO_SPACE, IssueCode.CORRUPT})
+        is_degraded = self.state == ClusterState.DEGRADED
+        return READ_ONLY if is_degraded and has_alarm else self.state
+
+    @property
+    def is_out_of_date(self) -> bool:
+        """Return whether the last check is stale: the worker is down or overloaded."""
+        return self.state == ClusterState.UNKNOWN and bool(self.do)
+
+    @property
+    def wants_login(self) -> bool:
+        return self.is_shut_out or any(
+            n.code == IssueCode.LOGGED_IN for n in self.notes
+        )
+
+    @property
+    def is_shut_out(self) -> bool:
+        """Return whether the panel has no credentials that the cluster accepts."""
+        return any(note.code == IssueCode.AUTH_ON for note in self.notes)
+
+
+def with_state(rows: QuerySet[Cluster]) -> QuerySet:
+    """Annotate clusters with the `state` that `get_health_summary` would return."""
+    running = Operation.objects.filter(
+        cluster_name=OuterRef("name"), state__in=ACTIVE_STATES
+    )
+    busy = [
+        When(Exists(running.filter(kind=kind)), then=Value(rules.state.value))
+        for kind, rules in OPERATIONS.items()
+        if rules.state
+    ]
+    observed = When(is_fresh=True, then=F("observation__status"))
+    unknown = Value(ClusterState.UNKNOWN.value)
+    state = Case(*busy, observed, default=unknown, output_field=CharField())
+    return rows.annotate(is_fresh=IS_FRESH, state=state)
+
+
+def exception_ids() -> QuerySet:
+    """Return the IDs of discovery stores and of all clusters that may not be healthy.
+
+    Each part uses an index, so the cost does not grow with the healthy clusters.
+    """
+    clusters = Cluster.objects.order_by().values("pk")
+    observed = Observation.objects.filter(cluster__isnull=False).values("cluster")
+    active = Operation.objects.filter(state__in=ACTIVE_STATES).values("cluster_name")
+    # The comparison of the counts spares the scan when every cluster is observed.
+    unobserved = clusters.filter(
+        GreaterThan(_row_count(clusters), _row_count(observed)),
+        ~Exists(observed.filter(cluster=OuterRef("pk"))),
+    )
+    return clusters.filter(serves__gt="").union(
+        clusters.filter(name__in=active),
+        observed.filter(status__lt=ClusterState.HEALTHY),
+        observed.filter(status__gt=ClusterState.HEALTHY),
+        observed.filter(status=ClusterState.HEALTHY, seen_at__lte=Now() - STALE_AFTER),
+        unobserved,
+        all=True,
+    )
+
+
+def _row_count(rows: QuerySet) -> Subquery:
+    count = Func(template="COUNT(*)", output_field=IntegerField())
+    return Subquery(rows.values(count=count))
+
+
+def get_health_summary(
+    cluster: Cluster, running: Operation | None
+) -> HealthSummaryView:
+    """Summarize the running operation, else the last health check unless stale."""
+    if running is not None and (state := running.rules.state):
+        what = translate(running.rules.state_message)
+        return HealthSummaryView(state=state.value, what=what, why="", do="")
+    observation = getattr(cluster, "observation", None)
+    facts = observation.facts if observation else {}
+    if observation is not None and not vars(cluster)["is_fresh"]:
+        return _stale_summary(facts)
+    return HealthSummaryView(
+        state=observation.status if observation else ClusterState.UNKNOWN.value,
+        what=translate_stored(facts.get("what")) or translate(say("Not checked yet.")),
+        why=translate_stored(facts.get("why")),
+        do=translate_stored(facts.get("do")),
+        code=facts.get("code", ""),
+        commands=tuple(facts.get("commands", ())),
+        notes=tuple(map(_note, facts.get("notes", ()))),
+    )
+
+
+def _note(note: Mapping[str, Any]) -> NoteView:
+    return NoteView(
+        code=note["code"],
+        what=translate_stored(note["what"]),
+        do=translate_stored(note["do"]),
+        commands=tuple(note["commands"]),
+    )
+
+
+def _stale_summary(facts: Mapping[str, Any]) -> HealthSummaryView:
+    seconds = int(STALE_AFTER.total_seconds())
+    return HealthSummaryView(
+        state=ClusterState.UNKNOWN.value,
+        what=translate(say("Last checked more than {seconds} s ago.", seconds=seconds)),
+        why=translate(
+            say("Last known state: {what}", what=Text.from_json(facts.get("what")))
+        ),
+        do=translate(say("Check that the panel's worker is running.")),
+    )

@@ -1,0 +1,1 @@
+"""Queries for the hosts that run members."""

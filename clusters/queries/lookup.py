@@ -1,0 +1,99 @@
+"""Find an operation or a snapshot by ID, ID prefix or cluster name."""
+
+import re
+import uuid
+
+from clusters.core.backups.manifest import SnapshotReason
+from clusters.core.errors import Problem, SpecError
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Operation, Snapshot
+
+_ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
+
+
+def find_operation(reference: str) -> uuid.UUID:
+    """Find an operation by ID, a prefix of 4 or more characters, or cluster name.
+
+    A cluster name means its newest operation, which is the running one if there is one.
+    """
+    found = _operations_with_prefix(reference.lower())
+    if len(found) > 1:
+        raise _operation_error(
+            say(
+                "Several operation IDs begin with {id}. Enter more characters.",
+                id=reference,
+            )
+        )
+    if not found:
+        named = Operation.objects.filter(cluster_name=reference)
+        newest = named.order_by("-created_at", "-pk")
+        found = list(newest.values_list("pk", flat=True)[:1])
+    if not found:
+        raise _operation_error(
+            say(
+                "There is no operation {id}, and no cluster of that name.", id=reference
+            )
+        )
+    return found[0]
+
+
+def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
+    """Find a snapshot by ID or ID prefix; a cluster name means its newest one."""
+    snapshots = Snapshot.objects.filter(deleted_at=None)
+    is_prefix = _ID_PREFIX.fullmatch(reference.lower())
+    rows = (
+        snapshots.filter(pk__startswith=reference.lower())
+        if is_prefix
+        else snapshots.none()
+    )
+    found = list(rows.values_list("pk", flat=True)[:2])
+    if not found and by_cluster:
+        found = _newest_snapshot(reference)
+    if len(found) == 1:
+        return found[0]
+    text = say("There is no snapshot {id}.", id=reference)
+    if found:
+        text = say(
+            "Several snapshot IDs begin with {id}. Enter more characters.", id=reference
+        )
+    problem = Problem(field="snapshot", code="no_such_snapshot", text=text)
+    raise SpecError([problem])
+
+
+def _newest_snapshot(name: str) -> list[uuid.UUID]:
+    """Return the newest snapshot, never that of a former cluster if the name is
+    reused.
+    """
+    named = Snapshot.objects.filter(deleted_at=None, cluster_name=name)
+    named = named.order_by("-taken_at", "-pk")
+    cluster = Cluster.objects.filter(name=name).first()
+    own = named.filter(cluster_uuid=str(cluster.pk)) if cluster else named
+    # Safety snapshots come last, or repeating a restore would undo it.
+    rows = own.values_list("pk", "manifest__reason")
+    found = [
+        pk
+        for pk, _ in sorted(
+            rows, key=lambda row: row[1] == SnapshotReason.BEFORE_RESTORE
+        )[:1]
+    ]
+    if not found and (other := named.first()):
+        text = say(
+            "The cluster {name} has no snapshot yet. Snapshot {id} belongs to an "
+            "earlier cluster of that name; give its ID to use it.",
+            name=name,
+            id=str(other.pk)[:8],
+        )
+        raise SpecError([Problem(field="snapshot", code="no_such_snapshot", text=text)])
+    return found
+
+
+def _operations_with_prefix(reference: str) -> list[uuid.UUID]:
+    if not _ID_PREFIX.fullmatch(reference):
+        return []
+    rows = Operation.objects.filter(pk__startswith=reference)
+    return list(rows.values_list("pk", flat=True)[:2])
+
+
+def _operation_error(text: Text) -> SpecError:
+    problem = Problem(field="operation", code="no_such_operation", text=text)
+    return SpecError([problem])

@@ -1,0 +1,1 @@
+"""Queries for changes to the members of a running cluster."""

@@ -1,0 +1,58 @@
+"""A requested change to a cluster's members, and its validation context."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from clusters.core.hosts.container_settings import ContainerChanges
+from clusters.core.members.validation import ObservedMembers
+from clusters.core.reconfiguration.options import OptionChanges
+from clusters.core.request import HostCandidate
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.models.operation import OperationKind
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ChangeRequest:
+    """A requested change to a cluster's members.
+
+    `member` is the member to act on. A new member gets `name` and runs on one of
+    `hosts`; the panel chooses if they are empty. `size` is the target of a resize.
+    `options` are the etcd options to change, None for etcd's default, and `container`
+    the container settings. `version` is the target release, empty for the next one on
+    the path; `image` is needed if the panel cannot derive it.
+
+    `keeps` accepts manual changes to the member list instead of reverting them. If a
+    member fails to start, all are rolled back, unless `pause_on_failure` leaves the
+    decision to a user. `no_snapshot` skips the snapshot before an upgrade or a shrink.
+    """
+
+    kind: OperationKind
+    member: str = ""
+    name: str = ""
+    size: int = 0
+    hosts: tuple[str, ...] = ()
+    options: OptionChanges = field(default_factory=dict)
+    container: ContainerChanges = field(default_factory=dict)
+    keeps: bool = False
+    version: str = ""
+    image: str = ""
+    pause_on_failure: bool = False
+    no_snapshot: bool = False
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ChangeContext:
+    """A change request with the state that it is validated against."""
+
+    spec: ClusterSpec
+    change_request: ChangeRequest
+    observed: ObservedMembers
+    candidates: Mapping[str, HostCandidate]
+    manual_changes: Mapping[str, Any]
+    db_size: int
+    has_authentication: bool = False
+
+    @property
+    def member(self) -> MemberSpec:
+        return self.spec.member(self.change_request.member)

@@ -1,0 +1,326 @@
+"""Preview a change to a cluster's members: its plan and validation problems."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from clusters.core.errors import Problem
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.lost_data import is_lost
+from clusters.core.health.status import MemberStatus
+from clusters.core.hosts.container_settings import SETTINGS, with_settings
+from clusters.core.members.allocation import allocate_members
+from clusters.core.members.fault_tolerance import (
+    FaultTolerance,
+    compute_fault_tolerance,
+    estimate_seconds,
+)
+from clusters.core.members.validation import (
+    BREAKS_QUORUM,
+    ObservedMembers,
+    choose_members_to_remove,
+    get_eligible_hosts,
+    get_restart_order,
+    get_rollout_order,
+    quorum_problems,
+)
+from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.plan import Plan, format_plan
+from clusters.core.reconfiguration.options import apply_option_changes
+from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
+from clusters.models import Cluster, Observation
+from clusters.models.operation import OperationKind
+from clusters.queries.cluster_rows import (
+    AdvisoryView,
+    find_cluster,
+    observed_facts,
+    release_advisories,
+)
+from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
+from clusters.queries.members.confirmation import (
+    SettingChange,
+    plan_fingerprint,
+    setting_changes,
+)
+from clusters.queries.members.lookup import resolve_member_name
+from clusters.queries.members.replace import assumed_state
+from clusters.queries.members.upgrades import ReleaseStepView, release_path
+from clusters.queries.members.validation import (
+    VALIDATORS,
+    adoptable_members,
+    target_version,
+)
+from clusters.queries.provisioning.previews import PlannedStep, planned_step
+
+_EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
+_MEMBERSHIP_KINDS = {
+    OperationKind.ADD,
+    OperationKind.REMOVE,
+    OperationKind.RESIZE,
+    OperationKind.ALIGN,
+}
+_RELEASE_KINDS = {OperationKind.UPGRADE, OperationKind.DOWNGRADE}
+# With fewer members, a single failed disk can lose the data.
+_SAFE_SIZE = 3
+_RUNNING_STATUSES = {
+    MemberStatus.STARTED,
+    MemberStatus.UNREACHABLE,
+    MemberStatus.CRASH_LOOP,
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MemberChange:
+    """The preview of a member change, based on the last health check.
+
+    `joining` and `leaving` are member names, `size` is the number of voters afterwards,
+    and `seconds` is the estimated duration. `places` are the hosts that can take new
+    members; `newcomers` are not in the definition yet. `runs` is the current release
+    and `marks` its advisories; `version` is the target release, and `way` the path to
+    it and on to the newest. `fingerprint` identifies the plan that a user confirms.
+    """
+
+    cluster: str
+    kind: str
+    member: str
+    generation: int
+    size: int
+    joining: tuple[str, ...]
+    leaving: tuple[str, ...]
+    hosts: tuple[str, ...]
+    ledger: FaultTolerance
+    seconds: int
+    problems: tuple[Problem, ...]
+    steps: tuple[PlannedStep, ...]
+    text: str
+    places: tuple[str, ...] = ()
+    newcomers: tuple[MemberSpec, ...] = ()
+    request: Mapping[str, Any] = field(default_factory=dict)
+    runs: str = ""
+    marks: tuple[AdvisoryView, ...] = ()
+    version: str = ""
+    way: tuple[ReleaseStepView, ...] = ()
+    settings: tuple[SettingChange, ...] = ()
+    fingerprint: str = ""
+
+    @property
+    def word(self) -> str:
+        """Return the name to type as confirmation, or "" if none is needed."""
+        if any(p.code == BREAKS_QUORUM and p.can_accept for p in self.problems):
+            return self.cluster
+        return self.member if self.kind == OperationKind.REMOVE else ""
+
+
+def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
+    """Return the plan and its problems; NotFoundError for unknown names."""
+    cluster = find_cluster(name)
+    spec, observed_members = cluster.to_spec(), _observed_members(cluster)
+    if change_request.member:
+        change_request = replace(
+            change_request, member=resolve_member_name(spec, change_request.member)
+        )
+    candidates = host_candidates()
+    facts = observed_facts(cluster)
+    db_size = facts.get("db_size") or 0
+    context = ChangeContext(
+        spec=spec,
+        change_request=change_request,
+        observed=observed_members,
+        candidates=candidates,
+        manual_changes=facts.get("by_hand") or {"strangers": [], "missing": []},
+        db_size=db_size,
+        has_authentication=any(
+            note["code"] in {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}
+            for note in facts.get("notes", ())
+        ),
+    )
+    problems = tuple(VALIDATORS[change_request.kind](context))
+    is_planned = all(problem.can_accept for problem in problems)
+    new, request = _build_request(context) if is_planned else ((), _EMPTY_REQUEST)
+    target = replace(spec, members=(*spec.members, *new))
+    target = OPERATIONS[change_request.kind].target(target, request)
+    is_membership = change_request.kind in _MEMBERSHIP_KINDS
+    steps: Plan = ()
+    if is_planned:
+        running = () if is_membership else spec.members
+        missing_image = _hosts_missing_image(context, target)
+        observed = assumed_state(target, running, missing_image)
+        steps = OPERATIONS[change_request.kind].planner(target, observed)
+    tolerance = compute_fault_tolerance(spec, target, observed_members.serving, steps)
+    if steps:
+        found = quorum_problems(tolerance, can_accept=not is_membership)
+        needs_no_quorum = change_request.kind == OperationKind.START
+        problems += () if needs_no_quorum else tuple(found)
+    named = tuple(request["members"])
+    joining = [m for m in target.peers if not m.counts and m.name not in named]
+    result = {
+        **request,
+        "members": sorted(named),  # an election changes only their order
+        "joining": [(member.name, member.host) for member in joining],
+    }
+    return MemberChange(
+        cluster=name,
+        kind=str(change_request.kind),
+        member=change_request.member,
+        generation=cluster.generation,
+        size=tolerance.after.voters,
+        joining=tuple(member.name for member in joining) if steps else (),
+        leaving=(*named, *request["strangers"]) if is_membership else (),
+        hosts=tuple(dict.fromkeys(member.host for member in joining)),
+        ledger=tolerance,
+        seconds=estimate_seconds(steps, db_size),
+        problems=problems,
+        steps=tuple(map(planned_step, steps)),
+        text=format_plan(steps),
+        places=get_eligible_hosts(spec, candidates),
+        newcomers=new,
+        request=request,
+        settings=setting_changes(spec, request, tolerance.after.voters)
+        if steps
+        else (),
+        fingerprint=plan_fingerprint(cluster, tolerance, result),
+        **(_release_fields(context) if change_request.kind in _RELEASE_KINDS else {}),
+    )
+
+
+def _release_fields(context: ChangeContext) -> dict[str, Any]:
+    now, goal = context.spec.version, target_version(context)
+    found = {"way": release_path(now, goal), "marks": release_advisories(now)}
+    return {"runs": now, "version": goal, **found}
+
+
+def _hosts_missing_image(
+    context: ChangeContext, target: ClusterSpec
+) -> tuple[str, ...]:
+    """Return the hosts known to need the target image first.
+
+    Custom images are not tracked, so a change of image counts for every host.
+    """
+    if (
+        context.change_request.kind == OperationKind.CONFIGURE
+        and target.image != context.spec.image
+    ):
+        return context.spec.hosts
+    if context.change_request.kind not in _RELEASE_KINDS:
+        return ()
+    facts = {host: context.candidates[host].facts for host in context.spec.hosts}
+    return tuple(
+        h
+        for h, host_facts in facts.items()
+        if host_facts and target.version not in host_facts.versions
+    )
+
+
+def _observed_members(cluster: Cluster) -> ObservedMembers:
+    rows = Observation.objects.filter(member__cluster=cluster).select_related("member")
+    observations = {row.member.name: row for row in rows if row.member is not None}
+    serving = {name for name, row in observations.items() if row.facts.get("serves")}
+    return ObservedMembers(
+        serving=frozenset(serving),
+        running=frozenset(
+            n for n, row in observations.items() if row.status in _RUNNING_STATUSES
+        ),
+        lost=frozenset(
+            name
+            for name, row in observations.items()
+            if name not in serving and is_lost(row.status, row.facts.get("cause", ""))
+        ),
+        leader=next((n for n in serving if observations[n].facts.get("is_leader")), ""),
+        releases=frozenset(
+            row.facts["version"]
+            for row in observations.values()
+            if row.facts.get("version")
+        ),
+    )
+
+
+def _build_request(
+    context: ChangeContext,
+) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
+    """Return the new members and the request for the operation."""
+    if context.change_request.kind == OperationKind.ALIGN:
+        return _align_request(context)
+    if context.change_request.kind == OperationKind.CONFIGURE:
+        settings = with_settings(context.spec, context.change_request.container)
+        return (), {
+            **_EMPTY_REQUEST,
+            "members": get_rollout_order(context.spec, context.observed),
+            "options_then": apply_option_changes(
+                context.spec.options, context.change_request.options
+            ),
+            "container_then": {name: getattr(settings, name) for name in SETTINGS},
+        }
+    if context.change_request.kind in _RELEASE_KINDS:
+        target_fields = {
+            "version_then": target_version(context),
+            "image_then": context.change_request.image,
+        }
+        members = get_rollout_order(context.spec, context.observed)
+        return (), {
+            **_EMPTY_REQUEST,
+            "members": members,
+            **target_fields,
+            **_safety_snapshot(context),
+        }
+    new, named = _select_members(context)
+    is_small = (
+        context.change_request.kind == OperationKind.RESIZE
+        and context.change_request.size < _SAFE_SIZE
+    )
+    snapshot_fields = _safety_snapshot(context) if is_small else {}
+    return new, {**_EMPTY_REQUEST, "members": named, **snapshot_fields}
+
+
+def _safety_snapshot(context: ChangeContext) -> Mapping[str, Any]:
+    """Request a safety snapshot, unless declined or the cluster is a store."""
+    is_wanted = not (context.change_request.no_snapshot or context.spec.serves)
+    return {"copies_first": SafetySnapshot.MUST.value} if is_wanted else {}
+
+
+def _align_request(
+    context: ChangeContext,
+) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
+    """Build an align request, which can adopt members added but never started."""
+    unknown_members, missing = (
+        context.manual_changes["strangers"],
+        context.manual_changes["missing"],
+    )
+    if not context.change_request.keeps:
+        ids = [unknown["id"] for unknown in unknown_members]
+        return (), {**_EMPTY_REQUEST, "strangers": ids, "again": missing}
+    return adoptable_members(context), {**_EMPTY_REQUEST, "members": missing}
+
+
+def _select_members(
+    context: ChangeContext,
+) -> tuple[tuple[MemberSpec, ...], tuple[str, ...]]:
+    """Return the new members and the names of the existing ones affected.
+
+    Members that an earlier change left half-joined are completed or removed.
+    """
+    spec, change_request = context.spec, context.change_request
+    if change_request.member:
+        return (), (change_request.member,)
+    if change_request.kind not in _MEMBERSHIP_KINDS:
+        return (), get_restart_order(spec, context.observed)
+    unfinished = [member.name for member in spec.peers if not member.counts]
+    delta = (
+        1
+        if change_request.kind == OperationKind.ADD
+        else change_request.size - spec.size
+    )
+    if delta < 0:
+        return (), (
+            *unfinished,
+            *choose_members_to_remove(spec, -delta, context.observed),
+        )
+    new = max(delta - len(unfinished), 0)
+    found = allocate_members(
+        spec,
+        new,
+        context.candidates,
+        hosts=change_request.hosts,
+        name=change_request.name,
+    )
+    return found if new else (), tuple(unfinished[delta:])

@@ -1,0 +1,149 @@
+"""Member table rows: each definition with its last observed state."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from datetime import datetime
+from enum import StrEnum
+from typing import Any
+
+from clusters.core.etcd.ids import as_hex_or_empty
+from clusters.core.health.diagnosis.causes import Remedy
+from clusters.core.health.lost_data import (
+    DataLossRemedy,
+    choose_data_loss_remedy,
+    data_loss_advice,
+    is_lost,
+)
+from clusters.core.health.status import MemberStatus
+from clusters.core.spec import ClusterSpec, Role
+from clusters.core.text import Text
+from clusters.models import Cluster, Member, Observation
+from clusters.queries.texts import translate, translate_evidence
+
+# The exit code that shells and Docker report after SIGKILL.
+_SIGKILL_EXIT_CODE = 137
+
+
+class Condition(StrEnum):
+    """Display states that refine the status, whose codes must stay stable."""
+
+    STOPPED = "stopped"
+    KILLED = "killed"
+    NOT_SERVING = "not_serving"
+    JOINING = "joining"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MemberRow:
+    """One member. Sizes are in bytes; `id` is hexadecimal, as etcdctl prints it.
+
+    `condition` is a Condition if one applies, otherwise the status. Until the member
+    reports its ID, `id` is predicted and `id_is_predicted` is true. For a member that
+    is down, `why`, `advice` and `evidence` come from its log; `cause` and `remedy` are
+    diagnosis codes.
+    """
+
+    name: str
+    id: str
+    id_is_predicted: bool
+    status: str
+    condition: str
+    why: str
+    advice: str
+    cause: str
+    remedy: str
+    evidence: tuple[str, ...]
+    role: str
+    is_leader: bool
+    host: str
+    endpoint: str
+    peer_urls: tuple[str, ...]
+    client_urls: tuple[str, ...]
+    version: str
+    db_size: int | None
+    db_size_in_use: int | None
+    raft_index: int | None
+    started_at: str
+    since: datetime | None
+    seen_at: datetime | None
+
+
+def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
+    members = cluster.members.all()
+    voters = [m for m in members if m.counts and m.role != Role.PROXY]
+    cure = choose_data_loss_remedy(
+        voters=len(voters),
+        serving=sum(bool(_facts(member).get("serves")) for member in voters),
+        lost=sum(map(_is_lost, voters)),
+    )
+    return tuple(
+        _with_remedy(_row(m, spec), cure) if _is_lost(m) else _row(m, spec)
+        for m in members
+    )
+
+
+def _facts(member: Member) -> Mapping[str, Any]:
+    observation: Observation | None = getattr(member, "observation", None)
+    return observation.facts if observation else {}
+
+
+def _is_lost(member: Member) -> bool:
+    observation: Observation | None = getattr(member, "observation", None)
+    if observation is None or observation.facts.get("serves"):
+        return False
+    return is_lost(observation.status, observation.facts.get("cause", ""))
+
+
+def _with_remedy(row: MemberRow, cure: DataLossRemedy) -> MemberRow:
+    """Set a lost member's advice, which depends on the other members' state."""
+    remedy = Remedy.REPLACE if cure == DataLossRemedy.REPLACE else Remedy.NONE
+    return replace(
+        row, advice=translate(data_loss_advice(cure, row.name)), remedy=remedy
+    )
+
+
+def _row(member: Member, spec: ClusterSpec) -> MemberRow:
+    observation: Observation | None = getattr(member, "observation", None)
+    facts: dict[str, Any] = observation.facts if observation else {}
+    planned = spec.member(member.name)
+    reported_id = facts.get("id", "")
+    return MemberRow(
+        name=member.name,
+        id=reported_id or as_hex_or_empty(spec.member_id(planned)),
+        id_is_predicted=not reported_id,
+        status=observation.status if observation else MemberStatus.UNKNOWN.value,
+        condition=_condition(member, observation),
+        why=translate(Text.from_json(facts.get("why"))),
+        advice=translate(Text.from_json(facts.get("advice"))),
+        cause=facts.get("cause", ""),
+        remedy=facts.get("remedy", ""),
+        evidence=translate_evidence(facts.get("evidence", [])),
+        role=facts.get("role", member.role),
+        is_leader=facts.get("is_leader", False),
+        host=member.host.name,
+        endpoint=spec.endpoint(planned),
+        peer_urls=tuple(facts.get("peer_urls") or [spec.peer_url(planned)]),
+        client_urls=tuple(facts.get("client_urls") or [spec.client_url(planned)]),
+        version=facts.get("version", ""),
+        db_size=facts.get("db_size"),
+        db_size_in_use=facts.get("db_size_in_use"),
+        raft_index=facts.get("raft_index"),
+        started_at=facts.get("started_at", ""),
+        since=observation.since if observation else None,
+        seen_at=observation.seen_at if observation else None,
+    )
+
+
+def _condition(member: Member, observation: Observation | None) -> str:
+    """Return the display state; a member that ran before is never `unstarted`."""
+    if not member.counts:
+        return Condition.JOINING.value
+    if observation is None:
+        return MemberStatus.UNKNOWN.value
+    status, facts = observation.status, observation.facts
+    if status == MemberStatus.STARTED and facts.get("serves") is False:
+        return Condition.NOT_SERVING.value
+    if status != MemberStatus.UNSTARTED or not facts.get("started_at"):
+        return status
+    was_killed = facts.get("exit_code") == _SIGKILL_EXIT_CODE and not member.stopped_at
+    return (Condition.KILLED if was_killed else Condition.STOPPED).value

@@ -1,0 +1,199 @@
+"""Validate member changes against the last health check."""
+
+from collections.abc import Callable, Iterator, Mapping
+
+from clusters.core.errors import Problem
+from clusters.core.etcd.releases import Version
+from clusters.core.hosts.container_settings import setting_problems
+from clusters.core.members.allocation import allocate_for_peer_url
+from clusters.core.members.validation import (
+    all_serve_problems,
+    even_size_problems,
+    get_restart_order,
+    joining_problems,
+    leaving_problems,
+    move_leader_problems,
+    name_problems,
+    resize_problems,
+    size_problems,
+    starting_problems,
+    stopping_problems,
+)
+from clusters.core.provisioning.versions import resolve_version
+from clusters.core.reconfiguration.options import option_change_problems
+from clusters.core.reconfiguration.upgrades import (
+    authentication_problems,
+    default_downgrade_target,
+    default_upgrade_target,
+    downgrade_problems,
+    host_release_problems,
+    upgrade_problems,
+)
+from clusters.core.spec import MemberSpec
+from clusters.core.text import say
+from clusters.models.operation import OperationKind
+from clusters.queries.members.change_requests import ChangeContext
+
+
+def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
+    """Return members added by hand but never started that the panel can run."""
+    unknown_members = context.manual_changes["strangers"]
+    urls = [unknown["url"] for unknown in unknown_members if not unknown["name"]]
+    found = (
+        allocate_for_peer_url(context.spec, url, context.candidates) for url in urls
+    )
+    return tuple(member for member in found if member is not None)
+
+
+def target_version(context: ChangeContext) -> str:
+    """Return the requested release, or the next one on the path."""
+    if requested := context.change_request.version:
+        hosts = [context.candidates[host] for host in context.spec.hosts]
+        requested = resolve_version(
+            requested,
+            hosts,
+            image=context.change_request.image,
+            running=context.spec.version,
+        )
+        return str(Version.parse(requested) or requested)
+    is_upgrade = context.change_request.kind == OperationKind.UPGRADE
+    goal = default_upgrade_target if is_upgrade else default_downgrade_target
+    return goal(context.spec.version)
+
+
+def _validate_add(context: ChangeContext) -> Iterator[Problem]:
+    spec, change_request = context.spec, context.change_request
+    yield from size_problems(spec, spec.size + 1, "members")
+    yield from name_problems(spec, change_request.name)
+    yield from joining_problems(
+        spec, context.observed, change_request.hosts, context.candidates
+    )
+    yield from even_size_problems(spec.size + 1)
+
+
+def _validate_remove(context: ChangeContext) -> Iterator[Problem]:
+    problems = tuple(leaving_problems(context.spec, context.member))
+    yield from problems
+    if context.member.counts and not problems:
+        yield from even_size_problems(context.spec.size - 1)
+
+
+def _validate_resize(context: ChangeContext) -> Iterator[Problem]:
+    spec, change_request = context.spec, context.change_request
+    yield from resize_problems(spec, change_request.size)
+    if change_request.size > spec.size:
+        yield from joining_problems(
+            spec, context.observed, change_request.hosts, context.candidates
+        )
+
+
+def _validate_restart(context: ChangeContext) -> Iterator[Problem]:
+    """Validate a restart of one member, or of all running members."""
+    if context.change_request.member:
+        yield from stopping_problems(context.member, context.observed)
+    else:
+        yield from _validate_rolling(context)
+
+
+def _validate_rolling(context: ChangeContext) -> Iterator[Problem]:
+    """Require a quorum for a change applied to one member at a time."""
+    if not get_restart_order(context.spec, context.observed):
+        text = say("The cluster has no quorum. Start its members first.")
+        yield Problem(field="members", code="no_quorum", text=text)
+
+
+def _validate_configure(context: ChangeContext) -> Iterator[Problem]:
+    spec, change_request = context.spec, context.change_request
+    problems = tuple(
+        setting_problems(
+            spec, change_request.container, context.candidates, context.db_size
+        )
+    )
+    yield from problems
+    if all(problem.can_accept for problem in problems):
+        yield from option_change_problems(
+            spec, change_request.options, change_request.container, context.db_size
+        )
+    yield from all_serve_problems(context.spec, context.observed)
+
+
+def _validate_upgrade(context: ChangeContext) -> Iterator[Problem]:
+    goal = target_version(context)
+    yield from upgrade_problems(
+        context.spec, goal, context.change_request.image, context.observed.releases
+    )
+    if context.has_authentication:
+        yield from authentication_problems(context.spec.version, goal)
+    yield from _validate_release_change(context, goal)
+
+
+def _validate_downgrade(context: ChangeContext) -> Iterator[Problem]:
+    goal = target_version(context)
+    yield from downgrade_problems(
+        context.spec, goal, context.change_request.image, context.observed.releases
+    )
+    yield from _validate_release_change(context, goal)
+
+
+def _validate_release_change(context: ChangeContext, goal: str) -> Iterator[Problem]:
+    """Require all members to serve, so that they can agree on a cluster version."""
+    down = [
+        m.name for m in context.spec.peers if m.name not in context.observed.serving
+    ]
+    if down:
+        text = say(
+            "{names} must serve first: a version change needs all members.",
+            names=", ".join(down),
+        )
+        yield Problem(field="members", code="other_member_down", text=text)
+    candidates = [context.candidates[host] for host in context.spec.hosts]
+    if not context.spec.capabilities.images:
+        yield from host_release_problems(candidates, goal)
+
+
+def _validate_align(context: ChangeContext) -> Iterator[Problem]:
+    """Validate an align; members running elsewhere can stay but not be adopted."""
+    unknown_members, missing = (
+        context.manual_changes["strangers"],
+        context.manual_changes["missing"],
+    )
+    if not unknown_members and not missing:
+        text = say("etcd's member list matches the configuration.")
+        yield Problem(field="members", code="nothing_to_align", text=text)
+    elif (
+        context.change_request.keeps and not missing and not adoptable_members(context)
+    ):
+        names = ", ".join(
+            unknown["name"] or unknown["url"] for unknown in unknown_members
+        )
+        text = say(
+            "The panel cannot start or stop {names}, so it cannot be added to the "
+            "configuration. Remove the member, or leave it as it is.",
+            names=names,
+        )
+        yield Problem(field="members", code="member_elsewhere", text=text)
+
+
+VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]] = {
+    OperationKind.ADD: _validate_add,
+    OperationKind.REMOVE: _validate_remove,
+    OperationKind.RESIZE: _validate_resize,
+    OperationKind.ALIGN: _validate_align,
+    OperationKind.LEAD: lambda context: move_leader_problems(
+        context.member, context.observed
+    ),
+    OperationKind.STOP: lambda context: stopping_problems(
+        context.member, context.observed
+    ),
+    OperationKind.START: lambda context: starting_problems(
+        context.member, context.observed
+    ),
+    OperationKind.RESTART: _validate_restart,
+    OperationKind.CONFIGURE: _validate_configure,
+    OperationKind.UPGRADE: _validate_upgrade,
+    OperationKind.DOWNGRADE: _validate_downgrade,
+    OperationKind.COMPACT: lambda _context: iter(()),
+    OperationKind.DEFRAGMENT: _validate_rolling,
+    OperationKind.CLEAR_ALARMS: lambda _context: iter(()),
+    OperationKind.FREE_SPACE: lambda _context: iter(()),
+}

@@ -1,0 +1,1 @@
+"""Queries for operations, their steps and their log."""

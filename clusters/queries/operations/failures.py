@@ -1,0 +1,35 @@
+"""Failed operations that were neither dismissed nor followed by a newer one."""
+
+from dataclasses import dataclass
+
+from django.db.models import Count, Exists, OuterRef, Window
+
+from clusters.models import Operation
+from clusters.models.operation import FAILED_STATES
+from clusters.queries.operations.progress import OperationRow, operation_row
+
+DEFAULT_LIMIT = 20
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Failures:
+    """The newest failures and the total count."""
+
+    rows: tuple[OperationRow, ...]
+    count: int
+
+    @property
+    def more(self) -> int:
+        return self.count - len(self.rows)
+
+
+def open_failures(limit: int = DEFAULT_LIMIT) -> Failures:
+    """Return the undismissed failures that are their cluster's latest operation."""
+    newer = Operation.objects.filter(
+        cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
+    )
+    rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
+    rows = rows.exclude(Exists(newer)).annotate(count=Window(Count("pk")))
+    found = list(rows.order_by("-finished_at", "-pk")[:limit])
+    count: int = found[0].count if found else 0
+    return Failures(rows=tuple(map(operation_row, found)), count=count)

@@ -1,0 +1,1 @@
+"""Pages for users, roles and API tokens."""

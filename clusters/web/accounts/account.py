@@ -1,0 +1,90 @@
+"""The user's own account page: password, language, theme and API tokens."""
+
+from django.contrib import messages
+from django.contrib.auth.views import PasswordResetConfirmView
+from django.contrib.messages.views import SuccessMessageMixin
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.urls import reverse_lazy
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_lazy
+from django.views.decorators.http import require_http_methods, require_safe
+
+from clusters import actions
+from clusters.core.errors import SpecError
+from clusters.models.roles import role_of
+from clusters.queries.accounts import ROLES, api_token, api_tokens
+from clusters.web.accounts.forms import TokenForm
+from clusters.web.responses import INVALID, get_actor, handle_panel_errors
+
+
+@require_safe
+@handle_panel_errors
+def account(request: HttpRequest) -> HttpResponse:
+    """Show the user's own settings."""
+    return _render_account(request, TokenForm())
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def new_token(request: HttpRequest) -> HttpResponse:
+    """Create an API token. No redirect: it exists only in this response."""
+    if request.method != "POST":
+        return redirect("account")
+    form = TokenForm(request.POST)
+    if not form.is_valid():
+        return _render_account(request, form, status=INVALID)
+    cleaned = form.cleaned_data
+    try:
+        plain = actions.new_api_token(
+            get_actor(request), cleaned["name"], days=cleaned["days"]
+        )
+    except SpecError as error:
+        form.add_spec_error(error)
+        return _render_account(request, form, status=INVALID)
+    return _render_account(
+        request, TokenForm(), fresh={"name": cleaned["name"], "token": plain}
+    )
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def revoke_token(request: HttpRequest, key: str) -> HttpResponse:
+    """Show a confirmation page, then revoke the token on POST."""
+    actor = get_actor(request)
+    if request.method != "POST":
+        return render(
+            request, "account/revoke.html", {"token": api_token(actor.user, key)}
+        )
+    token = actions.revoke_api_token(actor, key)
+    message = _("Revoked the token {name}.")
+    messages.success(request, message.replace("{name}", token.name))
+    if token.user != actor.user:
+        return redirect("user", user_id=token.user.pk)
+    return redirect("account")
+
+
+class SetPassword(SuccessMessageMixin, PasswordResetConfirmView):
+    """The page behind a one-time password link issued by a superuser."""
+
+    template_name = "registration/set_password.html"
+    success_url = reverse_lazy("login")
+    success_message = gettext_lazy("The password is set. Log in with it.")
+
+
+def _render_account(
+    request: HttpRequest,
+    form: TokenForm,
+    *,
+    fresh: dict[str, str] | None = None,
+    status: int = 200,
+) -> HttpResponse:
+    role, description = ROLES[role_of(request.user)]
+    context = {
+        "role": role,
+        "role_sentence": description,
+        "tokens": api_tokens(request.user.pk),
+        "form": form,
+        "fresh": fresh,
+    }
+    return render(request, "account/detail.html", context, status=status)

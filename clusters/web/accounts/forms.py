@@ -1,0 +1,71 @@
+"""Forms for API tokens, users and deletion confirmation."""
+
+from typing import Any
+
+from django import forms
+from django.utils.translation import gettext_lazy as _
+
+from clusters.core.errors import SpecError
+from clusters.models.roles import UserRole
+from clusters.queries.accounts import ROLES
+from clusters.queries.texts import translate
+
+_PERIODS = [
+    (7, _("7 days")),
+    (30, _("30 days")),
+    (90, _("90 days")),
+    (365, _("1 year")),
+]
+
+
+class ActionForm(forms.Form):
+    """A form whose values are validated by an action."""
+
+    def add_spec_error(self, error: SpecError) -> None:
+        """Add each problem to its field, or else as a non-field error."""
+        for problem in error.problems:
+            field = problem.field if problem.field in self.fields else None
+            self.add_error(field, translate(problem.text))
+
+
+class TokenForm(ActionForm):
+    """The name and lifetime of a new API token."""
+
+    name = forms.CharField(
+        label=_("Name"),
+        max_length=60,
+        help_text=_("The token's purpose, such as the name of a script."),
+    )
+    days = forms.TypedChoiceField(
+        label=_("Expires after"), choices=_PERIODS, coerce=int, initial=90
+    )
+
+
+class UserForm(ActionForm):
+    """A user's settings; field names match those in the action's problems."""
+
+    name = forms.CharField(
+        label=_("User name"),
+        max_length=150,
+        help_text=_("Letters, digits and @ . + - _"),
+    )
+    role = forms.ChoiceField(
+        label=_("Role"),
+        choices=[(role, label) for role, (label, _sentence) in ROLES.items()],
+        initial=UserRole.OPERATOR,
+    )
+    is_active = forms.BooleanField(label=_("Active"), required=False, initial=True)
+
+    @property
+    def roles(self) -> list[dict[str, Any]]:
+        chosen = self["role"].value()
+        return [
+            {"value": role, "word": label, "text": text, "is_chosen": role == chosen}
+            for role, (label, text) in ROLES.items()
+        ]
+
+
+class ConfirmForm(ActionForm):
+    """Confirmation by typing the name."""
+
+    confirm = forms.CharField(required=False, max_length=150)

@@ -1,0 +1,127 @@
+"""User management pages, for superusers."""
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.urls import reverse
+from django.utils.translation import gettext as _
+from django.views.decorators.http import (
+    require_http_methods,
+    require_POST,
+    require_safe,
+)
+
+from clusters import actions
+from clusters.actions.accounts.users import UserRequest
+from clusters.actions.submission import AccessLevel, authorize
+from clusters.core.errors import ConflictError, SpecError
+from clusters.queries.accounts import api_tokens, user_list, user_row
+from clusters.web.accounts.forms import ConfirmForm, UserForm
+from clusters.web.responses import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
+
+
+@require_safe
+@handle_panel_errors
+def users(request: HttpRequest) -> HttpResponse:
+    """List all users with their roles."""
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
+    return render(request, "users/list.html", {"users": user_list()})
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def create(request: HttpRequest) -> HttpResponse:
+    """Create a user and show the link for choosing a password."""
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
+    form = UserForm(request.POST or None)
+    if request.method == "POST" and form.is_valid():
+        try:
+            created = actions.create_user(get_actor(request), _user_request(form))
+            return _render_password_link(request, created.pk)
+        except SpecError as error:
+            form.add_spec_error(error)
+    status = INVALID if form.errors else 200
+    return render(request, "users/new.html", {"form": form}, status=status)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def user(request: HttpRequest, user_id: int) -> HttpResponse:
+    """Show or change a user's name, role and active flag; list their API tokens."""
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
+    found = user_row(user_id)
+    initial = {"name": found.name, "role": found.role, "is_active": found.is_active}
+    form = UserForm(request.POST if request.method == "POST" else None, initial=initial)
+    conflict, status = None, 200
+    if request.method == "POST" and form.is_valid():
+        try:
+            changed = actions.change_user(
+                get_actor(request), user_id, _user_request(form)
+            )
+            message = _("Saved {name}.").replace("{name}", changed.username)
+            messages.success(request, message)
+            return redirect("users")
+        except SpecError as error:
+            form.add_spec_error(error)
+        except ConflictError as error:
+            conflict, status = error_context(error), error_status(error)
+    context = {
+        "found": found,
+        "form": form,
+        "conflict": conflict,
+        "tokens": api_tokens(user_id),
+    }
+    status = INVALID if form.errors else status
+    return render(request, "users/detail.html", context, status=status)
+
+
+@require_POST
+@handle_panel_errors
+def new_password_link(request: HttpRequest, user_id: int) -> HttpResponse:
+    """Show a new one-time link for setting the user's password."""
+    return _render_password_link(request, user_id)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def delete(request: HttpRequest, user_id: int) -> HttpResponse:
+    """Show the consequences, and delete the user once the name is typed."""
+    authorize(get_actor(request), AccessLevel.MANAGE_USERS)
+    found = user_row(user_id)
+    form = ConfirmForm(request.POST if request.method == "POST" else None)
+    conflict, status = None, 200
+    if request.method == "POST" and form.is_valid():
+        confirm = form.cleaned_data["confirm"]
+        try:
+            actions.delete_user(get_actor(request), user_id, confirm=confirm)
+            message = _("Deleted {name}.").replace("{name}", found.name)
+            messages.success(request, message)
+            return redirect("users")
+        except SpecError as error:
+            form.add_spec_error(error)
+            status = INVALID
+        except ConflictError as error:
+            conflict, status = error_context(error), error_status(error)
+    context = {"found": found, "form": form, "conflict": conflict}
+    return render(request, "users/delete.html", context, status=status)
+
+
+def _user_request(form: UserForm) -> UserRequest:
+    return UserRequest(**form.cleaned_data)
+
+
+def _render_password_link(request: HttpRequest, user_id: int) -> HttpResponse:
+    """Render the link instead of redirecting: it exists only in this response."""
+    number, token = actions.password_link(get_actor(request), user_id)
+    path = reverse("set_password", args=[number, token])
+    context = {
+        "found": user_row(user_id),
+        "link": request.build_absolute_uri(path),
+    }
+    return render(request, "users/link.html", context)

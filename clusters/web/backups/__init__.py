@@ -1,0 +1,1 @@
+"""Pages for snapshots, backup destinations, restore and recovery."""

@@ -1,0 +1,138 @@
+"""Pages to list, add, change and remove backup destinations."""
+
+from http import HTTPStatus
+from uuid import UUID
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.utils.translation import gettext as _
+from django.views.decorators.http import (
+    require_http_methods,
+    require_POST,
+    require_safe,
+)
+
+from clusters import actions, queries
+from clusters.actions.submission import authorize
+from clusters.core.errors import SpecError
+from clusters.web.backups.destination_forms import (
+    FOLDER,
+    AccessKeyForm,
+    DestinationForm,
+)
+from clusters.web.responses import (
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    is_partial_request,
+)
+
+
+@require_safe
+@handle_panel_errors
+def destination_list(request: HttpRequest) -> HttpResponse:
+    """List the destinations, unusable ones first with the reason."""
+    template = (
+        "destinations/_rows.html"
+        if is_partial_request(request)
+        else "destinations/list.html"
+    )
+    destinations = sorted(
+        queries.destination_list(),
+        key=lambda destination: destination.usable is not False,
+    )
+    return render(request, template, {"places": destinations})
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def add(request: HttpRequest) -> HttpResponse:
+    """Show or submit the form for a new destination."""
+    authorize(get_actor(request))
+    if request.method != "POST":
+        form = DestinationForm({"kind": FOLDER, "encrypt": "yes"})
+        form.errors.clear()
+        return render(request, "destinations/form.html", {"form": form})
+    form = DestinationForm(request.POST)
+    if not form.is_valid():
+        status: int = HTTPStatus.UNPROCESSABLE_ENTITY
+        return render(request, "destinations/form.html", {"form": form}, status=status)
+    try:
+        destination = actions.add_destination(get_actor(request), form.to_request())
+    except SpecError as error:
+        form.add_problems(error.problems)
+        status = error_status(error)
+        return render(request, "destinations/form.html", {"form": form}, status=status)
+    message = _("Added {name}. Checking the destination now.").replace(
+        "{name}", destination.name
+    )
+    messages.success(request, message)
+    return redirect("places")
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def change_key(request: HttpRequest, name: str) -> HttpResponse:
+    """Replace a bucket's access key."""
+    authorize(get_actor(request))
+    context = {"place": queries.destination_row(name)}
+    if request.method != "POST":
+        return render(
+            request, "destinations/key.html", {**context, "form": AccessKeyForm()}
+        )
+    form = AccessKeyForm(request.POST)
+    form.is_valid()
+    key = {n: form.cleaned_data.get(n, "") for n in ("access_key", "secret_key")}
+    try:
+        actions.change_key(get_actor(request), name, **key)
+    except SpecError as error:
+        form.add_problems(error.problems)
+        status = error_status(error)
+        return render(
+            request, "destinations/key.html", {**context, "form": form}, status=status
+        )
+    messages.success(request, _("Access key saved. Checking the destination now."))
+    return redirect("places")
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def remove(request: HttpRequest, name: str) -> HttpResponse:
+    """Show what is kept, and remove the destination once its name is typed."""
+    authorize(get_actor(request))
+    context: dict[str, object] = {"place": queries.destination_row(name)}
+    if request.method != "POST":
+        return render(request, "destinations/remove.html", context)
+    try:
+        actions.remove_destination(
+            get_actor(request), name, confirm=request.POST.get("confirm", "").strip()
+        )
+    except SpecError as error:
+        context["wrong"] = error_context(error)["what"]
+        return render(
+            request, "destinations/remove.html", context, status=error_status(error)
+        )
+    message = _("Removed {name} from the panel.").replace("{name}", name)
+    messages.success(request, message)
+    return redirect("places")
+
+
+@require_POST
+@handle_panel_errors
+def sync(request: HttpRequest, name: str) -> HttpResponse:
+    """Have a worker sync the destination now."""
+    actions.check_destination(get_actor(request), name)
+    messages.success(request, _("Checking the destination now."))
+    return redirect("places")
+
+
+@require_POST
+@handle_panel_errors
+def fetch(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
+    """Copy a snapshot from a destination to the panel's disk."""
+    row = actions.fetch_snapshot(get_actor(request), snapshot_id)
+    if request.POST.get("at") == "cluster":
+        return redirect("cluster_backups", name=row.cluster_name)
+    return redirect("snapshots")

@@ -1,0 +1,117 @@
+"""The form that restores a snapshot as a new cluster."""
+
+from collections.abc import Mapping
+from typing import Any
+from uuid import UUID
+
+from django.http import HttpRequest
+from django.utils.translation import gettext as _
+
+from clusters import actions, queries
+from clusters.core.backups.restore_settings import RestoreSettings, raised_quota
+from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.etcd.options import OPTIONS
+from clusters.core.provisioning.fields import CLUSTER_FIELDS
+from clusters.core.reconfiguration.options import QUOTA
+from clusters.core.text import say
+from clusters.forms import request_fields
+from clusters.models import Operation
+from clusters.queries.backups.restore_request import default_request
+from clusters.queries.texts import translate
+from clusters.web.option_forms import PREFIX, BaseOptionsForm
+from clusters.web.responses import get_actor
+
+_PORTS = ("client_ports", "peer_ports")
+_FIELDS = ("name", "version", "size", *_PORTS)
+
+
+class RestoreForm(BaseOptionsForm):
+    """The name and settings of the new cluster."""
+
+    def __init__(self, values: Mapping[str, Any]) -> None:
+        super().__init__(values)
+        self.fields.update(request_fields({n: CLUSTER_FIELDS[n] for n in _FIELDS}))
+        self.fields["version"].help_text = _("The snapshot's etcd version or newer.")
+        for name in _PORTS:
+            self.fields[name].help_text = _(
+                "One per member, separated by commas. Default: those of the deleted "
+                "cluster if they are free, otherwise free ports."
+            )
+        self.add_aria_attributes()
+
+    def settings(self) -> RestoreSettings:
+        """Return the settings. An emptied option is removed, an absent one
+        inherited.
+        """
+        values = self.cleaned_data
+        submitted = {n: values[PREFIX + n] for n in OPTIONS if PREFIX + n in self.data}
+        options = {
+            name: None if value == "" else value for name, value in submitted.items()
+        }
+        return RestoreSettings.from_values({**values, "options": options})
+
+    @property
+    def has_option_errors(self) -> bool:
+        return any(name.startswith(PREFIX) for name in self.errors)
+
+
+def handled_fields(request: HttpRequest) -> tuple[str, ...]:
+    """Return the fields whose errors this form shows, if it was the one submitted."""
+    return (*_FIELDS, *(PREFIX + n for n in OPTIONS)) if _was_sent(request) else ()
+
+
+def submit(request: HttpRequest, snapshot_id: UUID) -> Operation:
+    form = RestoreForm(request.POST)
+    if not form.is_valid():
+        text = say("Correct the marked fields.")
+        raise SpecError([Problem(field="", code="invalid", text=text)])
+    return actions.restore_as_new(
+        get_actor(request),
+        snapshot_id,
+        form.cleaned_data["name"],
+        accept=request.POST.getlist("accept"),
+        settings=form.settings(),
+    )
+
+
+def form_context(
+    request: HttpRequest,
+    snapshot: queries.SnapshotRow,
+    error: SpecError | ConflictError | None,
+) -> dict[str, Any]:
+    """Return the form with the snapshot's defaults, or as submitted with errors."""
+    default = default_request(snapshot.id)
+    quota = raised_quota(default.options, snapshot.size)
+    options = {**default.options, **({QUOTA: quota} if quota else {})}
+    values: dict[str, Any] = {
+        "name": _new_name(snapshot),
+        "version": default.version,
+        "size": default.size,
+        **{PREFIX + name: str(value).lower() for name, value in options.items()},
+    }
+    context = {
+        "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
+        "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
+    }
+    if not _was_sent(request):
+        return {**context, "form": RestoreForm(values), "raised_quota": quota}
+    form = RestoreForm(values | request.POST.dict())
+    problems = error.problems if isinstance(error, SpecError) else ()
+    for problem in problems:
+        if problem.field in form.fields:
+            form.add_error(problem.field, translate(problem.text))
+    warnings = {problem.code: False for problem in problems if problem.can_accept}
+    warnings |= dict.fromkeys(request.POST.getlist("accept"), True)
+    return {**context, "form": form, "warnings": list(warnings.items())}
+
+
+def _was_sent(request: HttpRequest) -> bool:
+    return request.method == "POST" and request.POST.get("way") != "in_place"
+
+
+def _new_name(snapshot: queries.SnapshotRow) -> str:
+    """Suggest a free name; an uploaded snapshot keeps its cluster's if available."""
+    name = snapshot.cluster
+    if snapshot.uploaded and not queries.is_taken(name):
+        return name
+    return queries.free_name(name[:36])

@@ -1,0 +1,85 @@
+"""The page for a cluster's snapshot schedule and retention."""
+
+import hashlib
+from typing import Any
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.utils.translation import gettext as _
+from django.views.decorators.http import require_http_methods
+
+from clusters import actions, queries
+from clusters.actions.submission import authorize
+from clusters.core.errors import SpecError
+from clusters.core.quantities import HOUR, parse_duration, parse_integer
+from clusters.queries.texts import translate
+from clusters.web.responses import error_status, get_actor, handle_panel_errors
+
+_HOURS = (1, 2, 3, 6, 12, 24)
+_INVALID = -1
+_RETENTION_FIELDS = ("hourly", "daily", "weekly")
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def schedule(request: HttpRequest, name: str) -> HttpResponse:
+    """Show or save the schedule, first listing any snapshots it would delete."""
+    authorize(get_actor(request))
+    if request.method != "POST":
+        found = queries.snapshot_schedule(name)
+        first = found if found.hours else queries.preview_schedule(name, {})
+        return _render_form(request, name, first)
+    changes = _changes(request)
+    found = queries.preview_schedule(name, changes)
+    # If the form was edited again, the user has not seen what would now be deleted.
+    is_confirmed = request.POST.get("seen") == _deletion_digest(found)
+    accept = ("snapshots_go",) if is_confirmed else ()
+    try:
+        actions.change_schedule(get_actor(request), name, changes, accept=accept)
+    except SpecError as error:
+        return _render_form(request, name, found, status=error_status(error))
+    message = _("Saved the snapshot schedule of {name}.").replace("{name}", name)
+    messages.success(request, message)
+    return redirect("cluster_backups", name=name)
+
+
+def _changes(request: HttpRequest) -> dict[str, int | None]:
+    """Parse the form. Empty hours mean never; invalid numbers become out of range."""
+    hours = request.POST.get("hours", "")
+    changes: dict[str, int | None] = {"hours": None}
+    if (count := parse_duration(hours or "0", HOUR)) != 0:
+        changes["hours"] = count or _INVALID
+    for name in request.POST.keys() & _RETENTION_FIELDS:
+        count = parse_integer(request.POST.get(name, ""))
+        changes[name] = _INVALID if count is None else count
+    return changes
+
+
+def _deletion_digest(found: queries.ScheduleView) -> str:
+    """Return a hash of the snapshots that would be deleted."""
+    ids = ",".join(row.id for row in found.going)
+    return hashlib.sha256(ids.encode()).hexdigest()[:16] if ids else ""
+
+
+def _render_form(
+    request: HttpRequest, name: str, found: queries.ScheduleView, status: int = 200
+) -> HttpResponse:
+    errors = {
+        problem.field: translate(problem.text)
+        for problem in found.problems
+        if not problem.can_accept
+    }
+    labels = {"hourly": _("hours"), "daily": _("days"), "weekly": _("weeks")}
+    context: dict[str, Any] = {
+        "name": name,
+        "schedule": found,
+        "hours": sorted({*_HOURS, found.hours or _HOURS[0]}),
+        "kept": [
+            (n, labels[n], request.POST.get(n, getattr(found, n)), errors.get(n))
+            for n in _RETENTION_FIELDS
+        ],
+        "seen": _deletion_digest(found),
+        "wrong": errors.get("hours"),
+    }
+    return render(request, "snapshots/schedule.html", context, status=status)

@@ -1,0 +1,104 @@
+"""Pages to list, take, pin and delete snapshots."""
+
+from typing import Any
+from uuid import UUID
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.utils.translation import gettext as _
+from django.views.decorators.http import (
+    require_http_methods,
+    require_POST,
+    require_safe,
+)
+
+from clusters import actions, queries
+from clusters.actions.submission import authorize
+from clusters.core.errors import NotFoundError
+from clusters.queries.backups.destinations import deletion_warnings
+from clusters.queries.backups.snapshots import verification_failure
+from clusters.queries.texts import translate
+from clusters.web.parameters import text_param
+from clusters.web.responses import get_actor, handle_panel_errors, is_partial_request
+
+# On a cluster's Backups tab.
+_CARD_LIMIT = 10
+
+
+def card_context(name: str, limit: int = _CARD_LIMIT) -> dict[str, Any]:
+    """Return the template context of a cluster's newest snapshots and schedule."""
+    cluster = queries.cluster_uuid(name)
+    rows, _more = queries.snapshot_list(cluster_uuid=cluster, limit=limit)
+    return {
+        "snapshots": rows,
+        "total": queries.snapshot_total(cluster_uuid=cluster),
+        "schedule": queries.snapshot_schedule(name),
+        "failed_test": verification_failure(cluster),
+        "verified": queries.last_verification(cluster),
+        "is_on_one_machine": queries.is_on_one_machine(name),
+    }
+
+
+@require_safe
+@handle_panel_errors
+def snapshot_list(request: HttpRequest) -> HttpResponse:
+    """List all snapshots, including those of deleted clusters, newest first."""
+    name, before = text_param(request.GET, "cluster"), _cursor(request)
+    rows, more = queries.snapshot_list(cluster=name, before=before)
+    context = {
+        "snapshots": rows,
+        "more": more,
+        "before": before,
+        "cluster_name": name,
+        "total": queries.snapshot_total(cluster=name),
+        "failing": [p for p in queries.destination_list() if p.usable is False],
+    }
+    template = (
+        "snapshots/_live.html" if is_partial_request(request) else "snapshots/list.html"
+    )
+    return render(request, template, context)
+
+
+@require_POST
+@handle_panel_errors
+def take(request: HttpRequest, name: str) -> HttpResponse:
+    operation = actions.take_snapshot(get_actor(request), name)
+    return redirect("operation", operation_id=operation.pk)
+
+
+@require_POST
+@handle_panel_errors
+def pin(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
+    """Pin or unpin a snapshot; retention never deletes a pinned one."""
+    pinned = request.POST.get("pinned") == "on"
+    row = actions.pin_snapshot(get_actor(request), snapshot_id, pinned=pinned)
+    if request.POST.get("at") == "cluster":
+        return redirect("cluster_backups", name=row.cluster_name)
+    return redirect("snapshots")
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def delete(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
+    """Show a confirmation page, then delete the snapshot on POST."""
+    if request.method == "POST":
+        accept = request.POST.getlist("accept")
+        row = actions.delete_snapshot(get_actor(request), snapshot_id, accept=accept)
+        message = _("Deleted a snapshot of {name}.")
+        messages.success(request, message.replace("{name}", row.cluster_name))
+        return redirect("snapshots")
+    authorize(get_actor(request))
+    found = queries.snapshot_row(snapshot_id)
+    rows, _more = queries.snapshot_list(cluster_uuid=found.cluster_uuid, limit=2)
+    warnings = {w.code: translate(w.text) for w in deletion_warnings(snapshot_id)}
+    context = {"snapshot": found, "warnings": warnings, "is_last": len(rows) == 1}
+    return render(request, "snapshots/delete.html", context)
+
+
+def _cursor(request: HttpRequest) -> str:
+    """Return the `before` cursor if that snapshot exists, otherwise ""."""
+    try:
+        return queries.snapshot_row(UUID(request.GET.get("before", ""))).id
+    except (ValueError, NotFoundError):
+        return ""

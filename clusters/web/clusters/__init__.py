@@ -1,0 +1,1 @@
+"""Pages for the cluster list and a cluster's details."""

@@ -1,0 +1,179 @@
+"""Views that change a cluster's automation settings, accept its ID or delete it."""
+
+from uuid import uuid4
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.urls import reverse
+from django.utils.translation import gettext as _
+from django.utils.translation import ngettext
+from django.views.decorators.http import (
+    require_http_methods,
+    require_POST,
+)
+
+from clusters import actions, queries
+from clusters.actions.submission import authorize
+from clusters.core.errors import ConflictError, IdempotencyError, SpecError
+from clusters.core.text import say
+from clusters.web.parameters import parse_number, return_url, text_param
+from clusters.web.provisioning.forms import DeleteForm
+from clusters.web.responses import (
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    render_error,
+)
+
+
+@require_POST
+@handle_panel_errors
+def set_repair_paused(request: HttpRequest, name: str) -> HttpResponse:
+    """Pause or resume automatic repair."""
+    paused = request.POST.get("hands_off") == "on"
+    generation = parse_number(request.POST.get("generation", "")) or None
+    actions.set_repair_paused(
+        get_actor(request), name, hands_off=paused, generation=generation
+    )
+    message = _("Automatic repair of {name} is paused.")
+    if not paused:
+        message = _("Automatic repair of {name} is on again.")
+    messages.success(request, message.replace("{name}", name))
+    return _back_to_tab(request, name)
+
+
+@require_POST
+@handle_panel_errors
+def replace_after(request: HttpRequest, name: str) -> HttpResponse:
+    """Set the minutes after which lost members are replaced automatically."""
+    minutes = parse_number(request.POST.get("minutes", "")) or None
+    generation = parse_number(request.POST.get("generation", "")) or None
+    changes = {"replace_after": minutes}
+    actions.change_cluster(get_actor(request), name, changes, generation)
+    message = _("Lost members of {name} are not replaced automatically.")
+    if minutes is not None:
+        message = ngettext(
+            "Lost members of {name} are replaced after {count} minute.",
+            "Lost members of {name} are replaced after {count} minutes.",
+            minutes,
+        ).replace("{count}", str(minutes))
+    messages.success(request, message.replace("{name}", name))
+    return _back_to_tab(request, name)
+
+
+@require_POST
+@handle_panel_errors
+def free_space_days(request: HttpRequest, name: str) -> HttpResponse:
+    """Set the interval in days at which database space is freed automatically."""
+    days = parse_number(request.POST.get("days", "")) or None
+    generation = parse_number(request.POST.get("generation", "")) or None
+    actions.change_cluster(
+        get_actor(request), name, {"free_space_days": days}, generation
+    )
+    message = _("{name} is not compacted and defragmented on a schedule.")
+    if days is not None:
+        message = ngettext(
+            "{name} is compacted and defragmented every day.",
+            "{name} is compacted and defragmented every {count} days.",
+            days,
+        ).replace("{count}", str(days))
+    messages.success(request, message.replace("{name}", name))
+    return _back_to_tab(request, name)
+
+
+@require_POST
+@handle_panel_errors
+def accept_id(request: HttpRequest, name: str) -> HttpResponse:
+    """Accept the cluster ID and data that the members now report."""
+    cluster_id = text_param(request.POST, "cluster_id")
+    accepted = actions.accept_cluster_id(
+        get_actor(request), name, cluster_id=cluster_id
+    )
+    message = _(
+        "The ID {id} of {name} is accepted with its data; the panel checks it again."
+    )
+    messages.success(
+        request, message.replace("{id}", accepted.etcd_id).replace("{name}", name)
+    )
+    return redirect("cluster", name=name)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def delete(request: HttpRequest, name: str) -> HttpResponse:
+    """List what will be deleted, and delete it once the name is typed."""
+    if request.method != "POST":
+        authorize(get_actor(request))
+        running = queries.preview_removal(name).running
+        is_creating = running is not None and running.kind == "create"
+        snapshot = not is_creating and request.GET.get("snapshot") != "off"
+        initial = {"key": uuid4(), "snapshot": snapshot}
+        return _render_confirmation(request, name, DeleteForm(initial=initial))
+    form = DeleteForm(request.POST)
+    form.is_valid()
+    cleaned = form.cleaned_data
+    try:
+        _reject_recreated(name, cleaned.get("cluster", ""))
+        operation = actions.delete_cluster(
+            get_actor(request, key=cleaned.get("key", "")),
+            name,
+            confirm=cleaned.get("confirm", ""),
+            generation=cleaned.get("generation"),
+            snapshot=cleaned.get("snapshot", False),
+        )
+    except SpecError as error:
+        form.add_error("confirm", str(error_context(error)["what"]))
+        return _render_confirmation(request, name, form, status=error_status(error))
+    except (ConflictError, IdempotencyError) as error:
+        if error.code not in {"stale_form", "snapshot_during_create"}:
+            return render_error(request, error)
+        fresh = DeleteForm(initial={"key": uuid4(), "snapshot": cleaned["snapshot"]})
+        return _render_confirmation(
+            request,
+            name,
+            fresh,
+            conflict=error_context(error),
+            status=error_status(error),
+        )
+    return redirect("operation", operation_id=operation.pk)
+
+
+def _back_to_tab(request: HttpRequest, name: str) -> HttpResponse:
+    """Redirect to the tab that sent the form, or else to the overview."""
+    return redirect(return_url(request, reverse("cluster", args=[name])))
+
+
+def _reject_recreated(name: str, shown_uuid: str) -> None:
+    """Reject the form if the cluster was recreated; its generation may be the same."""
+    if shown_uuid and shown_uuid != queries.cluster_uuid(name):
+        raise ConflictError(
+            say(
+                "{name} was deleted and created again since this page was opened.",
+                name=name,
+            ),
+            code="stale_form",
+            advice=say("Review the updated plan, then confirm again."),
+        )
+
+
+def _render_confirmation(
+    request: HttpRequest,
+    name: str,
+    form: DeleteForm,
+    *,
+    conflict: dict[str, object] | None = None,
+    status: int = 200,
+) -> HttpResponse:
+    removal = queries.preview_removal(name)
+    form.initial["generation"] = removal.generation
+    form.initial["cluster"] = queries.cluster_uuid(name)
+    snapshot_total = queries.snapshot_total(cluster_uuid=form.initial["cluster"])
+    context = {
+        "removal": removal,
+        "form": form,
+        "conflict": conflict,
+        "kept": snapshot_total,
+    }
+    return render(request, "clusters/delete.html", context, status=status)

@@ -1,0 +1,148 @@
+"""The cluster page: a shared heading, banner and Connect drawer above one tab."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+from uuid import UUID
+
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import render
+from django.utils.functional import Promise
+from django.utils.translation import gettext_lazy as _
+from django.views.decorators.http import require_safe
+
+from clusters import queries
+from clusters.core.recommendations.action import ActionKind
+from clusters.core.spec import Role
+from clusters.queries import ClusterPage, OperationProgress
+from clusters.queries.clusters.client_commands import client_commands
+from clusters.queries.exports import FORMATS
+from clusters.web.backups import snapshots
+from clusters.web.clusters.space_charts import build_charts, build_usage_bar
+from clusters.web.parameters import operation_cursor
+from clusters.web.responses import handle_panel_errors, is_partial_request
+
+Context = dict[str, Any]
+
+_RECENT_OPERATIONS = 4
+# A member's detail row spans all columns of the member table.
+_MEMBER_COLUMNS = 9
+_REPLACE_AFTER_MINUTES = (5, 15, 30, 60, 240)
+_DEFRAGMENT_EVERY_DAYS = (1, 7, 30)
+
+
+@dataclass(frozen=True, slots=True)
+class Tab:
+    """One tab of the cluster page. On a phone, secondary tabs are under "More"."""
+
+    key: str
+    title: str | Promise
+    context: Callable[[HttpRequest, ClusterPage], Context]
+    is_secondary: bool = False
+
+    @property
+    def path(self) -> str:
+        return "" if self.key == "overview" else f"{self.key}/"
+
+    @property
+    def url_name(self) -> str:
+        return "cluster" if self.key == "overview" else f"cluster_{self.key}"
+
+    @property
+    def template(self) -> str:
+        return f"clusters/tabs/{self.key}.html"
+
+
+@require_safe
+@handle_panel_errors
+def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
+    """Render one tab. A live update renders all of it, so that no part goes stale."""
+    cluster = queries.cluster_page(name)
+    context = {
+        "cluster": cluster,
+        "tab": tab,
+        "tabs": TABS,
+        "active_operation": _active_operation(cluster),
+        "undo": queries.pre_restore_view(name),
+        "commands": client_commands(cluster),
+        **tab.context(request, cluster),
+    }
+    template = (
+        "clusters/_live.html" if is_partial_request(request) else "clusters/detail.html"
+    )
+    return render(request, template, context)
+
+
+def _active_operation(cluster: ClusterPage) -> OperationProgress | None:
+    """Return the operation for the banner; a running snapshot gets no banner."""
+    step = cluster.next_act
+    if step is None or step.offer != ActionKind.WATCH:
+        return None
+    return queries.operation_progress(UUID(step.operation))
+
+
+def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
+    space = queries.database_space(cluster.name)
+    return {
+        "space": space,
+        "bar": build_usage_bar(space),
+        "operations": cluster.operations[:_RECENT_OPERATIONS],
+        **snapshots.card_context(cluster.name, limit=1),
+    }
+
+
+def _members(_request: HttpRequest, cluster: ClusterPage) -> Context:
+    space = queries.database_space(cluster.name)
+    # A process advertises its endpoint as its client URL, which needs no second column.
+    has_client_urls = any(
+        member.client_urls != (f"http://{member.endpoint}",)
+        for member in cluster.members
+    )
+    return {
+        "space": space,
+        "bar": build_usage_bar(space),
+        "charts": build_charts(space),
+        "has_proxies": any(member.role == Role.PROXY for member in cluster.members),
+        "has_client_urls": has_client_urls,
+        "columns": _MEMBER_COLUMNS + has_client_urls,
+    }
+
+
+def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
+    return {
+        "destinations": queries.destination_list(),
+        **snapshots.card_context(cluster.name),
+    }
+
+
+def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
+    return {"credentials": queries.cluster_credentials(cluster.name)}
+
+
+def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
+    before = operation_cursor(request)
+    rows, more = queries.operation_list(cluster_name=cluster.name, before=before)
+    return {"operations": rows, "more": more, "before": before}
+
+
+def _settings(_request: HttpRequest, cluster: ClusterPage) -> Context:
+    return {
+        "formats": FORMATS,
+        "waits": _choices(_REPLACE_AFTER_MINUTES, cluster.replace_after),
+        "days": _choices(_DEFRAGMENT_EVERY_DAYS, cluster.free_space_days),
+    }
+
+
+def _choices(defaults: tuple[int, ...], current: int | None) -> list[int]:
+    """Return the defaults plus the current value, which REST may have set to any."""
+    return sorted({*defaults, current or defaults[0]})
+
+
+TABS = (
+    Tab("overview", _("Overview"), _overview),
+    Tab("members", _("Members"), _members),
+    Tab("backups", _("Backups"), _backups),
+    Tab("security", _("Security"), _security, is_secondary=True),
+    Tab("activity", _("Activity"), _activity, is_secondary=True),
+    Tab("settings", _("Settings"), _settings, is_secondary=True),
+)

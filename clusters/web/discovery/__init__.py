@@ -1,0 +1,1 @@
+"""Pages for bootstrap modes, discovery stores and tokens."""

@@ -1,0 +1,1 @@
+"""Pages for changes to the members of a running cluster."""

@@ -1,0 +1,220 @@
+"""The pages of the declared cluster actions: the form, its plan, the confirmation."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+from uuid import uuid4
+
+from django.http import HttpRequest, HttpResponse, QueryDict
+from django.shortcuts import redirect, render
+from django.urls import URLPattern, path
+from django.views.decorators.http import require_http_methods
+
+from clusters import queries
+from clusters.actions.members.declared import ActionCall, ActionPlan
+from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
+from clusters.core.etcd.topology import SIZES
+from clusters.core.members.declaration import Argument, ClusterAction
+from clusters.core.members.validation import BREAKS_QUORUM
+from clusters.core.plan import StepKind
+from clusters.core.provisioning.fields import FieldKind
+from clusters.core.text import Text
+from clusters.models.operation import OperationKind
+from clusters.queries import MemberChange
+from clusters.queries.texts import translate
+from clusters.web.option_forms import OptionsForm
+from clusters.web.parameters import clean_text, parse_number, text_param
+from clusters.web.responses import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+    is_partial_request,
+)
+
+_MAX_CODES = 9
+# Longer than any valid value, so that truncation cannot make an input valid.
+_MAX_INPUT = 1000
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ActionField:
+    """An argument with its submitted value, as the templates render it."""
+
+    name: str
+    label: str
+    help: str
+    value: Any
+    is_flag: bool
+    is_offered: bool
+
+
+def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
+    return [
+        path(
+            f"clusters/<slug:name>/{action.path}",
+            action_page,
+            {"action": action},
+            name=action.url_name,
+        )
+        for action in actions
+    ]
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def action_page(
+    request: HttpRequest, name: str, action: ClusterAction, member: str = ""
+) -> HttpResponse:
+    """Show the plan of an action, or submit the action when it is confirmed."""
+    data = request.POST if request.method == "POST" else request.GET
+    values = {each.name: _value(data, each) for each in action.arguments}
+    if values.get("size") == 0 and request.method != "POST":
+        now = queries.cluster_row(name).size
+        values["size"] = next((each for each in SIZES if each > now), SIZES[-2])
+    call = ActionCall(action=action, cluster=name, member=member, values=values)
+    is_preview = request.method != "POST" or data.get("intent") == "plan"
+    if not is_preview:
+        call.authorize(get_actor(request))
+    options = None
+    if action.edits_settings:
+        current = queries.cluster_options(name), queries.container_settings(name)
+        options = OptionsForm(data, *current)
+        call = replace(
+            call, options=options.changes, container=options.container_changes
+        )
+    if is_preview:
+        return _render_change(request, call, options)
+    return _submit(request, call, options)
+
+
+def _value(data: QueryDict, argument: Argument) -> Any:
+    """Return the JSON value of a form field. The action validates it."""
+    match argument.kind:
+        case FieldKind.FLAG:
+            return (data.get(argument.dest) == "on") != argument.is_negated
+        case FieldKind.NUMBER:
+            return parse_number(data.get(argument.dest, "")) or argument.default
+        case FieldKind.TEXTS:
+            texts = (
+                clean_text(each, _MAX_INPUT) for each in data.getlist(argument.dest)
+            )
+            return tuple(filter(None, texts))
+        case _:
+            return text_param(data, argument.dest, _MAX_INPUT) or argument.default
+
+
+def _submit(
+    request: HttpRequest, call: ActionCall, options: OptionsForm | None
+) -> HttpResponse:
+    show = partial(_render_change, request, call, options)
+    if options and not options.is_valid():
+        return show(status=INVALID)
+    try:
+        operation = call.submit(
+            get_actor(request, key=text_param(request.POST, "key")),
+            accept=request.POST.getlist("accept")[:_MAX_CODES],
+            # On the page of a removal, pressing the button confirms the member.
+            confirm=text_param(request.POST, "confirm") or call.member,
+            generation=parse_number(request.POST.get("generation", "")) or None,
+            previewed=text_param(request.POST, "previewed"),
+        )
+    except SpecError:
+        return show(status=INVALID)
+    except (ConflictError, IdempotencyError) as error:
+        return show(conflict=error_context(error), status=error_status(error))
+    return redirect("operation", operation_id=operation.pk)
+
+
+def _unattached_problems(
+    preview: ActionPlan, options: OptionsForm
+) -> tuple[Problem, ...]:
+    """Attach errors to their option fields, and return the warnings and the rest.
+
+    A form that was not submitted yet has no problems.
+    """
+    if not options.is_asked:
+        return ()
+    options.add_problems(p for p in preview.problems if not p.can_accept)
+    return tuple(
+        p for p in preview.problems if p.can_accept or p.field not in options.fields
+    )
+
+
+def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionField:
+    value = call.values[argument.name]
+    value = not value if argument.is_negated else value
+    # Skipping the snapshot is offered only where there is one to skip.
+    is_moot = argument.name == "snapshot" and not value and not _takes_snapshot(plan)
+    return ActionField(
+        name=argument.dest,
+        label=translate(argument.label),
+        help=translate(argument.help),
+        value=value,
+        is_flag=argument.kind == FieldKind.FLAG,
+        # A flag that selects the page's text is set by the link to the page.
+        is_offered=not is_moot and argument.name not in call.action.page_if,
+    )
+
+
+def _takes_snapshot(plan: ActionPlan) -> bool:
+    return any(step.kind == StepKind.COPY_FIRST for step in plan.steps)
+
+
+def _fill_placeholders(text: Text, plan: ActionPlan) -> str:
+    return translate(text).format(
+        name=plan.member or plan.cluster,
+        size=plan.ledger.after.voters,
+        version=plan.version if isinstance(plan, MemberChange) else "",
+    )
+
+
+def _render_change(
+    request: HttpRequest,
+    call: ActionCall,
+    options: OptionsForm | None,
+    *,
+    conflict: dict[str, object] | None = None,
+    status: int = 200,
+) -> HttpResponse:
+    action, plan = call.action, call.preview()
+    variants = (text for flag, text in action.page_if.items() if call.values[flag])
+    text = next(variants, action.page)
+    problems = _unattached_problems(plan, options) if options else plan.problems
+    fields = [_field(call, argument, plan) for argument in action.arguments]
+    context = {
+        "change": plan,
+        "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
+        "kind": action.kind,
+        "title": _fill_placeholders(text.title, plan),
+        "does": translate(text.description),
+        "button": _fill_placeholders(text.button, plan),
+        "icon_of_button": text.icon,
+        "foot": translate(text.footnote),
+        "inputs": [field for field in fields if not field.is_flag],
+        "flags": [field for field in fields if field.is_flag],
+        "refusals": [translate(p.text) for p in problems if not p.can_accept],
+        "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
+        "is_dangerous": action.kind == OperationKind.REMOVE
+        or any(problem.code == BREAKS_QUORUM for problem in problems),
+        "options": options,
+        "can_run": bool(plan.steps)
+        and all(problem.can_accept for problem in plan.problems)
+        and not (options and options.errors),
+        "typed": text_param(request.POST, "confirm"),
+        "needs_image": any(problem.field == "image" for problem in problems),
+        "is_refused": status == INVALID,
+        "accepted": request.POST.getlist("accept"),
+        "conflict": conflict,
+        "key": uuid4(),
+        "wish": call.change_request(),
+        "sizes": SIZES,
+    }
+    template = (
+        "clusters/_change_preview.html"
+        if is_partial_request(request)
+        else "clusters/change.html"
+    )
+    return render(request, template, context, status=status)

@@ -1,0 +1,145 @@
+"""Forms for the etcd options of a new or existing cluster."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from django import forms
+
+from clusters.core.errors import Problem
+from clusters.core.etcd.option_input import format_option, option_value
+from clusters.core.etcd.option_values import Value
+from clusters.core.etcd.options import OPTIONS
+from clusters.core.hosts.container_settings import ContainerChanges
+from clusters.core.provisioning.fields import CONTAINER_FIELDS
+from clusters.core.reconfiguration.options import OptionChanges
+from clusters.forms import option_fields, request_fields
+from clusters.queries.texts import translate
+
+PREFIX = "options."
+# The options that are shown first.
+COMMON_OPTIONS = (
+    "heartbeat_interval",
+    "election_timeout",
+    "quota_backend_bytes",
+    "auto_compaction_mode",
+    "auto_compaction_retention",
+)
+
+
+class BaseOptionsForm(forms.Form):
+    """A form with one field per etcd option; an empty field means etcd's default."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.fields.update(option_fields())
+
+    def add_aria_attributes(self) -> None:
+        """Link each field to its notes and help text, and turn off autocomplete."""
+        for name, field in self.fields.items():
+            field.widget.attrs["aria-describedby"] = f"notes-{name} help-{name}"
+            field.widget.attrs.setdefault("autocomplete", "off")
+
+    @property
+    def common_options(self) -> list[forms.BoundField]:
+        return [self[f"{PREFIX}{name}"] for name in COMMON_OPTIONS]
+
+    @property
+    def has_further_options(self) -> bool:
+        named = (field.name for field in self.further_options)
+        return any(self.errors.get(name) or self.data.get(name) for name in named)
+
+    @property
+    def further_options(self) -> list[forms.BoundField]:
+        return [self[f"{PREFIX}{n}"] for n in OPTIONS if n not in COMMON_OPTIONS]
+
+
+class OptionsForm(BaseOptionsForm):
+    """The options of an existing cluster, prefilled with the current values.
+
+    `container` holds the container settings, if the members run in containers.
+    """
+
+    def __init__(
+        self,
+        submitted: Mapping[str, Any],
+        options: Mapping[str, Value],
+        container: Mapping[str, Any],
+    ) -> None:
+        self.is_asked = any(f"{PREFIX}{name}" in submitted for name in OPTIONS)
+        initial = {
+            f"{PREFIX}{name}": format_option(name, value)
+            for name, value in options.items()
+        }
+        initial |= {
+            name: format_field_value(value) for name, value in container.items()
+        }
+        self.current = {f"{PREFIX}{name}": "" for name in OPTIONS} | initial
+        super().__init__(
+            _merge_edits(submitted, self.current) if self.is_asked else initial
+        )
+        rows = {
+            name: row for name, row in CONTAINER_FIELDS.items() if name in container
+        }
+        self.fields.update(request_fields(rows))
+        self.add_aria_attributes()
+        self._now = options
+        self._container = container
+
+    @property
+    def changes(self) -> OptionChanges:
+        """Return the options that differ from the current ones, not yet validated."""
+        if not self.is_asked:
+            return {}
+        values = {name: self._read(name) for name in OPTIONS}
+        return {n: value for n, value in values.items() if value != self._now.get(n)}
+
+    @property
+    def container_changes(self) -> ContainerChanges:
+        """Return the changed container settings; deleted labels map to None."""
+        if not self.is_asked or not self.is_valid():
+            return {}
+        cleaned = self.cleaned_data
+        changes = {
+            name: cleaned[name] or None
+            for name, value in self._container.items()
+            if name in self.data and cleaned[name] != value
+        }
+        if labels := changes.get("labels"):
+            changes["labels"] = dict.fromkeys(self._container["labels"]) | labels
+        return changes
+
+    @property
+    def container_fields(self) -> list[forms.BoundField]:
+        return [self[name] for name in self._container if name != "labels"]
+
+    def add_problems(self, problems: Iterable[Problem]) -> None:
+        invalid = set(self.errors)
+        for problem in problems:
+            if problem.field in self.fields and problem.field not in invalid:
+                self.add_error(problem.field, translate(problem.text))
+
+    def _read(self, name: str) -> Value | None:
+        text = str(self.data.get(f"{PREFIX}{name}", "")).strip()
+        return option_value(name, text) if text else None
+
+
+def format_field_value(value: Any) -> str:
+    """Format a value for a form field, with one label per line."""
+    if isinstance(value, Mapping):
+        return "\n".join(f"{name}={text}" for name, text in value.items())
+    return str(value)
+
+
+def _merge_edits(
+    submitted: Mapping[str, Any], current: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the submitted values, with current ones in fields left unedited.
+
+    Otherwise an open form would revert what another user has changed meanwhile.
+    """
+    values = dict(current)
+    for name in current.keys() & submitted.keys():
+        initial = submitted.get(f"initial-{name}")
+        if initial is None or initial.splitlines() != submitted[name].splitlines():
+            values[name] = submitted[name]
+    return values

@@ -1,0 +1,1 @@
+"""Pages for creating and deleting clusters."""

@@ -1,0 +1,212 @@
+"""The create cluster page, with its live plan preview and preflight checks."""
+
+from typing import Any
+from urllib.parse import urlencode
+from uuid import UUID, uuid4
+
+from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, QueryDict
+from django.shortcuts import redirect, render
+from django.urls import reverse
+from django.views.decorators.http import (
+    require_http_methods,
+    require_POST,
+    require_safe,
+)
+
+from clusters import actions, queries
+from clusters.core.errors import (
+    ConflictError,
+    IdempotencyError,
+    SpecError,
+)
+from clusters.core.etcd.topology import MAX_SIZE, SIZES
+from clusters.core.request import ClusterRequest, StoreRequest
+from clusters.queries import CheckView
+from clusters.queries.provisioning.names import free_store_name
+from clusters.queries.texts import translate
+from clusters.web.parameters import text_param
+from clusters.web.provisioning.discovery_section import non_empty_values
+from clusters.web.provisioning.forms import ClusterForm
+from clusters.web.provisioning.plan_form import plan_differences, request_digest
+from clusters.web.provisioning.proposals import (
+    Proposal,
+    evaluate_form,
+    initial_form_data,
+)
+from clusters.web.responses import (
+    INVALID,
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
+
+EVEN_SIZES = tuple(size for size in range(1, MAX_SIZE) if size not in SIZES)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def create(request: HttpRequest) -> HttpResponse:
+    """Show the form with its plan, or handle the button that was pressed."""
+    if request.method != "POST":
+        return _render_form(request, evaluate_form(initial_form_data(request.GET)))
+    match request.POST.get("intent"):
+        case "plan":
+            return _render_form(request, evaluate_form(request.POST))
+        case "check":
+            return _check_without_script(request)
+        case "make_store":
+            return _handle_create_store(request)
+        case _:
+            return _handle_create(request)
+
+
+@require_POST
+@handle_panel_errors
+def preview(request: HttpRequest) -> HttpResponse:
+    """Render the live preview beside the form."""
+    context = {"proposal": evaluate_form(request.POST)}
+    return render(request, "clusters/_preview.html", context)
+
+
+@require_POST
+@handle_panel_errors
+def start_check(request: HttpRequest) -> HttpResponse:
+    """Start the preflight check of a plan's hosts."""
+    proposal = evaluate_form(request.POST)
+    context = {"check": _start_check(request, proposal), "proposal": proposal}
+    return render(request, "clusters/_check.html", context)
+
+
+@require_safe
+@handle_panel_errors
+def check(request: HttpRequest, check_id: UUID) -> HttpResponse:
+    """Render the check's findings so far."""
+    view = queries.check_view(check_id)
+    return render(request, "clusters/_check.html", {"check": view})
+
+
+def _check_without_script(request: HttpRequest) -> HttpResponse:
+    """Reload the page with the findings so far, for browsers without JavaScript.
+
+    A new check starts if there is none or the last one was already shown as done.
+    """
+    proposal = evaluate_form(request.POST)
+    if proposal.check is None or request.POST.get("checked") == "done":
+        proposal.check = _start_check(request, proposal)
+    return _render_form(request, proposal)
+
+
+def _start_check(request: HttpRequest, proposal: Proposal) -> CheckView | None:
+    if proposal.plan is None:
+        return None
+    started = actions.start_check(
+        get_actor(request),
+        proposal.plan.spec,
+        ports_may_move=proposal.plan.ports_may_move,
+    )
+    return queries.check_view(started.pk)
+
+
+def _handle_create_store(request: HttpRequest) -> HttpResponse:
+    """Create a discovery store and show the form again in the meantime."""
+    proposal = evaluate_form(request.POST)
+    try:
+        return _create_store(request, proposal)
+    except SpecError as error:
+        errors = [translate(problem.text) for problem in error.problems]
+        proposal.form.add_error("discovery.store", errors)
+        return _render_form(request, proposal, status=INVALID)
+    except ConflictError as error:
+        return _render_form(
+            request, proposal, status=error_status(error), conflict=error_context(error)
+        )
+
+
+def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedirect:
+    """Create a store for the chosen mode; the redirect carries the form's values."""
+    store_request = StoreRequest(
+        name=free_store_name(),
+        protocol=proposal.meeting.card.protocol,
+        host=next(iter(proposal.chosen), ""),
+        network=text_param(request.POST, "network", 200),
+    )
+    key = f"{text_param(request.POST, 'key')}-{store_request.protocol}"
+    try:
+        operation_id = str(
+            actions.create_managed_store(get_actor(request, key), store_request).pk
+        )
+    except IdempotencyError:  # double click: already being created
+        operations = (store.operation for store in proposal.meeting.fitting)
+        operation_id = next(filter(None, operations), "")
+    values = non_empty_values(request.POST, proposal.form.fields)
+    query = urlencode({**values, "making": operation_id}, doseq=True)
+    return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
+
+
+def _handle_create(request: HttpRequest) -> HttpResponse:
+    form = ClusterForm(request.POST)
+    if not form.is_valid():
+        return _render_form(request, evaluate_form(request.POST), status=INVALID)
+    cluster_request = form.to_request()
+    actor = get_actor(request, text_param(request.POST, "key"))
+    try:
+        operation = actions.create_cluster(
+            actor,
+            cluster_request,
+            previewed=_previewed_fingerprint(request.POST, cluster_request),
+        )
+    except SpecError as error:
+        return _render_form(request, _reevaluate(request.POST, error), status=INVALID)
+    except IdempotencyError as error:
+        fresh = {"key": str(uuid4()), "conflict": error_context(error)}
+        return _render_form(
+            request, evaluate_form(request.POST), status=error_status(error), **fresh
+        )
+    except ConflictError as error:
+        return _render_conflict(request, error)
+    return redirect("operation", operation_id=operation.pk)
+
+
+def _previewed_fingerprint(data: QueryDict, cluster_request: ClusterRequest) -> str:
+    """Return the shown plan's fingerprint, or "" if the values changed since."""
+    same = data.get("answers") == request_digest(cluster_request)
+    return text_param(data, "previewed") if same else ""
+
+
+def _reevaluate(data: QueryDict, error: SpecError) -> Proposal:
+    """Validate again, falling back to the failed attempt's problems if none remain."""
+    proposal = evaluate_form(data)
+    if not proposal.problem_fields:
+        proposal.form.add_problems(error.problems)
+    return proposal
+
+
+def _render_conflict(request: HttpRequest, error: ConflictError) -> HttpResponse:
+    proposal = evaluate_form(request.POST)
+    changed: tuple[Any, ...] = ()
+    if error.code == "plan_changed" and proposal.plan:
+        changed = plan_differences(request.POST.get("seen", ""), proposal.plan)
+    return _render_form(
+        request,
+        proposal,
+        status=error_status(error),
+        conflict=error_context(error),
+        differences=changed,
+    )
+
+
+def _render_form(
+    request: HttpRequest, proposal: Proposal, *, status: int = 200, **more: Any
+) -> HttpResponse:
+    key = request.POST.get("key") or str(uuid4())
+    context = {
+        "proposal": proposal,
+        "check": proposal.check,
+        "key": key,
+        "is_refused": status == INVALID,
+        "odd_sizes": SIZES,
+        "even_sizes": EVEN_SIZES,
+        **more,
+    }
+    return render(request, "clusters/form.html", context, status=status)

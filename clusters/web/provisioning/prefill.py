@@ -1,0 +1,152 @@
+"""Refill the create form from a failed operation, and link to other remedies."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import urlencode
+from uuid import UUID
+
+from django.http import QueryDict
+from django.urls import reverse
+from django.utils.translation import gettext_lazy as _
+
+from clusters.core.backups.revisions import CANNOT_RAISE
+from clusters.core.health.diagnosis.causes import Remedy
+from clusters.core.health.write_blockers import WRITES_BLOCKED
+from clusters.core.provisioning.fields import CLUSTER_FIELDS, FieldKind
+from clusters.core.recommendations.action import ActionKind
+from clusters.core.request import ClusterRequest
+from clusters.models import Operation
+from clusters.models.operation import OperationKind
+from clusters.queries import OperationProgress, cluster_page, store_list
+from clusters.web.backups.restore_links import keep_revision_url
+from clusters.web.labels import LazyText
+from clusters.web.option_forms import format_field_value
+from clusters.web.provisioning.discovery_fields import PREFIX
+
+# These are sent once for each value.
+_MULTI_VALUE_FIELDS = ("hosts", "accept")
+
+
+def form_data_from_operation(operation_id: str) -> QueryDict:
+    """Return the form data of a create operation; empty if there is none."""
+    data = QueryDict(mutable=True)
+    try:
+        creates = Operation.objects.filter(
+            pk=UUID(operation_id), kind=OperationKind.CREATE
+        )
+    except ValueError:
+        return data
+    found = creates.first()
+    if found is not None and found.request:
+        _fill_in(data, ClusterRequest.from_json(found.request))
+    return data
+
+
+def _fill_in(data: QueryDict, request: ClusterRequest) -> None:
+    for name, row in CLUSTER_FIELDS.items():
+        value = getattr(request, name)
+        if name not in _MULTI_VALUE_FIELDS:
+            _set_value(data, name, _field_value(row.kind, value))
+        elif value:
+            data.setlist(name, list(value))
+    for option, value in request.options.items():
+        _set_value(data, f"options.{option}", value)
+    for name, setting in request.as_json()["discovery"].items():
+        _set_value(data, f"{PREFIX}{name}", _joined(setting))
+
+
+def _field_value(kind: FieldKind, value: Any) -> Any:
+    """Format a request value for its form field."""
+    match kind:
+        case FieldKind.ALIASES:
+            pairs = (
+                (member, name) for member, names in value.items() for name in names
+            )
+            return ", ".join(f"{member}={name}" for member, name in pairs)
+        case FieldKind.LABELS:
+            return format_field_value(value)
+        case FieldKind.FLAG:
+            return "on" if value else ""
+        case _:
+            return _joined(value)
+
+
+def _set_value(data: QueryDict, name: str, value: Any) -> None:
+    if value is True or value is False:
+        data[name] = str(value).lower()
+    elif value:
+        data[name] = str(value)
+
+
+def _joined(value: Any) -> Any:
+    return ", ".join(map(str, value)) if isinstance(value, list | tuple) else value
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Link:
+    """A link to a remedy: its label and URL."""
+
+    words: LazyText
+    address: str
+
+
+def remedy_links(operation: OperationProgress) -> tuple[Link, ...]:
+    """Return links to the remedies for a failed operation, other than a retry."""
+    if operation.code == WRITES_BLOCKED and operation.cluster_exists:
+        return tuple(_space_links(operation.cluster))
+    if operation.code == CANNOT_RAISE and operation.can_retry:
+        label = _("Continue without raising the revision…")
+        return (Link(words=label, address=keep_revision_url(operation)),)
+    if operation.kind != OperationKind.CREATE or not operation.can_retry:
+        return ()
+    return (*_store_links(operation), _edit_link(operation))
+
+
+def _space_links(name: str) -> Iterator[Link]:
+    """Yield links to free space or raise the quota while the database is full."""
+    action = cluster_page(name).next_act
+    if action is None or action.offer not in {
+        ActionKind.FREE_SPACE,
+        ActionKind.RAISE_QUOTA,
+    }:
+        return
+    options = reverse("cluster_options", args=[name])
+    if action.offer == ActionKind.RAISE_QUOTA:
+        options += f"?options.quota_backend_bytes={action.quota}"
+    else:
+        address = reverse("cluster_free_space", args=[name])
+        yield Link(words=_("Compact and defragment…"), address=address)
+    yield Link(words=_("Raise quota…"), address=options)
+
+
+def _edit_link(operation: OperationProgress) -> Link:
+    request = Operation.objects.values_list("request", flat=True).get(pk=operation.id)
+    address = f"{reverse('cluster_create')}?{urlencode({'from': operation.id})}"
+    if request.get("serves"):
+        address = f"{reverse('store_new')}?{urlencode(_store_form_values(request))}"
+    return Link(words=_("Edit and try again"), address=address)
+
+
+def _store_form_values(request: Mapping[str, Any]) -> dict[str, str]:
+    known = ("name", "version", "network", "volume", "image")
+    values = {name: request.get(name, "") for name in known}
+    values["protocol"] = request["serves"]
+    values["host"] = next(iter(request.get("hosts", ())), "")
+    return {name: value for name, value in values.items() if value}
+
+
+def _store_links(operation: OperationProgress) -> Iterator[Link]:
+    """Yield a link to create or open a store, by the failure's remedy or code."""
+    remedy = operation.remedy
+    if remedy == Remedy.MAKE_STORE or operation.code.startswith("service_"):
+        yield Link(words=_("Create a discovery store"), address=reverse("store_new"))
+    elif remedy == Remedy.OPEN_STORE or operation.code.startswith("store_"):
+        yield Link(words=_("Open the store"), address=_store_url(operation))
+
+
+def _store_url(operation: OperationProgress) -> str:
+    known = {store.name for store in store_list()}
+    targets = (step.target for step in operation.steps if step.target in known)
+    name = next(targets, "")
+    return reverse("store", args=[name]) if name else reverse("stores")

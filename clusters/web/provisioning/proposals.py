@@ -1,0 +1,126 @@
+"""Evaluate the create form: its problems and the plan that it would produce."""
+
+from dataclasses import dataclass
+from uuid import UUID
+
+from django.http import QueryDict
+from django.utils.translation import gettext
+
+from clusters import queries
+from clusters.core.spec import BootstrapMode
+from clusters.queries import CheckView, PlanPreview
+from clusters.queries.hosts.candidates import default_host
+from clusters.web.parameters import clean_text, parse_number, text_param
+from clusters.web.provisioning.discovery_section import (
+    DiscoverySection,
+    build_discovery_section,
+)
+from clusters.web.provisioning.forms import PRESELECTED, ClusterForm
+from clusters.web.provisioning.plan_form import BaseProposal, Blocker
+from clusters.web.provisioning.prefill import form_data_from_operation
+from clusters.web.provisioning.settings_summary import summarize_cluster_settings
+from clusters.web.provisioning.version_choices import (
+    VersionChoices,
+    build_version_choices,
+)
+
+DEFAULT_SIZE = 3
+_MAX_LENGTH = 40
+
+
+@dataclass(kw_only=True, slots=True)
+class Proposal(BaseProposal):
+    """The create form and everything that is shown with it."""
+
+    form: ClusterForm
+    chosen: tuple[str, ...]
+    versions: VersionChoices
+    meeting: DiscoverySection
+
+    @property
+    def is_store_missing(self) -> bool:
+        """Return whether the mode needs a store and none exists or is being created."""
+        return "store_missing" in self.problems and not self.meeting.is_waiting
+
+    @property
+    def size(self) -> int:
+        """Return the chosen size, or 0 if there is none."""
+        return parse_number(self.form.data.get("size", ""))
+
+    @property
+    def lost_version(self) -> str:
+        """Return the chosen version if the other choices now rule it out."""
+        known = {"", *(choice.version for choice in self.versions.fitting)}
+        return self._lost("version", known)
+
+    @property
+    def lost_store(self) -> str:
+        """Return the chosen store if it no longer fits the chosen mode."""
+        return self._lost("discovery.store", {"", *self.meeting.store_names})
+
+    def _lost(self, field: str, known: set[str]) -> str:
+        value = clean_text(self.form.data.get(field, ""), _MAX_LENGTH)
+        return "" if value in known else value
+
+    @property
+    def settings(self) -> tuple[str, ...]:
+        """Summarize the collapsed settings section."""
+        version = self.plan.version if self.plan else self.versions.default
+        return summarize_cluster_settings(self.form, version)
+
+    @property
+    def waiting(self) -> Blocker | None:
+        if not self.meeting.is_waiting:
+            return None
+        return Blocker("store-choice", gettext("Waiting for the discovery store"))
+
+
+def initial_form_data(params: QueryDict) -> QueryDict:
+    """Return the form's initial values: a free name, three members and a host.
+
+    Query parameters override them.
+    """
+    data = form_data_from_operation(params.get("from", ""))
+    # A resumed form has no entry for a field that the user has cleared.
+    is_resumed = bool(data) or "making" in params
+    if not is_resumed and not any(name in params for name in PRESELECTED):
+        data.update(PRESELECTED)
+    for name in params:
+        data.setlist(name, params.getlist(name))
+    data.setdefault("name", queries.free_name("cluster"))
+    data.setdefault("size", str(DEFAULT_SIZE))
+    data.setdefault("bootstrap", BootstrapMode.STATIC.value)
+    best = default_host()
+    if best:
+        data.setdefault("hosts", best)
+    return data
+
+
+def evaluate_form(data: QueryDict) -> Proposal:
+    """Validate the form data and preview its plan."""
+    environment = queries.load_environment()
+    chosen = tuple(data.getlist("hosts"))
+    form = ClusterForm(data)
+    form.is_valid()
+    request = form.to_request()
+    chosen_hosts = [host for host in environment.hosts if host.name in chosen]
+    proposal = Proposal(
+        form=form,
+        hosts=environment.hosts,
+        chosen=chosen,
+        versions=build_version_choices(chosen_hosts, request),
+        meeting=build_discovery_section(request, data, chosen_hosts),
+    )
+    proposal.evaluate(request, environment)
+    proposal.check = _find_check(proposal.plan, text_param(data, "check"))
+    return proposal
+
+
+def _find_check(plan: PlanPreview | None, check_id: str) -> CheckView | None:
+    """Return the submitted check if it was made for this plan."""
+    if plan is None or not check_id:
+        return None
+    try:
+        return queries.check_for_plan(UUID(check_id), plan.fingerprint)
+    except ValueError:
+        return None
