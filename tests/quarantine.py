@@ -7,10 +7,10 @@ failure whose cause is unknown does not: it may be a race in the product.
 import pytest
 
 _BY_FILE = {
-    "tests/drivers/test_docker_facts.py": {
+    "tests/drivers/docker/test_facts.py": {
         "test_hung_engine_times_out": ("expects an answer within 3 s"),
     },
-    "tests/drivers/test_docker_pull.py": {
+    "tests/drivers/docker/test_pull.py": {
         "test_stalled_layer_aborts_the_pull": (
             "expects a real engine to stall within a margin of 4 s"
         ),
@@ -21,12 +21,12 @@ _BY_FILE = {
             "expects a real engine to answer within 5 s"
         ),
     },
-    "tests/drivers/test_process.py": {
+    "tests/drivers/process/test_lifecycle.py": {
         "test_frozen_member_is_removed_immediately": (
             "expects a process to end within 1.5 s"
         ),
     },
-    "tests/etcd/test_client.py": {
+    "tests/etcd/test_status.py": {
         "test_healthy_member_reports_everything_quickly": (
             "expects a median latency below 50 ms"
         ),
@@ -44,7 +44,7 @@ _BY_FILE = {
             "expects a result within 2 s"
         ),
     },
-    "tests/scenarios/test_pull.py": {
+    "tests/scenarios/provisioning/test_pull.py": {
         "test_stalled_pull_is_cancelled_at_once_and_leaves_nothing": (
             "expects a cancellation within CANCEL_SECONDS"
         ),

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
-from tests import parts
+from tests import dependencies
 from tests.ports import free_ports
 from tests.up.panels import until
 
@@ -23,7 +23,7 @@ _PORTS = (
 @contextmanager
 def s3_server(folder: Path) -> Iterator[str]:
     """Run the server and yield its URL."""
-    program = parts.s3_binary()
+    program = dependencies.s3_binary()
     ports = dict(zip(_PORTS, free_ports(len(_PORTS)), strict=True))
     access = folder / "access.json"
     credentials = {"accessKey": KEY.access_key, "secretKey": KEY.secret_key}

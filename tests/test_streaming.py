@@ -14,7 +14,7 @@ from django.contrib.auth import get_user_model
 from clusters import actions
 from clusters.models import Snapshot
 from etcdpanel import streaming
-from tests.api.serving import WebServer
+from tests.api.servers import WebServer
 from tests.ports import free_port
 from tests.samples import KEYS, sample
 from tests.up.panels import until

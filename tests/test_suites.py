@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests import parts
+from tests import dependencies
 from tests.quarantine import QUARANTINE
 from tests.run.__main__ import _named, main
 from tests.run.bare import bare_environment
@@ -72,6 +72,10 @@ def test_bare_machine_has_python_and_make_but_no_dependencies(tmp_path, monkeypa
     assert all(shutil.which(name) for name in ("python3", "make", "sh"))
     for name in ("docker", "etcd", "redis-server", "postgres", "chromium", "dnsmasq"):
         assert shutil.which(name) is None
-    for part in (parts.postgres_url, parts.redis_url, parts.chromium):
+    for part in (
+        dependencies.postgres_url,
+        dependencies.redis_url,
+        dependencies.chromium,
+    ):
         with pytest.raises(pytest.skip.Exception, match="get it with"):
             part()

@@ -13,7 +13,7 @@ from clusters.core.observed import HostFacts
 from clusters.core.request import ClusterRequest
 from clusters.models import Host, Observation
 from clusters.models.operation import Via
-from tests.api.log import OperationLog
+from tests.api.operation_log import OperationLog
 
 PASSWORD = "a long enough one"
 

@@ -9,7 +9,7 @@ from clusters.core.plan import Step, StepKind
 from clusters.core.text import say
 from clusters.models import Operation, StepRecord
 from tests import builders
-from tests.api.log import OperationLog
+from tests.api.operation_log import OperationLog
 
 ACTION_PATHS = ("cancel/", "pause/", "resume/", "take-back/", "retry/", "dismiss/")
 

@@ -7,7 +7,7 @@ from asgiref.sync import async_to_sync
 
 from clusters.models import Operation, Restriction, Snapshot
 from tests import builders
-from tests.kept import store_snapshot
+from tests.stored_snapshots import store_snapshot
 
 
 @pytest.fixture

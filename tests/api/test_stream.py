@@ -17,7 +17,7 @@ from django.test import Client
 from clusters import log_notifications
 from clusters.api import stream
 from clusters.models import ApiToken, Operation
-from tests.api.serving import Broker, WebServer, follow, in_threads
+from tests.api.servers import Broker, WebServer, follow, in_threads
 from tests.api.test_operations import add_steps
 from tests.ports import free_port
 

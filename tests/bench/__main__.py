@@ -13,10 +13,10 @@ from etcdpanel.up.console import print_error, say
 from tests.bench import machine
 from tests.bench.figures import (
     backups,
+    discovery,
     docker,
     health,
     idle,
-    meeting,
     pages,
     preflight,
     processes,
@@ -32,8 +32,8 @@ from tests.bench.outcome import MISSED, Outcome, table
 FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "processes": processes.measure,
     "docker": docker.measure,
-    "meeting": meeting.measure,
-    "meeting-docker": meeting.measure_docker,
+    "meeting": discovery.measure,
+    "meeting-docker": discovery.measure_docker,
     "store": store.measure,
     "store-docker": store.measure_docker,
     "preflight": preflight.measure,

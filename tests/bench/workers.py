@@ -14,7 +14,7 @@ import redis
 
 from etcdpanel.home import ROOT
 from etcdpanel.up.child import LOW_MEMORY_ENV, kill_group
-from tests import parts
+from tests import dependencies
 from tests.bench.panel import running, scratch
 from tests.bench.rest import Door
 from tests.up.panels import Panel, until
@@ -140,11 +140,11 @@ def two_workers(
 @contextlib.contextmanager
 def external_services() -> Iterator[dict[str, str]]:
     """Yield settings for a new PostgreSQL database and an unused Redis one."""
-    server, name = parts.postgres_url(), f"bench_{os.getpid()}"
+    server, name = dependencies.postgres_url(), f"bench_{os.getpid()}"
     with psycopg.connect(server, autocommit=True) as connection:
         connection.execute(f"DROP DATABASE IF EXISTS {name}")
         connection.execute(f"CREATE DATABASE {name}")
-    broker = _unused(parts.redis_url())
+    broker = _unused(dependencies.redis_url())
     try:
         yield {
             "ETCDPANEL_DATABASE_URL": f"{server.rpartition('/')[0]}/{name}",

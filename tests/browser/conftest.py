@@ -9,8 +9,8 @@ from django.db import connection
 from django.test import Client
 from playwright.sync_api import Error, expect, sync_playwright
 
-from tests import parts
-from tests.browser.steady import write_launcher
+from tests import dependencies
+from tests.browser.chromium_launcher import write_launcher
 from tests.browser.web import WebServer
 from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, home_of, remove_members
@@ -33,7 +33,9 @@ LOAD_TIMEOUT_SECONDS = 300.0
 
 @pytest.fixture(scope="session")
 def chromium(tmp_path_factory):
-    binary = write_launcher(parts.chromium(), tmp_path_factory.mktemp("chromium"))
+    binary = write_launcher(
+        dependencies.chromium(), tmp_path_factory.mktemp("chromium")
+    )
     # Playwright's event loop makes Django treat the tests as asynchronous.
     with pytest.MonkeyPatch.context() as patch, sync_playwright() as playwright:
         patch.setitem(os.environ, "DJANGO_ALLOW_ASYNC_UNSAFE", "1")
@@ -139,9 +141,9 @@ def panel(tmp_path_factory):
     panel = Panel(
         home_of(tmp_path_factory.mktemp("panel")),
         free_port(),
-        ETCDPANEL_ETCD_DIRS=str(parts.etcd_dir(ETCD_MINOR_VERSION)),
+        ETCDPANEL_ETCD_DIRS=str(dependencies.etcd_dir(ETCD_MINOR_VERSION)),
         ETCDPANEL_ADMIN_PASSWORD=PASSWORD,
-        DOCKER_HOST=parts.engine("old"),
+        DOCKER_HOST=dependencies.engine("old"),
     )
     try:
         yield panel.start()

@@ -9,7 +9,7 @@ from clusters.core.health.status import MemberStatus
 from clusters.core.text import say
 from clusters.models import Observation
 from tests import builders
-from tests.web.test_clusters import record_summary
+from tests.web.test_overview import record_summary
 
 WIDE, PHONE = {"width": 1440, "height": 900}, {"width": 390, "height": 844}
 # Finds addresses whose port wraps onto a second line.

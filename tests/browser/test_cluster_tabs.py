@@ -5,8 +5,8 @@ from playwright.sync_api import expect
 
 from clusters.models import Cluster
 from tests.browser.test_cluster import PHONE, WIDE
+from tests.web.backups.test_recovery import PATH, lost
 from tests.web.test_cluster_tabs import cluster
-from tests.web.test_recovering import PATH, lost
 
 __all__ = ["cluster", "lost"]
 

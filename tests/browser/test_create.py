@@ -7,7 +7,7 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import say
 from clusters.models import Check, Cluster, Operation
 from tests import builders
-from tests.browser.filling import create, open_settings
+from tests.browser.form_helpers import create, open_settings
 from tests.up.panels import until
 
 pytestmark = [pytest.mark.usefixtures("web", "docker"), pytest.mark.siblings]

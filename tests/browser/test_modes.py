@@ -5,9 +5,9 @@ from playwright.sync_api import expect
 
 from clusters.models import Cluster, Operation, StepRecord, Store
 from tests import builders
-from tests.browser.filling import create, open_settings
-from tests.web import discovering
-from tests.web.test_import import compose
+from tests.browser.form_helpers import create, open_settings
+from tests.web import discovery_builders
+from tests.web.compose.test_import import compose
 
 pytestmark = [pytest.mark.usefixtures("web", "docker"), pytest.mark.siblings]
 
@@ -67,7 +67,7 @@ def test_modes_can_be_chosen_with_the_keyboard_alone(page):
 
 
 def test_v2_store_plan_follows_the_token(page):
-    discovering.managed()
+    discovery_builders.managed()
     choose(page, "Own discovery store, v2")
     expect(plan(page)).to_contain_text("Get a token from etcd-discovery")
     expect(plan(page)).to_contain_text("once the token exists")
@@ -78,7 +78,7 @@ def test_v2_store_plan_follows_the_token(page):
 
 
 def test_v3_store_plan(page):
-    discovering.external()
+    discovery_builders.external()
     choose(page, "Own discovery store, v3")
     expect(plan(page)).to_contain_text("Get a token from prod")
     expect(page.locator("#id_version")).to_contain_text("Newest: 3.7.4")
@@ -197,8 +197,8 @@ def test_store_form_updates_while_typing(tab):
 
 
 def test_store_page_shows_registrations_live(tab):
-    store = discovering.managed()
-    token = discovering.token(store, "in_use", "etcd1")
+    store = discovery_builders.managed()
+    token = discovery_builders.token(store, "in_use", "etcd1")
     page = tab.open("/stores/etcd-discovery/")
     tokens = page.locator("#tokens")
     expect(tokens).to_contain_text("1 of 3")
@@ -262,8 +262,8 @@ def test_export_can_be_viewed_and_downloaded(tab):
     ],
 )
 def test_no_page_is_wider_than_a_phone(tab_with, path):
-    store = discovering.managed()
-    discovering.token(store, "in_use", "etcd1", "etcd2")
+    store = discovery_builders.managed()
+    discovery_builders.token(store, "in_use", "etcd1", "etcd2")
     builders.cluster_row("demo", first_port=22_000)
     page = tab_with(viewport={"width": 390, "height": 844}).open(path)
     widths = page.evaluate("[document.documentElement.scrollWidth, innerWidth]")

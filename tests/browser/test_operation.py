@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from clusters.core.text import say
-from tests.browser.running import FakeOperation
+from tests.browser.fake_operation import FakeOperation
 from tests.up.panels import until
 
 pytestmark = pytest.mark.siblings

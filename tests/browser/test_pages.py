@@ -7,10 +7,10 @@ from clusters.core.text import quote
 from clusters.models import Cluster, Observation
 from clusters.web.clusters.tabs import TABS
 from tests import builders
-from tests.browser.filling import open_settings
-from tests.browser.running import FakeOperation
+from tests.browser.fake_operation import FakeOperation
+from tests.browser.form_helpers import open_settings
 from tests.up.panels import until
-from tests.web.test_cluster import record_degraded
+from tests.web.test_cluster_detail import record_degraded
 
 pytestmark = pytest.mark.siblings
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from tests import parts
+from tests import dependencies
 from tests.clients.programs import running
 from tests.ports import free_port
 from tests.up.panels import until
@@ -71,7 +71,7 @@ def api_server(folder: Path, endpoints: list[str]) -> Iterator[ApiServer]:
     key.write_bytes(_private_key())
     tokens.write_text(f"{server.token},admin,1,system:masters\n")
     command = [
-        parts.kube_apiserver(),
+        dependencies.kube_apiserver(),
         "--etcd-servers=" + ",".join(f"http://{one}" for one in endpoints),
         "--bind-address=127.0.0.1",
         "--advertise-address=127.0.0.1",

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import psycopg
 
-from tests import parts
+from tests import dependencies
 from tests.clients.programs import kill_tree, running
 from tests.ports import free_ports
 from tests.up.panels import until
@@ -89,7 +89,7 @@ def patroni(endpoints: list[str]) -> Iterator[list[Node]]:
     with ExitStack() as stack:
         folder = Path(tempfile.mkdtemp(prefix="etcdpanel-patroni-"))
         stack.callback(shutil.rmtree, folder, ignore_errors=True)
-        shutil.copytree(parts.patroni_packages(), folder / "packages")
+        shutil.copytree(dependencies.patroni_packages(), folder / "packages")
         if _USER:
             shutil.chown(folder, **_USER)
         env = {"PATH": os.defpath, "PYTHONPATH": str(folder / "packages")}

@@ -7,9 +7,9 @@ import pytest
 from clusters.etcd.compat import open_client
 from tests.clients.kubernetes import ETCD_PREFIX, api_server
 from tests.clients.patroni import LEADER_KEY, patroni
-from tests.scenarios.changing import endpoints, submit_and_wait
+from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
-from tests.scenarios.meeting import version
+from tests.scenarios.discovery_setup import version
 from tests.up.panels import until
 
 pytestmark = pytest.mark.guarantee

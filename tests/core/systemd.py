@@ -4,7 +4,7 @@ import shlex
 import subprocess
 from pathlib import Path
 
-from tests.meeting.program import Program, clean_environment
+from tests.discovery_services.program import Program, clean_environment
 
 # Bind-mount over the folders that a unit uses, for this process only.
 PRIVATE_MOUNTS = (

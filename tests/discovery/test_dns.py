@@ -27,10 +27,10 @@ from clusters.core.discovery_config import AddressRecord, SrvRecord
 from clusters.core.errors import Unavailable
 from clusters.core.network.subnets import allocate_addresses
 from clusters.discovery.dns import Resolver
-from tests.meeting.name_server import ServerBehavior, name_server
-from tests.meeting.program import Program, await_true
-from tests.meeting.resolver import resolver_of
-from tests.parts import coredns_binary
+from tests.dependencies import coredns_binary
+from tests.discovery_services.name_server import ServerBehavior, name_server
+from tests.discovery_services.program import Program, await_true
+from tests.discovery_services.resolver import resolver_of
 from tests.ports import free_port
 
 LOOPBACK = "127.0.0.1"

@@ -10,10 +10,10 @@ from clusters.core.discovery_config import (
     StoreAccess,
 )
 from clusters.discovery.flags import proxy_flags, srv_flags, v2_flags, v3_flags
-from tests.meeting.hand import manual_cluster
-from tests.meeting.program import await_true
-from tests.meeting.stores import v2_store, v3_store
-from tests.parts import etcd_dir
+from tests.dependencies import etcd_dir
+from tests.discovery_services.manual_cluster import manual_cluster
+from tests.discovery_services.program import await_true
+from tests.discovery_services.stores import v2_store, v3_store
 
 URL = "http://store:2379/v2/keys/_etcd/registry/6c007a14"
 FILES = {"ca": "/etc/ca.pem", "cert": "/etc/cert.pem", "key": "/etc/key.pem"}

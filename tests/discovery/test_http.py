@@ -18,7 +18,7 @@ from tests.discovery.raw_server import (
     replies_slowly,
     replies_with,
 )
-from tests.meeting.certificates import make_certificates
+from tests.discovery_services.certificates import make_certificates
 from tests.ports import free_port
 
 ENDLESS = b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\r\n"

@@ -18,10 +18,14 @@ from tests.discovery.raw_server import (
     replies_endlessly,
     replies_with,
 )
-from tests.meeting.hand import manual_cluster
-from tests.meeting.program import TIMEOUT, await_true
-from tests.meeting.public_service import FakeResponse, fake_service, public_service
-from tests.meeting.stores import v2_store
+from tests.discovery_services.manual_cluster import manual_cluster
+from tests.discovery_services.program import TIMEOUT, await_true
+from tests.discovery_services.public_service import (
+    FakeResponse,
+    fake_service,
+    public_service,
+)
+from tests.discovery_services.stores import v2_store
 from tests.ports import free_port
 
 TOKEN = "0123456789abcdef" * 2

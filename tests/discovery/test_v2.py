@@ -18,9 +18,9 @@ from tests.discovery.raw_server import (
     raw_server,
     replies_with,
 )
-from tests.meeting.hand import manual_cluster
-from tests.meeting.program import TIMEOUT, await_true
-from tests.meeting.stores import v2_store, v3_store
+from tests.discovery_services.manual_cluster import manual_cluster
+from tests.discovery_services.program import TIMEOUT, await_true
+from tests.discovery_services.stores import v2_store, v3_store
 from tests.ports import free_port
 
 pytestmark = pytest.mark.sampled(one_of=["store"])

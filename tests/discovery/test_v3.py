@@ -23,10 +23,10 @@ from tests.discovery.raw_server import (
     raw_server,
     replies_with,
 )
-from tests.meeting.certificates import make_certificates
-from tests.meeting.hand import manual_cluster
-from tests.meeting.program import TIMEOUT, await_true
-from tests.meeting.stores import v3_store
+from tests.discovery_services.certificates import make_certificates
+from tests.discovery_services.manual_cluster import manual_cluster
+from tests.discovery_services.program import TIMEOUT, await_true
+from tests.discovery_services.stores import v3_store
 from tests.ports import free_port
 
 pytestmark = pytest.mark.sampled(one_of=["store"])

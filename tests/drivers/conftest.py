@@ -12,8 +12,8 @@ from clusters.discovery.memory import MemoryResolver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
 from clusters.etcd.fake_connection import FakeConnection
-from tests import parts
-from tests.drivers.place import (
+from tests import dependencies
+from tests.drivers.sites import (
     HostSetup,
     Site,
     build_cluster_spec,
@@ -66,7 +66,7 @@ def fake_host(world: World) -> HostSetup:
 
 
 def process_host(folder: Path, line: str) -> HostSetup:
-    binaries = parts.etcd_dir(line)
+    binaries = dependencies.etcd_dir(line)
     return HostSetup(
         kind=HostKind.PROCESS,
         version=binaries.name,
@@ -77,7 +77,7 @@ def process_host(folder: Path, line: str) -> HostSetup:
 
 
 def docker_host(which: str, stack: ExitStack) -> HostSetup:
-    parts.engine(which)
+    dependencies.engine(which)
     from tests.drivers.docker_world import EngineConnection, docker_driver
 
     return HostSetup(

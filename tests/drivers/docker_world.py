@@ -16,9 +16,9 @@ from clusters.core.observed import MemberReport, ObservedInstance
 from clusters.drivers.base import LaunchSpec, ServiceSpec
 from clusters.drivers.docker import DockerDriver
 from clusters.etcd.connection import EtcdConnection
-from tests.drivers.place import by_address
+from tests.dependencies import engine, network_of
+from tests.drivers.sites import by_address
 from tests.offline import REPOSITORY
-from tests.parts import engine, network_of
 from tests.ports import free_ports
 
 PROBE = """

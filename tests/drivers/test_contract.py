@@ -16,7 +16,7 @@ from clusters.drivers.base import (
     ServiceDriver,
     networks_of,
 )
-from tests.drivers.place import INSTALLATION, by_address, by_host_kind, until
+from tests.drivers.sites import INSTALLATION, by_address, by_host_kind, until
 from tests.ports import free_port
 
 pytestmark = pytest.mark.sampled(rows=[by_host_kind])

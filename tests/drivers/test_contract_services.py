@@ -16,9 +16,9 @@ from clusters.core.discovery_config import SrvRecord
 from clusters.core.errors import BackendError
 from clusters.core.observed import RunState
 from clusters.drivers.base import ServiceSpec, services_of
-from tests import parts
-from tests.drivers.place import address_in, by_host_kind, until
-from tests.drivers.test_contract_meeting import get_error_code
+from tests import dependencies
+from tests.drivers.sites import address_in, by_host_kind, until
+from tests.drivers.test_contract_discovery import get_error_code
 
 pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 
@@ -27,7 +27,9 @@ pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 def service(subnet_site, request):
     """Return the Service for a one-member zone, without creating it."""
     if subnet_site.place.kind == "docker":
-        parts.coredns_image(request.node.callspec.params["place"].partition("-")[2])
+        dependencies.coredns_image(
+            request.node.callspec.params["place"].partition("-")[2]
+        )
     address = address_in(subnet_site, 2)
     zone = zone_of(subnet_site)
     return ServiceSpec(

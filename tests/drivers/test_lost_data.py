@@ -10,7 +10,7 @@ import pytest
 
 from clusters.drivers.process import ProcessDriver
 from tests.drivers.conftest import docker_host
-from tests.drivers.place import Site, build_cluster_spec
+from tests.drivers.sites import Site, build_cluster_spec
 
 pytestmark = pytest.mark.sampled(one_of=["contained"])
 

@@ -254,6 +254,6 @@ class World:
 
 if __name__ == "__main__":
     sys.path.insert(0, str(ROOT))
-    from tests.drivers.pretended_server import serve
+    from tests.drivers.fake.server import serve
 
     serve(Path(sys.argv[1]))

@@ -18,7 +18,7 @@ from clusters.models import Cluster, Host, Operation, Store
 from clusters.models.operation import Via
 from clusters.queries import ChangeRequest
 from tests.drivers.world import World
-from tests.engine.arranged import StateCache
+from tests.engine.state_cache import StateCache
 
 ACTOR = Actor(user=None, via=Via.COMMAND)
 

@@ -5,7 +5,7 @@ from contextlib import ExitStack
 import pytest
 
 from tests.drivers.conftest import process_host
-from tests.drivers.place import Site, build_cluster_spec
+from tests.drivers.sites import Site, build_cluster_spec
 
 
 @pytest.fixture

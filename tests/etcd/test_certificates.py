@@ -8,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 
 from clusters.etcd.certificates import fetch_server_identity, system_roots
-from tests.meeting.certificates import make_certificates
+from tests.discovery_services.certificates import make_certificates
 from tests.ports import free_port
 
 

@@ -9,9 +9,9 @@ import pytest
 
 from clusters.etcd.peers import probe_proxy
 from clusters.etcd.status import probe
-from tests.meeting.hand import started_manual_cluster
-from tests.meeting.program import await_true
-from tests.meeting.stores import v2_store
+from tests.discovery_services.manual_cluster import started_manual_cluster
+from tests.discovery_services.program import await_true
+from tests.discovery_services.stores import v2_store
 from tests.ports import free_port
 
 pytestmark = pytest.mark.sampled(rows=())

@@ -15,8 +15,8 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.etcd.compat import open_client
 from clusters.etcd.snapshots import EtcdSnapshots
 from clusters.etcd.status import probe
-from tests import parts
-from tests.etcd.test_client import pid_of
+from tests import dependencies
+from tests.etcd.test_status import pid_of
 from tests.manifests import manifest
 
 MIB = 1024**2
@@ -43,7 +43,7 @@ def put(endpoint, key, value):
 
 
 def etcdutl(*arguments):
-    tool = parts.etcd_dir("3.7") / "etcdutl"
+    tool = dependencies.etcd_dir("3.7") / "etcdutl"
     done = subprocess.run(
         [tool, *arguments], capture_output=True, text=True, check=False
     )
@@ -146,7 +146,7 @@ def raise_disk_full(_):
 @pytest.mark.parametrize("line", ["3.4", "3.7"])
 def test_missing_credentials_are_reported(site_with, line):
     endpoint = start_seeded_member(site_with(line, 1))
-    tool = parts.etcd_dir(line) / "etcdctl"
+    tool = dependencies.etcd_dir(line) / "etcdctl"
     for arguments in (
         "user add root:secret",
         "user grant-role root root",

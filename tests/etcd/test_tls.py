@@ -15,9 +15,9 @@ from clusters.core.etcd.access import Credentials, Endpoint, MemberAccess, Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.etcd.compat import etcdrpc, open_client
 from clusters.etcd.connection import EtcdConnection
-from tests import parts
-from tests.drivers.place import until
-from tests.meeting.certificates import make_certificates
+from tests import dependencies
+from tests.discovery_services.certificates import make_certificates
+from tests.drivers.sites import until
 from tests.ports import free_ports
 
 NAME = "Member_1"  # not a DNS label, as in clusters that the panel did not create
@@ -59,7 +59,7 @@ def access(request, tmp_path):
     )
     found = MemberAccess(client=client, peer=peer, credentials=Credentials(trust=trust))
     command = [
-        parts.etcd_dir(request.param) / "etcd",
+        dependencies.etcd_dir(request.param) / "etcd",
         f"--name={NAME}",
         f"--data-dir={tmp_path / 'data'}",
         f"--listen-client-urls={client.url}",

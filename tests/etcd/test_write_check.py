@@ -15,10 +15,10 @@ from clusters.etcd.compat import etcdrpc, open_client
 from clusters.etcd.connection import EtcdConnection
 from clusters.etcd.maintenance import EtcdMaintenance
 from clusters.etcd.status import probe
-from tests.drivers.place import until
-from tests.etcd.test_client import TIMEOUT, enable_auth
-from tests.etcd.test_entrance import LINES, ROOT, WRONG
+from tests.drivers.sites import until
+from tests.etcd.test_auth import LINES, ROOT, WRONG
 from tests.etcd.test_snapshots import put
+from tests.etcd.test_status import TIMEOUT, enable_auth
 
 pytestmark = [pytest.mark.guarantee, pytest.mark.parametrize("line", LINES)]
 

@@ -6,7 +6,7 @@ import pytest
 
 from clusters.models import Snapshot
 from tests import builders
-from tests.kept import store_snapshot
+from tests.stored_snapshots import store_snapshot
 
 
 @pytest.fixture

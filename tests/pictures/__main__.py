@@ -20,7 +20,7 @@ def main() -> None:
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="etcdpanel-screenshots-") as home:
         use_home(home)
-        from tests.pictures.camera import take_screenshots
+        from tests.pictures.screenshots import take_screenshots
 
         for screenshot in take_screenshots(Path(home), Path(chromium), folder):
             size = screenshot.stat().st_size / 1000

@@ -13,7 +13,7 @@ from typing import Any
 import psutil
 
 from tests.ports import free_port
-from tests.scenarios.demo_places import Processes
+from tests.scenarios.demo_environments import Processes
 from tests.scenarios.panels import PASSWORD, PanelClient, find_member_processes
 from tests.up.panels import Panel
 

@@ -12,7 +12,7 @@ from tests.promises.home import (
 )
 from tests.promises.opening import get_fresh_state, open_home
 from tests.promises.stored import RECORDINGS_DIR, read_recording
-from tests.scenarios.losing import lose_process, may_be_replaced
+from tests.scenarios.data_loss import lose_process, may_be_replaced
 from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from tests import sampling
 from tests.prepared import prepare
 from tests.run.process import Result, run_suite
-from tests.run.second_look import retry_quarantined
+from tests.run.retries import retry_quarantined
 from tests.run.suites import MAX_PARALLEL, SUITES, Suite
 from tests.run.summary import is_green, lines
 

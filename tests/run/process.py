@@ -14,7 +14,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from xml.etree import ElementTree as ET
 
-from tests import parts, sampling
+from tests import dependencies, sampling
 from tests.prepared import VARIABLE
 from tests.run.bare import bare_environment
 from tests.run.suites import ROOT, Suite
@@ -57,7 +57,7 @@ class Result:
 
 def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:
     """Run the suite, or only the given tests, with a new `folder` as its home."""
-    if suite.on_postgres and parts.postgres_address() is None:
+    if suite.on_postgres and dependencies.postgres_address() is None:
         reason = "PostgreSQL does not answer; get it with: tests/testbed/up postgres"
         counts = dict.fromkeys(COUNTED, 0) | {"tests": 1, "skipped": 1}
         return Result(suite=suite, code=0, counts=counts, left_out=Counter([reason]))
@@ -124,7 +124,7 @@ def _environment(suite: Suite, folder: Path) -> dict[str, str]:
     if suite.on_postgres:
         # Unique per run and thread, because the server may be shared.
         name = f"/etcdpanel_{os.getpid()}_{threading.get_native_id()}"
-        url = urlsplit(parts.postgres_url())._replace(path=name).geturl()
+        url = urlsplit(dependencies.postgres_url())._replace(path=name).geturl()
         environment["ETCDPANEL_DATABASE_URL"] = url
     return environment
 

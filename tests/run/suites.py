@@ -4,7 +4,7 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.parts import postgres_address
+from tests.dependencies import postgres_address
 from tests.sampling import is_full_run, seed
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -82,7 +82,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="engine", paths=ENGINE),
     Suite(
         name="drivers",
-        paths=("tests/drivers", "tests/etcd", "tests/snapshots"),
+        paths=("tests/drivers", "tests/etcd", "tests/backups"),
     ),
     Suite(name="interfaces", paths=INTERFACES),
     Suite(
@@ -103,7 +103,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="faults-outside", paths=("tests/faults/outside",)),
     Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
     Suite(name="launcher", paths=("tests/up",)),
-    Suite(name="discovery", paths=("tests/meeting", "tests/discovery")),
+    Suite(name="discovery", paths=("tests/discovery_services", "tests/discovery")),
     Suite(name="soak", paths=("tests/soak",)),
     Suite(
         name="bare-machine",

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from tests.run.process import Result
-from tests.run.second_look import MAX_FLAKY, REQUIRED_PASSES
+from tests.run.retries import MAX_FLAKY, REQUIRED_PASSES
 
 INSTALL_HINT = "; get it with: "
 

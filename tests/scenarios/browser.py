@@ -7,8 +7,8 @@ from tempfile import TemporaryDirectory
 
 from playwright.sync_api import Error, Page, sync_playwright
 
-from tests import parts
-from tests.browser.steady import write_launcher
+from tests import dependencies
+from tests.browser.chromium_launcher import write_launcher
 from tests.scenarios.panels import PASSWORD, PanelClient
 from tests.up.panels import until
 
@@ -28,7 +28,7 @@ LOGIN = "/accounts/login/"
 @contextmanager
 def logged_in(driven: PanelClient) -> Iterator[Page]:
     with TemporaryDirectory() as folder, sync_playwright() as playwright:
-        binary = write_launcher(parts.chromium(), Path(folder))
+        binary = write_launcher(dependencies.chromium(), Path(folder))
         browser = playwright.chromium.launch(executable_path=binary, args=ARGUMENTS)
         page = browser.new_page()
         page.set_default_timeout(TIMEOUT_MS)

@@ -6,9 +6,9 @@ import psycopg
 import pytest
 import redis
 
-from tests import parts
+from tests import dependencies
 from tests.ports import FIRST, free_port
-from tests.scenarios.meeting import start_discovery_panel
+from tests.scenarios.discovery_setup import start_discovery_panel
 from tests.scenarios.panels import (
     PASSWORD,
     PanelClient,
@@ -26,11 +26,11 @@ DATABASES = range(16, 64)
 
 
 def environment() -> dict[str, str]:
-    folders = [str(parts.etcd_dir(line)) for line in ETCDS]
+    folders = [str(dependencies.etcd_dir(line)) for line in ETCDS]
     return {
         "ETCDPANEL_ETCD_DIRS": os.pathsep.join(folders),
         "ETCDPANEL_ADMIN_PASSWORD": PASSWORD,
-        "DOCKER_HOST": parts.engine("old"),
+        "DOCKER_HOST": dependencies.engine("old"),
     }
 
 
@@ -63,7 +63,7 @@ def embedded(discovery_panel):
 @pytest.fixture(scope="module")
 def production(tmp_path_factory):
     """The same code on PostgreSQL and a real Redis."""
-    server = parts.postgres_url()
+    server = dependencies.postgres_url()
     name = f"scenarios_{os.getpid()}"
     with psycopg.connect(server, autocommit=True) as connection:
         connection.execute(f"CREATE DATABASE {name}")
@@ -83,7 +83,7 @@ def production(tmp_path_factory):
 def _own_broker() -> str:
     """Return a Redis database for exclusive use, allocated round-robin."""
     number = DATABASES[(free_port() - FIRST) % len(DATABASES)]
-    broker = f"{parts.redis_url().rpartition('/')[0]}/{number}"
+    broker = f"{dependencies.redis_url().rpartition('/')[0]}/{number}"
     _empty(broker)
     return broker
 

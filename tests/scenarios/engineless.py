@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests import parts
+from tests import dependencies
 from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, PanelClient, home_of, remove_members
 from tests.up.panels import Panel
@@ -14,7 +14,7 @@ from tests.up.panels import Panel
 def engineless_panel(folder: Path, line: str, **more: str) -> Iterator[PanelClient]:
     """Run a panel with one etcd minor version and extra settings."""
     wanted = {
-        "ETCDPANEL_ETCD_DIRS": str(parts.etcd_dir(line)),
+        "ETCDPANEL_ETCD_DIRS": str(dependencies.etcd_dir(line)),
         "ETCDPANEL_ADMIN_PASSWORD": PASSWORD,
         "DOCKER_HOST": f"unix://{folder}/none",
     }

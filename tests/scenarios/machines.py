@@ -21,8 +21,8 @@ import docker
 import psutil
 import pytest
 
-from tests import parts
-from tests.faults.outside.own_engine import PrivateEngine
+from tests import dependencies
+from tests.faults.outside.private_engine import PrivateEngine
 from tests.offline import REPOSITORY
 from tests.up.panels import until
 
@@ -68,7 +68,7 @@ class Machine(PrivateEngine):
         packed = io.BytesIO()
         with tarfile.open(fileobj=packed, mode="w") as archive:
             for program in ("etcd", "etcdctl", "etcdutl"):
-                file = parts.etcd_dir(version) / program
+                file = dependencies.etcd_dir(version) / program
                 archive.add(file, f"usr/local/bin/{program}")
         client = self.client()
         client.api.import_image_from_data(
@@ -105,7 +105,7 @@ class Machine(PrivateEngine):
 
 @contextmanager
 def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Machine]]:
-    """Run machines with this etcd version; tests/parts.py calls them rack1, rack2 …"""
+    """Run machines with this etcd version; tests/dependencies.py calls them rack1, rack2 …"""
     network = f"etcdpanel-racks-{secrets.token_hex(3)}"
     subprocess.run(["ip", "netns", "add", network], check=True)
     with ExitStack() as stack:
@@ -125,7 +125,7 @@ def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Ma
             machine.join()
             machine.make_image(version)
             made.append(machine)
-        stack.enter_context(parts.network_of(f"{PREFIX}1"))
+        stack.enter_context(dependencies.network_of(f"{PREFIX}1"))
         stack.enter_context(_name_server(made))
         yield made
 

@@ -15,7 +15,7 @@ import docker.errors
 import psutil
 
 from etcdpanel.home import ROOT
-from tests import parts
+from tests import dependencies
 from tests.ports import free_ports
 from tests.prepared import (
     PASSWORD,  # noqa: F401 (for whoever logs in)
@@ -143,7 +143,7 @@ def etcdctl(line: str, endpoint: str) -> dict[str, str]:
 
 
 def _listed(line: str, endpoint: str) -> list[Any]:
-    binary = parts.etcd_dir(line) / "etcdctl"
+    binary = dependencies.etcd_dir(line) / "etcdctl"
     listed = subprocess.run(
         [binary, f"--endpoints={endpoint}", "member", "list", "-w", "json"],
         env={"ETCDCTL_API": "3"},
@@ -176,7 +176,7 @@ def find_containers(client: docker.DockerClient, name: str = "") -> list[Any]:
 
 
 def engine_client(which: str = "old") -> docker.DockerClient:
-    engine = parts.engine(which)
+    engine = dependencies.engine(which)
     return docker.DockerClient(engine, version="auto", timeout=RESPONSE_SECONDS)
 
 

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import docker.errors
 
 from etcdpanel.home import ROOT
-from tests import parts
+from tests import dependencies
 from tests.offline import OFFLINE
 from tests.ports import free_port
 from tests.scenarios.panels import PanelClient, engine_client, unique
@@ -33,7 +33,7 @@ class Compose:
     """One Compose project on the old engine."""
 
     def __init__(self, folder: Path) -> None:
-        engine = parts.engine("old")
+        engine = dependencies.engine("old")
         self.project = unique("stack")
         self.port = free_port()
         self.override = folder / "build.json"
@@ -55,7 +55,7 @@ class Compose:
     def __call__(self, *arguments: str, seconds: float = SECONDS) -> str:
         files = ("-f", "docker-compose.dev.yml", "-f", str(self.override))
         done = subprocess.run(
-            [parts.compose_binary(), "-p", self.project, *files, *arguments],
+            [dependencies.compose_binary(), "-p", self.project, *files, *arguments],
             env=self.environment,
             cwd=ROOT,
             capture_output=True,

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests import parts
+from tests import dependencies
 from tests.scenarios.panels import (
     engine_client,
     etcdctl,
@@ -26,7 +26,7 @@ def compose(tmp_path_factory):
     client = engine_client()
     based = client.images.list(BASE)
     client.close()
-    parts.require(based or None, f"no image {BASE}", "tests/testbed/up base")
+    dependencies.require(based or None, f"no image {BASE}", "tests/testbed/up base")
     compose = Compose(tmp_path_factory.mktemp("compose"))
     compose.build()
     try:
@@ -147,7 +147,7 @@ def test_etcdpanel_command_works_in_the_container(compose):
 def test_worker_joins_and_leaves_the_cluster_network(stack, name):
     wanted = {
         "cluster_token": "etcd-cluster",
-        "version": parts.etcd_dir(LINE).name,
+        "version": dependencies.etcd_dir(LINE).name,
         **ports(),
     }
     made = stack.succeeded(stack.create(name, "docker", **wanted))

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from tests.ports import free_port
-from tests.scenarios.demo_places import Containers, Fetched, Processes
+from tests.scenarios.demo_environments import Containers, Fetched, Processes
 from tests.scenarios.panels import PanelClient, etcdctl
 from tests.up.panels import Panel, until
 

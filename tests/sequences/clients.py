@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 from clusters.etcd.compat import etcdrpc, grpc
 from tests.sequences.etcd import WRITES, Connection, prefix_range
-from tests.sequences.ledger import KeyModel, Keys, Write
+from tests.sequences.key_model import KeyModel, Keys, Write
 
 PAUSE = 0.1
 # A client switches to the next member after this long without a response.

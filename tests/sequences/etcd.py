@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from clusters.etcd.compat import etcdrpc, grpc
-from tests.sequences.ledger import Keys
+from tests.sequences.key_model import Keys
 from tests.up.panels import until
 
 Result = TypeVar("Result")

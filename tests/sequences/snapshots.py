@@ -10,7 +10,7 @@ from typing import Any
 from tests.ports import free_ports
 from tests.sequences.etcd import Connection, Contents, call
 from tests.sequences.failures import GuaranteeError, summarize_keys
-from tests.sequences.ledger import Keys, missing
+from tests.sequences.key_model import Keys, missing
 from tests.sequences.rest import Rest
 
 RETENTION = timedelta(days=7)

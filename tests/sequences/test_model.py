@@ -7,7 +7,7 @@ import pytest
 from clusters.models.operation import OperationKind
 from etcdpanel.home import ROOT
 from tests.sequences.failures import GuaranteeError
-from tests.sequences.ledger import KeyModel, Write
+from tests.sequences.key_model import KeyModel, Write
 from tests.sequences.runner import Run
 from tests.sequences.snapshots import Snapshot, retention_problem
 from tests.sequences.table import TABLE, parse

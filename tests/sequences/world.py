@@ -13,7 +13,7 @@ from tests.sequences.etcd import BULK, WRITES, Connection, Contents, call
 from tests.sequences.failures import GuaranteeError
 from tests.sequences.hosts import Processes
 from tests.sequences.interruptions import Interrupter
-from tests.sequences.ledger import KeyModel, Keys
+from tests.sequences.key_model import KeyModel, Keys
 from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
 from tests.sequences.snapshots import Snapshot, Snapshots

@@ -6,7 +6,7 @@ import sys
 import time
 
 from etcdpanel.up.console import say
-from tests.soak.soak import run_soak
+from tests.soak.runner import run_soak
 
 DATABASES = ("sqlite", "postgres")
 

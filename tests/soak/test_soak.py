@@ -10,7 +10,7 @@ import time
 import pytest
 
 from tests.sampling import is_full_run
-from tests.soak.soak import run_soak
+from tests.soak.runner import run_soak
 
 MINUTES = float(os.environ.get("MINUTES") or (3 if is_full_run() else 0.5))
 DATABASE = os.environ.get("DATABASE") or "sqlite"

@@ -8,7 +8,7 @@ import zipfile
 import pytest
 
 from etcdpanel.home import ROOT, Home
-from tests import parts
+from tests import dependencies
 from tests.offline import OFFLINE
 from tests.ports import free_port
 from tests.scenarios.panels import remove_members
@@ -38,7 +38,7 @@ def run(*command, where, **environment):
     )
     output = done.stdout + done.stderr
     if done.returncode and NO_INDEX.search(output):
-        parts.require(
+        dependencies.require(
             None, "no package index answers", "a connection to PyPI or a mirror"
         )
     assert done.returncode == 0, output
@@ -48,7 +48,7 @@ def run(*command, where, **environment):
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory):
     folder = tmp_path_factory.mktemp("wheel")
-    run(parts.uv(), "build", "--wheel", "--out-dir", folder, ROOT, where=folder)
+    run(dependencies.uv(), "build", "--wheel", "--out-dir", folder, ROOT, where=folder)
     return next(folder.glob("*.whl"))
 
 
@@ -74,7 +74,7 @@ def installed(request, wheel, tmp_path):
     source = wheel if request.param == "a wheel" else f"git+file://{ROOT}"
     folder = tmp_path / "installed"
     uv_dirs = {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder)}
-    run(parts.uv(), "tool", "install", source, where=folder, **uv_dirs)
+    run(dependencies.uv(), "tool", "install", source, where=folder, **uv_dirs)
     panel = Panel(tmp_path / "data/etcdpanel", free_port())
     panel.reserve_broker_port()
 

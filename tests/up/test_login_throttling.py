@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 import pytest
 
 from tests.ports import free_port
-from tests.scenarios.demo_places import Processes
+from tests.scenarios.demo_environments import Processes
 from tests.scenarios.panels import PASSWORD, PanelClient, home_of
 from tests.up.panels import TIMEOUT_SECONDS, Panel
 

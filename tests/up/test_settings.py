@@ -11,7 +11,7 @@ from django.core.exceptions import ImproperlyConfigured
 from etcdpanel import database, env, settings
 from etcdpanel.home import ROOT
 from etcdpanel.up.console import EXIT_BAD_SETTING
-from tests import parts
+from tests import dependencies
 from tests.offline import OFFLINE, SIMULATED
 
 PRODUCTION = {
@@ -89,8 +89,8 @@ def test_default_dns_image_is_the_tested_one(tmp_path):
     defaults = manage(tmp_path, "diffsettings", **dict.fromkeys(SIMULATED, "")).stdout
     for name, value in SIMULATED.items():
         assert f"{name.removeprefix('ETCD')} = {value!r}" in defaults
-    assert SIMULATED["ETCDPANEL_DNS_IMAGE"] == parts.COREDNS
-    assert OFFLINE["ETCDPANEL_DNS_IMAGE"].endswith(f"/{parts.COREDNS}")
+    assert SIMULATED["ETCDPANEL_DNS_IMAGE"] == dependencies.COREDNS
+    assert OFFLINE["ETCDPANEL_DNS_IMAGE"].endswith(f"/{dependencies.COREDNS}")
 
 
 def test_install_guide_names_the_production_variables():
@@ -214,7 +214,7 @@ def test_sqlite_waits_for_the_write_lock():
 
 
 def test_postgres_has_an_idle_transaction_timeout():
-    server = parts.postgres_url()
+    server = dependencies.postgres_url()
     with psycopg.connect(server, **database.from_url(server)["OPTIONS"]) as connection:
         (limit,) = connection.execute(
             "SHOW idle_in_transaction_session_timeout"

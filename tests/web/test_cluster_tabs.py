@@ -10,10 +10,10 @@ from clusters.core.health.status import MemberStatus
 from clusters.models import Cluster, Observation, Restriction
 from clusters.queries.clusters.client_commands import client_commands
 from tests import builders
-from tests.web.test_cluster import record_degraded
-from tests.web.test_cluster_login import observe
-from tests.web.test_clusters import record_summary
-from tests.web.test_operation import step
+from tests.web.operations.test_operation_pages import step
+from tests.web.test_cluster_detail import record_degraded
+from tests.web.test_credentials import observe
+from tests.web.test_overview import record_summary
 
 TABS = {
     "Overview": "/clusters/demo/",

@@ -9,8 +9,8 @@ from django.contrib.staticfiles import finders
 from clusters.core.text import say
 from clusters.web.clusters.tabs import TABS
 from tests import builders
-from tests.web import discovering
-from tests.web.test_operation import log, step
+from tests.web import discovery_builders
+from tests.web.operations.test_operation_pages import log, step
 
 ROOT = Path(__file__).parents[2]
 TEMPLATES = ROOT / "templates"
@@ -32,10 +32,10 @@ def addresses(docker):
     failed = builders.operation_row("other")
     step(failed, "remove_member", "etcd1", "succeeded", rollback=True)
     builders.end(failed, "failed", explanation=say("why").as_json(), evidence=["e"])
-    store = discovering.managed()
+    store = discovery_builders.managed()
     for state in ("fresh", "in_use", "burnt"):
-        discovering.token(store, state, "etcd1")
-    discovering.external(usable=False)
+        discovery_builders.token(store, state, "etcd1")
+    discovery_builders.external(usable=False)
     return [
         "/",
         "/hosts/",

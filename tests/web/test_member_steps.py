@@ -5,7 +5,7 @@ from django.template import Context, Template
 from clusters.queries.provisioning.previews import PlannedStep
 from tests import builders
 from tests.web.markup import parse
-from tests.web.test_operation import show, step
+from tests.web.operations.test_operation_pages import show, step
 
 MEMBERS = ("etcd1", "etcd2", "etcd3")
 RECREATE = ("stop_member", "remove_member", "create_member", "start_member")

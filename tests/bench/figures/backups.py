@@ -21,9 +21,9 @@ from typing import Any
 import psutil
 
 from clusters.etcd.compat import open_client
-from tests import parts
+from tests import dependencies
 from tests.bench import members, pairs
-from tests.bench.living import SIZE
+from tests.bench.live_cluster import SIZE
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.rest import Door
@@ -38,7 +38,7 @@ SNAPSHOT_TARGET, RESTORE_TARGET = 1.25, 1.3
 
 
 def measure(count: int) -> list[Outcome]:
-    etcd = parts.etcd_dir("3")
+    etcd = dependencies.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")
         with filled_cluster(api, etcd.name) as endpoints:
@@ -142,7 +142,7 @@ class Sides:
 
 def measure_recovery(count: int) -> list[Outcome]:
     """Time from the request to the first write after losing two of three members."""
-    etcd = parts.etcd_dir("3")
+    etcd = dependencies.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")
         took = [

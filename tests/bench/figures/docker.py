@@ -12,7 +12,7 @@ from typing import Any
 
 import docker
 
-from tests import parts
+from tests import dependencies
 from tests.bench import pairs
 from tests.bench.compose import Compose, project
 from tests.bench.outcome import Outcome, of_ratios
@@ -32,8 +32,8 @@ TEMPLATE = "template"
 
 
 def measure(count: int) -> list[Outcome]:
-    url = parts.engine("old")
-    binary = parts.compose_binary()
+    url = dependencies.engine("old")
+    binary = dependencies.compose_binary()
     with (
         engine(url) as client,
         running(DOCKER_HOST=url) as (_, api),

@@ -19,7 +19,7 @@ import psutil
 
 from clusters.etcd.compat import etcdrpc, grpc
 from etcdpanel.up.console import print_error
-from tests import parts
+from tests import dependencies
 from tests.bench import pairs
 from tests.bench.fleet import Fleet
 from tests.bench.outcome import Outcome, of_ratios
@@ -215,7 +215,7 @@ class Bench:
         seconds = self._door.create(
             {
                 "name": name,
-                "version": parts.etcd_dir("3").name,
+                "version": dependencies.etcd_dir("3").name,
                 "hosts": ["local"],
                 "client_ports": ports[:3],
                 "peer_ports": ports[3:],
@@ -237,7 +237,7 @@ def _bench(size: int) -> Iterator[Bench]:
             fleet.seed(panel.environment)
             panel.prefix = ("taskset", "--cpu-list", str(core))
 
-        etcd = str(parts.etcd_dir("3"))
+        etcd = str(dependencies.etcd_dir("3"))
         with (
             simulated(fleet, cores=others or [core]) as simulator,
             running(prepare, ETCDPANEL_ETCD_DIRS=etcd) as (panel, door),

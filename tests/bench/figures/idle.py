@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import psutil
 
-from tests import parts
+from tests import dependencies
 from tests.bench.outcome import Outcome
 from tests.bench.panel import running
 from tests.ports import free_ports
@@ -22,7 +22,7 @@ _MB = 1000**2
 
 
 def measure(_count: int) -> list[Outcome]:
-    etcd = parts.etcd_dir("3")
+    etcd = dependencies.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")
         ports = free_ports(6)

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from tests import parts
+from tests import dependencies
 from tests.bench.creates import SIZE, TimedCreates
 from tests.bench.outcome import Outcome
 from tests.bench.pairs import interval
@@ -27,10 +27,10 @@ Check = tuple[float, list[dict[str, Any]]]
 
 
 def measure(count: int) -> list[Outcome]:
-    with running(DOCKER_HOST=parts.engine("old")) as (_, api):
+    with running(DOCKER_HOST=dependencies.engine("old")) as (_, api):
         api.usable_host("docker")
-        store_creates = TimedCreates(api, "docker", parts.etcd_dir(STORE).name)
-        creates = TimedCreates(api, "docker", parts.etcd_dir(MEMBERS).name)
+        store_creates = TimedCreates(api, "docker", dependencies.etcd_dir(STORE).name)
+        creates = TimedCreates(api, "docker", dependencies.etcd_dir(MEMBERS).name)
         with store_creates.store("store", "v2"):
             found = _in_turn(count, lambda mode: _check(creates, mode))
     return [_outcome(mode, found[mode], creates.version) for mode in MODES]

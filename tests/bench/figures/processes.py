@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from tests import parts
+from tests import dependencies
 from tests.bench import members, pairs
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
@@ -27,7 +27,7 @@ TEMPLATE = "template"
 
 
 def measure(count: int) -> list[Outcome]:
-    etcd = parts.etcd_dir("3")
+    etcd = dependencies.etcd_dir("3")
     settings = {"ETCDPANEL_ETCD_DIRS": str(etcd)}
     with running(**settings) as (panel, api), scratch("script") as folder:
         api.usable_host("local")

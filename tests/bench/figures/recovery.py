@@ -14,12 +14,12 @@ from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 
-from tests import parts
+from tests import dependencies
 from tests.bench import pairs
 from tests.bench.creates import SIZE, TimedCreates
-from tests.bench.journey import TakeoverTimeline
+from tests.bench.exactly_once import Containers, Processes, journal_faults
 from tests.bench.outcome import Outcome
-from tests.bench.whole import Containers, Processes, journal_faults
+from tests.bench.takeover_timeline import TakeoverTimeline
 from tests.bench.workers import Stage, one_worker, two_workers
 
 LINE = "3.7"
@@ -77,7 +77,7 @@ def measure(count: int) -> list[Outcome]:
         host="local",
         steps=ON_HOST,
         members=Processes,
-        settings={"ETCDPANEL_ETCD_DIRS": str(parts.etcd_dir(LINE))},
+        settings={"ETCDPANEL_ETCD_DIRS": str(dependencies.etcd_dir(LINE))},
     )
     return _measure(setup, count, also_alone=True)
 
@@ -88,7 +88,7 @@ def measure_docker(count: int) -> list[Outcome]:
         host="docker",
         steps=ON_ENGINE,
         members=Containers,
-        settings={"DOCKER_HOST": parts.engine("old")},
+        settings={"DOCKER_HOST": dependencies.engine("old")},
     )
     return _measure(setup, count, also_alone=False)
 
@@ -136,7 +136,7 @@ class Run:
         self.stage = stage
         self.is_restarted = is_restarted
         self.members = setup.members(stage.panel)
-        version = parts.etcd_dir(LINE).name
+        version = dependencies.etcd_dir(LINE).name
         self.creates = TimedCreates(stage.door, setup.host, version)
         self.places = itertools.cycle(setup.places)
         self.prefix = f"kill{os.getpid()}"

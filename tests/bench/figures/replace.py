@@ -16,14 +16,14 @@ from pathlib import Path
 import psutil
 
 from clusters.etcd.membership import EtcdMembership
-from tests import parts
+from tests import dependencies
 from tests.bench import members, pairs
-from tests.bench.again import retry_call
-from tests.bench.living import SIZE, LiveClusterBenchmark, overhead_outcome
+from tests.bench.live_cluster import SIZE, LiveClusterBenchmark, overhead_outcome
 from tests.bench.outcome import Outcome
 from tests.bench.panel import running
 from tests.bench.readiness import await_all
 from tests.bench.rest import TIMEOUT
+from tests.bench.retry import retry_call
 
 # Allowed time above the script's.
 TARGET_MS = 1000.0
@@ -33,7 +33,7 @@ PAUSE = 0.6
 
 
 def measure(count: int) -> list[Outcome]:
-    etcd = parts.etcd_dir("3")
+    etcd = dependencies.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")
         sides = Sides(panel, api, etcd.name)

@@ -14,10 +14,9 @@ from pathlib import Path
 
 from clusters.etcd.membership import EtcdMembership
 from clusters.etcd.status import probe
-from tests import parts
+from tests import dependencies
 from tests.bench import members, pairs
-from tests.bench.again import retry_call
-from tests.bench.living import (
+from tests.bench.live_cluster import (
     PAUSE,
     SIZE,
     LiveClusterBenchmark,
@@ -27,6 +26,7 @@ from tests.bench.living import (
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.readiness import await_all
+from tests.bench.retry import retry_call
 from tests.ports import free_ports
 
 # Allowed time above the script's, and allowed ratio of the longest pauses.
@@ -36,7 +36,7 @@ MORE = 2
 
 
 def measure(count: int) -> list[Outcome]:
-    etcd = parts.etcd_dir("3")
+    etcd = dependencies.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")
         sides = Sides(panel, api, etcd.name)

@@ -19,9 +19,9 @@ import psutil
 
 from clusters.etcd.membership import EtcdMembership
 from clusters.etcd.status import probe
-from tests import parts
+from tests import dependencies
 from tests.bench import members, pairs
-from tests.bench.living import PAUSE, SIZE, LiveClusterBenchmark, pauses
+from tests.bench.live_cluster import PAUSE, SIZE, LiveClusterBenchmark, pauses
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
 from tests.bench.readiness import await_all
@@ -31,16 +31,16 @@ OLD, NEW = "3.5", "3.6"
 
 
 def restart(count: int) -> list[Outcome]:
-    return _measure("restart", count, parts.etcd_dir(OLD))
+    return _measure("restart", count, dependencies.etcd_dir(OLD))
 
 
 def upgrade(count: int) -> list[Outcome]:
-    return _measure("upgrade", count, parts.etcd_dir(NEW))
+    return _measure("upgrade", count, dependencies.etcd_dir(NEW))
 
 
 def _measure(action: str, count: int, then: Path) -> list[Outcome]:
-    now = parts.etcd_dir(OLD)
-    folders = os.pathsep.join(map(str, (now, parts.etcd_dir(NEW))))
+    now = dependencies.etcd_dir(OLD)
+    folders = os.pathsep.join(map(str, (now, dependencies.etcd_dir(NEW))))
     with running(ETCDPANEL_ETCD_DIRS=folders) as (panel, api):
         api.usable_host("local")
         sides = Sides(panel, api, now.name)

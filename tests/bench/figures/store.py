@@ -4,7 +4,7 @@ Both use the same version and host. The reference gets 0.3 s added, because the 
 also probed as a store before its operation ends.
 """
 
-from tests import parts
+from tests import dependencies
 from tests.bench import pairs
 from tests.bench.creates import STORES, TimedCreates, format_step_medians
 from tests.bench.outcome import Outcome, of_ratios
@@ -17,18 +17,18 @@ LINE = "3.5"
 
 
 def measure(count: int) -> list[Outcome]:
-    with running(ETCDPANEL_ETCD_DIRS=str(parts.etcd_dir(LINE))) as (_, api):
+    with running(ETCDPANEL_ETCD_DIRS=str(dependencies.etcd_dir(LINE))) as (_, api):
         return [_measure(api, "local", count)]
 
 
 def measure_docker(count: int) -> list[Outcome]:
-    with running(DOCKER_HOST=parts.engine("old")) as (_, api):
+    with running(DOCKER_HOST=dependencies.engine("old")) as (_, api):
         return [_measure(api, "docker", count)]
 
 
 def _measure(api: Door, host: str, count: int) -> Outcome:
     api.usable_host(host)
-    version = parts.etcd_dir(LINE).name
+    version = dependencies.etcd_dir(LINE).name
     creates = TimedCreates(api, host, version)
 
     def ours(number: int) -> pairs.Timed:

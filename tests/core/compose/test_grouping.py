@@ -1,7 +1,7 @@
 """Compose files that contain several clusters, and selecting one."""
 
 from clusters.core.compose.importer import read_compose
-from tests.core.compose.test_reading import codes, format_lines, member
+from tests.core.compose.test_importer import codes, format_lines, member
 
 
 def cluster(prefix, flags=""):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.core.compose.test_reading import codes, format_lines, member, read_services
+from tests.core.compose.test_importer import codes, format_lines, member, read_services
 
 BITNAMI = "/opt/bitnami/scripts/etcd"
 

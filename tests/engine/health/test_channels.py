@@ -6,7 +6,7 @@ import pytest
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.etcd.channels import CONNECTION_LOST, ChannelPool
 from tests.etcd.conftest import site_with  # noqa: F401 (a fixture)
-from tests.etcd.test_client import TIMEOUT, enable_auth
+from tests.etcd.test_status import TIMEOUT, enable_auth
 from tests.up.panels import until
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.faults.outside.borders import HoldPoints
+from tests.faults.outside.hold_points import HoldPoints
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
 from tests.scenarios.panels import (

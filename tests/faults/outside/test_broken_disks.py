@@ -7,8 +7,14 @@ from functools import partial
 
 import pytest
 
-from tests import parts
-from tests.faults.outside.asking import (
+from tests import dependencies
+from tests.faults.outside.docker_resources import (
+    container_starts,
+    data_of,
+    engine,
+    resources_of,
+)
+from tests.faults.outside.helpers import (
     CHECK_TIMEOUT,
     await_health_checks,
     await_state,
@@ -19,13 +25,12 @@ from tests.faults.outside.asking import (
     state,
     statuses,
 )
-from tests.faults.outside.things import container_starts, data_of, engine, resources_of
 from tests.scenarios.panels import find_member_processes, ports
 from tests.up.panels import until
 
 # Less than one WAL segment of etcd, which is 64 MB.
 SMALL = "size=40m,mode=0700"
-LOCAL = parts.etcd_dir("3.7").name
+LOCAL = dependencies.etcd_dir("3.7").name
 VERSIONS = {"docker": "3.6.17", "local": LOCAL}
 pytestmark = pytest.mark.siblings
 

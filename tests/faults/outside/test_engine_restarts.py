@@ -7,9 +7,9 @@ import pytest
 
 from clusters.core.errors import Unavailable
 from clusters.drivers.docker import DockerDriver
-from tests import parts
-from tests.faults.outside.borders import HoldPoints
-from tests.faults.outside.own_engine import NAME, private_engine
+from tests import dependencies
+from tests.faults.outside.hold_points import HoldPoints
+from tests.faults.outside.private_engine import NAME, private_engine
 from tests.offline import REPOSITORY
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
@@ -32,7 +32,7 @@ CHECK_TIMEOUT = 90.0
 # A stopped engine removes its socket; a killed one leaves it.
 UNREACHABLE_CODES = ("docker_socket_absent", "docker_not_answering")
 SLOW = "responds too slowly"
-LOCAL = parts.etcd_dir("3.7").name
+LOCAL = dependencies.etcd_dir("3.7").name
 # A call is given 10 s; the rest is for a busy machine.
 ANSWER_SECONDS = 30.0
 UNREACHABLE_MESSAGES = ("The Docker socket", "No Docker engine is listening at")
@@ -68,7 +68,7 @@ def driven(engine, own_hold_points, tmp_path_factory):
     """A panel in the engine's network namespace, which this thread also enters."""
     wanted = environment() | own_hold_points.environment | {"DOCKER_HOST": engine.url}
     home = home_of(tmp_path_factory.mktemp("panel"))
-    with parts.network_of(NAME):
+    with dependencies.network_of(NAME):
         panel = Panel(home, free_port(), **wanted)
         try:
             yield PanelClient(panel.start())

@@ -6,14 +6,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests import parts
-from tests.faults.outside.asking import (
+from tests import dependencies
+from tests.faults.outside.docker_resources import engine
+from tests.faults.outside.helpers import (
     CHECK_TIMEOUT,
     cluster_details,
     create_and_list_members,
     state,
 )
-from tests.faults.outside.things import engine
 from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 
@@ -45,7 +45,10 @@ KILLS = {
 
 
 def is_written(member):
-    command = [parts.etcd_dir("3.7") / "etcdctl", f"--endpoints={member['endpoint']}"]
+    command = [
+        dependencies.etcd_dir("3.7") / "etcdctl",
+        f"--endpoints={member['endpoint']}",
+    ]
     command += ["--command-timeout=1s", "put", "while", "away"]
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
@@ -62,7 +65,7 @@ def test_killed_leader_is_detected_and_restarted(
     outside, hold_points, name, host, record_property
 ):
     line, kill = KILLS[host]
-    version = parts.etcd_dir(line).name
+    version = dependencies.etcd_dir(line).name
     members = create_and_list_members(outside, name, host, size=3, version=version)
     leader = next(member for member in members if member["is_leader"])
     others = [member for member in members if member != leader]

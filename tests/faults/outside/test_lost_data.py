@@ -6,7 +6,8 @@ import signal
 
 import pytest
 
-from tests.faults.outside.asking import (
+from tests.faults.outside.docker_resources import data_of, engine
+from tests.faults.outside.helpers import (
     CHECK_TIMEOUT,
     await_health_checks,
     await_state,
@@ -16,7 +17,6 @@ from tests.faults.outside.asking import (
     operation_kinds,
     statuses,
 )
-from tests.faults.outside.things import data_of, engine
 from tests.scenarios.panels import find_member_processes
 from tests.up.panels import until
 

@@ -2,13 +2,13 @@
 
 import pytest
 
-from tests import parts
-from tests.faults.outside.borders import HoldPoints
-from tests.faults.outside.things import logs_of, resources_of
-from tests.meeting.stores import v2_store
+from tests import dependencies
+from tests.discovery_services.stores import v2_store
+from tests.faults.outside.docker_resources import logs_of, resources_of
+from tests.faults.outside.hold_points import HoldPoints
 from tests.ports import free_port
 from tests.scenarios.conftest import environment
-from tests.scenarios.meeting import count_waiting, gateway
+from tests.scenarios.discovery_setup import count_waiting, gateway
 from tests.scenarios.panels import (
     PanelClient,
     home_of,
@@ -72,7 +72,7 @@ def test_store_failure_rolls_back_and_a_retry_uses_a_new_token(
     wanted = {
         "bootstrap": "discovery_v2",
         "discovery": {"store": place},
-        "version": parts.etcd_dir("3.5").name,
+        "version": dependencies.etcd_dir("3.5").name,
         **ports(3),
     }
     with own_hold_points.held(START) as held:

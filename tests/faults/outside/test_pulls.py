@@ -5,15 +5,15 @@ import signal
 
 import pytest
 
-from tests.drivers.docker_registry import (
+from tests.drivers.docker.registries import (
     failing_registry,
     publish_image,
     real_registry,
 )
 from tests.drivers.docker_world import docker_world
-from tests.faults.outside.things import engine, resources_of
+from tests.faults.outside.docker_resources import engine, resources_of
 from tests.scenarios.panels import ports
-from tests.scenarios.slow_line import run_throttled_proxy
+from tests.scenarios.throttled_proxy import run_throttled_proxy
 from tests.up.panels import until
 
 VERSION = "3.6.17"

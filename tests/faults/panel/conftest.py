@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.faults.panel.broken import TIMEOUT, breakable, database
-from tests.faults.panel.own_servers import own_redis
+from tests.faults.panel.breakable_panel import TIMEOUT, breakable, database
+from tests.faults.panel.private_servers import own_redis
 from tests.up.panels import until
 
 KILL_POINTS = (

@@ -10,10 +10,10 @@ import psutil
 import pytest
 import redis
 
-from tests.faults.panel.broken import TIMEOUT, breakable
+from tests.faults.panel.breakable_panel import TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
-from tests.faults.panel.harm import frozen, frozen_without_locks, kill_group_of
-from tests.faults.panel.own_servers import own_redis
+from tests.faults.panel.injection import frozen, frozen_without_locks, kill_group_of
+from tests.faults.panel.private_servers import own_redis
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, until
 

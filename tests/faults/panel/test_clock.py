@@ -6,10 +6,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from tests import parts
-from tests.faults.panel.broken import LINE, TIMEOUT
+from tests import dependencies
+from tests.faults.panel.breakable_panel import LINE, TIMEOUT
 from tests.faults.panel.conftest import HELD
-from tests.faults.panel.harm import frozen_without_locks
+from tests.faults.panel.injection import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 
@@ -26,7 +26,7 @@ class SkewedWorker:
         self.jump(0)
         self.process = panel.start_another(
             *("-m", "etcdpanel.worker"),
-            LD_PRELOAD=str(parts.clock_library()),
+            LD_PRELOAD=str(dependencies.clock_library()),
             CLOCK_AHEAD=str(file),
         )
         until(lambda: len(panel.pool(self.pid)) == 2, TIMEOUT)
@@ -85,7 +85,7 @@ def test_clock_jump_causes_no_takeover_or_timeout(
 def host_has_etcd(panel):
     """A worker frozen while checking the binary retries only after a minute."""
     (local,) = [h for h in panel.get("/hosts/")["results"] if h["name"] == "local"]
-    return parts.etcd_dir(LINE).name in local["versions"]
+    return dependencies.etcd_dir(LINE).name in local["versions"]
 
 
 def check_times(panel, operation):

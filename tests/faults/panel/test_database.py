@@ -7,10 +7,10 @@ import urllib.request
 
 import pytest
 
-from tests.faults.panel.broken import TIMEOUT, breakable
+from tests.faults.panel.breakable_panel import TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
-from tests.faults.panel.harm import locked
-from tests.faults.panel.own_servers import own_postgres
+from tests.faults.panel.injection import locked
+from tests.faults.panel.private_servers import own_postgres
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 

@@ -9,10 +9,10 @@ from contextlib import contextmanager, suppress
 
 import pytest
 
-from tests import parts
-from tests.faults.panel.broken import TIMEOUT, breakable
+from tests import dependencies
+from tests.faults.panel.breakable_panel import TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
-from tests.faults.panel.harm import kill_group_of
+from tests.faults.panel.injection import kill_group_of
 from tests.faults.panel.test_database import get_healthz
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
@@ -27,7 +27,9 @@ def small_disk(folder):
     folder.mkdir(mode=0o700)
     mount = ["mount", "-t", "tmpfs", "-o", f"size={SIZE},mode=700", "tmpfs", folder]
     is_there = subprocess.run(mount, check=False).returncode == 0
-    parts.require(is_there or None, "no right to mount a tmpfs", "run it as root")
+    dependencies.require(
+        is_there or None, "no right to mount a tmpfs", "run it as root"
+    )
     try:
         yield
     finally:

@@ -5,8 +5,8 @@ import signal
 
 import psutil
 
-from tests.faults.panel.broken import TIMEOUT
-from tests.faults.panel.harm import frozen_without_locks
+from tests.faults.panel.breakable_panel import TIMEOUT
+from tests.faults.panel.injection import frozen_without_locks
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, is_monitor, until
 

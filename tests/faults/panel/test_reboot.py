@@ -11,8 +11,8 @@ from contextlib import closing, suppress
 
 import pytest
 
-from tests import parts
-from tests.faults.panel.broken import LINE, TIMEOUT, breakable
+from tests import dependencies
+from tests.faults.panel.breakable_panel import LINE, TIMEOUT, breakable
 from tests.faults.panel.conftest import HELD
 from tests.scenarios.panels import unique
 from tests.up.panels import until
@@ -61,7 +61,11 @@ def run_etcdctl(panel, name, *arguments):
 
     def answered():
         done = subprocess.run(
-            [parts.etcd_dir(LINE) / "etcdctl", f"--endpoints={endpoint}", *arguments],
+            [
+                dependencies.etcd_dir(LINE) / "etcdctl",
+                f"--endpoints={endpoint}",
+                *arguments,
+            ],
             env={"ETCDCTL_API": "3"},
             capture_output=True,
             text=True,

@@ -6,8 +6,8 @@ import time
 
 import pytest
 
-from tests.faults.panel.broken import TIMEOUT
-from tests.faults.panel.harm import frozen
+from tests.faults.panel.breakable_panel import TIMEOUT
+from tests.faults.panel.injection import frozen
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 

@@ -4,8 +4,13 @@ import time
 
 import pytest
 
-from tests.faults.panel.broken import TIMEOUT, breakable, database
-from tests.faults.panel.harm import frozen, frozen_without_locks, kill_group_of, locked
+from tests.faults.panel.breakable_panel import TIMEOUT, breakable, database
+from tests.faults.panel.injection import (
+    frozen,
+    frozen_without_locks,
+    kill_group_of,
+    locked,
+)
 from tests.scenarios.panels import unique
 from tests.up.panels import NEVER, until
 

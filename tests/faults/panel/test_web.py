@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import pytest
 
-from tests.faults.panel.broken import TIMEOUT
+from tests.faults.panel.breakable_panel import TIMEOUT
 from tests.ports import free_port
 from tests.scenarios.panels import unique
 from tests.up.panels import until

@@ -7,9 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.faults.panel.broken import TIMEOUT
+from tests.faults.panel.breakable_panel import TIMEOUT
 from tests.faults.panel.conftest import CHECK, HELD
-from tests.faults.panel.harm import frozen_without_locks, kill_group_of
+from tests.faults.panel.injection import frozen_without_locks, kill_group_of
 from tests.ports import free_port
 from tests.scenarios.panels import unique
 from tests.up.panels import alive, until

@@ -8,7 +8,7 @@ from contextlib import suppress
 from copy import deepcopy
 from types import SimpleNamespace
 
-from tests.drivers.pretended_server import FakeEngineError, Handler, Server
+from tests.drivers.fake.server import FakeEngineError, Handler, Server
 
 
 def repeatable_ids(monkeypatch):

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from tests.sequences.backdating import SNAPSHOTS, backdate
 from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
-from tests.sequences.ledger import missing
+from tests.sequences.key_model import missing
 from tests.sequences.world import World
 from tests.up.panels import until
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from tests.sequences.etcd import Connection, Contents, call
 from tests.sequences.failures import GuaranteeError, SequenceError
-from tests.sequences.ledger import Keys
+from tests.sequences.key_model import Keys
 from tests.sequences.rest import Outcome
 from tests.sequences.snapshots import Snapshot, minor_version
 from tests.sequences.steps.authentication import set_login

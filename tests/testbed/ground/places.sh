@@ -11,7 +11,7 @@ die() {
   exit 1
 }
 
-# Facts that tests need (`tests/parts.py` reads them) stand in $bed/env, one NAME=value
+# Facts that tests need (`tests/dependencies.py` reads them) stand in $bed/env, one NAME=value
 # a line. Each part keeps its own lines in $bed/facts/PART, so that parts that come up
 # side by side do not overwrite one another.
 publish() { # part, lines…

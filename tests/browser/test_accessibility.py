@@ -1,0 +1,177 @@
+"""Accessibility: axe-core checks every page that a superuser can open.
+
+URLs come from the URL configuration, so new pages are checked automatically. Only a new
+kind of URL parameter needs a sample value here.
+"""
+
+import re
+from http import HTTPStatus
+
+import pytest
+from axe_playwright_python.sync_playwright import Axe
+from django.apps import apps
+from django.contrib import admin
+from django.contrib.admin.utils import quote
+from django.contrib.auth.models import User
+from django.test import Client
+
+from clusters import actions
+from clusters.actions.accounts.users import password_link
+from clusters.core.text import say
+from clusters.models import ApiToken, Check, Place
+from clusters.queries.exports import FORMATS
+from clusters.web.old_paths import OLD_PATHS
+from tests import builders
+from tests.browser.conftest import Tab
+from tests.browser.fake_operation import FakeOperation
+from tests.sampling import chosen, is_sampled, seed
+from tests.stored_snapshots import store_snapshot
+from tests.web import discovery_builders
+from tests.web.test_cluster_detail import record_degraded
+from tests.web.test_role_matrix import ROUTES, routes
+
+URL_PARAMETER = re.compile(r"<(?:\w+:)?(\w+)>")
+API_PREFIXES = ("new", "api/")
+FILE = "<str:file>"  # a download, not a page
+PAGES = [r for r in ROUTES if not r.startswith(API_PREFIXES) and FILE not in r]
+PAGES = [r for r in PAGES if r not in OLD_PATHS.values()]  # the same pages again
+PAGES += ["api/v1/docs/"]
+# Skip regex routes (model lists and the catch-all) and the one redirect.
+ADMIN = ["admin/", "admin/clusters/"]
+ADMIN += [
+    route
+    for route in routes(admin.site.urls[0], "admin/")
+    if "(?P" not in route and "content_type_id" not in route
+]
+
+LIGHT = {"viewport": {"width": 1440, "height": 900}, "color_scheme": "light"}
+DARK = {"viewport": {"width": 390, "height": 844}, "color_scheme": "dark"}
+# Also check collapsed content.
+UNFOLD = "document.querySelectorAll('main details').forEach((d) => { d.open = true; })"
+
+
+@pytest.fixture
+def root(web):
+    return User.objects.create_superuser("root", password="a long enough one")
+
+
+@pytest.fixture
+def samples(root, docker, tmp_path):
+    """Create data for every page; return sample values per URL parameter."""
+    running = FakeOperation("demo")
+    running.plan(("create_member", "etcd1"), ("pull_image", "3.7.4"))
+    running.step("3.7.4", "running", progress={"current": 1, "total": 2})
+    running.say("a line")
+    running.say("a worse one", level="error")
+    cluster = running.operation.cluster
+    record_degraded(cluster)
+    failed = builders.operation_row("other")
+    why = say("Port 2379 is already in use.").as_json()
+    builders.end(failed, "failed", explanation=why, evidence=["one", "two"])
+    discovery_builders.external("demo")
+    store = discovery_builders.managed("etcd-discovery")
+    tokens = [
+        discovery_builders.token(store, state, "etcd1")
+        for state in ("fresh", "in_use", "burnt")
+    ]
+    for name in ("demo", "etcd-discovery"):
+        Place.objects.create(name=name, where={"address": "s3://backups"})
+    actions.create_token("root", "script")
+    other = User.objects.create_user("other")
+    number, link = password_link(builders.make_actor(root), other.pk)
+    return {
+        "name": ["demo", "etcd-discovery"],
+        "member": ["etcd1"],
+        "operation_id": [running.operation.pk, failed.pk],
+        "check_id": [Check.objects.create(spec={}).pk],
+        "form": list(FORMATS),
+        "token_id": [tokens[0].pk],
+        "key": [ApiToken.objects.get().token_key],
+        "snapshot_id": [store_snapshot(tmp_path, cluster_uuid=str(cluster.pk)).pk],
+        "user_id": [other.pk],
+        "id": [other.pk],
+        "uidb64": [number],
+        "token": [link],
+    }
+
+
+def addresses(route, samples):
+    """Yield the route's URL for each sample value of its parameters."""
+    parameters = URL_PARAMETER.findall(route)
+    if "object_id" in parameters:
+        row = _first(route)
+        samples = {"object_id": [quote(row.pk)] if row else []}
+    for number in range(max((len(samples[name]) for name in parameters), default=1)):
+        values = {
+            name: samples[name][number % len(samples[name])] for name in parameters
+        }
+        yield "/" + URL_PARAMETER.sub(
+            lambda found, now=values: str(now[found[1]]), route
+        )
+
+
+def _first(route):
+    """Return any row of the model that this admin route belongs to."""
+    return apps.get_model(*route.split("/")[1:3]).objects.first()
+
+
+def pages(user, routes, samples):
+    """Return one URL per distinct HTML page, after following redirects."""
+    client, found = Client(), {}
+    client.force_login(user)
+    for route in routes:
+        for address in addresses(route, samples):
+            response = client.get(address, follow=True)
+            assert response.status_code != HTTPStatus.NOT_FOUND, address
+            if response.status_code == HTTPStatus.OK and b"<html" in response.content:
+                found.setdefault(response.request["PATH_INFO"], address)
+    return list(found.values())
+
+
+def sample_admin_routes(routes, samples):
+    """Sample routes to cover each model and view kind; the admin has few templates."""
+    rows = {}
+    for route in routes:
+        if any(addresses(route, samples)):
+            _, *model_and_kind = route.strip("/").split("/")
+            model, kind = model_and_kind[:2], model_and_kind[2:][-1:]
+            rows[route] = [("model", *model), ("kind", *kind)]
+    return sorted(chosen(rows, seed()))
+
+
+def findings(tab, address):
+    """Yield the serious and critical violations with their elements."""
+    tab.page.goto(f"{tab.web.url}{address}", wait_until="load")
+    tab.page.evaluate(UNFOLD)
+    for found in Axe().run(tab.page).response["violations"]:
+        if found["impact"] in {"serious", "critical"}:
+            for node in found["nodes"]:
+                yield f"{found['id']}: {node['html']}", address
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("look", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
+def test_no_page_has_serious_accessibility_violations(
+    chromium, web, root, samples, look
+):
+    routes = PAGES + ADMIN
+    if is_sampled():  # every fifth page, varying with the seed
+        routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 5 :: 5]
+    urls = [*pages(root, routes, samples), "/nothing/here/"]
+    assert len(urls) > len(routes) / 2
+    tab = Tab(chromium, web, root, **look)
+    found = {}  # finding -> first page that has it
+    for address in urls:
+        for finding, page in findings(tab, address):
+            found.setdefault(finding, page)
+    tab.context.close()
+    assert not found, "\n".join(f"{page} {finding}" for finding, page in found.items())
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("look", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
+def test_the_connect_drawer_has_no_violations(tab_with, docker, look):
+    builders.cluster_row("demo")
+    page = tab_with(**look).open("/clusters/demo/")
+    page.get_by_role("button", name="Connect").click()
+    assert Axe().run(page, context="#connect").response["violations"] == []

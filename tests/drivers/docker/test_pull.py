@@ -1,0 +1,178 @@
+"""Image pulls from a real registry and from failing ones."""
+
+import time
+
+import pytest
+
+from clusters.core.errors import BackendError
+from clusters.drivers.docker import pull
+from tests.drivers.docker.registries import (
+    failing_registry,
+    publish_image,
+    real_registry,
+)
+from tests.drivers.docker_world import docker_world
+from tests.offline import REPOSITORY
+from tests.ports import free_port
+
+pytestmark = [pytest.mark.sampled(one_of=["world", "hasty"]), pytest.mark.siblings]
+
+TIMEOUT = 60.0
+STALL_SECONDS = 4.0
+
+
+@pytest.fixture(params=["old", "new"])
+def world(request):
+    with docker_world(request.param, stall_seconds=5 * TIMEOUT) as world:
+        yield world
+
+
+@pytest.fixture(params=["old", "new"])
+def hasty(request):
+    """Yield a Docker world with a short stall timeout."""
+    with docker_world(request.param, stall_seconds=STALL_SECONDS) as world:
+        yield world
+
+
+def never():
+    return False
+
+
+def warm_up(world):
+    """Make the first call, which also identifies the engine, before timing a pull."""
+    world.driver.find_image(f"127.0.0.1:{free_port()}/nothing:v1")
+
+
+def get_pull_error(world, reference):
+    with pytest.raises(BackendError) as caught:
+        world.driver.pull_image(reference, lambda _: None, never)
+    return caught.value
+
+
+def test_pull_reports_progress_and_pins_the_digest(world, tmp_path):
+    reports = []
+    with real_registry(tmp_path) as registry:
+        reference = publish_image(world, registry)
+        assert world.driver.find_image(reference) is None
+        world.driver.pull_image(reference, reports.append, never)
+    assert reports[-1]["layers"] == reports[-1]["layers_done"] >= 1, reports
+    assert reports[-1]["current"] == reports[-1]["total"]
+    image = world.driver.find_image(reference)
+    repository = reference.rpartition(":")[0]
+    assert image.pinned.startswith(f"{repository}@sha256:")
+    assert world.driver.find_image(image.pinned).id == image.id
+
+
+def test_progress_is_reported_during_the_download(world):
+    reports = []
+    with failing_registry("slow") as registry:
+
+        def note(progress):
+            reports.append(progress)
+            if progress["current"]:
+                registry.go_on.set()
+
+        world.images.add(registry.reference)
+        began = time.monotonic()
+        world.driver.pull_image(registry.reference, note, never)
+        took = time.monotonic() - began
+    currents = [progress["current"] for progress in reports]
+    assert 1 < len(reports) <= 2 + took / pull._TICK_SECONDS
+    assert currents == sorted(currents)
+    assert 0 < next(filter(None, currents)) < currents[-1]
+    assert currents[-1] == reports[-1]["total"] > 3_000_000
+    assert reports[-1]["layers_done"] == reports[-1]["layers"] == 1
+
+
+def test_a_member_runs_from_the_pinned_image(world, tmp_path):
+    with real_registry(tmp_path) as registry:
+        reference = publish_image(world, registry)
+        world.driver.pull_image(reference, lambda _: None, never)
+    pinned = world.driver.find_image(reference).pinned
+    world.run(world.launch(image=pinned))
+    seen = world.raw.inspect_container(f"{world.name}-etcd1")
+    assert seen["Config"]["Image"] == pinned
+
+
+def test_pulling_by_digest_gets_the_same_image(world, tmp_path):
+    with real_registry(tmp_path) as registry:
+        reference = publish_image(world, registry)
+        world.driver.pull_image(reference, lambda _: None, never)
+        image = world.driver.find_image(reference)
+        world.raw.remove_image(reference)
+        world.driver.pull_image(image.pinned, lambda _: None, never)
+        world.images.add(image.pinned)
+        assert world.driver.find_image(image.pinned).id == image.id
+
+
+def test_stalled_layer_aborts_the_pull(hasty):
+    reports = []
+    with failing_registry("stalling") as registry:
+        warm_up(hasty)
+        began = time.monotonic()
+        with pytest.raises(BackendError) as caught:
+            hasty.driver.pull_image(registry.reference, reports.append, never)
+        took = time.monotonic() - began
+    assert caught.value.code == "pull_stalled"
+    assert registry.reference in str(caught.value.text)
+    assert STALL_SECONDS < took < STALL_SECONDS + 4.0
+    assert 0 < reports[-1]["current"] < reports[-1]["total"]
+    assert reports[-1]["layers_done"] == 0
+
+
+def test_unresponsive_registry_counts_as_a_stall(hasty):
+    with failing_registry("silent") as registry:
+        assert get_pull_error(hasty, registry.reference).code == "pull_stalled"
+
+
+@pytest.mark.parametrize("mode", ["stalling", "silent"])
+def test_a_pull_ends_within_a_second_of_being_stopped(mode):
+    with (
+        docker_world("old", stall_seconds=TIMEOUT) as world,
+        failing_registry(mode) as registry,
+    ):
+        warm_up(world)
+        began = time.monotonic()
+        world.driver.pull_image(
+            registry.reference,
+            lambda _: None,
+            lambda: time.monotonic() - began > 1.0,
+        )
+        assert time.monotonic() - began < 2.0
+
+
+def test_missing_image_error_lists_available_images(world):
+    with failing_registry("missing") as registry:
+        error = get_pull_error(world, registry.reference)
+    assert error.code == "image_not_found"
+    assert registry.reference in str(error.text)
+    assert f"{REPOSITORY}:v3.6.17" in str(error.text)
+    assert error.advice
+
+
+@pytest.mark.parametrize(
+    ("mode", "code"),
+    [
+        ("denied", "pull_denied"),
+        ("limited", "pull_rate_limited"),
+        ("broken", "registry_unreachable"),
+    ],
+)
+def test_registry_errors_have_distinct_codes(world, mode, code):
+    with failing_registry(mode) as registry:
+        error = get_pull_error(world, registry.reference)
+    assert error.code == code, error.text
+    assert error.advice
+
+
+def test_unreachable_registry_fails_quickly(world):
+    port = free_port()
+    warm_up(world)
+    began = time.monotonic()
+    error = get_pull_error(world, f"127.0.0.1:{port}/coreos/etcd:v3.6.17")
+    assert error.code == "registry_unreachable"
+    assert time.monotonic() - began < 5.0
+
+
+def test_an_image_without_a_version_is_not_pulled(world):
+    assert get_pull_error(world, "127.0.0.1:1/coreos/etcd").code == "image_invalid"

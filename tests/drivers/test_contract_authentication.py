@@ -1,0 +1,86 @@
+"""Driver contract for clusters with authentication: test restores and offline
+snapshots.
+"""
+
+from dataclasses import replace
+
+import pytest
+
+from clusters.backups.contents import read_contents
+from clusters.core.errors import BackendError
+from clusters.core.etcd.access import Credentials
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.drivers.base import OfflineSnapshotSpec
+from clusters.drivers.restore_support import STANDALONE_FLAGS
+from clusters.etcd.compat import etcdrpc, open_client
+from tests.drivers.conftest import HOST_IDS
+from tests.drivers.sites import by_host_kind
+from tests.drivers.test_contract_restore import build_restore_request, never
+
+pytestmark = [
+    pytest.mark.sampled(rows=[by_host_kind]),
+    pytest.mark.parametrize("place", HOST_IDS[1:], indirect=True),
+]
+# Special characters that neither a shell nor etcdctl may interpret.
+ROOT = EtcdLogin(user="root", password="a:b $c 'd'")
+WRONG = replace(ROOT, password="x")
+
+
+def enable_authentication(endpoint):
+    host, _, port = endpoint.rpartition(":")
+    with open_client(host, int(port), 60.0) as client:
+        auth = etcdrpc.AuthStub(client.channel)
+        auth.UserAdd(etcdrpc.AuthUserAddRequest(name="root", password=ROOT.password))
+        auth.RoleAdd(etcdrpc.AuthRoleAddRequest(name="root"))
+        auth.UserGrantRole(etcdrpc.AuthUserGrantRoleRequest(user="root", role="root"))
+        auth.AuthEnable(etcdrpc.AuthEnableRequest())
+
+
+@pytest.fixture
+def locked(site, member):
+    """Start a member with one key and authentication, and return the revision."""
+    site.make(member)
+    site.start(member)
+    site.await_service(member)
+    revision = site.place.write(site.endpoint(member))
+    enable_authentication(site.endpoint(member))
+    return revision
+
+
+def test_verification_uses_the_credentials_in_the_snapshot(
+    site, member, locked, tmp_path
+):
+    access = replace(site.access(member.name), credentials=Credentials(login=ROOT))
+    etcd = site.place.connect(lambda _: access)
+    etcd.try_login(member.name, ROOT)
+    file = tmp_path / "snapshot.db"
+    with file.open("wb") as opened:
+        opened.writelines(etcd.snapshots(member.name).copy(never))
+    live = etcd.snapshots(member.name).hashed(locked)
+    request = build_restore_request(
+        site, file, f"{site.spec.name}-trial", STANDALONE_FLAGS
+    )
+    state = site.driver.try_snapshot(replace(request, login=ROOT), locked, never)
+    assert (state.authentication, state.keys) == (True, 1)
+    assert state.hash_kv == live.hash_kv
+    for login, code, message in (
+        (None, "login_needed", "the panel has no etcd credentials"),
+        (WRONG, "login_refused", "the users and passwords from when it was taken"),
+    ):
+        with pytest.raises(BackendError) as refusal:
+            site.driver.try_snapshot(replace(request, login=login), locked, never)
+        assert refusal.value.code == code
+        assert message in str(refusal.value)
+
+
+def test_offline_snapshot_needs_no_credentials(site, member, locked, tmp_path):
+    site.driver.stop_instance(site.id_of(member))
+    request = OfflineSnapshotSpec(
+        volume=site.spec.volume(member),
+        labels=site.labels,
+        version=site.spec.version,
+        image=site.place.image,
+    )
+    with site.driver.rescued(request, tmp_path / "scratch", never) as rescued:
+        contents = read_contents(rescued.database)
+    assert (contents.authentication, contents.keys) == (True, 1)

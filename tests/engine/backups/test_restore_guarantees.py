@@ -1,0 +1,271 @@
+"""Restores that fail, repeat or race keep all data and never lower the revision."""
+
+import pytest
+
+from clusters import actions, queries
+from clusters.core.backups.revisions import MARGIN
+from clusters.core.errors import BackendError, ConflictError, SpecError
+from clusters.core.text import quote
+from clusters.drivers.memory import MemoryDriver
+from clusters.engine import sweep
+from clusters.engine.steps.health import AwaitHealth
+from clusters.models import Cluster, Observation, Snapshot
+from clusters.queries import ChangeRequest
+from clusters.queries.lookup import find_snapshot
+from tests.engine.backups.test_restore import (
+    MEMBERS,
+    get_revision,
+    lose_members,
+    place,
+    taken,
+    write_keys,
+)
+from tests.engine.conftest import ACTOR
+
+__all__ = ["place", "taken"]
+
+pytestmark = pytest.mark.guarantee
+
+
+def restore(snapshot, **how):
+    return actions.restore_in_place(ACTOR, snapshot.pk, confirm="a", **how)
+
+
+def undo(**how):
+    return actions.undo_restore(ACTOR, "a", confirm="a", **how)
+
+
+@pytest.fixture
+def succeed(finish):
+    def run(operation):
+        done = finish(operation)
+        assert done.state == "succeeded", done
+
+    return run
+
+
+@pytest.fixture
+def bumps(monkeypatch):
+    """Record the `--bump-revision` of each restored volume; fake members ignore it."""
+    seen, original = [], MemoryDriver.restore_volume
+
+    def record(driver, request, *rest):
+        flags = dict(flag.partition("=")[::2] for flag in request.flags)
+        seen.append(int(flags.get("--bump-revision", 0)))
+        original(driver, request, *rest)
+
+    monkeypatch.setattr(MemoryDriver, "restore_volume", record)
+    return seen
+
+
+def test_each_restore_continues_above_all_earlier_ones(taken, succeed, bumps):
+    succeed(restore(taken))
+    succeed(restore(taken, raise_revision=False))
+    succeed(restore(taken))
+    assert bumps == [MARGIN + 3] * 3 + [0] * 3 + [2 * MARGIN + 3] * 3
+
+
+def test_only_the_successor_of_a_deleted_cluster_gets_a_bump(
+    taken, succeed, delete, bumps
+):
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "copy"))
+    succeed(restore(taken))
+    succeed(delete())
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "a"))
+    assert bumps == [0] * 3 + [MARGIN + 3] * 3 + [2 * MARGIN + 3] * 3
+    succeed(delete())
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "b"))
+    succeed(delete("b"))
+    succeed(actions.restore_as_new(ACTOR, taken.pk, "a"))
+    assert bumps[9:] == [3 * MARGIN + 3] * 3 + [4 * MARGIN + 3] * 3
+
+
+def test_a_cluster_name_does_not_select_the_safety_snapshot(taken, succeed):
+    succeed(restore(taken))
+    assert find_snapshot("a") == taken.pk
+
+
+def test_members_that_had_a_quorum_are_not_rolled_back(taken, world, finish, succeed):
+    world.die_on_start("a-etcd2", ["panic: no"], times=1)
+    failed = restore(taken)
+    done = finish(failed)
+    assert done.state == "failed"
+    assert done.advice.startswith("The restored data is kept")
+    assert Cluster.objects.get().snapshot == taken.key
+    with pytest.raises(ConflictError, match="already uses restored data"):
+        actions.retry_operation(ACTOR, failed.pk)
+    succeed(undo())
+    assert get_revision("a") == taken.revision + 3
+
+
+def test_members_killed_late_in_a_restore_are_started_again(
+    taken, world, succeed, monkeypatch
+):
+    look, alive = AwaitHealth.observe, list(MEMBERS)
+
+    def reboot(handler, job):
+        while alive:
+            world.crash(f"a-{alive.pop()}", 137)
+        return look(handler, job)
+
+    monkeypatch.setattr(AwaitHealth, "observe", reboot)
+    succeed(restore(taken))
+    assert not alive
+    assert get_revision("a") == taken.revision
+
+
+def test_a_failed_restore_of_a_resized_cluster_rolls_back(
+    taken, world, finish, succeed
+):
+    succeed(actions.change_members(ACTOR, "a", ChangeRequest(kind="resize", size=5)))
+    for name in MEMBERS:
+        world.die_on_start(f"a-{name}", ["panic: no"], times=1)
+    assert finish(restore(taken)).state == "failed"
+    assert get_revision("a") == taken.revision + 3
+
+
+def test_volumes_without_a_snapshot_are_saved_by_the_next_restore(
+    taken, succeed, monkeypatch
+):
+    def refuse(*_):
+        raise BackendError(quote("No space left on device."), code="disk_full")
+
+    with monkeypatch.context() as patched:
+        patched.setattr(MemoryDriver, "rescued", refuse)
+        succeed(restore(taken))
+    assert Snapshot.objects.count() == 1
+    assert queries.pre_restore_view("a") is not None
+    succeed(restore(taken))
+    succeed(restore(Snapshot.objects.get(revision=taken.revision + 3)))
+    assert get_revision("a") == taken.revision + 3
+
+
+def test_undo_is_rejected_if_another_restore_happened(taken, succeed):
+    succeed(restore(taken))
+    shown = queries.pre_restore_view("a").since.isoformat()
+    succeed(restore(taken))
+    with pytest.raises(ConflictError, match="restored again"):
+        undo(shown=shown)
+
+
+def test_a_recovery_is_rejected_if_the_quorum_has_returned(cluster, world, finish):
+    sweep.check_clusters()
+    Observation.objects.filter(member__isnull=False).update(facts={})
+    before = world.things()
+    done = finish(
+        actions.recover_cluster(ACTOR, "a", confirm="a", accept=["can_return"])
+    )
+    assert (done.state, done.code) == ("rejected", "has_quorum")
+    assert world.things() == before
+
+
+def test_a_recovery_prefers_a_stopped_member_to_a_lagging_one(cluster, world, succeed):
+    Cluster.objects.update(hands_off=True)
+    driver = MemoryDriver(world.socket)
+    driver.stop_instance(driver.find_instance("a-etcd3").id)
+    for _ in range(5):
+        world.write(queries.cluster_page("a").endpoints[1])
+    driver.stop_instance(driver.find_instance("a-etcd2").id)
+    lose_members(world, "etcd1")
+    driver.start_instance(driver.find_instance("a-etcd3").id)
+    succeed(actions.recover_cluster(ACTOR, "a", confirm="a", accept=["can_return"]))
+    assert get_revision("a") == 6
+    assert queries.recovery_report("a").saved.startswith("etcd2 had 5 keys")
+
+
+def test_a_recovery_from_a_snapshot_does_not_bring_back_discarded_data(
+    taken, world, succeed
+):
+    succeed(restore(taken))
+    spec = Cluster.objects.get().to_spec()
+    for member in spec.members:
+        world.remove(spec.instance(member))
+        world.remove(spec.volume(member))
+    sweep.check_clusters()
+    succeed(actions.recover_cluster(ACTOR, "a", confirm="a", accept=["from_snapshot"]))
+    assert get_revision("a") == taken.revision
+    left = queries.recovery_report("a").left
+    assert {old.volume for old in left} == set(map(spec.volume, spec.members))
+
+
+def test_losing_authentication_and_exceeding_the_quota_need_consent(taken, world):
+    world.set_users("a-etcd1", {"root": "secret"})
+    sweep.check_clusters()
+    taken.manifest["size"] = 3 * 1024**3
+    taken.save()
+    with pytest.raises(SpecError) as refusal:
+        restore(taken)
+    codes = [problem.code for problem in refusal.value.problems]
+    assert codes == ["exceeds_quota", "disables_authentication"]
+    assert restore(taken, accept=codes).state == "queued"
+
+
+def test_an_internal_error_after_the_start_keeps_the_restored_volumes(
+    taken, succeed, monkeypatch
+):
+    operation = restore(taken)
+    with monkeypatch.context() as patched:
+        patched.setattr(AwaitHealth, "observe", lambda *_: 1 / 0)
+        with pytest.raises(ZeroDivisionError):
+            succeed(operation)
+    assert Cluster.objects.get().snapshot == taken.key
+    with pytest.raises(ConflictError, match="already uses restored data"):
+        actions.retry_operation(ACTOR, operation.pk)
+    succeed(undo())
+    assert get_revision("a") == taken.revision + 3
+
+
+def test_a_snapshot_does_not_prevent_the_retry_of_a_restore(
+    taken, world, finish, succeed
+):
+    for name in MEMBERS:
+        world.die_on_start(f"a-{name}", ["panic: no"], times=1)
+    failed = restore(taken)
+    assert finish(failed).state == "failed"
+    succeed(actions.take_snapshot(ACTOR, "a"))
+    succeed(actions.retry_operation(ACTOR, failed.pk))
+    assert get_revision("a") == taken.revision
+
+
+def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
+    cluster, world, succeed
+):
+    Cluster.objects.update(hands_off=True)
+    driver = MemoryDriver(world.socket)
+    driver.stop_instance(driver.find_instance("a-etcd3").id)
+    write_keys(world, "a", 5)
+    succeed(actions.take_snapshot(ACTOR, "a"))
+    lose_members(world, "etcd1", "etcd2")
+    succeed(actions.recover_cluster(ACTOR, "a", confirm="a"))
+    assert get_revision("a") == 6
+    assert Snapshot.objects.get(manifest__reason="recovery").revision == 1
+
+
+def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monkeypatch):
+    operation, look = restore(taken), AwaitHealth.observe
+
+    def cancel(handler, job):
+        actions.cancel_operation(ACTOR, operation.pk)
+        return look(handler, job)
+
+    monkeypatch.setattr(AwaitHealth, "observe", cancel)
+    succeed(operation)
+    assert operation.events.filter(code="too_late_to_cancel").exists()
+    assert get_revision("a") == taken.revision
+
+
+def test_recovery_skips_a_damaged_snapshot_and_reconfirms(
+    taken, world, finish, succeed, place
+):
+    succeed(actions.take_snapshot(ACTOR, "a"))
+    newer = Snapshot.objects.exclude(pk=taken.pk).get()
+    lose_members(world, *MEMBERS)
+    shown = queries.preview_recovery("a").fingerprint
+    assert shown == str(newer.pk)
+    (place / f"{newer.key}.db").write_bytes(bytes(newer.size))
+    assert finish(actions.verify_snapshot(ACTOR, newer.pk)).state == "failed"
+    assert queries.preview_recovery("a").snapshot.id == str(taken.pk)
+    with pytest.raises(ConflictError, match="has changed"):
+        actions.recover_cluster(
+            ACTOR, "a", confirm="a", accept=["from_snapshot"], shown=shown
+        )

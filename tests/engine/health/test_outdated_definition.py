@@ -1,0 +1,246 @@
+"""A panel restored from a backup makes no changes based on an outdated definition."""
+
+import pytest
+from django.db import connection
+from django.db.models.functions import Now
+
+from clusters import actions, queries
+from clusters.core.errors import ConflictError
+from clusters.engine import sweep, wiring
+from clusters.engine.health import full_check
+from clusters.engine.operations import dispatch
+from clusters.engine.operations.step_runner import StepRunner
+from clusters.models import Cluster, Installation, Observation, Operation, Snapshot
+from clusters.queries import ChangeRequest
+from tests.engine.change_helpers import assert_healthy
+from tests.engine.conftest import ACTOR
+from tests.engine.state_cache import PostgresBackup, SqliteBackup
+
+pytestmark = pytest.mark.guarantee
+
+CODE = "definition_outdated"
+OPTIONS = {"snapshot_count": 5000}
+
+
+def back_up():
+    return SqliteBackup() if connection.vendor == "sqlite" else PostgresBackup()
+
+
+def observe_page():
+    full_check.observe_cluster(Cluster.objects.get())
+    return queries.cluster_page("a")
+
+
+def definition():
+    spec = Cluster.objects.get().to_spec()
+    members = [
+        (m.name, spec.volume(m), spec.member_id(m), m.client_port, m.peer_port)
+        for m in spec.members
+    ]
+    return members, spec.version, spec.options, queries.cluster_page("a").cluster_id
+
+
+@pytest.fixture(autouse=True)
+def _home(settings, tmp_path):
+    settings.PANEL_HOME = tmp_path
+
+
+@pytest.fixture
+def driver(cluster, host):
+    return wiring.driver_for(host)
+
+
+@pytest.fixture
+def on_host(driver):
+    """Return a function that lists all instances with their state, and all volumes."""
+    mark = Installation.mark()
+    return lambda: (*driver.find_all(mark), *driver.find_volumes(mark))
+
+
+@pytest.fixture
+def ask(cluster, finish):
+    """Return a function that requests an operation by name."""
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    snapshot = Snapshot.objects.get().pk
+
+    def change_request(kind, **wanted):
+        wished = ChangeRequest(kind=kind, **wanted)
+        accept = ["single_member"]
+        return actions.change_members(ACTOR, "a", wished, confirm="a", accept=accept)
+
+    requests = {
+        "restore": lambda: actions.restore_in_place(ACTOR, snapshot, confirm="a"),
+        "replace": lambda: actions.replace_member(
+            ACTOR, "a", "etcd2", accept=["member_not_lost"]
+        ),
+        "grow": lambda: change_request("resize", size=5),
+        "shrink": lambda: change_request("resize", size=1),
+        "configure": lambda: change_request("configure", options=OPTIONS),
+        "delete": lambda: actions.delete_cluster(ACTOR, "a", confirm="a"),
+    }
+    return lambda name: requests[name]()
+
+
+@pytest.fixture
+def forget(ask, finish):
+    """Return a function that runs operations, then restores the database.
+
+    It returns the definition that the restore discarded.
+    """
+
+    def run_and_forget(*names):
+        backup = back_up()
+        for name in names:
+            assert finish(ask(name)).state == "succeeded"
+        current = definition()
+        backup.put_back()
+        return current
+
+    return run_and_forget
+
+
+@pytest.mark.parametrize(
+    "history",
+    ["restore", "replace grow", "grow", "shrink", "configure", "restore replace"],
+)
+def test_adoption_recovers_the_definition(history, forget, on_host, ask, finish):
+    current = forget(*history.split())
+    before = on_host()
+
+    assert sweep.check_clusters() == 0
+    page = queries.cluster_page("a")
+    assert (page.verdict.code, page.next_act.offer) == (CODE, "adopt")
+    with pytest.raises(ConflictError) as refusal:
+        ask("configure")
+    assert refusal.value.code == CODE
+
+    actions.adopt_members(ACTOR, "a", fingerprint=page.outdated.fingerprint)
+    assert (definition(), on_host()) == (current, before)
+    assert observe_page().outdated is None
+    assert_healthy(len(current[0]))
+    assert finish(ask("delete")).state == "succeeded"
+    assert on_host() == ()
+
+
+@pytest.mark.parametrize(
+    "kind",
+    ["repair", "upgrade", "configure", "replace", "restore", "clean_up", "delete"],
+)
+def test_a_queued_operation_stops_before_any_check(kind, forget, on_host, finish):
+    forget("restore")
+    before = on_host()
+    done = finish(Operation.open_for(Cluster.objects.get(), kind, {}, via="panel"))
+    assert (done.state, done.code, on_host()) == ("rejected", CODE, before)
+    assert queries.cluster_page("a").outdated
+
+
+@pytest.mark.parametrize("name", ["restore", "replace", "grow", "configure"])
+def test_an_operation_active_in_the_backup_is_not_rolled_back(
+    name, ask, finish, on_host, monkeypatch
+):
+    operation = ask(name)
+    with monkeypatch.context() as patch:
+        patch.setattr(StepRunner, "work", lambda self: self.journal.park(0))
+        dispatch.advance_operation(operation.pk)
+    backup = back_up()
+    assert finish(operation).state == "succeeded"
+    current, before = definition(), on_host()
+    backup.put_back()
+    Operation.objects.filter(pk=operation.pk).update(deadline=Now(), touched=True)
+
+    done = finish(operation)
+    assert (done.state, done.code, on_host()) == ("needs_operator", CODE, before)
+    actions.adopt_members(ACTOR, "a")
+    assert definition() == current
+    with pytest.raises(ConflictError) as refusal:
+        actions.retry_operation(ACTOR, operation.pk)
+    assert refusal.value.code == "superseded"
+
+
+def test_a_create_active_in_the_backup_keeps_its_members(create, finish):
+    operation = create()
+    backup = back_up()
+    assert finish(operation).state == "succeeded"
+    backup.put_back()
+    assert finish(operation).code == CODE
+    actions.adopt_members(ACTOR, "a")
+    observe_page()
+    assert_healthy(3)
+
+
+def test_a_host_that_was_down_is_checked_before_its_first_change(
+    forget, ask, finish, on_host, host
+):
+    forget("restore")
+    before = on_host()
+    Observation.objects.filter(host=host).update(status="unusable")
+    assert (finish(ask("delete")).code, on_host()) == (CODE, before)
+
+
+def test_accepting_the_cluster_id_does_not_lift_the_guard(forget):
+    forget("restore")
+    observe_page()
+    actions.accept_cluster_id(ACTOR, "a", cluster_id=observe_page().found_id)
+    assert observe_page().verdict.code == CODE
+
+
+def test_members_that_are_down_get_their_ids_once_they_answer(forget, driver):
+    current = forget("restore", "replace")
+    instances = driver.find_all(Installation.mark())
+    for instance in instances:
+        driver.stop_instance(instance.id)
+    assert observe_page().next_act.offer == "adopt"
+    actions.adopt_members(ACTOR, "a")
+    for instance in instances:
+        driver.start_instance(instance.id)
+    observe_page()
+    assert definition() == current
+
+
+def test_a_removed_container_is_recreated_on_the_newer_volume(forget, driver, finish):
+    current = forget("replace")
+    driver.remove_instance(driver.find_instance("a-etcd2").id)
+    assert sweep.check_clusters() == 0
+    actions.adopt_members(ACTOR, "a")
+    assert sweep.check_clusters() == 1
+    assert finish(Operation.objects.get(kind="repair")).state == "succeeded"
+    assert definition() == current
+
+
+def test_none_of_several_newer_volumes_is_guessed_or_expires(forget, driver):
+    forget("replace", "replace")
+    driver.remove_instance(driver.find_instance("a-etcd2").id)
+    assert "several newer volumes" in observe_page().outdated.differences[0]
+    actions.adopt_members(ACTOR, "a")
+    page = observe_page()
+    assert (page.members[1].status, page.outdated) == ("lost", None)
+    assert [old.volume for old in page.old_data] == ["a-etcd2-data"]
+
+
+def test_a_member_added_again_is_not_removed_as_a_leftover(
+    ask, finish, forget, on_host, host
+):
+    assert finish(ask("shrink")).state == "succeeded"
+    backup = back_up()
+    Cluster.objects.update(old_data=[])  # as after their clean-up
+    for name in ("a-etcd2-data", "a-etcd3-data", "a-etcd1-data"):
+        if name != definition()[0][0][1]:
+            wiring.driver_for(host).remove_volume(name)
+    assert finish(ask("grow")).state == "succeeded"
+    before = on_host()
+    backup.put_back()
+    full_check.observe_host(host)
+    assert on_host() == before
+    observe_page()
+    assert actions.adopt_members(ACTOR, "a").old_data == []
+
+
+def test_only_the_differences_that_were_shown_are_adopted(forget):
+    with pytest.raises(ConflictError) as refusal:
+        actions.adopt_members(ACTOR, "a")
+    assert refusal.value.code == "nothing_to_adopt"
+    forget("grow")
+    observe_page()
+    with pytest.raises(ConflictError) as refusal:
+        actions.adopt_members(ACTOR, "a", fingerprint="0" * 16)
+    assert (refusal.value.code, observe_page().size) == ("changed_meanwhile", 3)

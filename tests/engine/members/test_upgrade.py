@@ -1,0 +1,164 @@
+"""Rolling upgrades and downgrades of etcd."""
+
+import pytest
+
+from clusters import actions, queries
+from clusters.engine.health import full_check
+from clusters.engine.steps import versions
+from clusters.models import Cluster, Operation
+from clusters.queries import ChangeRequest
+from tests.engine.change_helpers import assert_healthy, get_rejection_codes
+from tests.engine.conftest import ACTOR
+
+pytestmark = pytest.mark.siblings(one_in=2)
+
+OLD, NEW, NEWEST = "3.5.36", "3.6.17", "3.7.4"
+
+
+@pytest.fixture
+def begin(form, world):
+    """Return a function that forms a cluster of a version; all others are pullable."""
+
+    def ask(version=OLD, **wanted):
+        for release in ("3.4.45", "3.5.30", "3.6.10", OLD, NEW, NEWEST):
+            world.offer_image(f"quay.io/coreos/etcd:v{release}")
+        return form(version=version, **wanted)
+
+    return ask
+
+
+def current_versions():
+    page = queries.cluster_page("a")
+    return page.version, {member.version for member in page.members}
+
+
+def created(world, before):
+    calls = world.calls()[before:]
+    return [c["target"] for c in calls if c["verb"] == "create_instance"]
+
+
+def test_upgrade_and_downgrade_one_minor_version_at_a_time(begin, change, world):
+    begin()
+    change("lead", "etcd1")
+    before, volumes = len(world.calls()), world.things()["volumes"]
+    revision = world.write(queries.cluster_page("a").endpoints[0])
+    for release in (NEW, NEWEST):
+        assert change("upgrade", version=release).state == "succeeded"
+        assert current_versions() == (release, {release})
+    assert created(world, before)[:3] == ["a-etcd2", "a-etcd3", "a-etcd1"]
+    for release in (NEW, OLD):
+        assert change("downgrade", version=release).state == "succeeded"
+        assert current_versions() == (release, {release})
+    assert_healthy(3)
+    assert world.things()["volumes"] == volumes
+    assert world.write(queries.cluster_page("a").endpoints[0]) == revision + 1
+
+
+def test_default_target_is_the_next_version_on_the_path(begin, change):
+    begin("3.5.30")
+    for release in (OLD, NEW, NEWEST):
+        assert change("upgrade").state == "succeeded"
+        assert current_versions() == (release, {release})
+    assert get_rejection_codes("upgrade") == ["version_unchanged"]
+    assert change("downgrade").state == "succeeded"
+    assert current_versions() == (NEW, {NEW})
+
+
+def test_check_with_a_stale_cluster_row_reports_no_drift(begin, change):
+    cluster = begin()
+    assert change("upgrade", version=NEW).state == "succeeded"
+    full_check.observe_cluster(cluster)  # row has the old version
+    assert queries.cluster_page("a").drift == ()
+
+
+def test_failed_member_rolls_back_the_upgrade(begin, change, world):
+    begin()
+    world.die_on_start("a-etcd3", ["it died"])
+    done = change("upgrade", version=NEW)
+    assert (done.state, done.code) == ("failed", "member_exited")
+    assert current_versions() == (OLD, {OLD})
+    assert_healthy(3)
+
+
+def test_a_downgrade_that_fails_leaves_the_newer_release(begin, change, world):
+    begin(NEW)
+    world.die_on_start("a-etcd3", ["it died"])
+    assert change("downgrade", version=OLD).state == "failed"
+    assert current_versions() == (NEW, {NEW})
+    assert_healthy(3)
+    assert change("upgrade", version=NEWEST).state == "succeeded"
+
+
+def test_no_rollback_once_the_cluster_version_has_changed(begin, finish, monkeypatch):
+    """The cancel arrives after the last member serves."""
+    begin()
+    change_request = ChangeRequest(kind="upgrade", version=NEW)
+    operation = actions.change_members(ACTOR, "a", change_request)
+    judge = versions.CommitVersion.evaluate
+
+    def cancelled_first(self, job, seen):
+        row = Operation.objects.get(pk=operation.pk)
+        if row.cancel_requested_at is None:
+            actions.cancel_operation(ACTOR, operation.pk)
+            return versions._not_yet(versions.say("not yet"))
+        return judge(self, job, seen)
+
+    monkeypatch.setattr(versions.CommitVersion, "evaluate", cancelled_first)
+    done = finish(operation)
+    full_check.observe_cluster(Cluster.objects.get())
+    assert done.state == "cancelled"
+    assert "they cannot be rolled back" in done.advice
+    assert current_versions() == (NEW, {NEW})
+    assert_healthy(3)
+
+
+def test_missing_image_changes_nothing(begin, change, world):
+    begin()
+    before = len(world.calls())
+    done = change("upgrade", version="3.6.16")
+    assert (done.state, done.code) == ("rejected", "image_not_found")
+    assert created(world, before) == []
+    assert current_versions() == (OLD, {OLD})
+
+
+@pytest.mark.parametrize(
+    ("now", "asked", "code", "words"),
+    [
+        ("3.4.45", f"upgrade {NEW}", "minor_skipped", "3.5.36, 3.6.17"),
+        (OLD, f"upgrade {NEWEST}", "minor_skipped", "3.6.17, 3.7.4"),
+        ("3.5.30", f"upgrade {NEW}", "patch_first", "3.5.36, 3.6.17"),
+        ("3.6.10", f"upgrade {NEWEST}", "patch_first", "3.6.17, 3.7.4"),
+        (OLD, f"upgrade {OLD}", "version_unchanged", OLD),
+        (NEW, f"upgrade {OLD}", "version_older", "downgrade"),
+        (OLD, "upgrade 3.9.1", "version_unknown", "not a supported version"),
+        (OLD, "upgrade latest", "version_unknown", "latest"),
+        (OLD, "downgrade 3.4.45", "no_way_back", "3.4"),
+        (NEWEST, f"downgrade {OLD}", "minor_skipped", "3.6.17, 3.5.36"),
+        (OLD, f"downgrade {NEW}", "version_newer", "upgrade"),
+    ],
+)
+def test_invalid_version_changes_are_rejected(begin, now, asked, code, words):
+    kind, goal = asked.split()
+    begin(now)
+    assert get_rejection_codes(kind, version=goal) == [code]
+    found = queries.member_change("a", ChangeRequest(kind=kind, version=goal))
+    assert words in str(found.problems[0].text)
+
+
+def test_upgrade_is_rejected_while_a_member_is_down(begin, change):
+    begin()
+    change("stop", "etcd2")
+    assert get_rejection_codes("upgrade", version=NEW) == ["other_member_down"]
+
+
+def test_single_member_upgrade_warns_of_downtime(begin, change):
+    begin(size=1)
+    assert get_rejection_codes("upgrade", version=NEW) == ["breaks_quorum"]
+    done = change("upgrade", version=NEW, accept=["breaks_quorum"], confirm="a")
+    assert done.state == "succeeded"
+    assert current_versions() == (NEW, {NEW})
+
+
+def test_option_unknown_to_the_target_version_is_rejected(begin, change):
+    begin(NEW, options={"max_learners": 2})
+    assert get_rejection_codes("downgrade", version=OLD) == ["option_invalid"]

@@ -1,0 +1,91 @@
+"""A new panel restores a cluster from only a destination's address, key and
+passphrase.
+"""
+
+from contextlib import contextmanager
+
+from tests.continuous_writer import ContinuousWriter
+from tests.s3 import BUCKET, KEY, s3_server
+from tests.scenarios.backups.test_restore import keys
+from tests.scenarios.changes import endpoints, submit_and_wait
+from tests.scenarios.conftest import driven_panel
+from tests.scenarios.discovery_setup import version
+from tests.scenarios.panels import unique
+from tests.up.panels import until
+
+
+def destination_body(url):
+    return {
+        "name": "offsite",
+        "address": f"s3://{BUCKET}/etcd",
+        "endpoint": url,
+        "access_key": KEY.access_key,
+        "secret_key": KEY.secret_key,
+        "passphrase": "correct horse battery",
+    }
+
+
+def add_destination(driven, url):
+    """Add the destination and wait until a worker has found it usable."""
+    status, answer = driven.ask("POST", "/places/", destination_body(url))
+    assert status == 201, answer
+    until(lambda: driven.get("/places/offsite/")["usable"])
+
+
+def copies(driven):
+    found = driven.get("/places/offsite/")
+    return None if found["waiting"] else found["copies"]
+
+
+@contextmanager
+def another_panel(folder):
+    yield from driven_panel(folder, {})
+
+
+def test_a_new_panel_restores_from_the_copies_of_the_old_one(
+    discovery_panel, name, tmp_path
+):
+    driven = discovery_panel.driven
+    body = discovery_panel.body("static", "local", name, version=version("3.7"), size=1)
+    submit_and_wait(driven, "POST", "/clusters/", {**body, "accept": ["size_one"]})
+    with s3_server(tmp_path) as url:
+        add_destination(driven, url)
+        try:
+            submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
+            with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
+                until(lambda: len(writes.kept) > 20)
+            before = keys(driven, name)
+            submit_and_wait(driven, "POST", f"/clusters/{name}/snapshots/")
+            both = driven.get(f"/clusters/{name}/snapshots/")["results"]
+            oldest, newest = sorted(both, key=lambda row: row["revision"])
+            until(
+                lambda: (
+                    copies(driven) and _destinations_of(driven, newest) == ["offsite"]
+                )
+            )
+            driven.ask("DELETE", f"/snapshots/{oldest['id']}/")
+        finally:
+            driven.ask("DELETE", "/places/offsite/?confirm=offsite")
+
+        with another_panel(tmp_path / "new") as fresh:
+            add_destination(fresh, url)
+            until(lambda: _ids(fresh) >= {newest["id"]})
+            found = fresh.get(f"/snapshots/{newest['id']}/")
+            assert (found["is_here"], found["places"]) == (False, ["offsite"])
+            other = unique("returned")
+            submit_and_wait(
+                fresh,
+                "POST",
+                f"/snapshots/{newest['id']}/restore/",
+                {"name": other, "accept": ["size_one"]},
+            )
+            assert keys(fresh, other) == before
+            fresh.succeeded(fresh.delete(other))
+
+
+def _destinations_of(driven, snapshot):
+    return driven.get(f"/snapshots/{snapshot['id']}/")["places"]
+
+
+def _ids(driven):
+    return {row["id"] for row in driven.get("/snapshots/")["results"]}

@@ -1,0 +1,138 @@
+"""An exported Compose file runs with or without the data, and imports again."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from tests import dependencies
+from tests.scenarios.discovery_setup import version
+from tests.scenarios.panels import engine_client
+from tests.up.panels import until
+
+pytestmark = pytest.mark.siblings(one_in=2)
+
+LINE = "3.6"
+# With a member name in front, this exceeds the length limit of a host name.
+DOMAIN = "production.eu-central-1.compute.internal.example-company.test"
+
+
+def etcdctl(endpoint, *arguments):
+    """Return etcdctl's JSON output, or False if it fails."""
+    done = subprocess.run(
+        [
+            dependencies.etcd_dir(LINE) / "etcdctl",
+            f"--endpoints={endpoint}",
+            *arguments,
+            "-wjson",
+        ],
+        env={"ETCDCTL_API": "3"},
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=False,
+    )
+    return done.returncode == 0 and json.loads(done.stdout)
+
+
+def etcdctl_until_success(endpoint, *arguments):
+    """Retry etcdctl until the members have a leader, and return its output."""
+    return until(lambda: etcdctl(endpoint, *arguments))
+
+
+def compose(file, *arguments):
+    done = subprocess.run(
+        [dependencies.compose_binary(), "--file", file, *arguments],
+        env={**os.environ, "DOCKER_HOST": dependencies.engine("old")},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=300,
+        check=False,
+    )
+    assert done.returncode == 0, done.stderr
+
+
+def cluster_id(endpoint):
+    found = etcdctl_until_success(endpoint, "get", "nothing")
+    return format(found["header"]["cluster_id"], "x")
+
+
+@pytest.fixture(params=["static", "discovery_v2", "dns_srv"])
+def mode(request):
+    return request.param
+
+
+@pytest.fixture
+def page(discovery_panel, mode, name):
+    """Create a cluster with one key and return its detail."""
+    long = {"discovery": {"domain": f"{name}.{DOMAIN}"}} if mode == "dns_srv" else {}
+    body = discovery_panel.body(mode, "docker", name, version=version(LINE), **long)
+    _, made = discovery_panel.driven.ask("POST", "/clusters/", body)
+    discovery_panel.driven.succeeded(made["operation"])
+    page = discovery_panel.driven.get(f"/clusters/{name}/")
+    etcdctl_until_success(page["endpoints"][0], "put", "written", "before")
+    return page
+
+
+@pytest.fixture
+def text(discovery_panel, name, page):
+    """Return the cluster's exported Compose file."""
+    exported = discovery_panel.driven.get(f"/clusters/{name}/export/?format=compose")
+    (text,) = exported["files"].values()
+    return text
+
+
+@pytest.fixture
+def stopped(discovery_panel, name, page):
+    """Pause automatic repair and stop the cluster's containers."""
+    discovery_panel.driven.ask("PATCH", f"/clusters/{name}/", {"hands_off": True})
+    client = engine_client()
+    for member in page["members"]:
+        client.containers.get(f"{name}-{member['name']}").stop(timeout=5)
+    client.close()
+
+
+@pytest.mark.sampled(one_of=["mode"])
+def test_exported_cluster_keeps_its_data_and_cluster_id(
+    discovery_panel, name, page, text, stopped, tmp_path
+):
+    endpoint, file = page["endpoints"][0], tmp_path / "compose.yml"
+    file.write_text(text)
+    compose(file, "up", "--detach")
+    result = etcdctl_until_success(endpoint, "get", "written")
+    assert result["kvs"][0]["value"] == "YmVmb3Jl"  # "before" in base64
+    assert cluster_id(endpoint) == page["cluster_id"]
+    compose(file, "down")
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
+    compose(file, "up", "--detach")
+    assert cluster_id(endpoint) == page["cluster_id"]
+    assert not etcdctl_until_success(endpoint, "get", "written").get("kvs")
+    compose(file, "down", "--volumes")
+
+
+@pytest.mark.sampled(one_of=["mode"])
+def test_exported_file_imports_to_the_same_definition(
+    discovery_panel, name, mode, page, text
+):
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
+    wanted = {"compose": text, "name": name, "hosts": ["docker"], "discovery": "renew"}
+    _, plan = discovery_panel.driven.ask(
+        "POST", "/clusters/import/?dry_run=true", wanted
+    )
+    _assert_same(page, plan["plan"])
+    _, again = discovery_panel.driven.ask("POST", "/clusters/import/", wanted)
+    discovery_panel.driven.succeeded(again["operation"])
+    back = discovery_panel.driven.get(f"/clusters/{name}/")
+    assert [m["name"] for m in back["members"]] == [m["name"] for m in page["members"]]
+    assert (back["bootstrap"], back["version"]) == (mode, page["version"])
+    discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
+
+
+def _assert_same(page, plan):
+    assert plan["version"] == page["version"]
+    wanted = [(m["name"], m["endpoint"], m["peer_urls"][0]) for m in page["members"]]
+    assert [
+        (m["name"], m["endpoint"], m["peer_url"]) for m in plan["members"]
+    ] == wanted

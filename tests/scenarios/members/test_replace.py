@@ -1,0 +1,57 @@
+"""Replacement of a real member that lost its data."""
+
+import pytest
+
+from tests.faults.outside.helpers import await_state
+from tests.faults.outside.helpers import etcdctl as ask_etcd
+from tests.scenarios.data_loss import lose_container, lose_process, may_be_replaced
+from tests.scenarios.discovery_setup import KINDS, LINES, version
+from tests.scenarios.panels import etcdctl
+from tests.up.panels import until
+
+KEYS = 20
+OBSERVE_SECONDS = 60.0
+# Bootstrap modes tested for each minor version; not all support every mode.
+MODES_BY_VERSION = {
+    "3.4": ("static", "discovery_v2"),
+    "3.5": ("static", "discovery_v2", "dns_srv"),
+    "3.6": ("static", "discovery_v2", "discovery_v3", "dns_srv"),
+    "3.7": ("static", "discovery_v3", "dns_srv"),
+}
+CASES = [(line, mode) for line in LINES for mode in MODES_BY_VERSION[line]]
+
+
+@pytest.mark.sampled(rows=["host"])
+@pytest.mark.parametrize("host", KINDS)
+@pytest.mark.parametrize(("line", "mode"), CASES)
+def test_a_lost_member_is_replaced_and_has_all_keys(
+    discovery_panel, line, mode, host, name
+):
+    driven = discovery_panel.driven
+    body = discovery_panel.body(mode, host, name, version=version(line))
+    status, answer = driven.ask("POST", "/clusters/", body)
+    assert status == 202, answer
+    driven.succeeded(answer["operation"])
+    before = {row["name"]: row for row in driven.started(name)}
+    first = before["etcd1"]["endpoint"]
+    for number in range(KEYS):
+        ask_etcd(first, "put", f"key-{number}", "kept")
+    if host == "local":
+        lose_process(driven.panel, name, "etcd2")
+    else:
+        lose_container(name, "etcd2")
+    until(lambda: may_be_replaced(driven, name, "etcd2"), OBSERVE_SECONDS)
+    path = f"/clusters/{name}/members/etcd2/replace/"
+    status, answer = driven.ask("POST", path)
+    assert status == 202, answer
+    driven.succeeded(answer["operation"])
+    await_state(driven, name, "healthy")
+    after = {row["name"]: row for row in driven.started(name)}
+    assert after["etcd2"]["id"] != before["etcd2"]["id"]
+    assert after["etcd2"]["endpoint"] == before["etcd2"]["endpoint"]
+    listed = etcdctl(line, first)
+    assert listed == {row["id"]: row["name"] for row in after.values()}
+    new_endpoint = after["etcd2"]["endpoint"]
+    found = ask_etcd(new_endpoint, "get", "key-", "--prefix", "--keys-only")
+    assert len(found.split()) == KEYS
+    assert driven.get(f"/clusters/{name}/")["drift"] == []

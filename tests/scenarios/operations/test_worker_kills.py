@@ -1,0 +1,209 @@
+"""Operations recover within seconds when the worker or one of its children is killed.
+
+Operations on real etcd are killed at random moments; the seed is printed so that a
+failure can be reproduced. The lease outlasts the test, so recovery cannot rely on its
+expiry.
+"""
+
+import os
+import random
+import signal
+import threading
+import time
+from contextlib import contextmanager, suppress
+
+import psutil
+import pytest
+
+from tests import dependencies, sampling
+from tests.scenarios.conftest import driven_panel
+from tests.scenarios.data_loss import lose_process, may_be_replaced
+from tests.scenarios.panels import etcdctl, find_member_processes, unique
+from tests.up.panels import NEVER, is_monitor, until
+
+KILLS = 10
+RECOVERY_SECONDS = 10.0
+# Number of worker child processes that run operations.
+POOL_SIZE = 2
+LEASE = 600
+NEWEST = "3.7"
+pytestmark = pytest.mark.siblings
+
+
+@pytest.fixture(scope="module")
+def embedded(tmp_path_factory):
+    longer = {"ETCDPANEL_LEASE_SECONDS": f"{LEASE}"}
+    yield from driven_panel(tmp_path_factory.mktemp("embedded"), longer)
+
+
+@pytest.fixture(scope="module")
+def dice():
+    seed = sampling.seed()
+    print(f"ETCDPANEL_SEED={seed}")  # noqa: T201 (to repeat a failure)
+    return random.Random(seed)
+
+
+def kill_group(driven):
+    worker = driven.panel.pids()["worker"]
+    os.killpg(worker, signal.SIGKILL)
+    driven.panel.replaced("worker", worker)
+    until(lambda: len(children_of_worker(driven)) >= POOL_SIZE)
+
+
+def kill_child(driven):
+    children = children_of_worker(driven)
+    if children:
+        with suppress(psutil.NoSuchProcess):
+            random.choice(children).kill()
+
+
+def children_of_worker(driven):
+    """Return the worker's child processes, or [] if it has just exited."""
+    with suppress(KeyError, psutil.NoSuchProcess):
+        children = psutil.Process(driven.panel.pids()["worker"]).children()
+        return [child for child in children if not is_monitor(child)]
+    return []
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("kill", [kill_group, kill_child])
+@pytest.mark.parametrize("attempt", range(KILLS))
+def test_a_killed_create_finishes_by_itself(
+    embedded, dice, kill, attempt, record_property
+):
+    driven = embedded
+    name = unique("k")
+    operation = driven.create(name, "local", version=dependencies.etcd_dir(NEWEST).name)
+    NEVER.wait(dice.uniform(0.0, 1.2))
+    before = {
+        process.pid: process.create_time()
+        for process in find_member_processes(driven.panel)
+    }
+    kill(driven)
+    killed = time.monotonic()
+    progress = driven.succeeded(operation)
+    seconds = time.monotonic() - killed
+    record_property("recovered_after", round(seconds, 1))
+    assert seconds < RECOVERY_SECONDS
+    now = {
+        process.pid: process.create_time()
+        for process in find_member_processes(driven.panel)
+    }
+    assert before.items() <= now.items(), "a started member keeps its start time"
+    assert len(now) == 3
+    numbers = [event["number"] for event in driven.events(operation)]
+    assert numbers == list(range(1, progress["last_event"] + 1))
+    driven.succeeded(driven.delete(name))
+    assert find_member_processes(driven.panel) == []
+
+
+@pytest.fixture(scope="module")
+def losing(embedded):
+    """Yield a cluster that the following tests share and change."""
+    name = unique("k")
+    version = dependencies.etcd_dir(NEWEST).name
+    embedded.succeeded(embedded.create(name, "local", version=version))
+    yield name
+    embedded.succeeded(embedded.delete(name))
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("kill", [kill_group, kill_child])
+@pytest.mark.parametrize("attempt", range(KILLS))
+def test_a_killed_replacement_finishes_by_itself(
+    embedded, losing, dice, kill, attempt, record_property
+):
+    driven, member = embedded, dice.choice(["etcd1", "etcd2", "etcd3"])
+    others = [row for row in driven.started(losing) if row["name"] != member]
+    lose_process(driven.panel, losing, member)
+    until(lambda: may_be_replaced(driven, losing, member))
+    status, answer = driven.ask("POST", f"/clusters/{losing}/members/{member}/replace/")
+    assert status == 202, answer
+    NEVER.wait(dice.uniform(0.0, 2.0))
+    kill(driven)
+    killed = time.monotonic()
+    driven.succeeded(answer["operation"])
+    record_property("recovered_after", round(time.monotonic() - killed, 1))
+    members = driven.started(losing)
+    assert [row for row in members if row["name"] != member] == [
+        row | _volatile_fields(members, row["name"]) for row in others
+    ]
+    listed = etcdctl(NEWEST, others[0]["endpoint"])
+    assert listed == {row["id"]: row["name"] for row in members}
+    assert len(find_member_processes(driven.panel)) == len(members)
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("kill", [kill_group, kill_child])
+@pytest.mark.parametrize("attempt", range(KILLS))
+def test_a_killed_resize_finishes_by_itself(
+    embedded, losing, dice, kill, attempt, record_property
+):
+    """Alternates between 5 and 3 members, starting where the last run ended."""
+    driven, now = embedded, len(embedded.started(losing))
+    size = 5 if now == 3 else 3
+    body = {"size": size}
+    status, answer = driven.ask("POST", f"/clusters/{losing}/resize/", body)
+    assert status == 202, answer
+    NEVER.wait(dice.uniform(0.0, 10.0 if size == 5 else 1.0))
+    kill(driven)
+    killed = time.monotonic()
+    driven.succeeded(answer["operation"])
+    record_property("recovered_after", round(time.monotonic() - killed, 1))
+    members = driven.started(losing)
+    listed = etcdctl(NEWEST, members[0]["endpoint"])
+    assert listed == {row["id"]: row["name"] for row in members}
+    assert len(find_member_processes(driven.panel)) == len(members) == size
+
+
+@pytest.mark.sampled(rows=())
+@pytest.mark.parametrize("kill", [kill_group, kill_child])
+@pytest.mark.parametrize("attempt", range(KILLS))
+def test_a_killed_upgrade_finishes_by_itself(
+    embedded, losing, dice, kill, attempt, record_property
+):
+    """Alternates between downgrade and upgrade; the quorum must always hold."""
+    driven = embedded
+    is_new = driven.get(f"/clusters/{losing}/")["version"].startswith(NEWEST)
+    act = "downgrade" if is_new else "upgrade"
+    then = dependencies.etcd_dir("3.6" if is_new else NEWEST).name
+    with track_min_members(driven.panel) as fewest:
+        status, answer = driven.ask(
+            "POST", f"/clusters/{losing}/{act}/", {"version": then}
+        )
+        assert status == 202, answer
+        NEVER.wait(dice.uniform(0.0, 12.0))
+        kill(driven)
+        killed = time.monotonic()
+        driven.succeeded(answer["operation"])
+        record_property("recovered_after", round(time.monotonic() - killed, 1))
+    members = driven.started(losing)
+    assert {row["version"] for row in members} == {then}
+    assert len(find_member_processes(driven.panel)) == len(members)
+    assert fewest == [len(members) - 1]
+
+
+@contextmanager
+def track_min_members(panel):
+    """Yield a list that ends up holding the lowest number of running members."""
+    seen, over = [], threading.Event()
+
+    def look():
+        while not over.wait(0.1):
+            seen.append(len(find_member_processes(panel)))
+            seen[:] = [min(seen)]
+
+    looking = threading.Thread(target=look)
+    looking.start()
+    try:
+        yield seen
+    finally:
+        over.set()
+        looking.join()
+
+
+def _volatile_fields(members, name):
+    """Return the fields that change while a member keeps running."""
+    row = next(row for row in members if row["name"] == name)
+    changing = ("is_leader", "raft_index", "db_size", "db_size_in_use", "seen_at")
+    return {key: row[key] for key in (*changing, "since")}
