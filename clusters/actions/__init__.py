@@ -61,6 +61,7 @@ from clusters.actions.provisioning.lifecycle import create_cluster, delete_clust
 from clusters.actions.provisioning.preflight import start_check
 from clusters.actions.retry import retry_operation
 from clusters.actions.submission import Actor
+from clusters.compat.keywords import accept_released_keywords
 
 __all__ = [
     "Actor",
@@ -136,3 +137,5 @@ prove_snapshot = verify_snapshot
 remove_place = remove_destination
 set_hands_off = set_repair_paused
 take_member_back = roll_back_member
+
+accept_released_keywords(globals())

@@ -3,6 +3,7 @@
 They return frozen view dataclasses with messages in the active language.
 """
 
+from clusters.compat.keywords import accept_released_keywords
 from clusters.queries.backups.destinations import (
     DestinationRow,
     destination_list,
@@ -213,3 +214,5 @@ removal_of = preview_removal
 replacement = preview_replacement
 surroundings = load_environment
 warnings_of = request_warnings
+
+accept_released_keywords(globals())

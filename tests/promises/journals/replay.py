@@ -16,7 +16,7 @@ def repeatable_ids(monkeypatch):
     numbers = random.Random(0)
     fixed = SimpleNamespace(token_hex=lambda size: numbers.randbytes(size).hex())
     for name, module in list(sys.modules.items()):
-        if name.startswith("tests.drivers.pretended_") and hasattr(module, "secrets"):
+        if name.startswith("tests.drivers.fake.") and hasattr(module, "secrets"):
             monkeypatch.setattr(module, "secrets", fixed)
 
 
