@@ -12,13 +12,13 @@ __all__ = ["cluster", "lost"]
 
 pytestmark = pytest.mark.siblings
 
-# The words outside <code> and <pre> that span two lines.
+# The visible words outside <code> and <pre> that span two lines.
 BROKEN_WORDS = r"""() => {
   const broken = [];
   const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   while (walker.nextNode()) {
     const text = walker.currentNode;
-    if (text.parentElement.closest("code, pre")) continue;
+    if (text.parentElement.closest("code, pre, .unseen")) continue;
     for (const word of text.data.matchAll(/\w+/g)) {
       const range = new Range();
       range.setStart(text, word.index);
