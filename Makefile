@@ -48,7 +48,7 @@ check: $(TOOLS) ## lint, types, import contracts, templates, migrations
 bench: $(TOOLS) ## print the figures, each beside what it is compared with
 	@exec $(PYTHON) -m tests.bench
 
-# docs/sequence-test.md explains the variables.
+# docs/internals/sequence-test.md explains the variables.
 soak: $(TOOLS) ## run 300 random operations and faults on real etcd, then some with 500 MB
 	@exec $(PYTHON) -m tests.sequences $(if $(ON),--on '$(ON)') $(if $(STEPS),--steps '$(STEPS)') \
 	  $(if $(SEED),--seed '$(SEED)') $(if $(MB),--mb '$(MB)') \
@@ -62,7 +62,7 @@ soak-panel: $(TOOLS) ## kill the panel's processes at random for MINUTES=3 while
 screenshots: $(TOOLS) ## take the README's pictures, of a panel made for them
 	@exec $(PYTHON) -m tests.pictures
 
-docs: $(TOOLS) ## regenerate docs/command-line.md from the commands
+docs: $(TOOLS) ## regenerate docs/reference/command-line.md from the commands
 	@exec $(PYTHON) -m tests.management.reference
 
 # Universal: one lock for every Python and platform that is supported. Extras stay in it:

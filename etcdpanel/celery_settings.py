@@ -2,7 +2,7 @@
 
 A task message is only a notification: it may be lost (between the broker's POP and the
 worker recording it) or delivered twice. Operations are stored in the database; see
-docs/decisions/0001-doorbell.md.
+docs/internals/decisions/0001-task-messages.md.
 """
 
 from kombu import Queue

@@ -1,6 +1,6 @@
 """Django settings, read from the environment with safe defaults.
 
-docs/settings.md explains each variable; a test compares the two.
+docs/reference/settings.md explains each variable; a test compares the two.
 """
 
 from datetime import timedelta

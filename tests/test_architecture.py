@@ -91,15 +91,15 @@ def test_import_layers_are_respected():
 
 @pytest.mark.parametrize("kind", HostKind)
 def test_every_kind_of_host_has_a_driver_and_a_page(kind):
-    assert kind.value in headings("docs/drivers.md")
+    assert kind.value in headings("docs/internals/drivers.md")
     assert has_module("drivers", kind.value)
 
 
 @pytest.mark.parametrize("mode", BootstrapMode)
 def test_every_bootstrap_mode_has_a_heading_and_a_page_of_its_own(mode):
-    overview = (ROOT / "docs/bootstrap.md").read_text(encoding="utf-8")
+    overview = (ROOT / "docs/reference/bootstrap.md").read_text(encoding="utf-8")
     page = f"bootstrap-{mode.value.replace('_', '-')}.md"
-    assert (ROOT / "docs" / page).exists()
+    assert (ROOT / "docs/reference" / page).exists()
     assert f"\n| [{mode.value}]({page}) |" in overview
 
 

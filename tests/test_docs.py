@@ -15,11 +15,12 @@ from clusters.core.spec import BootstrapMode
 ROOT = Path(__file__).resolve().parent.parent
 DOCS = ROOT / "docs"
 README = (ROOT / "README.md").read_text()
-OVERVIEW = (ROOT / "docs/bootstrap.md").read_text()
+OVERVIEW = (ROOT / "docs/reference/bootstrap.md").read_text()
 PAGES = {
-    mode: DOCS / f"bootstrap-{mode.replace('_', '-')}.md" for mode in BootstrapMode
+    mode: DOCS / f"reference/bootstrap-{mode.replace('_', '-')}.md"
+    for mode in BootstrapMode
 }
-DECISIONS = sorted((DOCS / "decisions").glob("[0-9]*.md"))
+DECISIONS = sorted((DOCS / "internals/decisions").glob("[0-9]*.md"))
 ALL_PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
 SOURCES = [
     *ROOT.glob("*.toml"),
@@ -54,7 +55,7 @@ def test_each_page_is_in_the_table_of_the_readme():
 
 
 def test_each_decision_is_in_the_table_of_decisions():
-    table = (ROOT / "docs/decisions/README.md").read_text()
+    table = (ROOT / "docs/internals/decisions/README.md").read_text()
     rows = re.findall(r"^\| (\d+) \| \[[^]]+\]\(([^)]+)\)", table, re.MULTILINE)
     assert [name for _, name in rows] == [page.name for page in DECISIONS]
     assert [int(number) for number, _ in rows] == list(range(1, len(rows) + 1))
@@ -87,7 +88,7 @@ def test_the_first_commands_have_no_placeholder_and_use_the_default_port():
 def test_readme_figures_match_the_performance_page():
     chapter = README[README.index("\n## Figures\n") :].split("\n## ")[1]
     figures = re.findall(r"\d[\d.]* (?:s|MB)\b", chapter)
-    page = (ROOT / "docs/performance.md").read_text()
+    page = (ROOT / "docs/reference/performance.md").read_text()
     assert figures
     assert [figure for figure in figures if figure not in page] == []
 
@@ -113,7 +114,10 @@ def test_links_resolve(page):
 @pytest.mark.parametrize("page", sorted(DOCS.rglob("*.md")), ids=named)
 def test_each_page_links_back_to_the_index(page):
     links = {(page.parent / link).resolve() for link, _ in LINK.findall(prose(page))}
-    assert ROOT / "README.md" in links or ROOT / "docs/decisions/README.md" in links
+    assert (
+        ROOT / "README.md" in links
+        or ROOT / "docs/internals/decisions/README.md" in links
+    )
 
 
 @pytest.mark.parametrize("page", ALL_PAGES, ids=named)

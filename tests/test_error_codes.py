@@ -11,7 +11,7 @@ from clusters.core.health.diagnosis import ALL_CAUSES
 from clusters.core.health.issue import IssueCode
 
 ROOT = Path(__file__).resolve().parent.parent
-PAGE = ROOT / "docs/error-codes.md"
+PAGE = ROOT / "docs/reference/error-codes.md"
 CODE = re.compile(r"[a-z][a-z0-9_]*")
 # Calls whose codes are not in the reference: rejected requests, whose message says what
 # to change, and log lines. Any other call that takes a `code` must be documented.

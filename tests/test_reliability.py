@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parent.parent
-PAGE = (ROOT / "docs/fault-tests.md").read_text()
+PAGE = (ROOT / "docs/internals/fault-tests.md").read_text()
 LINES = re.findall(r"^\| ([FP]\d+) \|(.*)\|$", PAGE, re.MULTILINE)
 ROWS = dict(LINES)
 NAMED = re.compile(r"`(tests/[\w/]+\.py)(?:::(\w+))?`")

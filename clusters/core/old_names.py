@@ -1,7 +1,7 @@
 """Old names of commands, flags and REST routes, with their current names.
 
 Old names keep working. Help does not list them, and the OpenAPI schema marks old routes
-as deprecated. `make docs` writes these tables into docs/command-line.md.
+as deprecated. `make docs` writes these tables into docs/reference/command-line.md.
 """
 
 from typing import NamedTuple

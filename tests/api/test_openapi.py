@@ -36,7 +36,7 @@ from clusters.queries.operations import progress as operation_views
 from clusters.queries.provisioning import checks as check_views
 from clusters.queries.provisioning import previews
 
-DOCS = Path(__file__).parents[2] / "docs/api.md"
+DOCS = Path(__file__).parents[2] / "docs/reference/api.md"
 
 
 def test_schema_is_valid(tmp_path):

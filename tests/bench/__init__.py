@@ -1,1 +1,1 @@
-"""Benchmarks for docs/performance.md, each measured against a reference."""
+"""Benchmarks for docs/reference/performance.md, each measured against a reference."""

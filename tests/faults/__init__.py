@@ -1,1 +1,1 @@
-"""Faults of the programme on real parts; docs/fault-tests.md has the table."""
+"""Fault tests on real services, listed in docs/internals/fault-tests.md."""

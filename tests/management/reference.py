@@ -1,4 +1,4 @@
-"""Write docs/command-line.md from the commands' parsers; `make docs` runs it.
+"""Write docs/reference/command-line.md from the commands' parsers; `make docs` runs it.
 
 Text between `<!-- generated -->` and `<!-- end -->` is replaced. The rest is written by
 hand and kept: the introduction, and the notes below each command. An argument that has
@@ -17,7 +17,7 @@ from django.core.management import load_command_class
 from clusters.core.old_names import OLD_COMMANDS, OLD_FLAGS, OLD_ROLES, OLD_ROUTES
 from etcdpanel import help_page
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "command-line.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/command-line.md"
 BEGIN, END = "<!-- generated -->", "<!-- end -->"
 WIDTH = 120
 DJANGO_FLAGS = {"--help", "--skip-checks"}

@@ -1,4 +1,4 @@
-"""docs/command-line.md documents every command, option and exit code."""
+"""docs/reference/command-line.md documents every command, option and exit code."""
 
 import re
 from pathlib import Path
@@ -10,7 +10,7 @@ from clusters.core.old_names import OLD_COMMANDS
 from clusters.management.base import ExitCode
 from tests.management import reference
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "command-line.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/command-line.md"
 COMMANDS = sorted(name for name, app in get_commands().items() if app == "clusters")
 
 

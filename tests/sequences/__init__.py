@@ -1,1 +1,1 @@
-"""Sequences of operations and faults on real etcd; see docs/sequence-test.md."""
+"""Random operations and faults on real etcd; see docs/internals/sequence-test.md."""

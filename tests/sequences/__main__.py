@@ -1,4 +1,4 @@
-"""`python -m tests.sequences`, which `make soak` runs; see docs/sequence-test.md."""
+"""The command behind `make soak`; see docs/internals/sequence-test.md."""
 
 import argparse
 import secrets

@@ -8,7 +8,7 @@ class SequenceError(AssertionError):
 
 
 class GuaranteeError(SequenceError):
-    """A guarantee of docs/reliability.md was violated."""
+    """A guarantee of docs/reference/reliability.md was violated."""
 
     def __init__(self, guarantee: int, what: str) -> None:
         super().__init__(f"guarantee {guarantee}: {what}")

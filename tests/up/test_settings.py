@@ -94,7 +94,7 @@ def test_default_dns_image_is_the_tested_one(tmp_path):
 
 
 def test_install_guide_names_the_production_variables():
-    guide = (ROOT / "docs/install.md").read_text()
+    guide = (ROOT / "docs/guides/install.md").read_text()
 
     assert {name for name in PRODUCTION if name not in guide} == set()
 
@@ -113,7 +113,7 @@ def test_documented_variables_match_those_that_are_read():
     read = set()
     for path in code:
         read |= set(re.findall(r'"(ETCDPANEL_[A-Z_]+)"', path.read_text()))
-    guide = (ROOT / "docs/settings.md").read_text()
+    guide = (ROOT / "docs/reference/settings.md").read_text()
     explained = re.findall(r"^\| `(ETCDPANEL_[A-Z_]+)`", guide, re.MULTILINE)
 
     assert read - {"ETCDPANEL_FAILPOINTS"} == set(explained)  # used only by tests
