@@ -16,8 +16,8 @@ CODE = re.compile(r"[a-z][a-z0-9_]*")
 # Calls whose codes are not in the reference: rejected requests, whose message says what
 # to change, and log lines. Any other call that takes a `code` must be documented.
 UNLISTED = {
-    *("Problem", "Misfit", "ErrorDetail", "ValidationError", "PanelError"),
-    *("ConflictError", "NotFoundError", "IdempotencyError", "Line"),
+    *("Problem", "ProblemDetails", "Incompatibility", "ErrorDetail", "ValidationError"),
+    *("PanelError", "ConflictError", "NotFoundError", "IdempotencyError", "LogLine"),
 }
 
 
