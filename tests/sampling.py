@@ -20,8 +20,8 @@ MARKER = """sampled(rows=None, one_of=(), least=1): run some of the combinations
 test. rows: the parameters whose every value must come, by default all; a tuple of names
 stands for their combinations, a function for what it makes of them. one_of: instead of
 rows, the parameters of which any value will do. least: so many tests at least"""
-SIBLINGS_MARKER = """siblings(one_in=3): the tests of this module or class are of one kind, and
-slow: a run takes one in so many of them, with what is chosen of their combinations"""
+SIBLINGS_MARKER = """siblings(one_in=3): the tests of this module or class are similar
+and slow: a run takes one in `one_in` of them, with a sample of their combinations"""
 Row = tuple[Hashable, Hashable]
 counted = {"taken": 0, "known": 0}
 

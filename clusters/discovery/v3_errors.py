@@ -33,7 +33,9 @@ _ERROR_PATTERNS = (
         ),
     ),
     _ErrorPattern(
-        pattern=r"authentication failed, invalid user|invalid auth token|UNAUTHENTICATED",
+        pattern=(
+            r"authentication failed, invalid user|invalid auth token|UNAUTHENTICATED"
+        ),
         code="store_login_refused",
         text=say(
             "The discovery store at {url} rejected the user name or the password."

@@ -184,8 +184,11 @@ class MemoryDriver:
         )
 
     def try_snapshot(
-        self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
-    ) -> RestoredState:  # noqa: ARG002
+        self,
+        request: VolumeRestoreSpec,
+        revision: int,
+        stop: StopCheck,  # noqa: ARG002
+    ) -> RestoredState:
         data = self._call(
             "try_snapshot", request.volume, revision, *_restore_arguments(request)
         )
@@ -200,8 +203,11 @@ class MemoryDriver:
 
     @contextmanager
     def rescued(
-        self, request: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
-    ) -> Iterator[OfflineDatabase]:  # noqa: ARG002
+        self,
+        request: OfflineSnapshotSpec,
+        scratch: Path,
+        stop: StopCheck,  # noqa: ARG002
+    ) -> Iterator[OfflineDatabase]:
         data = self._call("rescue", request.volume)
         scratch.write_bytes(bytes.fromhex(data.pop("copy")))
         yield OfflineDatabase(database=scratch, contents=RestoredState(**data))

@@ -21,7 +21,7 @@ _STALE_TOKEN_MESSAGES = ("invalid auth token", "revision of auth store is old")
 _AUTH_DISABLED_MESSAGE = "authentication is not enabled"
 
 
-class RpcCallError(Exception):  # noqa: N818 (what a server says, not a mistake of ours)
+class RpcCallError(Exception):
     """A failed gRPC call, with its status code name and message."""
 
     def __init__(self, code: str, message: str) -> None:

@@ -29,7 +29,8 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
         yield _("Next step: %s") % action.words
         manual = action.commands or manual
     if action is not None and action.offer in COMMANDS:
-        yield f"    etcdpanel {COMMANDS[action.offer].format(name=page.name, act=action)}"
+        command = COMMANDS[action.offer].format(name=page.name, act=action)
+        yield f"    etcdpanel {command}"
         if manual:
             yield _("With etcdctl:")
     yield from (f"    {line}" for line in manual)

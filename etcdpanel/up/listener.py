@@ -27,7 +27,8 @@ def explain_bind_error(bind: str, port: int, error: OSError) -> str:
     if error.errno == errno.EADDRINUSE:
         return (
             f"Port {port} on {bind} is taken{describe_port_owner(port)}.\n"
-            f"Stop it, or choose another port: ETCDPANEL_PORT={port + 1} {format_invocation('run')}"
+            f"Stop it, or choose another port: "
+            f"ETCDPANEL_PORT={port + 1} {format_invocation('run')}"
         )
     if error.errno == errno.EACCES:
         return f"Port {port} needs root. Choose one above 1023 with ETCDPANEL_PORT."

@@ -75,6 +75,7 @@ def already_running_message(home: Home) -> str:
     found = get_holder(home) or LockHolder(0, "an address not yet known")
     return (
         f"Another panel runs on {home.path}: pid {found.pid}, {found.address}.\n"
-        f"Use that one, stop it with `{format_invocation('stop')}`, or give this one its own home: "
+        f"Use that one, stop it with `{format_invocation('stop')}`, "
+        "or give this one its own home: "
         f"ETCDPANEL_HOME=/another/folder ETCDPANEL_PORT=8001 {format_invocation('run')}"
     )

@@ -162,7 +162,8 @@ def print_banner(info: StartupInfo, launcher: Launcher) -> None:
     print_home(launcher.home)
     if launcher.bind not in LOOPBACK:
         say(
-            f"  It listens on {launcher.bind} without TLS: others on the network can read"
+            f"  It listens on {launcher.bind} without TLS:"
+            " others on the network can read"
         )
         say("  the login. Safer: ETCDPANEL_BIND=127.0.0.1 and the ssh line above.")
     say("Ctrl-C stops the panel; members keep running.\n")
@@ -180,7 +181,8 @@ def print_login(info: dict[str, Any]) -> None:
         say(f"  login  {info['user']}, with ETCDPANEL_ADMIN_PASSWORD")
     else:
         say(
-            f"  login  as before. Forgotten? {format_invocation('changepassword admin')}"
+            "  login  as before. Forgotten? "
+            f"{format_invocation('changepassword admin')}"
         )
     if info["tunnel"]:
         say(f"  from another machine:  {info['tunnel']}")

@@ -82,9 +82,11 @@ def test_hanging_broker_does_not_block_and_uses_few_threads(impatient, fake_cele
 
 def test_every_task_enqueued_by_name_is_registered(patient, fake_celery, monkeypatch):
     app = fake_celery()
-    monkeypatch.setattr(enqueue.wakeup, "notify_new_lines", lambda subject: None)
+    monkeypatch.setattr(
+        enqueue.log_notifications, "notify_new_lines", lambda subject: None
+    )
     enqueuers = [
-        value for name, value in vars(enqueue).items() if name.startswith("ring_")
+        value for name, value in vars(enqueue).items() if name.startswith("enqueue_")
     ]
     for enqueuer in enqueuers:
         enqueuer(*(["7"] if signature(enqueuer).parameters else []))

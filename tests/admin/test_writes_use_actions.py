@@ -27,6 +27,7 @@ ACTION_NAMES = (
     "accept_engine",
     "add_external_store",
     "add_place",
+    "add_destination",
     "adopt_members",
     "adopt_snapshot_folder",
     "cancel_operation",
@@ -51,7 +52,9 @@ ACTION_NAMES = (
     "forget_login",
     "import_cluster",
     "look_at_place",
+    "check_destination",
     "look_at_store",
+    "check_store",
     "new_api_token",
     "new_token",
     "open_snapshot",
@@ -59,9 +62,11 @@ ACTION_NAMES = (
     "pause_operation",
     "pin_snapshot",
     "prove_snapshot",
+    "verify_snapshot",
     "reconcile_once",
     "recover_cluster",
     "remove_place",
+    "remove_destination",
     "replace_member",
     "restore_as_new",
     "restore_in_place",
@@ -69,9 +74,11 @@ ACTION_NAMES = (
     "retry_operation",
     "revoke_api_token",
     "set_hands_off",
+    "set_repair_paused",
     "set_login",
     "start_check",
     "take_member_back",
+    "roll_back_member",
     "take_snapshot",
     "undo_restore",
     "upload_snapshot",
@@ -88,7 +95,7 @@ def blocked_actions(monkeypatch):
     def closed(name):
         def refuse(*args, **kwargs):
             asked.append(name)
-            raise PanelError(say("The desk is shut."), code="shut")
+            raise PanelError(say("Actions are blocked."), code="shut")
 
         return refuse
 
@@ -150,11 +157,14 @@ def test_list_actions_write_nothing_when_actions_are_blocked(
         "delete_cluster",
         "discard_token",
         "look_at_store",
+        "check_store",
         "pause_operation",
         "resume_operation",
         "retry_operation",
         "set_hands_off",
+        "set_repair_paused",
         "take_member_back",
+        "roll_back_member",
         "take_snapshot",
     }
 
@@ -207,4 +217,4 @@ def test_rejection_is_a_message_not_a_server_error(root, rows, blocked_actions):
     operation = Operation.objects.get(cluster_name="b")
     path = reverse("admin:clusters_operation_changelist")
     page = root.act(path, "retry", operation, follow=True)
-    assert page.told == [("error", "“create b: failed”: The desk is shut.")]
+    assert page.told == [("error", "“create b: failed”: Actions are blocked.")]

@@ -122,7 +122,8 @@ def database_url():
     if connection.vendor == "sqlite":
         return f"sqlite:///{database['NAME']}"
     login = f"{database['USER']}:{database['PASSWORD']}"
-    return f"postgres://{login}@{database['HOST']}:{database['PORT'] or 5432}/{database['NAME']}"
+    address = f"{database['HOST']}:{database['PORT'] or 5432}"
+    return f"postgres://{login}@{address}/{database['NAME']}"
 
 
 @dataclass

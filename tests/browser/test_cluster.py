@@ -13,7 +13,8 @@ from tests.web.test_overview import record_summary
 
 WIDE, PHONE = {"width": 1440, "height": 900}, {"width": 390, "height": 844}
 # Finds addresses whose port wraps onto a second line.
-WRAPPED_PORTS_JS = """() => [...document.querySelectorAll("#members code")].flatMap((code) => {
+WRAPPED_PORTS_JS = """() =>
+  [...document.querySelectorAll("#members code")].flatMap((code) => {
   const text = code.lastChild, port = text?.data?.match(/:[0-9]+$/);
   if (!port) return [];
   const range = new Range();

@@ -68,8 +68,8 @@ def test_removal_is_confirmed_with_a_flag(manage, cluster):
 
 def test_a_removal_is_confirmed_at_a_terminal(manage, cluster, monkeypatch):
     monkeypatch.setattr(sys, "stdin", FakeTerminal("etcd3\ny\n"))
-    for module in ("changing", "consent"):
-        name = f"clusters.management.{module}.may_ask"
+    for module in ("member_changes", "prompts"):
+        name = f"clusters.management.{module}.is_interactive"
         monkeypatch.setattr(name, lambda _: True)
     done = manage("remove_member", "a", "etcd3")
     assert "Type etcd3 to confirm: " in done.out

@@ -12,13 +12,15 @@ DATA_LAYERS = ("tests/models", "tests/actions", "tests/queries")
 INTERFACES = ("tests/api", "tests/web", "tests/admin", "tests/management")
 # Engine tests that depend on database sessions and locks; the others are
 # database-independent.
-_LEASES = tuple(
-    f"tests/engine/test_{name}.py"
-    for name in (
-        *("cancel", "crashes", "failpoints", "leases", "old_data", "state_machine"),
-    )
+LOCKING_TESTS = (
+    "tests/engine/health/test_concurrency.py",
+    "tests/engine/operations/test_cancel.py",
+    "tests/engine/operations/test_crashes.py",
+    "tests/engine/operations/test_failpoints.py",
+    "tests/engine/operations/test_leases.py",
+    "tests/engine/provisioning/test_leftover_data.py",
+    "tests/engine/test_state_machine.py",
 )
-LOCKING_TESTS = (*_LEASES, "tests/engine/health/test_concurrency.py")
 
 # Both groups work on both databases. Each run uses PostgreSQL, if available, for one
 # and SQLite for the other; a full run uses both for both.
@@ -27,27 +29,23 @@ ON_POSTGRES = ("tests/engine", *DATA_LAYERS) if is_full_run() else CHOSEN
 POSTGRES_ONLY = CHOSEN if postgres_address() and not is_full_run() else ()
 
 
-def _test_files(folder: str) -> tuple[str, ...]:
-    files = (f"{folder}/{file.name}" for file in (ROOT / folder).glob("test_*.py"))
-    return tuple(sorted(files))
+def _test_files(pattern: str) -> tuple[str, ...]:
+    return tuple(sorted(str(file.relative_to(ROOT)) for file in ROOT.glob(pattern)))
 
 
-# Scenarios of loss and recovery: about half of all, split off so that no single suite
-# dominates the run time.
-RECOVERY_SCENARIOS = tuple(
-    f"tests/scenarios/test_{name}.py"
-    for name in (
-        *("login", "lost_machines", "lost_name_server", "lost_stores", "places"),
-        *("recovering", "replace", "restore_kills", "restoring", "uploading"),
-        *("panel_backup", "restore_safety"),
-    )
-)
+# The scenarios are split in two, so that no single suite dominates the run time.
+BACKUP_SCENARIOS = _test_files("tests/scenarios/backups/test_*.py")
 LIFECYCLE_SCENARIOS = tuple(
-    file for file in _test_files("tests/scenarios") if file not in RECOVERY_SCENARIOS
+    file
+    for file in _test_files("tests/scenarios/**/test_*.py")
+    if file not in BACKUP_SCENARIOS
 )
-_ENGINE = (*_test_files("tests/engine"), *_test_files("tests/engine/health"))
-ENGINE = tuple(file for file in _ENGINE if file not in POSTGRES_ONLY)
-TOP_LEVEL_TESTS = _test_files("tests")
+ENGINE = tuple(
+    file
+    for file in _test_files("tests/engine/**/test_*.py")
+    if file not in POSTGRES_ONLY
+)
+TOP_LEVEL_TESTS = _test_files("tests/test_*.py")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,7 +75,7 @@ MAX_PARALLEL = 3
 # Longest first: each worker takes the next suite, so all finish at about the same time.
 SUITES: tuple[Suite, ...] = (
     Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
-    Suite(name="scenarios-recovery", paths=RECOVERY_SCENARIOS),
+    Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
     Suite(name="sequences", paths=("tests/sequences",)),
     Suite(name="engine", paths=ENGINE),
     Suite(
@@ -118,5 +116,5 @@ SUITES: tuple[Suite, ...] = (
         ),
         on_bare_machine=True,
     ),
-    Suite(name="promises", paths=("tests/promises",)),
+    Suite(name="compatibility", paths=("tests/promises",)),
 )

@@ -62,7 +62,8 @@ def _broken(results: list[Result]) -> Iterator[str]:
             "borne" if len(flaky) <= MAX_FLAKY else f"more than {MAX_FLAKY}: FAILED"
         )
         yield (
-            f"\n{len(flaky)} unsteady, failed beside others and passed {REQUIRED_PASSES} times"
+            f"\n{len(flaky)} unsteady, failed beside others"
+            f" and passed {REQUIRED_PASSES} times"
             f" alone ({status}):"
         )
         yield from (f"  {test}" for test in flaky)

@@ -105,7 +105,7 @@ class Machine(PrivateEngine):
 
 @contextmanager
 def run_machines(folder: Path, count: int, version: str) -> Iterator[Sequence[Machine]]:
-    """Run machines with this etcd version; tests/dependencies.py calls them rack1, rack2 …"""
+    """Run machines named rack1, rack2 … with this etcd version."""
     network = f"etcdpanel-racks-{secrets.token_hex(3)}"
     subprocess.run(["ip", "netns", "add", network], check=True)
     with ExitStack() as stack:

@@ -156,7 +156,8 @@ class Soak:
     def progress(self, seconds: float) -> str:
         return (
             f"{seconds:4.0f} s  {len(submitted_operations(self.record))} operations,"
-            f" {count_kills(self.record)} kills, {len(self.live_clusters.standing)} clusters stand,"
+            f" {count_kills(self.record)} kills,"
+            f" {len(self.live_clusters.standing)} clusters stand,"
             f" {len(self.record.live_violations)} faults seen"
         )
 

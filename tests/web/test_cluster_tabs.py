@@ -9,6 +9,7 @@ from clusters import queries
 from clusters.core.health.status import MemberStatus
 from clusters.models import Cluster, Observation, Restriction
 from clusters.queries.clusters.client_commands import client_commands
+from clusters.queries.operations.progress import PAGE_SIZE
 from tests import builders
 from tests.web.operations.test_operation_pages import step
 from tests.web.test_cluster_detail import record_degraded
@@ -154,7 +155,7 @@ def test_a_running_snapshot_gets_no_banner(visitor, cluster):
 
 def test_the_activity_tab_pages_through_this_cluster_only(visitor, cluster):
     builders.operation_row("demo-2")
-    for _ in range(queries.operations.PAGE_SIZE):
+    for _ in range(PAGE_SIZE):
         builders.end(builders.operation_row("demo", "snapshot"))
     first = visitor.get(TABS["Activity"]).root.id("operations")
     older = visitor.get(links(first.one("nav"))[0]).root.id("tab-activity")

@@ -159,7 +159,7 @@ def test_content_security_policy_forbids_inline_code(visitor):
 
 def test_every_fragment_is_used():
     sources = {path: path.read_text() for path in PANEL_TEMPLATES}
-    python = "".join(p.read_text() for p in (ROOT / "clusters/web").glob("*.py"))
+    python = "".join(p.read_text() for p in (ROOT / "clusters/web").rglob("*.py"))
     used = python + "".join(sources.values())
     for path in PANEL_TEMPLATES:
         if path.name.startswith("_"):

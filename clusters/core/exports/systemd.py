@@ -131,7 +131,8 @@ def _docker_service(
     return (
         *((f"ExecStartPre=-{format_exec_line(_DOCKER, *create)}",) if create else ()),
         f"ExecStartPre=-{format_exec_line(_DOCKER, 'rm', '--force', container.name)}",
-        f"ExecStart={format_exec_line(_DOCKER, 'run', '--rm', *docker_run_args(container))}",
+        "ExecStart="
+        + format_exec_line(_DOCKER, "run", "--rm", *docker_run_args(container)),
         f"ExecStop={format_exec_line(_DOCKER, 'stop', container.name)}",
     )
 

@@ -47,7 +47,10 @@ def describe_mismatch(
     if not binary_arch or not engine_arch or binary_arch == engine_arch:
         return ()
     return (
-        f"{program} is a program for {binary_arch}, the engine's processor is {engine_arch}",
+        (
+            f"{program} is a program for {binary_arch}, "
+            f"the engine's processor is {engine_arch}"
+        ),
     )
 
 

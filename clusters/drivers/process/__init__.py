@@ -260,8 +260,11 @@ class ProcessDriver:
 
     @contextmanager
     def rescued(
-        self, request: OfflineSnapshotSpec, scratch: Path, stop: StopCheck
-    ) -> Iterator[OfflineDatabase]:  # noqa: ARG002 (the copy is local)
+        self,
+        request: OfflineSnapshotSpec,
+        scratch: Path,  # noqa: ARG002 (the copy is local)
+        stop: StopCheck,
+    ) -> Iterator[OfflineDatabase]:
         data = self._volumes.path(request.volume) / DATA_FOLDER
         etcd = self._require_binary(request.version).path
         folder = self._temporary_member_folder(request.labels)

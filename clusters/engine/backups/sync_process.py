@@ -49,9 +49,9 @@ def main(destination_id: str, reservation: str, supervisor: str) -> None:
     ).start()
     django.setup()
     from clusters.engine import wiring
-    from clusters.engine.backups import destination_sync as backups_destination_sync
+    from clusters.engine.backups import destination_sync
 
-    backups_destination_sync.sync_destination(
+    destination_sync.sync_destination(
         int(destination_id), wiring.get_snapshot_catalog(), stop.is_set, reservation
     )
 

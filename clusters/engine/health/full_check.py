@@ -54,8 +54,7 @@ from clusters.engine.health.quota import propose_quota
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.engine.health.unresponsive import diagnose_unresponsive_member
-from clusters.engine.hosts import orphans, stale_members
-from clusters.engine.hosts.inspection import inspect_hosts as observe
+from clusters.engine.hosts import inspection, orphans, stale_members
 from clusters.engine.hosts.listings import Listing, list_host
 from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
 from clusters.engine.job import Backends
@@ -158,7 +157,9 @@ def inspect_hosts(
     cluster: Cluster, spec: ClusterSpec, backends: Backends
 ) -> ObservedCluster:
     """Return the cluster's instances and volumes, and rejoin its network if needed."""
-    observed = inspect_volume_data(cluster, spec, backends, observe(spec, backends))
+    observed = inspect_volume_data(
+        cluster, spec, backends, inspection.inspect_hosts(spec, backends)
+    )
     _rejoin_networks(spec, backends, observed)
     return observed
 

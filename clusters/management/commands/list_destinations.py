@@ -33,6 +33,7 @@ class Command(PanelCommand):
         for destination in destinations:
             if destination.reason:
                 self.print_line(
-                    f"{destination.name}: {destination.reason} {destination.cure}".rstrip()
+                    f"{destination.name}: {destination.reason} "
+                    f"{destination.cure}".rstrip()
                 )
         return ExitCode.DONE

@@ -21,27 +21,28 @@ ROOT = Path(actions.__file__).parents[1]
 # Read-only actions, and one's own API tokens, which have only their user's rights.
 VIEWER_ACTIONS = {
     *("look_at_place", "look_at_store"),
+    *("check_destination", "check_store"),
     *("new_api_token", "revoke_api_token", "start_check"),
 }
 # Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
-ACTION_NAMES = sorted(set(actions.__all__) - {"Asker"} - COMMAND_ONLY_ACTIONS)
+ACTION_NAMES = sorted(set(actions.__all__) - {"Actor", "Asker"} - COMMAND_ONLY_ACTIONS)
 # Other names that interfaces may import from the actions layer. None of them writes,
 # except the role setter that the admin site calls after Django's permission check.
 HELPERS = {
     "ActionCall",  # `submit` writes; its role check is tested below
     "ActionPlan",
-    "Asker",
-    "LONGEST_DAYS",
-    "Right",
+    "Actor",
+    "MAX_FREE_SPACE_DAYS",
+    "AccessLevel",
     "SnapshotFile",
     "Upload",
     "UserRequest",
-    "authorise",
-    "cluster_request",
-    "managers",
-    "refuse_last",
-    "restrict",
+    "authorize",
+    "build_store_cluster_request",
+    "get_active_superuser_ids",
+    "require_other_superuser",
+    "set_viewer",
 }
 
 
@@ -55,7 +56,7 @@ def call_action(name, user):
     """Call an action with dummy arguments; authorization runs before they are read."""
     action = getattr(actions, name)
     first, *others = inspect.signature(action).parameters.values()
-    assert first.name == "asker", f"{name} does not say who asks"
+    assert first.name == "asker", f"{name} does not take the actor first"
     needed = [p for p in others if p.default is p.empty]
     positional = [object() for p in needed if p.kind is not p.KEYWORD_ONLY]
     named = {p.name: object() for p in needed if p.kind is p.KEYWORD_ONLY}

@@ -76,14 +76,14 @@ def test_name_taken_by_a_pending_call_is_waited_for(create, finish, world):
 
 def test_database_outage_in_the_final_check_is_tolerated(create, finish, monkeypatch):
     answers = iter([OperationalError("the database system is starting up")])
-    observe = transitions.watch.observe_cluster
+    observe = transitions.full_check.observe_cluster
 
     def look(*args):
         for error in answers:
             raise error
         return observe(*args)
 
-    monkeypatch.setattr(transitions.watch, "observe_cluster", look)
+    monkeypatch.setattr(transitions.full_check, "observe_cluster", look)
     assert finish(create()).state == "succeeded"
 
 

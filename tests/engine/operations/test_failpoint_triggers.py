@@ -52,7 +52,7 @@ def test_kill_mode_kills_the_process_or_its_group(mode, ends):
         "import os, sys",
         "from clusters.engine import failpoints",
         "child = os.fork()",
-        "child or failpoints.reach('create_volume', 'before_call')",
+        "child or failpoints.trigger_failpoint('create_volume', 'before_call')",
         "sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) != -9)",
     )
     parent = subprocess.run(

@@ -18,7 +18,7 @@ WEB = """
 import os, signal, sys
 import uvicorn
 from etcdpanel import asgi
-from clusters.actions import asking
+from clusters.actions import submission
 
 def die(*_, **__):
     os.kill(os.getpid(), signal.SIGKILL)
@@ -26,8 +26,8 @@ def die(*_, **__):
 {name} = die
 uvicorn.run(asgi.application, port=int(sys.argv[1]), lifespan="off")
 """
-AFTER_COMMIT = "asking.ring_operation"
-BEFORE_COMMIT = "asking.Event.first"
+AFTER_COMMIT = "submission.enqueue_operation"
+BEFORE_COMMIT = "submission.Event.first"
 pytestmark = pytest.mark.siblings
 
 
