@@ -73,7 +73,7 @@ def sample_operations(schema, test):
 def known(create, monkeypatch):
     """Create an object for every path parameter; return the parameter values."""
     for waiting in (tokens, credentials):  # no worker runs
-        monkeypatch.setattr(waiting, "LONGEST_WAIT", 0.0)
+        monkeypatch.setattr(waiting, "MAX_WAIT_SECONDS", 0.0)
     log = create("shop").end("failed")
     check = Check.objects.create(spec={})
     # A managed store with the same name as the cluster.

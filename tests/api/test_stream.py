@@ -129,7 +129,7 @@ class AlwaysAuthorized:
 
 
 def test_finished_operation_closes_without_waiting_for_a_poll(log, monkeypatch):
-    for pause in ("LOOK_SECONDS", "LOOK_WITHOUT_BELL_SECONDS"):
+    for pause in ("POLL_SECONDS", "POLL_WITHOUT_BROKER_SECONDS"):
         monkeypatch.setattr(stream, pause, 60.0)
     log.end()
 
