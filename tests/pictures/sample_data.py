@@ -108,8 +108,7 @@ def _observe(cluster, sample) -> None:
         )
         Observation.keep(status, facts, member=member)
         age = timedelta(days=12) if serves else timedelta(minutes=4)
-        member.observation.since = timezone.now() - age
-        member.observation.save()
+        Observation.objects.filter(member=member).update(since=timezone.now() - age)
         members.append(MemberHealth(name=member.name, status=status, serves=serves))
     summary = summarize_health(members)
     space = {"size": 420 * MB, "in_use": 310 * MB, "quota": 2 * 1024**3}
