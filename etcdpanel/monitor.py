@@ -32,6 +32,8 @@ _POLL_SECONDS = 1.0
 _OPEN_FILES = 16384
 # More objects than a batch of checks holds, so that few reach an older generation.
 _GC_THRESHOLD = 20_000
+# A probe waits this long for each busy thread, several times before its deadline.
+_SWITCH_SECONDS = 0.001
 
 
 class MonitorStep(bootsteps.StartStopStep):
@@ -88,6 +90,7 @@ def run(worker_pid: int) -> None:
     from clusters.engine.monitor.loop import Monitor  # needs django.setup()
 
     gc.set_threshold(_GC_THRESHOLD)
+    sys.setswitchinterval(_SWITCH_SECONDS)
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the worker
     with suppress(OSError):  # the name in `top`; Linux only
         Path("/proc/self/comm").write_text(PROCESS_NAME)

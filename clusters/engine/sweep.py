@@ -57,7 +57,7 @@ REPAIR_WINDOW = timedelta(minutes=10)
 # For checks outside the health monitor, which normally claims a cluster in this time.
 GRACE_SECONDS = 1.5
 MAX_UNCLAIMED = 200
-CHECK_THREADS = 16
+CHECK_THREADS = 8
 
 
 class Checked(NamedTuple):

@@ -34,6 +34,7 @@ _READ_KEY = b"health"
 # The read gets only part of the remaining time, so members can be listed without
 # quorum.
 _READ_SHARE = 0.7
+_MIN_READ_SECONDS = 0.7
 # Time for the unauthenticated probe after authentication has used up the timeout.
 _UNAUTHENTICATED_SECONDS = 0.3
 # The ID is missing if etcd does not know the member; 3.7 separates with two spaces.
@@ -100,6 +101,8 @@ def _query_member(
     status = client.maintenancestub.Status(request, timeout=seconds)
     if _auth_required(client):  # password hashing must not cost the read its time
         deadline = time.monotonic() + seconds
+    # A busy panel must not use up the read's time: that would look like a lost quorum.
+    deadline = max(deadline, time.monotonic() + min(seconds, _MIN_READ_SECONDS))
     read_error, revision = _linearizable_read(client, status, deadline)
     is_unauthenticated, message = _is_unauthenticated(client, read_error), read_error
     if is_unauthenticated:

@@ -50,6 +50,7 @@ from clusters.engine.health.member_diagnosis import (
     diagnose_down_member,
     diagnose_member_data,
 )
+from clusters.engine.health.pool import deactivate
 from clusters.engine.health.quota import propose_quota
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
@@ -69,6 +70,8 @@ log = logging.getLogger(__name__)
 _NO_REPORTS: Mapping[str, MemberReport] = {}
 # Members answer their peers at once, even while they bootstrap or have no leader.
 PEER_SECONDS = 0.5
+# A probe that takes longer is waiting for a member, not using the CPU.
+ANSWER_SECONDS = 0.25
 
 
 class Check(NamedTuple):
@@ -140,6 +143,7 @@ def observe_cluster(
     backends = wiring.build_backends(spec)
     with network_call():
         observed = inspect_hosts(cluster, spec, backends)
+        deactivate(after=ANSWER_SECONDS)
         probes = probe_etcd(spec, backends, heard)
     if outdated_definition.store_adopted_ids(cluster, spec, observed, probes.reports):
         members = _members(cluster)

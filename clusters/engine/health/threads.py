@@ -1,18 +1,15 @@
-"""Thread pools for health checks, and a limit on their database connections."""
+"""Database connections and error handling for the threads of health checks."""
 
 import logging
 import threading
-from collections import Counter, deque
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 from django.db import InterfaceError, OperationalError, connection
 
 log = logging.getLogger(__name__)
 
-Job = Callable[[], object]
-
-MAX_CONNECTIONS = 6
+MAX_CONNECTIONS = 4
 
 _slots = threading.Semaphore(MAX_CONNECTIONS)
 _current = threading.local()
@@ -45,48 +42,6 @@ def network_call() -> Iterator[None]:
     finally:
         _slots.acquire()
         _current.has_slot = True
-
-
-class KeyedThreadPool:
-    """Runs up to `threads_per_key` jobs of each key at once.
-
-    Jobs that hang therefore delay only jobs with the same key. Threads end when their
-    queue is empty, and do not keep the process from exiting.
-    """
-
-    def __init__(self, threads_per_key: int) -> None:
-        self._limit = threads_per_key
-        self._idle = threading.Condition()
-        self._queues: dict[Hashable, deque[Job]] = {}
-        self._threads: Counter[Hashable] = Counter()
-
-    def submit(self, key: Hashable, job: Job) -> None:
-        with self._idle:
-            self._queues.setdefault(key, deque()).append(job)
-            if self._threads[key] < self._limit:
-                threading.Thread(target=self._work, args=[key], daemon=True).start()
-                self._threads[key] += 1
-
-    def wait(self, timeout: float | None = None) -> bool:
-        """Wait until no job is left, and return False on a timeout."""
-        with self._idle:
-            return self._idle.wait_for(lambda: not self._queues, timeout)
-
-    def _work(self, key: Hashable) -> None:
-        while job := self._next(key):
-            with logged_errors():
-                job()
-        connection.close()
-
-    def _next(self, key: Hashable) -> Job | None:
-        with self._idle:
-            if self._queues[key]:
-                return self._queues[key].popleft()
-            self._threads[key] -= 1
-            if not self._threads[key]:
-                del self._queues[key], self._threads[key]
-                self._idle.notify_all()
-            return None
 
 
 @contextmanager

@@ -19,8 +19,9 @@ from clusters.engine import sweep, wiring
 from clusters.engine.discovery import store_monitor
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import claims, full_check, results
+from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.health.results import CheckResult
-from clusters.engine.health.threads import KeyedThreadPool, database_slot, logged_errors
+from clusters.engine.health.threads import database_slot, logged_errors
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.quick import Baseline, DueCluster
@@ -31,9 +32,9 @@ TICK_SECONDS = 0.5
 # Hosts and stores are due at this age, and found within `_POLL_SECONDS` after it.
 HOST_SECONDS = 8.5
 STORE_SECONDS = 4.0
-# For the clusters of each set of hosts. A check of a hung cluster takes 3 s.
-FAST_THREADS = 8
-SLOW_THREADS = 48
+# The key is a cluster's set of hosts. A check of a hung cluster waits for 3 s.
+FAST = Limits(running_per_key=32, active_per_key=8, active=12, active_seconds=0.2)
+SLOW = Limits(running_per_key=48, active_per_key=3, active=4, active_seconds=2.0)
 
 _POLL_SECONDS = 1.0
 _COUNT_SECONDS = 5.0
@@ -56,8 +57,8 @@ class Monitor:
     def __init__(self, max_channels: int) -> None:
         self.channels = ChannelPool(max_channels)
         self._listings = ListingCache()
-        self._fast = KeyedThreadPool(FAST_THREADS)
-        self._slow = KeyedThreadPool(SLOW_THREADS)
+        self._fast = KeyedThreadPool(FAST)
+        self._slow = KeyedThreadPool(SLOW)
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
         self._results: deque[CheckResult] = deque()

@@ -28,6 +28,7 @@ from clusters.core.spec import ClusterSpec
 from clusters.drivers.base import Driver
 from clusters.engine import wiring
 from clusters.engine.health import full_check
+from clusters.engine.health.pool import deactivate
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts.listings import Listing, ListingCache
@@ -221,6 +222,7 @@ def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | No
         serving = takewhile(lambda report: report.serves, answers)
         reports = dict(zip(names, serving, strict=False))
     else:
+        deactivate(after=full_check.ANSWER_SECONDS)
         reports = etcd.probe_all(names, PROBE_TIMEOUT)
     # A member that refuses connections may have been restarted since the baseline.
     if len(reports) < len(names) or not all(

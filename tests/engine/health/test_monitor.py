@@ -128,25 +128,25 @@ def test_an_outdated_baseline_is_not_used(cluster, run_round, monkeypatch, reaso
     assert len(full) == 1
 
 
-def test_hung_checks_delay_no_other_cluster_or_host(cluster, monitor, monkeypatch):
+def test_hung_checks_delay_no_other_cluster(cluster, monitor, monkeypatch):
     other = host_row("other", "memory")
     hung = 2 * threads.MAX_CONNECTIONS
     for number in range(hung):
         cluster_row(f"hung{number}", host=other, first_port=30_000 + 20 * number)
-    inspect, release, waiting = full_check.inspect_hosts, threading.Event(), []
+    probe, release, waiting = full_check.probe_etcd, threading.Event(), []
 
     def hang(row, *rest):
         if row.name != "a":
             waiting.append(row.name)
             release.wait(TIMEOUT_SECONDS)
-        return inspect(row, *rest)
+        return probe(row, *rest)
 
     def is_checked_after(moment):
         make_due()
         monitor.tick()
         return stored().seen_at > moment
 
-    monkeypatch.setattr(full_check, "inspect_hosts", hang)
+    monkeypatch.setattr(full_check, "probe_etcd", hang)
     try:
         until(lambda: monitor.tick() or len(waiting) == hung)
         for _ in range(3):

@@ -1,0 +1,68 @@
+"""The pool limits active jobs, and jobs that hang hold up only their own key."""
+
+import threading
+from functools import partial
+
+import pytest
+
+from clusters.engine.health.pool import KeyedThreadPool, Limits, deactivate
+from tests.up.panels import TIMEOUT_SECONDS, until
+
+
+@pytest.fixture
+def release():
+    event = threading.Event()
+    yield event
+    event.set()
+
+
+def pool_with(active_seconds):
+    return KeyedThreadPool(
+        Limits(
+            running_per_key=3, active_per_key=1, active=2, active_seconds=active_seconds
+        )
+    )
+
+
+def test_a_key_that_hangs_leaves_room_for_the_others(release):
+    pool, started = pool_with(3600), []
+
+    def hang(key):
+        started.append(key)
+        release.wait(TIMEOUT_SECONDS)
+
+    for key in ["hung"] * 5:
+        pool.submit(key, partial(hang, key))
+    for _ in range(20):
+        pool.submit("other", partial(started.append, "other"))
+    until(lambda: started.count("other") == 20 and "hung" in started)
+    assert started.count("hung") == 1
+    release.set()
+    assert pool.wait(TIMEOUT_SECONDS)
+    assert started.count("hung") == 5
+
+
+@pytest.mark.parametrize("says_so", [True, False])
+def test_waiting_jobs_stop_counting_as_active(release, says_so):
+    pool, started = pool_with(3600 if says_so else 0.01), []
+
+    def wait():
+        started.append(1)
+        if says_so:
+            deactivate(after=0)
+        release.wait(TIMEOUT_SECONDS)
+
+    for key in "abc" * 5:
+        pool.submit(key, wait)
+    until(lambda: len(started) == 3 * 3)
+    release.set()
+    assert pool.wait(TIMEOUT_SECONDS)
+
+
+def test_a_job_that_fails_stops_no_other(caplog):
+    pool, done = pool_with(3600), []
+    pool.submit("a", lambda: 1 / 0)
+    pool.submit("a", partial(done.append, 1))
+    assert pool.wait(TIMEOUT_SECONDS)
+    assert done
+    assert "ZeroDivisionError" in caplog.text
