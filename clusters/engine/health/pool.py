@@ -1,7 +1,6 @@
 """A thread pool in which jobs that hang delay only jobs with the same key."""
 
 import threading
-import time
 from collections import Counter, deque
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
@@ -49,6 +48,9 @@ class KeyedThreadPool:
         self._running: Counter[Hashable] = Counter()
         self._active: dict[object, tuple[Hashable, float]] = {}
         self._is_dispatching = False
+        # Advances only while no job ends. By real time, jobs that are merely short of
+        # CPU would seem to be waiting, and ever more of them would be started.
+        self._clock = 0.0
 
     def submit(self, key: Hashable, job: Job) -> None:
         with self._lock:
@@ -70,13 +72,13 @@ class KeyedThreadPool:
         with self._lock:
             try:
                 while self._queues:
-                    if not self._start_next():
-                        self._changed.wait(_POLL_SECONDS)
+                    if not (self._start_next() or self._changed.wait(_POLL_SECONDS)):
+                        self._clock += _POLL_SECONDS
             finally:
                 self._is_dispatching = False
 
     def _start_next(self) -> bool:
-        limits, now = self._limits, time.monotonic()
+        limits, now = self._limits, self._clock
         active = [key for key, until in self._active.values() if until > now]
         if len(active) >= limits.active:
             return False
@@ -103,7 +105,7 @@ class KeyedThreadPool:
     def _run(self, key: Hashable, token: object, job: Job) -> None:
         def shorten(seconds: float) -> None:
             with self._lock:
-                until = min(self._active[token][1], time.monotonic() + seconds)
+                until = min(self._active[token][1], self._clock + seconds)
                 self._active[token] = (key, until)
 
         _current.shorten = shorten
