@@ -1,4 +1,4 @@
-"""`make bench [FIGURES="processes docker meeting store …"] [PAIRS=11]`."""
+"""`make bench [FIGURES="processes docker discovery store …"] [PAIRS=11]`."""
 
 import argparse
 import json
@@ -32,8 +32,8 @@ from tests.bench.outcome import MISSED, Outcome, table
 FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "processes": processes.measure,
     "docker": docker.measure,
-    "meeting": discovery.measure,
-    "meeting-docker": discovery.measure_docker,
+    "discovery": discovery.measure,
+    "discovery-docker": discovery.measure_docker,
     "store": store.measure,
     "store-docker": store.measure_docker,
     "preflight": preflight.measure,
