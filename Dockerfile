@@ -3,8 +3,8 @@
 ARG BASE_IMAGE=python:3.12-slim-bookworm
 FROM ${BASE_IMAGE}
 
-# Where packages come from is the builder's business. What is given here stays in the
-# image's history: no address with a password.
+# Optional package sources. Build arguments stay in the image's history, so do not
+# pass a URL that contains a password.
 ARG PIP_INDEX_URL
 ARG PIP_EXTRA_INDEX_URL
 ARG PIP_TRUSTED_HOST
@@ -34,7 +34,7 @@ RUN python3 -m venv /opt/etcdpanel \
 COPY manage.py ./
 COPY etcdpanel etcdpanel
 COPY clusters clusters
-# As in an installed package, so that the panel names the command that there is.
+# As in an installed package, so that the panel prints commands that exist.
 COPY templates etcdpanel/templates
 RUN python3 -m compileall -q etcdpanel clusters \
  && chmod 0755 manage.py \

@@ -1,4 +1,4 @@
-# etcdpanel: what one does every day. `make` alone prints the list.
+# Common development tasks. `make` without a target lists them.
 # Works with GNU make 3.81, which macOS has.
 
 VENV := .venv
@@ -24,8 +24,8 @@ stop: $(PRODUCT) ## stop the panel; members keep running
 demo-clean: $(PRODUCT) ## remove the cluster of `make demo`, then stop the panel
 	@exec $(UP) demo-clean
 
-# Suites side by side; what needs a missing part (Docker, PostgreSQL) says so. Of what is
-# generated each kind is run; the commit decides which, unless ETCDPANEL_SEED is set.
+# Suites run in parallel; tests report a missing dependency (Docker, PostgreSQL). Generated
+# cases are sampled by kind, seeded by the commit unless ETCDPANEL_SEED is set.
 test: $(TOOLS) ## run the tests
 	@exec $(PYTHON) -m tests.run
 
@@ -36,7 +36,7 @@ test-fast: $(TOOLS) ## run the unit tests that need no Docker, etcd or browser
 test-all: $(TOOLS) ## run all tests with every combination of what is generated
 	@ETCDPANEL_TEST_ALL=yes exec $(PYTHON) -m tests.run
 
-# Cheapest first, so that a typing slip is told in a second.
+# Cheapest first, so that a typo is reported within a second.
 check: $(TOOLS) ## lint, types, import contracts, templates, migrations
 	$(VENV)/bin/ruff check .
 	$(VENV)/bin/ruff format --check .
@@ -54,7 +54,7 @@ soak: $(TOOLS) ## run 300 random operations and faults on real etcd, then some w
 	  $(if $(SEED),--seed '$(SEED)') $(if $(MB),--mb '$(MB)') \
 	  $(if $(SEQUENCE),--sequence '$(SEQUENCE)') $(if $(CHECKOUT),--checkout '$(CHECKOUT)')
 
-# DATABASE=postgres: on PostgreSQL and Redis; ETCDPANEL_SEED repeats the choices of one.
+# DATABASE=postgres: on PostgreSQL and Redis; ETCDPANEL_SEED repeats an earlier run.
 MINUTES ?= 3
 soak-panel: $(TOOLS) ## kill the panel's processes at random for MINUTES=3 while users work
 	@MINUTES=$(MINUTES) exec $(PYTHON) -m tests.soak
@@ -75,7 +75,7 @@ lock: $(TOOLS) ## lock the versions of all dependencies
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate --no-strip-extras --upgrade \
 	  --custom-compile-command "make lock" --output-file requirements-dev.txt pyproject.toml requirements-dev.in
 
-# What clusters/locale/babel.cfg names is collected; translate what the last line misses.
+# Extracts from the files in clusters/locale/babel.cfg; the last line counts what is missing.
 PYBABEL := PYTHONPATH=. $(VENV)/bin/pybabel --quiet
 LOCALE := clusters/locale
 translations: $(TOOLS) ## collect new sentences and compile the catalogues
@@ -99,7 +99,7 @@ $(PRODUCT) $(TOOLS): $(VENV)/.installed-%: $(PYTHON)
 	fi
 	@touch $@ $(PRODUCT) # the second set contains the first
 
-# The newest suitable Python that can make an environment, or uv, which brings one.
+# The newest suitable Python that can create an environment, or uv, which downloads one.
 $(PYTHON):
 	@for python in python3.13 python3.12 python3.11 python3; do \
 	  if $$python -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then \

@@ -1,10 +1,10 @@
-# The panel with PostgreSQL and Redis, as in production but for TLS:
+# The panel with PostgreSQL and Redis, as in production but without TLS:
 #
 #   docker compose -f docker-compose.dev.yml up --build
 #   docker compose -f docker-compose.dev.yml logs migrate     # the first login
 #
-# Only the worker gets the engine's socket, which is as good as root on this machine.
-# Every image can be another: BASE_IMAGE, POSTGRES_IMAGE, REDIS_IMAGE.
+# Only the worker gets the engine's socket, which is equivalent to root on this machine.
+# Override the images with BASE_IMAGE, POSTGRES_IMAGE, REDIS_IMAGE.
 name: etcdpanel
 
 x-panel: &panel
@@ -15,17 +15,17 @@ x-panel: &panel
       BASE_IMAGE: ${BASE_IMAGE:-python:3.12-slim-bookworm}
   environment:
     # The worker is also on the networks of clusters, where a member may be called
-    # postgres or redis, but can not have a dot in its name.
+    # postgres or redis, but cannot have a dot in its name.
     ETCDPANEL_DATABASE_URL: postgres://etcdpanel:etcdpanel@postgres.etcdpanel:5432/etcdpanel
     ETCDPANEL_REDIS_URL: redis://redis.etcdpanel:6379/0
     ETCDPANEL_ETCD_IMAGE: ${ETCDPANEL_ETCD_IMAGE:-}
     ETCDPANEL_DNS_IMAGE: ${ETCDPANEL_DNS_IMAGE:-}
     ETCDPANEL_PUBLIC_DISCOVERY_URL: ${ETCDPANEL_PUBLIC_DISCOVERY_URL:-}
-    ETCDPANEL_ETCD_RELEASES:  # as the shell has it, for an empty one has a meaning
+    ETCDPANEL_ETCD_RELEASES:  # passed through, because an empty value differs from unset
     ETCDPANEL_ADMIN_PASSWORD: ${ETCDPANEL_ADMIN_PASSWORD:-}
     ETCDPANEL_LOG_LEVEL: ${ETCDPANEL_LOG_LEVEL:-}
   volumes:
-    # The secret key that all of them share, and the static files.
+    # The secret key that all services share, and the static files.
     - home:/var/lib/etcdpanel
   security_opt: [no-new-privileges:true]
   cap_drop: [ALL]
@@ -42,7 +42,7 @@ services:
     volumes:
       - postgres:/var/lib/postgresql/data
     healthcheck:
-      # Over TCP: while the database is made, it listens on its socket only.
+      # Over TCP: during initialization, the server listens on its socket only.
       test: [CMD, pg_isready, --quiet, --host, 127.0.0.1, --username, etcdpanel]
       interval: 1s
       timeout: 5s
@@ -89,7 +89,7 @@ services:
 
   worker:
     <<: *panel
-    # Begins as root to learn the group of the socket, then runs as the panel's user.
+    # Starts as root to read the group of the socket, then runs as the panel's user.
     user: root
     cap_add: [SETUID, SETGID]
     command: [python, -m, etcdpanel.demote, python, -m, etcdpanel.worker]
@@ -98,7 +98,7 @@ services:
       - ${ETCDPANEL_DOCKER_SOCKET:-/var/run/docker.sock}:/var/run/docker.sock
     depends_on: *prepared
     healthcheck:
-      # Touched at each task, and the sweep comes every 5 s. Asked as the panel's
+      # Touched at each task, and the sweep runs every 5 s. Checked as the panel's
       # user: root has no rights here.
       test: [CMD, python, -m, etcdpanel.demote, sh, -c,
              'test -n "$$(find $$ETCDPANEL_HOME/run/worker_pulse -mmin -2)"']

@@ -46,7 +46,7 @@ def watch_hosts() -> None:
 def watch_clusters() -> None:
     """Check all clusters and discovery stores.
 
-    A worker leaves out the clusters that a health monitor is taking care of.
+    A worker skips the clusters that a health monitor has claimed.
     """
     if watch_clusters.request.called_directly or watch_clusters.request.is_eager:
         sweep.check_clusters()
@@ -141,7 +141,7 @@ def enqueue_health_checks() -> None:
 
 
 def is_overdue() -> bool:
-    """Return whether host checks or periodic tasks have not run for long."""
+    """Return whether host checks or periodic tasks are overdue."""
     return sweep.is_overdue() or sweep.are_tasks_stalled()
 
 

@@ -77,7 +77,7 @@ def _test_credentials(cluster: Cluster, encrypted: str) -> Problem | None:
     waiting = rows.filter(state=CredentialTestState.ASKED)
     while waiting.exists() and time.monotonic() < deadline:
         threading.Event().wait(_POLL_SECONDS)
-    # A late worker must not store them, since the user would not be told.
+    # A late worker must not store them, since the user would not be notified.
     waiting.update(state=CredentialTestState.REFUSED)
     found = rows.first()
     if found is None:  # deleted with its cluster

@@ -27,7 +27,8 @@ def page_link(url_name: str, label: Any, permissions: list[str] | None = None) -
                 return redirect(url_name, name=member.cluster.name, member=member.name)
             case [cluster]:
                 return redirect(url_name, name=cluster.name)
-            case [Member(), _]:  # the next may go down only when the last serves again
+            # The next member may go down only after the previous one serves again.
+            case [Member(), _]:
                 messages.error(request, _("Choose one member at a time."))
             case _:
                 messages.error(request, _("Choose one cluster at a time."))

@@ -90,7 +90,7 @@ def _pipe_through(
         try:
             with os.fdopen(write_fd, "wb") as sink:
                 transform(BufferedReader(source, _CHUNK_SIZE), sink)
-        except Exception as error:  # noqa: BLE001 (raised by who takes)
+        except Exception as error:  # noqa: BLE001 (the consumer re-raises it)
             errors.append(source.error or error)
 
     worker = threading.Thread(target=run, name="seal", daemon=True)

@@ -26,7 +26,7 @@ class HostCapabilities:
     resource_limits: bool
     # Members always run on the panel's own machine.
     local: bool
-    # A host with no address or with a socket address is on the panel's machine.
+    # A host of this kind is on the panel's machine if its address is empty or a socket.
     local_by_socket: bool
     # Inspecting a volume shows whether it holds data, without its instance.
     readable_volumes: bool

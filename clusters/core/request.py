@@ -125,7 +125,8 @@ class HostCandidate:
 def capabilities_of(hosts: Iterable[HostCandidate]) -> HostCapabilities:
     """Return the capabilities of the hosts in a request that is not validated yet.
 
-    Among mixed kinds, one without containers counts; with no host, Docker does.
+    If the hosts are of different kinds, prefer a kind that does not run containers. If
+    there are no hosts, return Docker's capabilities.
     """
     found = (host.capabilities for host in hosts)
     return min(found, key=lambda each: each.containers, default=DOCKER_HOST)

@@ -19,8 +19,10 @@ _FILE_FLAGS = {
 
 
 def v2_flags(discovery_config: DiscoveryConfig) -> tuple[str, ...]:
-    """Of v2 discovery and the public service: the URL is the cluster's token too, so
-    each member gets the same letters. A member that finds the cluster full exits.
+    """Return the flags for v2 discovery, including the public service.
+
+    The URL is also the cluster token, so every member must get the identical string. A
+    member that finds the cluster full exits.
     """
     return (f"--discovery={discovery_config.url}", "--discovery-fallback=exit")
 
@@ -66,7 +68,7 @@ def _tls_flags(
 ) -> tuple[str, ...]:
     """Return the TLS flags for an https store.
 
-    Without a client certificate, a member uses TLS only if explicitly told to.
+    Without a client certificate, a member uses TLS only if a flag requires it.
     """
     if not any(url.startswith("https://") for url in discovery_config.endpoints):
         return ()

@@ -90,11 +90,11 @@ class ServiceSpec:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class VolumeRestoreSpec:
-    """The data of one member, to be made from a snapshot.
+    """The settings for restoring one member's volume from a snapshot.
 
-    `snapshot` is a file of the panel's machine. `flags` tell etcd's own tool who the
-    member is and who the others are. `version` is that of the member; `image` has the
-    tool, which etcd 3.4 lacks. Processes use the newest tool of their machine.
+    `snapshot` is a file on the panel's machine. `flags` give etcdutl the identity of
+    the member and its peers. `version` is the member's etcd version; `image` provides
+    etcdutl, which etcd 3.4 lacks. Processes use the newest etcdutl on their machine.
     `login` is for a test restore of a snapshot that has authentication enabled.
     """
 

@@ -10,7 +10,7 @@ _stop_checks: list[Callable[[], bool]] = []
 
 
 def set_stop_check(should_stop: Callable[[], bool]) -> None:
-    """Register the function that tells whether the process was asked to stop."""
+    """Register the function that returns whether the process was asked to stop."""
     _stop_checks[:] = [should_stop]
 
 

@@ -54,7 +54,7 @@ REPAIR_COOLDOWN = timedelta(seconds=30)
 # Shorter than the interval between two health checks of a cluster.
 ENGINE_GRACE_PERIOD = timedelta(seconds=4)
 REPAIR_WINDOW = timedelta(minutes=10)
-# For checks outside the health monitor, which normally claims a cluster in this time.
+# The time that the health monitor gets to claim a due cluster before a task checks it.
 GRACE_SECONDS = 1.5
 MAX_UNCLAIMED = 200
 CHECK_THREADS = 8
@@ -109,8 +109,10 @@ def record_task() -> None:
 
 
 def are_tasks_stalled() -> bool:
-    """Return whether no periodic task has run for long: the scheduler or the broker is
-    down, or every pool process is busy."""
+    """Return whether periodic tasks are overdue.
+
+    Then the scheduler or the broker is down, or every pool process is busy.
+    """
     return Installation.objects.filter(last_task_at__lt=Now() - OVERDUE).exists()
 
 
@@ -123,13 +125,15 @@ def check_hosts() -> None:
 
 
 def check_clusters() -> int:
-    """Check every cluster now, and return the number of repairs that were started."""
+    """Check every cluster now; return the number of repairs started."""
     return _check_all(list(claims.monitored_clusters().values_list("pk", flat=True)))
 
 
 def check_unclaimed() -> int:
-    """Check the due clusters that no health monitor has claimed in time, and return the
-    number of repairs that were started."""
+    """Check the due clusters that no health monitor has claimed in time.
+
+    Return the number of repairs started.
+    """
     interval = claims.interval_seconds(Cluster.objects.count())
     claimed = claims.claim_due(MAX_UNCLAIMED, interval - GRACE_SECONDS, GRACE_SECONDS)
     requested = {claim.cluster_id for claim in claimed if claim.is_requested}

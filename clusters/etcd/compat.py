@@ -1,12 +1,12 @@
-"""The one door to the `etcd3` package, which needs help with today's libraries.
+"""The only import of the `etcd3` package, patched for current libraries.
 
-etcd3 0.12.0 carries stubs of 2017: protobuf 4 and later refuse to load them, and they
-know neither learners nor the newer fields of Status. aetcd carries current stubs of the
-same protocol, so they take their place before etcd3 is imported for the first time.
+etcd3 0.12.0 ships stubs from 2017: protobuf 4 and later refuse to load them, and they
+lack learners and the newer fields of Status. aetcd ships current stubs of the same
+protocol, which are substituted before etcd3 is first imported.
 
-Importing this module costs some 20 MB and 0.3 s: import it where a call is made.
-No channel may be opened before a fork; a client is made for each task, and closed.
-Only the health monitor, which never forks, keeps channels open (`channels`).
+Importing this module costs about 20 MB and 0.3 s, so import it where a call is made. No
+channel may be opened before a fork; each task creates and closes its own client. Only
+the health monitor, which never forks, keeps channels open (`channels`).
 """
 
 import os

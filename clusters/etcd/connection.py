@@ -130,7 +130,7 @@ def _trust(access: MemberAccess, endpoint: Endpoint) -> Trust | None:
 
 
 def _with_member_list(report: MemberReport, access: MemberAccess) -> MemberReport:
-    """Add the cluster ID and member list from the peer port, which needs no login."""
+    """Add the cluster ID and member list from the unauthenticated peer port."""
     if access.peer is None:
         return report
     trust = _trust(access, access.peer)

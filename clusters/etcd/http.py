@@ -37,7 +37,7 @@ CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 64 * 1024
 MAX_QUOTE_LENGTH = 120
 _MAX_CONNECTIONS = 32
-# A member's /metrics has some 200 kB.
+# A member's /metrics response is about 200 kB.
 _MAX_MEMBER_BYTES = 8 * 1024**2
 _ERRORS = (urllib3.exceptions.HTTPError, http.client.HTTPException, OSError)
 
@@ -46,8 +46,9 @@ UnreachableErrorFactory = Callable[[Text], Unavailable]
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PlainResponse:
-    """What came back, about `timestamp`. A body that `is_truncated` was longer than is
-    read.
+    """An HTTP response, received at about `timestamp`.
+
+    `is_truncated` means that the body exceeded the size limit.
     """
 
     status: int
@@ -58,7 +59,7 @@ class PlainResponse:
 
     @property
     def summary(self) -> Text:
-        """Its status and the beginning of its body; of a page only the status."""
+        """Return the status and the start of the body; for HTML, only the status."""
         detail = "" if self.is_html else " ".join(self.text.split())
         if not detail:
             return say("it answered {status}", status=self.status)
@@ -142,7 +143,10 @@ def _member_connection(
 
 
 class HttpClient:
-    """Asks one service; `unreachable` makes the error for silence out of a reason."""
+    """HTTP client for one service.
+
+    `unreachable` takes a reason and returns the error to raise if there is no response.
+    """
 
     def __init__(self, timeout: float, unreachable: UnreachableErrorFactory) -> None:
         self._timeout = timeout
@@ -195,7 +199,7 @@ class HttpClient:
                     is_truncated=len(body) > MAX_RESPONSE_BYTES,
                     timestamp=(started_at + time.time()) / 2,
                 )
-        except _ERRORS as error:  # those of requests are OSErrors
+        except _ERRORS as error:  # exceptions of requests are OSErrors
             raise self._unreachable(self._reason(error)) from error
 
     def _reason(self, error: BaseException) -> Text:
@@ -236,7 +240,10 @@ _REASONS: tuple[tuple[tuple[type[BaseException], ...], Text], ...] = (
 
 
 def _read_body(raw: Any, limit: int) -> bytes:
-    """At most one byte too many. Only a second read tells that a body ended early."""
+    """Read the body, up to one byte beyond the limit.
+
+    Only a second read detects a body that ended early.
+    """
     body = b""
     while len(body) <= limit:
         chunk = raw.read(limit + 1 - len(body), decode_content=False)
@@ -247,7 +254,7 @@ def _read_body(raw: Any, limit: int) -> bytes:
 
 
 class _ForbiddenAddressError(OSError):
-    """The name of the host leads to an address that is never asked."""
+    """The host name resolves to an address that the panel never connects to."""
 
     def __init__(self, reason: Text) -> None:
         self.reason = reason
@@ -255,9 +262,9 @@ class _ForbiddenAddressError(OSError):
 
 
 class _DeadlineSocket(socket.socket):
-    """Reads until `deadline`, however slowly the bytes drip.
+    """Socket that stops reading at `deadline`, however slowly the bytes arrive.
 
-    A socket's own time-out begins again with every byte.
+    A socket's own timeout restarts with every byte.
     """
 
     deadline = math.inf
@@ -272,11 +279,11 @@ class _DeadlineSocket(socket.socket):
 
 
 class _DeadlineTlsSocket(_DeadlineSocket, ssl.SSLSocket):
-    """The same over TLS."""
+    """TLS socket with a read deadline."""
 
 
 class _DeadlineConnection(urllib3.connection.HTTPConnection):
-    """What plain connections and those over TLS have in common."""
+    """Deadline handling shared by plain and TLS connections."""
 
     checks_address = True
 
@@ -298,17 +305,17 @@ class _DeadlineConnection(urllib3.connection.HTTPConnection):
 
 
 class _DeadlineTlsConnection(_DeadlineConnection, urllib3.connection.HTTPSConnection):
-    """A connection over TLS."""
+    """HTTPS connection with a deadline."""
 
 
 class _Pool(urllib3.HTTPConnectionPool):
-    """Plain connections."""
+    """Pool of plain connections."""
 
     ConnectionCls = _DeadlineConnection
 
 
 class _TlsPool(urllib3.HTTPSConnectionPool):
-    """Connections over TLS."""
+    """Pool of TLS connections."""
 
     ConnectionCls = _DeadlineTlsConnection
 
@@ -339,7 +346,7 @@ def _get_ssl_context(trust: Trust | None = None) -> ssl.SSLContext:
 
 
 class _Adapter(requests.adapters.HTTPAdapter):
-    """Tries once."""
+    """Transport adapter that never retries."""
 
     def __init__(self) -> None:
         super().__init__(max_retries=0, pool_maxsize=_MAX_CONNECTIONS)

@@ -1,4 +1,4 @@
-"""What members are asked over HTTP: to answer as a peer, and as a v2 proxy."""
+"""HTTP probes that check whether a member responds as a peer or as a v2 proxy."""
 
 import threading
 import time

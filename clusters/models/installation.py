@@ -11,7 +11,7 @@ class Installation(models.Model):
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
     only = models.BooleanField(default=True, unique=True, editable=False)
-    # The ID in the snapshot folder's marker file, and HOST:PATH of who registered it.
+    # The ID in the snapshot folder's marker file, and the HOST:PATH that registered it.
     snapshot_folder_id = models.CharField(max_length=100, default="", editable=False)
     snapshot_folder_location = models.TextField(default="", editable=False)
     # The last process that had another folder.

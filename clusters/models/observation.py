@@ -139,5 +139,5 @@ class Observation(models.Model):
 
     @property
     def code(self) -> str:
-        """The code of the problem, if any. Members store it as `cause`."""
+        """Return the problem code, if any. Members store it as `cause`."""
         return str(self.facts.get("code") or self.facts.get("cause") or "")[:60]

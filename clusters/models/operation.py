@@ -143,7 +143,8 @@ class Operation(models.Model):
     # The cancellation came from a request to delete the cluster
     removes = models.BooleanField(_("cancelled by a delete"), default=False)
     cancel_actor = models.CharField(_("cancelled by"), max_length=150, blank=True)
-    # Who requested a pause between two members; `paused_at` is set once it has paused
+    # The user who requested a pause between two members; `paused_at` is set once the
+    # operation has paused
     pause_actor = models.CharField(_("paused by"), max_length=150, blank=True)
     paused_at = models.DateTimeField(_("paused at"), null=True)
     # The latest member is to be rolled back before the operation pauses again

@@ -12,7 +12,7 @@ from clusters.models import Cluster, Observation
 
 # An observation takes about one second when members do not answer.
 TIMEOUT_SECONDS = 10.0
-# Then the health monitor is asked too, because the task may be waiting for a busy pool.
+# The health monitor is asked as well, because the task may be waiting for a busy pool.
 REQUEST_SECONDS = 1.5
 _POLL_SECONDS = 0.02
 

@@ -54,7 +54,10 @@ class Members(ClusterApiView):
 
 
 def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
-    """Return a route per action. That of adding a member also lists the members."""
+    """Return one route per action.
+
+    The route that adds a member (POST) also serves the member list (GET).
+    """
     routes = []
     for action in actions:
         suffix = action.rest_path or action.path

@@ -62,7 +62,7 @@ class ComposeImportResult:
 
     `request` has no hosts yet, and is None if `problems` stop the import.
     `discovery_url` is the URL in the file, or the first v3 endpoint.
-    `discovery_is_fresh_looking` is judged from the text alone, without asking the
+    `discovery_is_fresh_looking` is derived from the text alone, without asking the
     store. `apps` must join the cluster's network, and `networks` are the file's network
     keys.
     """

@@ -7,7 +7,7 @@ from clusters.core.compose.notes import ImportNotes, quote_value
 from clusters.core.compose.settings import note_variables
 from clusters.core.text import say
 
-# The network of services that name none.
+# The network of services that specify none.
 DEFAULT = "default"
 
 

@@ -27,8 +27,7 @@ from clusters.core.compose.variables import interpolate
 from clusters.core.compose.volumes import note_volume
 from clusters.core.text import say
 
-# Other programs may also have etcd settings as its clients; these settings mark a
-# server.
+# Clients may have etcd settings too; only a server has the following ones.
 _SERVER_HINTS = frozenset(
     {
         "name",

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 
 
 def member_id(peer_urls: Iterable[str], token: str) -> int:
-    """First 8 bytes of SHA1(sorted peer URLs joined, then the cluster token)."""
+    """Return a member ID: the first 8 bytes of SHA1(sorted peer URLs + token)."""
     digest = hashlib.sha1(  # noqa: S324 (etcd's rule, not a signature)
         ("".join(sorted(peer_urls)) + token).encode()
     ).digest()
@@ -16,7 +16,10 @@ def member_id(peer_urls: Iterable[str], token: str) -> int:
 
 
 def cluster_id(member_ids: Iterable[int]) -> int:
-    """First 8 bytes of SHA1 of the sorted member IDs, 8 bytes big-endian each."""
+    """Return a cluster ID: the first 8 bytes of SHA1(sorted member IDs).
+
+    Each member ID is encoded as 8 big-endian bytes.
+    """
     joined = b"".join(i.to_bytes(8, "big") for i in sorted(member_ids))
     digest = hashlib.sha1(joined).digest()  # noqa: S324 (etcd's rule)
     return int.from_bytes(digest[:8], "big")

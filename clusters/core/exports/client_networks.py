@@ -6,7 +6,7 @@ from typing import Any
 
 from clusters.core.spec import ClusterSpec
 
-# What Compose calls the network of services that name none.
+# Compose's name for the network of services that specify none.
 DEFAULT = "default"
 _OTHER_KEY = "etcd-cluster"
 

@@ -20,7 +20,7 @@ from clusters.core.text import Text, say
 
 RESTART_POLICY = "unless-stopped"
 
-# How a member is recognized in a list: by its ID or its peer URLs.
+# The key that identifies a member in a list: its ID or its peer URLs.
 MemberKey = int | tuple[str, ...]
 
 

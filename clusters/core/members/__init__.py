@@ -1,1 +1,1 @@
-"""Changes to a running cluster: resize, replace, upgrade, options, maintenance."""
+"""Types and rules for member changes, and the declared cluster actions."""

@@ -1,4 +1,4 @@
-"""What can be done to a cluster: one row for each kind of operation.
+"""The table of operation kinds and their rules.
 
 A new kind is a value of `clusters.models.operation.OperationKind`, a row here and a
 planner.
@@ -141,12 +141,13 @@ class OperationRules:
     state: ClusterState | None = None
     state_message: Text = NOTHING
 
-    # It creates the cluster: members may be registering, and after a failure or cancel
-    # its resources are removed unless they may hold data.
+    # The operation creates the cluster: members may be registering, and after a failure
+    # or cancel its resources are removed unless they may hold data.
     rolls_back: bool = False
     # For changes to a running cluster: how to undo a failed or cancelled one.
     rollback: RollbackRules | None = None
-    # It deletes the cluster; a step may wait a long time for an unreachable engine.
+    # The operation deletes the cluster; a step may wait a long time for an unreachable
+    # engine.
     removes: bool = False
     # The cluster has already formed, so each member has data that must not be lost.
     has_data: bool = False

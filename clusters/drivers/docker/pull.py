@@ -157,7 +157,7 @@ class ImagePull:
                     return
                 self._lines.put(line)
             self._lines.put(None)
-        except Exception as error:  # noqa: BLE001 (raised by who waits for the lines)
+        except Exception as error:  # noqa: BLE001 (the consumer re-raises it)
             self._lines.put(error)
 
     def _stream_lines(self, client: Client) -> Iterator[Line]:

@@ -82,7 +82,7 @@ class _Reader(threading.Thread):
         try:
             self._read()
             self._enqueue(None)
-        except Exception as error:  # noqa: BLE001 (raised by who waits for the pieces)
+        except Exception as error:  # noqa: BLE001 (the consumer re-raises it)
             self._enqueue(error)
 
     def _read(self) -> None:

@@ -75,7 +75,7 @@ def _start_in_progress_error() -> Unavailable:
 
 
 def _has_visible_holder(lock: int) -> bool:
-    """Whether a visible process took the lock and is alive.
+    """Return whether a visible process took the lock and is alive.
 
     The kernel does not list holders in other containers, whose members are invisible
     too, nor a holder that died and left its lock to etcd.

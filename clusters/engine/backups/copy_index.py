@@ -73,7 +73,7 @@ class CopyIndex:
             rows.update(pinned=True, deleted_at=None, is_settled=False)
         elif changed_remotely and copy.pinned and copy.is_foreign and not row.is_here:
             rows.update(pinned=False, is_settled=False)  # its owner has unpinned it
-        if copy.is_foreign:  # nobody has accepted the warning
+        if copy.is_foreign:  # no user has accepted the warning
             rows.update(deleted_at=None)
         copy.pinned = pinned
         copy.save(update_fields=["pinned", "is_foreign"])

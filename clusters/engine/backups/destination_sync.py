@@ -207,7 +207,7 @@ class _Sync:
         if not self._destination.failures and not self._errors:
             _record_success(
                 self._destination
-            )  # `add-place` does not wait for the copies
+            )  # `add-destination` does not wait for the copies
         while self._failed_copies < _MAX_FAILED_COPIES:
             with self._collect_errors():
                 copier.delete_removed()

@@ -32,7 +32,8 @@ def start_sync_process(destination_id: int, supervisor: int) -> None:
     if destination_sync.acquire_destination(destination_id, reservation) is None:
         return
     arguments = (str(destination_id), reservation, str(supervisor))
-    # It keeps this working directory, because settings may hold relative paths.
+    # The process keeps this working directory, because settings may hold relative
+    # paths.
     paths = filter(None, (str(_ROOT), os.environ.get("PYTHONPATH")))
     process = subprocess.Popen(  # noqa: S603 (this module)
         [sys.executable, "-P", "-m", __name__, *arguments],

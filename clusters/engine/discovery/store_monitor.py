@@ -17,7 +17,7 @@ from clusters.engine.health.threads import network_call
 from clusters.models import DiscoveryToken, Observation, Store
 from clusters.models.discovery_token import TokenState
 
-# How long a token is observed after members began to use it.
+# The time for which a token is observed after members begin to use it.
 REGISTRATION_WINDOW = timedelta(days=1)
 # The most tokens whose registrations are read in one check of a store.
 _MAX_TOKENS = 50

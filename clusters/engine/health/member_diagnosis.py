@@ -28,7 +28,7 @@ from clusters.engine.health.threads import network_call
 from clusters.models import Member, Observation
 
 LOG_READ_INTERVAL = timedelta(seconds=30)
-# How long a known cause is kept when later reads do not show it.
+# The time for which a known cause is kept when later reads do not show it.
 CAUSE_LIFETIME = timedelta(seconds=60)
 _READ_AT = "log_read_at"
 _FACTS = ("why", "advice", "cause", "remedy", "evidence", _READ_AT)

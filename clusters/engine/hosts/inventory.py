@@ -1,4 +1,4 @@
-"""List what the hosts have of a cluster, by labels rather than by its definition."""
+"""List a cluster's resources on the hosts by their labels, not by its definition."""
 
 from collections.abc import Collection
 from dataclasses import replace

@@ -172,7 +172,7 @@ class Journal:
             for record in done:
                 definition.apply_step_result(self.operation, record)
 
-        # Steps succeeded, so whatever crashed earlier workers is over.
+        # Steps succeeded, so the cause of earlier worker crashes is gone.
         reset = {"crashes": 0} if done else {}
         self.write(lines, body, **reset)
         if any(record.kind == StepKind.FORGET_CLUSTER for record in done):

@@ -1,6 +1,6 @@
 """Record operation state transitions: continue, pause, roll back or end.
 
-The decision itself is made by `next_move` in `clusters.core`.
+`clusters.core.operations.transitions.decide_transition` makes the decision.
 """
 
 from collections.abc import Mapping

@@ -37,7 +37,7 @@ from clusters.models import Cluster, Observation, Snapshot
 _SKIPPED = "skipped"
 # The user can fix these, so they do not justify stopping a member without a snapshot.
 _FOLDER_ERRORS = frozenset({"disk_full", "root_not_writable"})
-# How long a running member that fails to deliver its snapshot is retried.
+# The time for which a failed snapshot of a running member is retried.
 RETRY_SECONDS = 120.0
 
 
@@ -58,7 +58,7 @@ class SaveRunningData(TakeSnapshot):
             return Done(message=say("not needed: most members have their volumes"))
         try:
             outcome = super().evaluate(job, observed)
-        except BackendError as error:  # a login needs a quorum
+        except BackendError as error:  # authentication needs a quorum
             _skip(job, error.text)
         else:
             if isinstance(outcome, Failed):

@@ -14,7 +14,7 @@ from clusters.etcd.maintenance import Maintenance
 
 # Defragmenting writes a copy of the pages in use; the margin is for the WAL meanwhile.
 _DISK_FACTOR = 1.1
-# For so long after a compaction, a member may still report its old size in use.
+# For this long after a compaction, a member may still report its old size in use.
 SETTLE_SECONDS = 3.0
 # A busy disk delays the answer, and a missing answer fails the operation.
 PROBE_SECONDS = 5.0

@@ -43,9 +43,9 @@ def client_commands(cluster: ClusterPage) -> ClientCommands:
 
 
 def _executable(cluster: ClusterPage) -> str:
-    """Return the panel's own etcdctl for members that run on the panel's machine.
+    """Return the bundled etcdctl for members that run on the panel's machine.
 
-    An installed panel brings one along, but not on the user's PATH.
+    The package installs one, but not on the user's PATH.
     """
     bundled = Path(sysconfig.get_path("scripts")) / "etcdctl"
     if HostKind(cluster.host_kind).capabilities.local and bundled.is_file():

@@ -150,7 +150,7 @@ def overview(
 
 
 def _count(name_filter: Q) -> dict[str, tuple[int, int]]:
-    """Return by state, worst first, the number of clusters and of those that match.
+    """Return the total and the matching number of clusters per state, worst first.
 
     Only the exceptions are grouped by state; all other clusters are healthy.
     """

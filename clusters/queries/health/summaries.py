@@ -110,7 +110,7 @@ def exception_ids() -> QuerySet:
     clusters = Cluster.objects.order_by().values("pk")
     observed = Observation.objects.filter(cluster__isnull=False).values("cluster")
     active = Operation.objects.filter(state__in=ACTIVE_STATES).values("cluster_name")
-    # The comparison of the counts spares the scan when every cluster is observed.
+    # Comparing the counts avoids the scan when every cluster has an observation.
     unobserved = clusters.filter(
         GreaterThan(_row_count(clusters), _row_count(observed)),
         ~Exists(observed.filter(cluster=OuterRef("pk"))),

@@ -146,7 +146,7 @@ def _unattached_problems(
 def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionField:
     value = call.values[argument.name]
     value = not value if argument.is_negated else value
-    # Skipping the snapshot is offered only where there is one to skip.
+    # Hide the option to skip the snapshot if the plan takes none.
     is_moot = argument.name == "snapshot" and not value and not _takes_snapshot(plan)
     return ActionField(
         name=argument.dest,

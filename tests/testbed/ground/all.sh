@@ -1,4 +1,4 @@
-# Everything that up and down know, in the order in which it may be used.
+# Sources the helpers and parts for up and down, in dependency order.
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 for file in "$here"/ground/{places,daemon,packages,gobuild}.sh "$here"/parts/*.sh; do

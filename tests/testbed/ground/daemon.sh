@@ -1,7 +1,7 @@
 # Starts daemons that outlive the shell, and stops only those that were started here.
 #
 # A pid file holds the pid and the start time of the process: a pid alone may by now
-# belong to a stranger.
+# belong to another process.
 
 started_at() { # pid -> clock ticks since boot, nothing when there is no such process
   local stat fields
@@ -22,7 +22,7 @@ start_daemon() { # name, command…
   shift
   mkdir -p "$run" "$bed/log"
   # The locks of this script (8 and 9) must not live on in the daemon, and its temporary
-  # folder goes before the daemon does.
+  # folder is deleted before the daemon exits.
   env -u TMPDIR setsid "$@" >"$bed/log/$name.log" 2>&1 </dev/null 8>&- 9>&- &
   pid=$!
   echo "$pid $(started_at "$pid")" >"$run/$name.pid"
@@ -54,7 +54,7 @@ stop_daemon() { # name, signal
   rm -f "$run/$1.pid"
 }
 
-free_port() { # first port to try -> the first odd one that nobody listens on
+free_port() { # first port to try -> the first odd one that is free
   local port=$1
   while (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; do port=$((port + 2)); done
   echo "$port"

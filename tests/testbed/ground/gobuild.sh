@@ -5,7 +5,7 @@ need_go() {
     die "the Go toolchain is missing: put \`go\` (>= 1.26) on PATH, $1 is built with it"
 }
 
-fingerprint() { # files and words… -> one hash of the contents and the words
+fingerprint() { # files and strings… -> one hash of the contents and the strings
   local item
   for item in "$@"; do
     if [ -f "$item" ]; then cat "$item"; else echo "$item"; fi

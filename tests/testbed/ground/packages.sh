@@ -1,4 +1,4 @@
-# Debian packages: what is there already is not asked for again.
+# Debian packages: installs only the missing ones.
 
 need_packages() {
   local missing
@@ -9,7 +9,7 @@ need_packages() {
   mkdir -p "$bed/log"
   (
     flock 8
-    read -ra missing < <(missing_packages "$@") # another part may have brought some
+    read -ra missing < <(missing_packages "$@") # another part may have installed some
     [ ${#missing[@]} -gt 0 ] || exit 0
     say "apt-get install ${missing[*]}"
     hold_services

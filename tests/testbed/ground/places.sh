@@ -1,4 +1,4 @@
-# Where the test bed keeps its things, and how it speaks. Sourced by all.sh.
+# The test bed's directories and output helpers. Sourced by all.sh.
 
 repo=$(cd "$here/../.." && pwd)
 
@@ -11,9 +11,9 @@ die() {
   exit 1
 }
 
-# Facts that tests need (`tests/dependencies.py` reads them) stand in $bed/env, one NAME=value
-# a line. Each part keeps its own lines in $bed/facts/PART, so that parts that come up
-# side by side do not overwrite one another.
+# Facts that tests need (`tests/dependencies.py` reads them) are in $bed/env, one NAME=value
+# per line. Each part keeps its own lines in $bed/facts/PART, so that parts that come up
+# in parallel do not overwrite one another.
 publish() { # part, lines…
   local part=$1
   shift

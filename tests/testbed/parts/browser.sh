@@ -1,4 +1,4 @@
-# Debian's Chromium without a window, and a font that has Chinese.
+# Debian's Chromium, headless, and a Chinese font.
 
 up_browser() {
   need_packages chromium-headless-shell fonts-dejavu-core fonts-wqy-zenhei

@@ -1,4 +1,4 @@
-# A library that puts a process's clock ahead, while the machine's goes on (clock/ahead.c).
+# A library that sets one process's clock ahead of the machine's (clock/ahead.c).
 
 up_clock() {
   local source=$here/clock/ahead.c library=$bed/lib/ahead.so

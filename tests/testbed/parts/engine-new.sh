@@ -1,5 +1,5 @@
 # The newest Docker Engine, built from its Go module, in a network namespace of its own:
-# beside another engine it would fight over bridges and packet filter rules.
+# beside another engine it would conflict over bridges and packet filter rules.
 
 new_url=unix://$run/new/docker.sock
 new_socket=$run/new/docker.sock
@@ -13,9 +13,9 @@ up_engine_new() {
     make_netns
     mkdir -p "$run/new" "$bed/engine-new"
     echo '{}' >"$run/new/daemon.json"
-    rm -f "$run/new/docker.pid" # of a dead one; its number may be taken by now
+    rm -f "$run/new/docker.pid" # stale; its pid may have been reused
     say "starting the new engine"
-    # `ip netns exec` would mount /sys anew, and the engine would find no cgroups.
+    # `ip netns exec` would remount /sys, and the engine would find no cgroups.
     PATH=$new_programs:$PATH start_daemon engine-new "${engine_offline[@]}" \
       nsenter --net="/var/run/netns/$new_netns" \
       "$new_programs/dockerd" --config-file "$run/new/daemon.json" \
@@ -50,7 +50,7 @@ make_netns() {
   ip -n "$new_netns" link set lo up
 }
 
-# Debian's client is too old for this engine, so curl asks it.
+# Debian's client is too old for this engine, so use curl.
 new_api() { curl --fail --silent --show-error --unix-socket "$new_socket" "http://engine$1" "${@:2}"; }
 
 copy_images() { # references… of images on the old engine

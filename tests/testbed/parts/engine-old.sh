@@ -9,7 +9,7 @@ up_engine_old() {
   if ! running engine-old; then
     mkdir -p "$run/old" "$bed/engine-old"
     echo '{}' >"$run/old/daemon.json"
-    rm -f "$run/old/docker.pid" # of a dead one; its number may be taken by now
+    rm -f "$run/old/docker.pid" # stale; its pid may have been reused
     say "starting the old engine"
     start_daemon engine-old "${engine_offline[@]}" \
       /usr/sbin/dockerd --config-file "$run/old/daemon.json" \

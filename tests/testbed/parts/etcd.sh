@@ -1,4 +1,4 @@
-# etcd of each line, into $bed/bin/etcd/VERSION. None of them lands on PATH.
+# etcd of each minor version, into $bed/bin/etcd/VERSION. None of them lands on PATH.
 
 etcd_built=(3.7.4 3.6.17 3.5.36) # from Go modules, each pinned in etcd/VERSION/
 etcd_debian=3.4.23

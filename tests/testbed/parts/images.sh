@@ -26,7 +26,7 @@ etcd_image() { # version, folder of the binaries
   build_image "$reference" "$stamp" "$here/images/etcd.Dockerfile" "$box"
 }
 
-build_image() { # reference, stamp, Dockerfile, folder with `root`, which goes
+build_image() { # reference, stamp, Dockerfile, folder with `root` (deleted afterwards)
   say "building $1"
   chmod -R u=rwX,go=rX "$4/root"
   [ ! -e "$4/root/tmp" ] || chmod 1777 "$4/root/tmp"

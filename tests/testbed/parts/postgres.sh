@@ -13,7 +13,7 @@ up_postgres() {
     say "starting PostgreSQL on port $port"
     start_daemon postgres "${as_postgres[@]}" "$postgres_programs/postgres" -D "$postgres_data" \
       -c listen_addresses=127.0.0.1 -c "port=$port" -c unix_socket_directories= \
-      -c max_connections=200 -c fsync=off -c full_page_writes=off # no crash of the machine
+      -c max_connections=200 -c fsync=off -c full_page_writes=off # test data need not survive a crash
     echo "$port" >"$run/postgres.port"
   fi
   await 30 postgres "$postgres_programs/pg_isready" --host 127.0.0.1 --port "$port"
@@ -23,7 +23,7 @@ up_postgres() {
 
 as_postgres=(setpriv --reuid postgres --regid postgres --init-groups)
 
-make_postgres() { # sets postgres_data; what an earlier one left behind goes
+make_postgres() { # sets postgres_data; deletes the data of an earlier run
   discard_postgres
   postgres_data=$(mktemp -d /var/tmp/etcdpanel-testbed-postgres.XXXXXX)
   echo "$postgres_data" >"$run/postgres.data"
@@ -45,6 +45,6 @@ discard_postgres() {
 
 down_postgres() {
   withdraw postgres
-  stop_daemon postgres INT # fast: clients are sent away
+  stop_daemon postgres INT # fast: clients are disconnected
   discard_postgres
 }
