@@ -20,7 +20,7 @@ from redis.asyncio import Redis as AsyncRedis
 from redis.asyncio.client import PubSub
 from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import NoBackoff
-from redis.exceptions import ConnectionError as Lost
+from redis.exceptions import ConnectionError as RedisConnectionError
 from redis.exceptions import RedisError
 from redis.retry import Retry
 
@@ -213,7 +213,7 @@ class Listener:
             await pubsub.ping()
             message = await pubsub.get_message(timeout=PING_AFTER_SECONDS)
         if message is None:
-            raise Lost("no answer")
+            raise RedisConnectionError("no answer")
         return dict(message)
 
     def _notify(self, *operation_ids: str) -> None:

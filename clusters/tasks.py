@@ -31,14 +31,14 @@ def run_check(check_id: str) -> None:
 
 @shared_task(name="clusters.tasks.sweep")
 def sweep_once() -> None:
-    sweep.record_task()
+    sweep.record_periodic_task()
     enqueue_pending()
 
 
 @shared_task
 def watch_hosts() -> None:
     """Check all hosts now; the health monitor does the periodic checks."""
-    sweep.record_task()
+    sweep.record_periodic_task()
     sweep.check_hosts()
 
 
@@ -58,7 +58,7 @@ def watch_clusters() -> None:
 @shared_task
 def watch_cluster(cluster_id: str) -> None:
     """Observe one cluster for a request that waits for the result."""
-    sweep.observe_one(uuid.UUID(cluster_id))
+    sweep.check_without_repair(uuid.UUID(cluster_id))
 
 
 @shared_task
@@ -154,7 +154,7 @@ def reconcile(
     repeats this: copies to backup destinations continue for as long as its process
     lives, and clusters are only checked when they are due.
     """
-    sweep.record_task()
+    sweep.record_periodic_task()
     sweep.check_hosts()
     with shutdown.extra_stop_check(is_asked_to_end):
         advanced = sweep.enqueue_due_operations(dispatch.advance_operation)

@@ -9,13 +9,13 @@ import os
 import sys
 from pathlib import Path
 
-from etcdpanel import home as homes
+from etcdpanel import home as panel_home
 
 SOCKET = Path("/var/run/docker.sock")
 
 
 def main(command: list[str]) -> None:
-    owner = homes.from_environment().path.stat()
+    owner = panel_home.from_environment().path.stat()
     if os.getuid() == 0 and owner.st_uid != 0:
         groups = {owner.st_gid}
         if SOCKET.exists():
@@ -23,7 +23,7 @@ def main(command: list[str]) -> None:
         os.setgroups(sorted(groups))
         os.setgid(owner.st_gid)
         os.setuid(owner.st_uid)
-        os.environ["HOME"] = str(homes.from_environment().path)
+        os.environ["HOME"] = str(panel_home.from_environment().path)
     os.execvp(command[0], command)  # noqa: S606  # its own arguments, no shell
 
 

@@ -5,7 +5,7 @@ That is quick, and works while a setting is wrong or the panel has no home yet.
 """
 
 import ast
-import gettext as catalogues
+import gettext as gettext_module
 import os
 from collections.abc import Callable, Iterator
 
@@ -127,6 +127,6 @@ def get_translator() -> Callable[[str], str]:
     names = ("LC_ALL", "LC_MESSAGES", "LANG")
     locale_name = next(filter(None, map(os.environ.get, names)), "")
     languages = ["zh_Hans"] if locale_name.lower().startswith("zh") else []
-    return catalogues.translation(
+    return gettext_module.translation(
         "django", CLUSTERS_DIR / "locale", languages, fallback=True
     ).gettext

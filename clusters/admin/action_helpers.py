@@ -24,7 +24,7 @@ _Row = TypeVar("_Row", bound=Model)
 class ActionRequest(HttpRequest):
     """An admin request that carries the result or the error of an action."""
 
-    refusal: PanelError | None
+    action_error: PanelError | None
     operation: Operation
     token: str
 

@@ -83,9 +83,9 @@ class DatalistInput(forms.TextInput):
 
 
 class ClusterCreateForm(forms.ModelForm):
-    """Form to create a cluster. The action validates it and sets `refusal`."""
+    """Form to create a cluster. The action validates it and sets `action_error`."""
 
-    refusal: ClassVar[PanelError | None] = None
+    action_error: ClassVar[PanelError | None] = None
 
     key = forms.CharField(label="", widget=forms.HiddenInput, initial=uuid.uuid4)
 
@@ -148,7 +148,7 @@ class ClusterCreateForm(forms.ModelForm):
         cleaned: dict[str, Any] = super().clean() or {}
         self._show_warnings()
         add_action_errors(
-            self, self.refusal, {"options.": OPTION, "discovery.": DISCOVERY}
+            self, self.action_error, {"options.": OPTION, "discovery.": DISCOVERY}
         )
         return cleaned
 
@@ -171,7 +171,7 @@ class ClusterCreateForm(forms.ModelForm):
 
     def _show_warnings(self) -> None:
         """Show a checkbox for each warning, including those already accepted."""
-        if not isinstance(self.refusal, SpecError):
+        if not isinstance(self.action_error, SpecError):
             return
         found = queries.request_warnings(self.cluster_request())
         warnings = {problem.code: translate(problem.text) for problem in found}
@@ -206,7 +206,7 @@ def _host_status(host: queries.HostView) -> str:
 class AutomationForm(forms.ModelForm):
     """Form for the automation settings, with the generation the user last saw."""
 
-    refusal: ClassVar[PanelError | None] = None
+    action_error: ClassVar[PanelError | None] = None
 
     seen_generation = forms.IntegerField(label="", widget=forms.HiddenInput)
 
@@ -227,8 +227,8 @@ class AutomationForm(forms.ModelForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
-        add_action_errors(self, self.refusal)
-        if isinstance(self.refusal, ConflictError):
+        add_action_errors(self, self.action_error)
+        if isinstance(self.action_error, ConflictError):
             # The conflict is now shown, so saving again overwrites on purpose.
             now = {"seen_generation": str(self.instance.generation)}
             self.data = {**dict(self.data.items()), **now}

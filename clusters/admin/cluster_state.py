@@ -50,7 +50,7 @@ class MemberAdmin(ReadOnlyAdmin):
         "client_port",
         "peer_port",
         "role",
-        "seen",
+        "last_seen",
         "ports",
     )
 
@@ -69,7 +69,7 @@ class MemberAdmin(ReadOnlyAdmin):
         return format_status(member)
 
     @admin.display(description=_("last seen"))
-    def seen(self, member: Member) -> str:
+    def last_seen(self, member: Member) -> str:
         return row_link(getattr(member, "observation", None))
 
     @admin.display(description=_("ports"))
@@ -83,7 +83,7 @@ class MemberAdmin(ReadOnlyAdmin):
 class ObservationAdmin(ReadOnlyAdmin):
     """The latest health check of each cluster, member, host and discovery store."""
 
-    list_display = ("subject", "seen_as", "since", "seen_at")
+    list_display = ("subject", "observed_status", "since", "seen_at")
     list_filter = (ObservationStatusFilter,)
     search_fields = (
         "cluster__name",
@@ -94,12 +94,12 @@ class ObservationAdmin(ReadOnlyAdmin):
     )
     date_hierarchy = "seen_at"
     list_select_related = ("cluster", "member__cluster", "host", "store")
-    fields = ("subject", "seen_as", "since", "seen_at", "facts_shown")
+    fields = ("subject", "observed_status", "since", "seen_at", "facts_shown")
 
     def get_list_display_links(
         self, request: HttpRequest, list_display: object
     ) -> tuple[str, ...]:
-        return ("seen_as",)
+        return ("observed_status",)
 
     @admin.display(description=_("subject"))
     def subject(self, observation: Observation) -> str:
@@ -111,7 +111,7 @@ class ObservationAdmin(ReadOnlyAdmin):
         return row_link(observation.cluster or observation.host or observation.store)
 
     @admin.display(description=_("status"), ordering="status")
-    def seen_as(self, observation: Observation) -> str:
+    def observed_status(self, observation: Observation) -> str:
         return translate_code(observation.status)
 
     @admin.display(description=_("facts"))

@@ -42,7 +42,7 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
         "size",
         "state",
         "why",
-        "who",
+        "requester",
         "cluster_name",
         "of_operation",
         "is_own",
@@ -80,7 +80,7 @@ class DiscoveryTokenAdmin(ReadOnlyAdmin):
         return gettext("%(count)s of %(size)s") % known
 
     @admin.display(description=_("registered members"))
-    def who(self, token: DiscoveryToken) -> str:
+    def requester(self, token: DiscoveryToken) -> str:
         rows = (
             (row["name"], row["member_id"], ", ".join(row["peer_urls"]))
             for row in token.registrations

@@ -26,14 +26,14 @@ class ActionModelAdmin(admin.ModelAdmin):
         try:
             return super().changeform_view(request, object_id, form_url, extra_context)
         except PanelError as error:
-            cast("ActionRequest", request).refusal = error
+            cast("ActionRequest", request).action_error = error
             return super().changeform_view(request, object_id, form_url, extra_context)
 
 
 def form_with_error(form: type[forms.ModelForm], request: HttpRequest) -> type[Any]:
     """Return a subclass of the form that carries the request's action error."""
-    error = getattr(request, "refusal", None)
-    return type(form.__name__, (form,), {"refusal": error})
+    error = getattr(request, "action_error", None)
+    return type(form.__name__, (form,), {"action_error": error})
 
 
 def add_action_errors(

@@ -96,7 +96,7 @@ class HostAdmin(admin.ModelAdmin):
     display_fields = (
         "kind",
         "members_here",
-        "seen",
+        "last_seen",
         "engine",
         "versions",
         "disk",
@@ -206,7 +206,7 @@ class HostAdmin(admin.ModelAdmin):
         return list_link(Member, message, host__id__exact=host.pk)
 
     @admin.display(description=_("last seen"))
-    def seen(self, host: Host) -> str:
+    def last_seen(self, host: Host) -> str:
         observation = getattr(host, "observation", None)
         if observation is None:
             return gettext("Not checked yet.")

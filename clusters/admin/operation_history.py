@@ -44,7 +44,7 @@ class StepAdmin(ReadOnlyAdmin):
         "why",
         "needs",
         "state",
-        "said",
+        "result_text",
         "progress_data",
         "result_data",
         "fence",
@@ -68,7 +68,7 @@ class StepAdmin(ReadOnlyAdmin):
         return format_stored_text(step.cause)
 
     @admin.display(description=_("message"))
-    def said(self, step: StepRecord) -> str:
+    def result_text(self, step: StepRecord) -> str:
         return format_stored_text(step.message)
 
     @admin.display(description=_("started at"), ordering="started_at")

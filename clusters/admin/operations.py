@@ -45,7 +45,7 @@ class StepInline(ReadOnlyMixin, admin.TabularInline):
         "where",
         "why",
         "state",
-        "said",
+        "result_text",
         "attempts",
         "time",
     )
@@ -68,7 +68,7 @@ class StepInline(ReadOnlyMixin, admin.TabularInline):
         return format_stored_text(step.cause)
 
     @admin.display(description=_("message"))
-    def said(self, step: StepRecord) -> str:
+    def result_text(self, step: StepRecord) -> str:
         return format_stored_text(step.message)
 
 

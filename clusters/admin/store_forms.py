@@ -55,7 +55,7 @@ class PemTextarea(forms.Textarea):
 class StoreForm(forms.ModelForm):
     """Form to create a managed store on a host or register an external one."""
 
-    refusal: ClassVar[PanelError | None] = None
+    action_error: ClassVar[PanelError | None] = None
 
     once = forms.CharField(label="", widget=forms.HiddenInput, initial=uuid.uuid4)
 
@@ -99,7 +99,7 @@ class StoreForm(forms.ModelForm):
         for name in self.fields:
             if self.data.get(f"cleared-{name}") and not self.data.get(name):
                 self.add_error(name, _CLEARED)
-        add_action_errors(self, self.refusal, {"key": _CLIENT_KEY_FIELD})
+        add_action_errors(self, self.action_error, {"key": _CLIENT_KEY_FIELD})
         return cleaned
 
     def _reject_mixed_fields(self, cleaned: dict[str, Any]) -> None:
@@ -133,7 +133,7 @@ _MIXED = _(
 class AnonymousAccessForm(forms.ModelForm):
     """Form for a store's only editable setting, anonymous access."""
 
-    refusal: ClassVar[PanelError | None] = None
+    action_error: ClassVar[PanelError | None] = None
 
     class Meta:
         """All other fields are read-only."""
@@ -143,7 +143,7 @@ class AnonymousAccessForm(forms.ModelForm):
 
     def clean(self) -> dict[str, Any]:
         cleaned: dict[str, Any] = super().clean() or {}
-        add_action_errors(self, self.refusal)
+        add_action_errors(self, self.action_error)
         return cleaned
 
 

@@ -50,7 +50,7 @@ _READONLY_FIELDS = (
     "for_members",
     "for_panel",
     "logged_in",
-    "seen",
+    "last_seen",
     "why",
     "tokens_here",
     "created_by",
@@ -219,7 +219,7 @@ class StoreAdmin(ActionModelAdmin):
         return format_time(store.created_at)
 
     @admin.display(description=_("last seen"))
-    def seen(self, store: Store) -> str:
+    def last_seen(self, store: Store) -> str:
         return row_link(getattr(store, "observation", None))
 
     @admin.display(description=_("explanation"))

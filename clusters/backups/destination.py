@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import obstore
-from obstore import exceptions as refusals
+from obstore import exceptions as obstore_errors
 from obstore.store import LocalStore, S3Store
 
 from clusters.backups.destination_errors import UNSUPPORTED, translate_store_errors
@@ -220,7 +220,7 @@ class SnapshotDestination:
         with translate_store_errors():
             try:
                 found = obstore.get(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
-            except (refusals.NotFoundError, FileNotFoundError) as error:
+            except (obstore_errors.NotFoundError, FileNotFoundError) as error:
                 text = say("The copy {name} no longer exists.", name=key)
                 raise BackendError(text, code="copy_missing") from error
         stream = _with_translated_errors(
@@ -233,7 +233,7 @@ class SnapshotDestination:
         for suffix in (_MANIFEST_SUFFIX, _DATA_SUFFIX):
             with (
                 translate_store_errors(),
-                suppress(refusals.NotFoundError, FileNotFoundError),
+                suppress(obstore_errors.NotFoundError, FileNotFoundError),
             ):
                 obstore.delete(self._store, f"{key}{self._suffix(suffix)}")
 
@@ -296,7 +296,7 @@ class SnapshotDestination:
         with translate_store_errors():
             try:
                 found = obstore.get(self._store, name)
-            except (refusals.NotFoundError, FileNotFoundError):
+            except (obstore_errors.NotFoundError, FileNotFoundError):
                 return None
             if found.meta["size"] > _MAX_MANIFEST_BYTES:
                 return None
@@ -311,7 +311,7 @@ class SnapshotDestination:
         if self._read_small(name) is not None:
             return
         try:
-            with translate_store_errors(), suppress(refusals.AlreadyExistsError):
+            with translate_store_errors(), suppress(obstore_errors.AlreadyExistsError):
                 obstore.put(self._store, name, content, mode="create")
         except BackendError as error:
             if self._location.is_bucket and error.code != UNSUPPORTED:

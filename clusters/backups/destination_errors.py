@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from obstore import exceptions as refusals
+from obstore import exceptions as obstore_errors
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.text import Text, quote, say
@@ -38,7 +38,7 @@ def translate_store_errors() -> Iterator[None]:
     """
     try:
         yield
-    except (refusals.BaseError, OSError, ValueError) as error:
+    except (obstore_errors.BaseError, OSError, ValueError) as error:
         raise _match_address_error(str(error)) or _translate_message(
             str(error)
         ) from error

@@ -103,7 +103,7 @@ def is_overdue() -> bool:
     return Host.objects.exists() and not recent.exists()
 
 
-def record_task() -> None:
+def record_periodic_task() -> None:
     """Record that a periodic task has reached a worker's pool."""
     Installation.objects.update(last_task_at=Now())
 
@@ -140,7 +140,7 @@ def check_unclaimed() -> int:
     return _check_all([claim.cluster_id for claim in claimed], requested)
 
 
-def observe_one(cluster_id: uuid.UUID) -> None:
+def check_without_repair(cluster_id: uuid.UUID) -> None:
     """Observe a cluster without starting a repair, which would race with a request."""
     check_cluster(cluster_id, may_repair=False)
 
@@ -202,7 +202,7 @@ def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
         automation.remove_old_data,
         automation.free_space_if_due,
     )
-    return any(begun(cluster, spec) for begun in automations)
+    return any(start(cluster, spec) for start in automations)
 
 
 def _find_members_to_restart(

@@ -56,13 +56,13 @@ def open_member(
     credentials. `auth_channel` is the channel for calls that have no stub.
     """
     client = open_client(host, port, timeout, trust)
-    client.entrance, client.entered = None, client.channel
+    client.auth_interceptor, client.auth_channel = None, client.channel
     if login is not None:
         interceptor = AuthInterceptor(client.channel, f"{host}:{port}", login)
         channel = grpc.intercept_channel(client.channel, interceptor)
         for name, stub in _STUBS.items():
             setattr(client, name, getattr(etcdrpc, stub)(channel))
-        client.entrance, client.entered = interceptor, channel
+        client.auth_interceptor, client.auth_channel = interceptor, channel
     return client
 
 

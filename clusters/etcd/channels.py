@@ -60,10 +60,10 @@ class ChannelPool:
         elif login is None:
             report = probe_client(client, address, timeout, trust)
         else:  # the interceptor records whether this probe needed the credentials
-            entrance = AuthInterceptor(client.channel, address, login)
-            channel = grpc.intercept_channel(client.channel, entrance)
+            interceptor = AuthInterceptor(client.channel, address, login)
+            channel = grpc.intercept_channel(client.channel, interceptor)
             report = probe_client(
-                ProbeClient(channel, entrance), address, timeout, trust
+                ProbeClient(channel, interceptor), address, timeout, trust
             )
         if not (report.serves and self._admit((address, trust), client)):
             client.channel.close()

@@ -101,9 +101,9 @@ class ProbeClient:
     """The three calls of a probe. The generated stubs register some forty on each
     channel, which thousands of open channels cannot afford."""
 
-    def __init__(self, channel: Any, entrance: Any = None) -> None:
+    def __init__(self, channel: Any, auth_interceptor: Any = None) -> None:
         self.channel = channel
-        self.entrance = entrance
+        self.auth_interceptor = auth_interceptor
         self.maintenancestub = self._stub("Maintenance", "Status")
         self.kvstub = self._stub("KV", "Range")
         self.clusterstub = self._stub("Cluster", "MemberList")

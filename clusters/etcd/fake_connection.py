@@ -65,19 +65,19 @@ class FakeConnection(Connection):
         call_fake(socket_path, "member_login", login.user, login.password, address)
 
     def membership(self, member: str) -> Membership:
-        return PretendedMembership(*self._target(member))
+        return FakeMembership(*self._target(member))
 
     def maintenance(self, member: str) -> Maintenance:
-        return PretendedMaintenance(*self._target(member))
+        return FakeMaintenance(*self._target(member))
 
     def snapshots(self, member: str) -> Snapshots:
-        return PretendedSnapshots(*self._target(member))
+        return FakeSnapshots(*self._target(member))
 
     def _target(self, member: str) -> tuple[str, str]:
         return self._socket_of(member), self.access(member).client.address
 
 
-class PretendedMembership:
+class FakeMembership:
     """The member list of a fake cluster."""
 
     def __init__(self, socket_path: str, endpoint: str) -> None:
@@ -105,11 +105,11 @@ class PretendedMembership:
     def disarm(self, member_id: int) -> None:
         self._call("disarm", member_id)
 
-    def _call(self, verb: str, *args: Any) -> Any:
-        return call_fake(self._socket_path, verb, *args, self._endpoint)
+    def _call(self, method: str, *args: Any) -> Any:
+        return call_fake(self._socket_path, method, *args, self._endpoint)
 
 
-class PretendedMaintenance:
+class FakeMaintenance:
     """Maintenance calls for a fake member."""
 
     def __init__(self, socket_path: str, endpoint: str) -> None:
@@ -144,11 +144,11 @@ class PretendedMaintenance:
     def cancel_downgrade(self) -> None:
         self._call("member_downgrade", "")
 
-    def _call(self, verb: str, *args: Any) -> Any:
-        return call_fake(self._socket_path, verb, *args, self._endpoint)
+    def _call(self, method: str, *args: Any) -> Any:
+        return call_fake(self._socket_path, method, *args, self._endpoint)
 
 
-class PretendedSnapshots:
+class FakeSnapshots:
     """Snapshot calls for a fake member, whose database is small."""
 
     def __init__(self, socket_path: str, endpoint: str) -> None:
@@ -173,10 +173,10 @@ class PretendedSnapshots:
         yield hashlib.sha256(whole).digest()
 
 
-def _report(said: Mapping[str, Any]) -> MemberReport:
-    members = tuple(map(_listed, said.get("members", ())))
-    alarms = tuple(said.get("alarms", ()))
-    return MemberReport(**{**said, "members": members, "alarms": alarms})
+def _report(response: Mapping[str, Any]) -> MemberReport:
+    members = tuple(map(_listed, response.get("members", ())))
+    alarms = tuple(response.get("alarms", ()))
+    return MemberReport(**{**response, "members": members, "alarms": alarms})
 
 
 def _listed(member: Mapping[str, Any]) -> ListedMember:

@@ -114,7 +114,9 @@ class EtcdSnapshots:
         with self._client() as client:
             if self._login is not None:  # a stream fails too late for a retry
                 serializable_read(client, _CALL_SECONDS)
-            call = client.entered.unary_stream(SNAPSHOT_METHOD)(b"")  # empty request
+            call = client.auth_channel.unary_stream(SNAPSHOT_METHOD)(
+                b""
+            )  # empty request
             watchdog = _StallWatchdog(call, stop, self._stall_seconds)
             with watchdog.running():
                 yield from watchdog.blobs()

@@ -138,12 +138,12 @@ def _query_member(
 def _is_unauthenticated(client: Any, message: str) -> bool:
     """Return whether credentials are missing, rejected or timed out (no quorum)."""
     return is_auth_required(message) or (
-        _auth_required(client) and not client.entrance.is_open
+        _auth_required(client) and not client.auth_interceptor.is_open
     )
 
 
 def _auth_required(client: Any) -> bool:
-    return client.entrance is not None and client.entrance.is_wanted
+    return client.auth_interceptor is not None and client.auth_interceptor.is_wanted
 
 
 def _fall_back_to_http(
@@ -180,7 +180,7 @@ def _linearizable_read(client: Any, status: Any, deadline: float) -> tuple[str, 
 
     status_revision = status.header.revision
     if not status.leader:
-        if client.entrance:  # 3.4 serves only Status without credentials
+        if client.auth_interceptor:  # 3.4 serves only Status without credentials
             with suppress(grpc.RpcError):
                 serializable_read(client, seconds_left(deadline))
         return NO_LEADER, status_revision

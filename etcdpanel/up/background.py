@@ -8,7 +8,7 @@ import threading
 import time
 from typing import Any
 
-from etcdpanel import home as homes
+from etcdpanel import home as panel_home
 from etcdpanel.home import ROOT, Home
 from etcdpanel.up import lock
 from etcdpanel.up.child import last_lines, python_command
@@ -47,7 +47,7 @@ def start(home: Home) -> dict[str, Any] | None:
 
 
 def stop() -> None:
-    home = homes.from_environment()
+    home = panel_home.from_environment()
     found = lock.get_holder(home)
     if found is None:
         stop_leftovers(home)

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TypeVar
 
-from etcdpanel import home as homes
+from etcdpanel import home as panel_home
 from etcdpanel.home import ROOT, Home, write_private
 from etcdpanel.installation import format_invocation
 from etcdpanel.up import background, lock
@@ -35,7 +35,7 @@ POLL_SECONDS = 0.2
 
 
 def demo() -> None:
-    home = homes.from_environment()
+    home = panel_home.from_environment()
     api = ApiClient(*ensure_panel(home))
     if not cluster_exists_when_idle(api):
         create(api)
@@ -44,7 +44,7 @@ def demo() -> None:
 
 def clean() -> None:
     """Delete the cluster through the panel, which knows all its parts, then stop."""
-    home = homes.from_environment()
+    home = panel_home.from_environment()
     api = ApiClient(*ensure_panel(home))
     if cluster_exists_when_idle(api):
         say(f"Deleting the cluster {NAME}.")
@@ -198,11 +198,11 @@ def await_release(api: ApiClient, operation: str, seconds: float) -> None:
 def wait_for_hosts(api: ApiClient) -> list[Json]:
     """Return the hosts once the worker has checked each of them."""
 
-    def all_seen() -> list[Json]:
+    def checked_hosts() -> list[Json]:
         hosts = api.results("/hosts/")
         return hosts if all(host["usable"] is not None for host in hosts) else []
 
-    hosts = poll_until(all_seen, HOSTS_SECONDS)
+    hosts = poll_until(checked_hosts, HOSTS_SECONDS)
     if not hosts:
         raise LaunchError("The worker has not checked the hosts yet. See its log.")
     return hosts

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import psutil
 
-from etcdpanel import home as homes
+from etcdpanel import home as panel_home
 from etcdpanel.up import process_records
 from etcdpanel.up.console import say
 
@@ -51,7 +51,7 @@ def terminate_all(processes: list[psutil.Process]) -> None:
 
 
 def main() -> None:
-    home = homes.from_environment()
+    home = panel_home.from_environment()
     found = {
         record.name: list(find_process_group(record.pid, record.started))
         for record in process_records.read(home)

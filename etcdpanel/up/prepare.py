@@ -15,7 +15,7 @@ from contextlib import closing
 from pathlib import Path
 
 from etcdpanel import env
-from etcdpanel import home as homes
+from etcdpanel import home as panel_home
 from etcdpanel.home import ROOT, Home, write_private
 from etcdpanel.up.console import EXIT_BAD_SETTING, print_error, say
 
@@ -117,7 +117,7 @@ def create_first_admin() -> dict[str, str]:
 
 def main(tasks: list[str]) -> None:
     check_settings()
-    home = homes.from_environment()
+    home = panel_home.from_environment()
     home.create()
     if "static" in tasks and static_is_stale(home):
         setup_django()

@@ -9,7 +9,7 @@ import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from etcdpanel import home as homes
+from etcdpanel import home as panel_home
 from etcdpanel.home import Home
 
 # Allowed difference between the recorded and the actual start time.
@@ -40,7 +40,7 @@ def write(home: Home, pids: dict[str, int]) -> None:
         if pid
     ]
     content = json.dumps([asdict(record) for record in records])
-    homes.write_private(records_file(home), content)
+    panel_home.write_private(records_file(home), content)
 
 
 def read(home: Home) -> list[ProcessRecord]:

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 from typing import Any
 
 from etcdpanel import env
-from etcdpanel import home as homes
+from etcdpanel import home as panel_home
 from etcdpanel.home import Home
 from etcdpanel.installation import format_invocation
 from etcdpanel.up import broker, listener, process_specs
@@ -42,7 +42,7 @@ class Launcher:
     """The startup and shutdown sequence of one panel run."""
 
     def __init__(self) -> None:
-        self.home = homes.from_environment()
+        self.home = panel_home.from_environment()
         self.bind = env.text("ETCDPANEL_BIND", default="127.0.0.1")
         self.port = env.integer("ETCDPANEL_PORT", default=8000, least=1, maximum=65535)
         self.address = listener.local_url(self.bind, self.port)

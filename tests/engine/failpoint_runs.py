@@ -22,7 +22,7 @@ from clusters.core.request import DiscoveryRequest
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch, executor
 from clusters.engine.operations import step_runner as a_slice
-from clusters.etcd.fake_connection import PretendedMembership
+from clusters.etcd.fake_connection import FakeMembership
 from clusters.models import (
     Cluster,
     DiscoveryToken,
@@ -344,7 +344,7 @@ class FailpointRuns:
     def _ask(self, name, wanted):
         if wanted == "align":
             endpoint = queries.cluster_page(name).endpoints[0]
-            by_hand = PretendedMembership(self.world.socket, endpoint)
+            by_hand = FakeMembership(self.world.socket, endpoint)
             by_hand.add_learner("http://somebody:2380")
             sweep.check_clusters()
             return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))

@@ -46,7 +46,7 @@ class BootstrapSettings:
     discovery: DiscoveryRequest = NO_DISCOVERY
     url: str = ""
     endpoints: tuple[str, ...] = ()
-    is_fresh_looking: bool = False
+    appears_unused: bool = False
 
 
 def exclude_stores(
@@ -188,7 +188,7 @@ def _read_url_discovery(
         _note_for_all(members, "discovery", notes.note_changed, text)
     discovery = DiscoveryRequest(url=url) if fresh else NO_DISCOVERY
     return BootstrapSettings(
-        mode=mode, discovery=discovery, url=url, is_fresh_looking=fresh
+        mode=mode, discovery=discovery, url=url, appears_unused=fresh
     )
 
 
@@ -218,7 +218,7 @@ def _read_v3_discovery(
         discovery=DiscoveryRequest(token=token) if fresh else NO_DISCOVERY,
         url=endpoints[0] if endpoints else "",
         endpoints=endpoints,
-        is_fresh_looking=fresh,
+        appears_unused=fresh,
     )
 
 

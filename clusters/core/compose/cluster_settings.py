@@ -59,7 +59,7 @@ def member_name(service: Service, notes: ImportNotes) -> str:
 
 def read_release(members: Sequence[Peer], version: str, notes: ImportNotes) -> Release:
     """Choose one image and version for all members; an explicit `version` wins."""
-    images = {peer.service.name: peer.service.picture for peer in members}
+    images = {peer.service.name: peer.service.image for peer in members}
     first = next(iter(images.values()))
     for service, image in images.items():
         if image.version != first.version and not version:

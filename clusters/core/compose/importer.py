@@ -62,7 +62,7 @@ class ComposeImportResult:
 
     `request` has no hosts yet, and is None if `problems` stop the import.
     `discovery_url` is the URL in the file, or the first v3 endpoint.
-    `discovery_is_fresh_looking` is derived from the text alone, without asking the
+    `discovery_appears_unused` is derived from the text alone, without asking the
     store. `apps` must join the cluster's network, and `networks` are the file's network
     keys.
     """
@@ -75,7 +75,7 @@ class ComposeImportResult:
     discovery_url: str = ""
     discovery_token: str = ""
     discovery_endpoints: tuple[str, ...] = ()
-    discovery_is_fresh_looking: bool = False
+    discovery_appears_unused: bool = False
     volumes: tuple[str, ...] = ()
     apps: tuple[ClientService, ...] = ()
     networks: tuple[str, ...] = ()
@@ -271,7 +271,7 @@ class _Importer:
         if metadata is not None and metadata.bootstrap != BootstrapMode.STATIC:
             bootstrap = self._original_bootstrap(metadata)
         note_addresses(members, bootstrap, ports, self.notes)
-        reference = members[0].service.picture.reference
+        reference = members[0].service.image.reference
         image = get_requested_image(metadata, reference, release.version)
         is_store = metadata is not None and bool(metadata.serves) and len(members) == 1
         aliases = read_aliases(members, bootstrap, self.name, bodies, self.notes)
@@ -336,6 +336,6 @@ def _build_result(
         discovery_url=settings.url,
         discovery_token=settings.discovery.token,
         discovery_endpoints=settings.endpoints,
-        discovery_is_fresh_looking=settings.is_fresh_looking,
+        discovery_appears_unused=settings.appears_unused,
         volumes=tuple(volume_name(request.name, n) for n in names if request),
     )

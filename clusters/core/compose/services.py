@@ -63,7 +63,7 @@ class Service:
     """A parsed etcd service. `names` are all host names of its container."""
 
     name: str
-    picture: ServiceImage
+    image: ServiceImage
     settings: EtcdSettings
     ports: tuple[PublishedPort, ...] = ()
     networks: Networks = field(default_factory=Networks)
@@ -137,7 +137,7 @@ def read_service(
         note_volume(name, entry, settings.get("data_dir"), notes)
     return Service(
         name=name,
-        picture=_service_image(body, repository),
+        image=_service_image(body, repository),
         settings=settings,
         ports=tuple(_ports(name, body.get("ports"), notes)),
         networks=networks,
@@ -225,7 +225,7 @@ def note_ignored_variables(service: Service, notes: ImportNotes) -> None:
             notes.note_changed(service.name, key, text)
         else:
             notes.ignore(service.name, key)
-    if service.picture.vendor == ImageVendor.BITNAMI:
+    if service.image.vendor == ImageVendor.BITNAMI:
         _warn_auth_not_imported(service, notes)
 
 

@@ -36,7 +36,7 @@ def needs_renewal(result: ComposeImportResult, used: Collection[str] = ()) -> bo
     if not named:
         return False
     is_used = {result.discovery_url, result.discovery_token} & {*used} - {""}
-    return bool(is_used) or not result.discovery_is_fresh_looking
+    return bool(is_used) or not result.discovery_appears_unused
 
 
 def resolve_token(

@@ -91,5 +91,5 @@ def _deduplicate(reports: Mapping[str, MemberReport]) -> Mapping[str, MemberRepo
         duplicates |= {name: reports[name] for name in names if name != itself}
     return {
         **reports,
-        **{name: _foreign_etcd_report(said) for name, said in duplicates.items()},
+        **{name: _foreign_etcd_report(report) for name, report in duplicates.items()},
     }

@@ -77,7 +77,7 @@ def get_space_usage(
 ) -> SpaceUsage | None:
     """Return the usage of the fullest serving member, or None if none serves."""
     report = find_fullest_member(
-        spec, {n: said for n, said in reports.items() if said.serves}
+        spec, {n: report for n, report in reports.items() if report.serves}
     )
     if report is None:
         return None

@@ -273,7 +273,7 @@ CLUSTER_ACTIONS = (
             button=say("Restore the members"),
             footnote=_DATA_KEPT,
         ),
-        page_if={
+        pages_by_flag={
             "keep": PageText(
                 title=say("Keep the members of {name} as they are?"),
                 description=say(

@@ -63,7 +63,7 @@ class ClusterAction:
     url_name: of its page.
     label: its entry in the admin site's menu.
     summary, details, examples: its help on the command line and in the API reference.
-    page_if: other page text for when a flag, given by name, is set.
+    pages_by_flag: other page text for when a flag, given by name, is set.
     body_name: of its request body in the OpenAPI schema, which clients depend on.
     permission: the `Right` needed to run it. Every user may preview it.
     edits_settings: whether it takes etcd options and container settings.
@@ -80,7 +80,7 @@ class ClusterAction:
     examples: tuple[str, ...]
     details: Text = NOTHING
     arguments: tuple[Argument, ...] = ()
-    page_if: Mapping[str, PageText] = field(default_factory=dict)
+    pages_by_flag: Mapping[str, PageText] = field(default_factory=dict)
     rest_path: str = ""
     method: Literal["post", "delete"] = "post"
     body_name: str = ""

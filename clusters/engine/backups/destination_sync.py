@@ -165,7 +165,7 @@ class _Sync:
         should_stop: Callable[[], bool],
     ) -> None:
         self._destination = destination
-        self._shelf = catalog
+        self._catalog = catalog
         self._must_go = should_stop
         self._errors: list[BackendError] = []
         self._skipped: set[str] = set()
@@ -178,12 +178,12 @@ class _Sync:
             files = _open(destination)
             _update_destination(
                 destination,
-                on_panel_disk=files.shares_disk_with(self._shelf.folder.root),
+                on_panel_disk=files.shares_disk_with(self._catalog.folder.root),
             )
             for copy in wanted:
                 with self._collect_errors():
                     SnapshotCopier(
-                        destination, files, self._shelf, interrupter
+                        destination, files, self._catalog, interrupter
                     ).download(copy.snapshot)
         # A newly requested download interrupts even a running upload.
         newly_wanted = pending_downloads(destination).exclude(
@@ -192,7 +192,7 @@ class _Sync:
         interrupter = Interrupter(lambda: self._must_go() or newly_wanted.exists())
         with interrupter.polling():
             self._update(
-                files, SnapshotCopier(destination, files, self._shelf, interrupter)
+                files, SnapshotCopier(destination, files, self._catalog, interrupter)
             )
         if self._errors:
             raise self._errors[0]
@@ -286,9 +286,9 @@ def _open(destination: Place) -> SnapshotDestination:
     identity = files.initialize(secrets.passphrase, is_known=is_known)
     if identity != secrets.identity:  # it decrypts the copies from now on
         destination.seal_secrets(replace(secrets, identity=identity, passphrase=""))
-        sealed = destination.sealed_secrets
+        encrypted_secrets = destination.sealed_secrets
         _update_destination(
-            destination, sealed_secrets=sealed, is_encrypted=bool(identity)
+            destination, sealed_secrets=encrypted_secrets, is_encrypted=bool(identity)
         )
     return files
 

@@ -100,8 +100,11 @@ def _check_names(
 ) -> Iterator[Finding]:
     host = observed_host.name
     found: list[tuple[Text, ObservedObject]] = [
-        *((say("container"), seen) for seen in observed_host.instances.values()),
-        *((say("volume"), seen) for seen in observed_host.volumes.values()),
+        *(
+            (say("container"), resource)
+            for resource in observed_host.instances.values()
+        ),
+        *((say("volume"), resource) for resource in observed_host.volumes.values()),
     ]
     for kind, observed in found:
         if not observed.belongs_to(installation, spec.name):

@@ -147,7 +147,9 @@ def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionFiel
     value = call.values[argument.name]
     value = not value if argument.is_negated else value
     # Hide the option to skip the snapshot if the plan takes none.
-    is_moot = argument.name == "snapshot" and not value and not _takes_snapshot(plan)
+    has_nothing_to_skip = (
+        argument.name == "snapshot" and not value and not _takes_snapshot(plan)
+    )
     return ActionField(
         name=argument.dest,
         label=translate(argument.label),
@@ -155,7 +157,8 @@ def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionFiel
         value=value,
         is_flag=argument.kind == FieldKind.FLAG,
         # A flag that selects the page's text is set by the link to the page.
-        is_offered=not is_moot and argument.name not in call.action.page_if,
+        is_offered=not has_nothing_to_skip
+        and argument.name not in call.action.pages_by_flag,
     )
 
 
@@ -180,7 +183,9 @@ def _render_change(
     status: int = 200,
 ) -> HttpResponse:
     action, plan = call.action, call.preview()
-    variants = (text for flag, text in action.page_if.items() if call.values[flag])
+    variants = (
+        text for flag, text in action.pages_by_flag.items() if call.values[flag]
+    )
     text = next(variants, action.page)
     problems = _unattached_problems(plan, options) if options else plan.problems
     fields = [_field(call, argument, plan) for argument in action.arguments]

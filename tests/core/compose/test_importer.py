@@ -255,7 +255,7 @@ def test_token_placeholder_is_not_a_token():
     assert reading.request.network == "etcd-net"
     assert reading.request.discovery == DiscoveryRequest()
     assert reading.discovery_url == "https://discovery.etcd.io/{uuid}"
-    assert not reading.discovery_is_fresh_looking
+    assert not reading.discovery_appears_unused
     assert (
         "etcd1, etcd2, etcd3: discovery | https://discovery.etcd.io/{uuid} does not "
         "contain a token. A new one will be used."
@@ -274,7 +274,7 @@ def test_discovery_store_service_is_not_a_member():
     assert (request.network, request.cluster_token) == ("etcd-net", "")
     assert request.discovery == DiscoveryRequest(url=url)
     assert reading.discovery_url == url
-    assert reading.discovery_is_fresh_looking
+    assert reading.discovery_appears_unused
     assert any(
         line.startswith("etcd-discovery | Ignored: it is the discovery store")
         for line in format_lines(reading.changed)

@@ -11,7 +11,7 @@ from clusters.core.text import quote
 from clusters.engine.hosts.volume_data import has_formed
 from clusters.engine.operations import timeouts
 from clusters.engine.steps import space
-from clusters.etcd.fake_connection import PretendedMaintenance
+from clusters.etcd.fake_connection import FakeMaintenance
 from clusters.models import Cluster, Snapshot
 from tests.engine.conftest import ACTOR
 
@@ -74,7 +74,7 @@ def test_disk_full_during_defragmentation_advises_a_restart(
         message = quote("write db.tmp.1: no space left on device")
         raise BackendError(message, code="maintenance_refused")
 
-    monkeypatch.setattr(PretendedMaintenance, "defragment", fail)
+    monkeypatch.setattr(FakeMaintenance, "defragment", fail)
     done = change("defragment")
     assert done.code == "disk_full"
     assert "etcdpanel restart-member a etcd" in done.advice

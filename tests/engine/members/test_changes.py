@@ -9,7 +9,7 @@ from clusters.core.plan import StepKind
 from clusters.engine import sweep
 from clusters.engine.health import full_check
 from clusters.engine.operations import timeouts
-from clusters.etcd.fake_connection import PretendedMembership
+from clusters.etcd.fake_connection import FakeMembership
 from clusters.models import Cluster, Member, PortLease
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
@@ -226,7 +226,7 @@ def etcdctl(cluster, world):
     """Return a membership client that stands in for manual etcdctl calls."""
     full_check.observe_cluster(cluster)
     endpoint = queries.cluster_page("a").endpoints[0]
-    return PretendedMembership(world.socket, endpoint)
+    return FakeMembership(world.socket, endpoint)
 
 
 def test_manually_added_member_is_removed_or_started(cluster, etcdctl, change):

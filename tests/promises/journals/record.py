@@ -14,7 +14,7 @@ from clusters import actions, queries
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch
 from clusters.engine.operations.step_runner import StepRunner
-from clusters.etcd.fake_connection import PretendedMembership
+from clusters.etcd.fake_connection import FakeMembership
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import OperationKind
 from tests.engine.conftest import ACTOR
@@ -79,7 +79,7 @@ class Requests:
 
     def align(self):
         endpoint = queries.cluster_page("a").endpoints[0]
-        PretendedMembership(self.world.socket, endpoint).add_learner("http://x:2380")
+        FakeMembership(self.world.socket, endpoint).add_learner("http://x:2380")
         return self.change("align")
 
     def start(self):

@@ -28,14 +28,14 @@ def zone_findings(
     level = FindingLevel.WARN if answering else FindingLevel.BLOCK
     unresponsive = tuple(
         Finding(
-            code=said.code,
+            code=lookup.code,
             level=level,
-            text=said.why,
-            advice=said.advice,
+            text=lookup.why,
+            advice=lookup.advice,
             data={"server": server},
         )
-        for server, said in observed.items()
-        if said.code
+        for server, lookup in observed.items()
+        if lookup.code
     )
     alike: dict[str, list[str]] = {}
     for server, answer in answering.items():
