@@ -13,6 +13,7 @@ from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.tables import format_table, member_table
 from clusters.queries import OperationProgress, PlanPreview
+from clusters.queries.clusters.client_commands import member_list_for_terminal
 
 
 class ProvisioningCommand(OperationStartCommand):
@@ -23,7 +24,7 @@ class ProvisioningCommand(OperationStartCommand):
         self.print_line(f"{page.name}: {progress.explanation}")
         for line in member_table(page.members):
             self.print_line(line)
-        self.print_line(page.etcdctl)
+        self.print_line(member_list_for_terminal(page))
 
     def extra_json(self, progress: OperationProgress) -> dict[str, Any]:
         if not progress.cluster_exists:

@@ -1,12 +1,16 @@
 """`demo`: starts a background panel and creates a three-member cluster via REST."""
 
 import json
+import shlex
+import shutil
 import subprocess
 import sys
+import sysconfig
 import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from pathlib import Path
 from typing import TypeVar
 
 from etcdpanel import home as panel_home
@@ -261,9 +265,7 @@ def print_cluster(api: ApiClient) -> None:
     path = f"/clusters/{NAME}/"
 
     def all_started() -> bool:
-        """Return whether all members have started, according to a fresh health
-        check.
-        """
+        """Return whether a recent health check found all members started."""
         members = api.results(f"{path}members/")
         is_known = api.get(path)["verdict"]["state"] != "unknown"
         return is_known and all(m["status"] == "started" for m in members)
@@ -275,9 +277,17 @@ def print_cluster(api: ApiClient) -> None:
     health = cluster["verdict"]
     say(" ".join(filter(None, (health.get("what"), health["why"], health["do"]))))
     say(f"  open it          http://{api.server}/clusters/{NAME}/")
-    say(f"  ask etcd         {cluster['etcdctl']}")
+    say(f"  ask etcd         {runnable_etcdctl(cluster['etcdctl'])}")
     say(f"  stop the panel   {format_invocation('stop')}  (members keep running)")
     say(f"  delete it all    {format_invocation('demo-clean')}")
+
+
+def runnable_etcdctl(command: str) -> str:
+    """Return an etcdctl command line, with the bundled etcdctl if the PATH has none."""
+    bundled = Path(sysconfig.get_path("scripts")) / "etcdctl"
+    if not command or shutil.which("etcdctl") or not bundled.is_file():
+        return command
+    return shlex.quote(str(bundled)) + command.removeprefix("etcdctl")
 
 
 HEADING = ("NAME", "ID", "STATUS", "ROLE", "ENDPOINT", "VERSION", "DB SIZE")

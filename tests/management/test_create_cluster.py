@@ -1,7 +1,9 @@
 """`manage.py create_cluster`: arguments, errors, output and waiting."""
 
 import json
+import os
 import sys
+import sysconfig
 from types import SimpleNamespace
 
 import pytest
@@ -238,7 +240,8 @@ def test_json_dry_run_has_the_whole_plan(create):
 # Waiting for completion
 
 
-def test_wait_prints_each_line_and_then_the_members(create, late_worker):
+def test_wait_prints_each_line_and_then_the_members(create, late_worker, monkeypatch):
+    monkeypatch.setenv("PATH", sysconfig.get_path("scripts"), prepend=os.pathsep)
     done = create("--wait", "--token", "etcd-cluster")
     assert (done.code, done.err) == (0, "")
     assert done.out.startswith("[0/0] ")

@@ -1,5 +1,7 @@
 """`manage.py show_cluster`: the health summary and the member table."""
 
+import subprocess
+
 import pytest
 
 from clusters.core.text import say
@@ -26,6 +28,17 @@ def test_output_has_the_health_summary_and_members(manage, running):
     assert f"From containers on the network a-net: {urls}" in done.out
     assert "Last operation: create: succeeded. All members are serving." in done.out
     assert "?" not in done.out
+
+
+def test_the_etcdctl_line_needs_no_etcdctl_on_the_path(manage, running, monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    lines = manage("show_cluster", "a").out.splitlines()
+    (command,) = (line for line in lines if line.endswith(" member list -w table"))
+    executable = command.partition(" --endpoints=")[0]
+    version = subprocess.check_output(["/bin/sh", "-c", f"{executable} version"])
+    assert version.startswith(b"etcdctl version")
+    as_json = manage("show_cluster", "a", "--json").json()
+    assert as_json["etcdctl"].startswith("etcdctl --endpoints=")
 
 
 def test_columns_are_aligned(manage, running):

@@ -1,5 +1,8 @@
 """Host choice and output of `make demo`; a scenario test runs the real thing."""
 
+import subprocess
+import sysconfig
+
 import pytest
 
 from etcdpanel.up import demo
@@ -184,3 +187,15 @@ def test_demo_waits_until_every_host_is_checked():
     api.answers = [[{**DOCKER, "usable": None}, LOCAL], [DOCKER, LOCAL]]
 
     assert demo.wait_for_hosts(api) == [DOCKER, LOCAL]
+
+
+def test_the_etcdctl_line_needs_no_etcdctl_on_the_path(monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    command = demo.runnable_etcdctl("etcdctl version")
+    version = subprocess.check_output(["/bin/sh", "-c", command])
+    assert version.startswith(b"etcdctl version")
+
+
+def test_the_etcdctl_line_is_unchanged_with_etcdctl_on_the_path(monkeypatch):
+    monkeypatch.setenv("PATH", sysconfig.get_path("scripts"))
+    assert demo.runnable_etcdctl("etcdctl version") == "etcdctl version"

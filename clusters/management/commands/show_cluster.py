@@ -16,6 +16,7 @@ from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
 from clusters.queries import ClusterPage, DatabaseSpace
+from clusters.queries.clusters.client_commands import member_list_for_terminal
 from clusters.queries.codes import translate_code
 from clusters.queries.texts import translate
 
@@ -114,7 +115,7 @@ def _connection_lines(page: ClusterPage) -> Iterator[str]:
     """Yield how to connect, unless foreign processes hold all the cluster's ports."""
     if not page.endpoints:
         return
-    yield page.etcdctl
+    yield member_list_for_terminal(page)
     access = page.from_containers
     if access.network:
         text = _("From containers on the network %(network)s: %(urls)s")

@@ -1,6 +1,7 @@
 """etcdctl commands that put and get a key, ready to paste into a shell."""
 
 import shlex
+import shutil
 import sysconfig
 from dataclasses import dataclass
 from pathlib import Path
@@ -42,15 +43,26 @@ def client_commands(cluster: ClusterPage) -> ClientCommands:
     )
 
 
+def member_list_for_terminal(cluster: ClusterPage) -> str:
+    """Return `cluster.etcdctl`, with the bundled etcdctl if the PATH has none."""
+    if not cluster.etcdctl or shutil.which("etcdctl"):
+        return cluster.etcdctl
+    return _bundled_etcdctl() + cluster.etcdctl.removeprefix("etcdctl")
+
+
 def _executable(cluster: ClusterPage) -> str:
-    """Return the bundled etcdctl for members that run on the panel's machine.
+    """Return the bundled etcdctl for members that run on the panel's machine."""
+    is_local = HostKind(cluster.host_kind).capabilities.local
+    return _bundled_etcdctl() if is_local else "etcdctl"
+
+
+def _bundled_etcdctl() -> str:
+    """Return the quoted path of the bundled etcdctl, or "etcdctl" if it is missing.
 
     The package installs one, but not on the user's PATH.
     """
     bundled = Path(sysconfig.get_path("scripts")) / "etcdctl"
-    if HostKind(cluster.host_kind).capabilities.local and bundled.is_file():
-        return shlex.quote(str(bundled))
-    return "etcdctl"
+    return shlex.quote(str(bundled)) if bundled.is_file() else "etcdctl"
 
 
 def _put_and_get(etcdctl: str) -> str:
