@@ -114,9 +114,8 @@ class EtcdSnapshots:
         with self._client() as client:
             if self._login is not None:  # a stream fails too late for a retry
                 serializable_read(client, _CALL_SECONDS)
-            call = client.auth_channel.unary_stream(SNAPSHOT_METHOD)(
-                b""
-            )  # empty request
+            # The request message is empty.
+            call = client.auth_channel.unary_stream(SNAPSHOT_METHOD)(b"")
             watchdog = _StallWatchdog(call, stop, self._stall_seconds)
             with watchdog.running():
                 yield from watchdog.blobs()

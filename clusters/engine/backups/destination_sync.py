@@ -205,9 +205,8 @@ class _Sync:
         with self._collect_errors():
             files.clean_up()
         if not self._destination.failures and not self._errors:
-            _record_success(
-                self._destination
-            )  # `add-destination` does not wait for the copies
+            # `add-destination` does not wait for the copies.
+            _record_success(self._destination)
         while self._failed_copies < _MAX_FAILED_COPIES:
             with self._collect_errors():
                 copier.delete_removed()
