@@ -1,6 +1,7 @@
 """Hosts as candidates for placing members."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property
 
 from clusters.core.hosts.default_host import choose_default_host
 from clusters.core.observed import HostFacts
@@ -16,16 +17,35 @@ def host_candidates() -> dict[str, HostCandidate]:
 
 def build_host_candidates(hosts: Iterable[Host]) -> dict[str, HostCandidate]:
     """Build the candidates from host rows that are already loaded."""
-    machines = {host.pk: machine_key(host) for host in hosts}
-    leased: dict[str, dict[int, str]] = {}
-    rows = PortLease.objects.filter(host__in=machines).values_list(
-        "host_id", "port", "member__cluster__name"
-    )
-    for host_id, port, cluster in rows:
-        leased.setdefault(machines[host_id], {})[port] = cluster
-    return {
-        host.name: _candidate(host, leased.get(machines[host.pk], {})) for host in hosts
-    }
+    machines: dict[str, list[int]] = {}
+    for host in hosts:
+        machines.setdefault(machine_key(host), []).append(host.pk)
+    leased = {machine: _LeasedPorts(ids) for machine, ids in machines.items()}
+    return {host.name: _candidate(host, leased[machine_key(host)]) for host in hosts}
+
+
+class _LeasedPorts(Mapping[int, str]):
+    """The cluster names by port on one machine, read on first use.
+
+    A request uses few machines, and a large panel has many thousands of leases.
+    """
+
+    def __init__(self, host_ids: list[int]) -> None:
+        self._host_ids = host_ids
+
+    @cached_property
+    def _clusters(self) -> dict[int, str]:
+        rows = PortLease.objects.filter(host__in=self._host_ids)
+        return dict(rows.values_list("port", "member__cluster__name"))
+
+    def __getitem__(self, port: int) -> str:
+        return self._clusters[port]
+
+    def __iter__(self) -> Iterator[int]:
+        return iter(self._clusters)
+
+    def __len__(self) -> int:
+        return len(self._clusters)
 
 
 def default_host() -> str:

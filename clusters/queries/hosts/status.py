@@ -4,14 +4,14 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 
-from django.db.models import Count
+from django.db.models import Func, IntegerField, OuterRef, Subquery
 
 from clusters.core.observed import HostFacts
 from clusters.core.provisioning.builder import default_version
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.request import HostCandidate
 from clusters.core.spec import HostKind
-from clusters.models import Host, Operation
+from clusters.models import Host, Member, Operation
 from clusters.queries.texts import translate
 
 # A disk is low below this free fraction, or without space for this many members.
@@ -81,7 +81,13 @@ def host_list() -> tuple[HostView, ...]:
 
 def host_rows() -> tuple[Host, ...]:
     """Return every host with its last observation and its member count."""
-    rows = Host.objects.select_related("observation").annotate(count=Count("members"))
+    # A subquery counts in the index; a join would read and group every member.
+    members = Member.objects.filter(host=OuterRef("pk")).order_by()
+    count = Subquery(
+        members.values(count=Func("host", function="COUNT")),
+        output_field=IntegerField(),
+    )
+    rows = Host.objects.select_related("observation").annotate(count=count)
     return tuple(rows.order_by("name"))
 
 
