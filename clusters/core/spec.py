@@ -250,7 +250,7 @@ class ClusterSpec:
         """Return the host name by which the other members reach the member."""
         if self.bootstrap == BootstrapMode.DNS_SRV:
             return f"{member.name}.{self.ticket.domain}"
-        return member.name if self.capabilities.networks else self.dial_address(member)
+        return member.name if self.capabilities.networks else self.address_of(member)
 
     def peer_url(self, member: MemberSpec) -> str:
         """Return the URL at which the other members reach the member."""
@@ -264,11 +264,11 @@ class ClusterSpec:
 
     def published_client(self, member: MemberSpec) -> Endpoint:
         """Return the member's client port as published on its host."""
-        return Endpoint(host=self.dial_address(member), port=member.client_port)
+        return Endpoint(host=self.address_of(member), port=member.client_port)
 
     def published_peer(self, member: MemberSpec) -> Endpoint:
         """Return the member's peer port as published on its host."""
-        return Endpoint(host=self.dial_address(member), port=member.peer_port)
+        return Endpoint(host=self.address_of(member), port=member.peer_port)
 
     def endpoint(self, member: MemberSpec) -> str:
         """Return the HOST:PORT at which this machine reaches the client port."""
@@ -285,8 +285,13 @@ class ClusterSpec:
         """
         return min(self.voters, key=self.peer_url)
 
-    def dial_address(self, member: MemberSpec) -> str:  # noqa: ARG002 (members share one bind address)
+    def address_of(self, member: MemberSpec) -> str:  # noqa: ARG002 (members share one bind address)
         """Return the IP address at which the member's ports are published."""
+        return self.dial_address
+
+    @property
+    def dial_address(self) -> str:
+        """Return the bind address in a form that a client can connect to."""
         return LOOPBACK if self.bind_address == ANY_ADDRESS else self.bind_address
 
     @property

@@ -131,7 +131,7 @@ def _zone(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:  #
         replace(
             known,
             fqdn=f"{known.name}.{domain}",
-            address=spec.dial_address(spec.member(known.name)),
+            address=spec.address_of(spec.member(known.name)),
             client_port=spec.member(known.name).client_port,
         )
         for known in zone.members

@@ -37,5 +37,5 @@ def host_network_snippet(apps: Collection[str]) -> dict[str, Any]:
 
 def needs_host_network(spec: ClusterSpec) -> bool:
     """Return whether members listen on loopback, out of reach of containers."""
-    addresses = (ip_address(spec.dial_address(member)) for member in spec.members)
+    addresses = (ip_address(spec.address_of(member)) for member in spec.members)
     return not spec.capabilities.networks and any(a.is_loopback for a in addresses)

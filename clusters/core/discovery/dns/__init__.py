@@ -195,7 +195,7 @@ def _zone_member(spec: ClusterSpec, member: MemberSpec) -> ZoneMember:
     if spec.capabilities.networks:
         address, client, peer = member.address, CLIENT_PORT, PEER_PORT
     else:
-        address = spec.dial_address(member)
+        address = spec.address_of(member)
         client, peer = member.client_port, member.peer_port
     return ZoneMember(
         name=member.name,
