@@ -34,7 +34,7 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
     ),
     IssueCode.NO_SPACE: (
         say("No writes: the database is full"),
-        say("Compact and defragment, then disarm the alarm"),
+        say("Compact, defragment, then disarm the alarm"),
     ),
     IssueCode.OTHER_ID: (
         say("The members report a different cluster ID"),

@@ -285,7 +285,7 @@ def test_repair_skips_a_member_with_foreign_data():
 
 
 @pytest.mark.parametrize(
-    "state", [{"holds_data": False}, {"refusal": say("It can not be read.")}]
+    "state", [{"holds_data": False}, {"read_error": say("It can not be read.")}]
 )
 def test_repair_skips_a_member_with_empty_or_unreadable_data(state):
     found = [observed_resource("a-etcd2-data", **state), *volumes("etcd1", "etcd3")]
