@@ -107,7 +107,8 @@ class Observation(models.Model):
             row, is_new = cls.objects.select_for_update().get_or_create(
                 **subject, defaults={**fresh, "since": Now()}
             )
-            new = cls(status=status, facts=facts, **subject)
+            # This becomes `subject.observation`, so it needs the key of the stored row.
+            new = cls(pk=row.pk, status=status, facts=facts, **subject)
             if transition := new.transition_from(None if is_new else row):
                 transition.save()
             if is_new:
