@@ -15,7 +15,7 @@ def run_concurrently(count, action):
             connection.ensure_connection()
             barrier.wait()
             return action(number)
-        except Exception as error:  # noqa: BLE001 (the test looks at it)
+        except Exception as error:  # noqa: BLE001 (the test inspects it)
             return error
         finally:
             connection.close()

@@ -32,21 +32,21 @@ def broker():
 def use(monkeypatch):
     """Set this process's broker URL."""
 
-    def begin_anew():
+    def reset_state():
         log_notifications._publisher._waiting.clear()  # its thread keeps running, idle
         log_notifications._reset_after_fork()
 
     def name(url):
         monkeypatch.setattr(current_app.conf, "broker_url", url)
         monkeypatch.setattr(log_notifications, "TIMEOUT", TIMEOUT)
-        begin_anew()
+        reset_state()
 
     yield name
-    begin_anew()
+    reset_state()
 
 
 @pytest.fixture
-def heard(broker, use):
+def was_published(broker, use):
     """Check that a message reaches the broker, skipping those of earlier tests."""
     use(broker.url)
     with Redis.from_url(broker.url) as client, client.pubsub() as subscription:
@@ -91,11 +91,11 @@ def quickest(use, url):
 # Announcing
 
 
-def test_what_is_announced_arrives(heard):
+def test_what_is_announced_arrives(was_published):
     log_notifications.notify_new_lines("a")
-    assert heard("a")
+    assert was_published("a")
     log_notifications.notify_new_lines("b")
-    assert heard("b")
+    assert was_published("b")
 
 
 def test_dead_broker_does_not_block(use, slow):
@@ -168,7 +168,7 @@ def clients(broker, **attributes):
     return {each["id"] for each in listed if attributes.items() <= each.items()}
 
 
-def test_many_threads_share_one_connection(heard, broker):
+def test_many_threads_share_one_connection(was_published, broker):
     before = clients(broker, cmd="publish")
 
     threads = [threading.Thread(target=announce_often) for _ in range(8)]
@@ -177,15 +177,15 @@ def test_many_threads_share_one_connection(heard, broker):
     for thread in threads:
         thread.join()
     log_notifications.notify_new_lines("done")
-    assert heard("done")
+    assert was_published("done")
 
     assert len(clients(broker, cmd="publish") - before) == 1
 
 
 @pytest.mark.filterwarnings("ignore:This process:DeprecationWarning")  # from 3.12 on
-def test_a_forked_child_announces_by_itself(heard):
+def test_a_forked_child_announces_by_itself(was_published):
     log_notifications.notify_new_lines("parent")
-    assert heard("parent")
+    assert was_published("parent")
 
     read_end, write_end = os.pipe()
     child = os.fork()
@@ -195,9 +195,9 @@ def test_a_forked_child_announces_by_itself(heard):
         os.read(read_end, 1)  # until it is received
         os._exit(0)
     try:
-        assert heard("child")
+        assert was_published("child")
         log_notifications.notify_new_lines("parent again")
-        assert heard("parent again")
+        assert was_published("parent again")
     finally:
         os.close(write_end)
         os.close(read_end)

@@ -115,7 +115,7 @@ def test_operation_id_is_enqueued_after_commit(create):
     operation = create("a")
     received = []
 
-    def hear():
+    def receive():
         while len(messages):
             message = messages.get_nowait()
             received.append(message.payload[0])
@@ -124,5 +124,5 @@ def test_operation_id_is_enqueued_after_commit(create):
 
     with current_app.connection_for_read() as broker_connection:
         messages = broker_connection.SimpleQueue("ops")
-        until(hear)
+        until(receive)
         messages.close()

@@ -61,7 +61,7 @@ class Page:
         return " ".join(strip_tags(found.group(1)).split()) if found else ""
 
     @property
-    def told(self):
+    def flash_messages(self):
         """Django messages on the page, as (level, text) pairs."""
         pattern = r'<li class="(success|error|warning|info)">(.*?)</li>'
         found = re.findall(pattern, self.html, re.DOTALL)

@@ -74,7 +74,7 @@ def test_repair_can_be_paused_and_resumed_in_bulk(root, idle, action, becomes, w
     chosen = [idle("a"), idle("b")]
     Cluster.objects.update(hands_off=not becomes)
     page = root.act(LIST, action, *chosen, follow=True)
-    assert page.told == [
+    assert page.flash_messages == [
         ("success", f"Automatic repair {words}: a"),
         ("success", f"Automatic repair {words}: b"),
     ]
@@ -107,7 +107,7 @@ def test_list_action_accepts_a_changed_cluster_id(root, idle):
     moved, other = idle("a"), idle("b")
     Observation.keep("degraded", {"found_id": "abc"}, cluster=moved)
     page = root.act(LIST, "accept_ids", moved, other, follow=True)
-    assert [kind for kind, _ in page.told] == ["success", "error"]
-    assert page.told[0] == ("success", "Cluster ID of a: abc")
+    assert [kind for kind, _ in page.flash_messages] == ["success", "error"]
+    assert page.flash_messages[0] == ("success", "Cluster ID of a: abc")
     moved.refresh_from_db()
     assert moved.etcd_id == "abc"

@@ -61,7 +61,7 @@ def test_a_cluster_that_changed_meanwhile_is_not_deleted(root, idle):
     cluster = idle()
     actions.set_repair_paused(COMMAND_ACTOR, "a", hands_off=True)
     page = root.post(delete_url(cluster), **confirmation_data(cluster))
-    assert any("changed since" in message for _, message in page.told)
+    assert any("changed since" in message for _, message in page.flash_messages)
     assert page.value_of(f"generation_{cluster.pk}") == "2"
     assert clusters_being_deleted() == []
 
@@ -70,7 +70,9 @@ def test_conflict_names_the_running_operation(root, idle):
     cluster = idle()
     actions.delete_cluster(COMMAND_ACTOR, "a", confirm="a")
     page = root.post(delete_url(cluster), **confirmation_data(cluster))
-    assert any("(command) started delete of a" in message for _, message in page.told)
+    assert any(
+        "(command) started delete of a" in message for _, message in page.flash_messages
+    )
     assert clusters_being_deleted() == ["a"]
 
 
@@ -96,8 +98,8 @@ def test_bulk_delete_skips_unconfirmed_clusters(root, idle):
     answers = confirmation_data(*chosen, b="")
     page = root.act(LIST, "delete_clusters", *chosen, follow=True, **answers)
     assert clusters_being_deleted() == ["a", "c"]
-    assert [level for level, _ in page.told] == ["success", "success"]
-    assert "Requested: delete of a." in page.told[0][1]
+    assert [level for level, _ in page.flash_messages] == ["success", "success"]
+    assert "Requested: delete of a." in page.flash_messages[0][1]
 
 
 def test_one_wrong_name_aborts_the_bulk_delete(root, idle):
@@ -115,15 +117,15 @@ def test_bulk_delete_reports_each_result(root, idle):
     page = root.act(
         LIST, "delete_clusters", *chosen, follow=True, **confirmation_data(*chosen)
     )
-    assert [level for level, _ in page.told] == ["error", "success"]
-    assert "started delete of a" in page.told[0][1]
+    assert [level for level, _ in page.flash_messages] == ["error", "success"]
+    assert "started delete of a" in page.flash_messages[0][1]
     assert clusters_being_deleted() == ["a", "b"]
 
 
 def test_bulk_delete_is_limited_to_twenty_clusters(root, idle):
     chosen = [idle(f"c-{number}") for number in range(21)]
     page = root.act(LIST, "delete_clusters", *chosen, follow=True)
-    assert page.told == [("error", "Choose at most 20 clusters at a time.")]
+    assert page.flash_messages == [("error", "Choose at most 20 clusters at a time.")]
 
 
 def test_delete_is_recorded_in_the_admin_log(root, idle):

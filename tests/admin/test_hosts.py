@@ -146,9 +146,9 @@ def test_member_added_during_delete_gives_an_error_message(
         HostAdmin, "get_deleted_objects", lambda *_: ([], {}, set(), [])
     )
     page = root.post(delete_url(hosts[0]), post="yes", follow=True)
-    assert page.told[0][0] == "error"
+    assert page.flash_messages[0][0] == "error"
     page = root.act(LIST, "delete_selected", hosts[0], post="yes", follow=True)
-    assert page.told[0][0] == "error"
+    assert page.flash_messages[0][0] == "error"
     assert Host.objects.filter(pk=hosts[0].pk).exists()
 
 

@@ -64,7 +64,7 @@ def test_failed_operation_can_be_retried(root, ask):
     operation = ask()
     end(operation, "failed")
     page = root.act(OPERATIONS, "retry", operation, follow=True)
-    assert page.told[0][0] == "success"
+    assert page.flash_messages[0][0] == "success"
     again = Operation.objects.exclude(pk=operation.pk).get()
     assert (again.kind, again.actor_name, again.via) == ("create", "root", "admin")
 
@@ -73,14 +73,14 @@ def test_succeeded_operation_cannot_be_retried(root, ask):
     operation = ask()
     end(operation)
     page = root.act(OPERATIONS, "retry", operation, follow=True)
-    assert page.told[0][0] == "error"
+    assert page.flash_messages[0][0] == "error"
     assert Operation.objects.count() == 1
 
 
 def test_running_operation_can_be_cancelled(root, ask):
     operation = ask()
     page = root.act(OPERATIONS, "cancel", operation, follow=True)
-    assert page.told[0][0] == "success"
+    assert page.flash_messages[0][0] == "success"
     operation.refresh_from_db()
     assert operation.cancel_actor == "root"
 
@@ -88,7 +88,7 @@ def test_running_operation_can_be_cancelled(root, ask):
 def test_cluster_list_retries_the_latest_operation(root, ask):
     end(ask(), "failed")
     page = root.act(LIST, "create_again", Cluster.objects.get(), follow=True)
-    assert page.told[0][0] == "success"
+    assert page.flash_messages[0][0] == "success"
     assert Operation.objects.filter(state="queued").count() == 1
 
 
@@ -100,7 +100,7 @@ def test_retrying_a_create_requires_the_add_permission(staff, ask, may, level):
     end(operation, "failed")
     sam = staff("view_operation", may)
     page = sam.act(OPERATIONS, "retry", operation, follow=True)
-    assert page.told[0][0] == level
+    assert page.flash_messages[0][0] == level
     assert Operation.objects.count() == (1 if level == "error" else 2)
 
 
@@ -134,13 +134,17 @@ def test_operations_can_be_filtered_and_searched(root, ask):
 def test_rolling_operation_can_be_paused_and_resumed(root, ask):
     """Only operations that change one member at a time can be paused."""
     operation = ask()
-    assert root.act(OPERATIONS, "pause", operation, follow=True).told[0][0] == "error"
+    assert (
+        root.act(OPERATIONS, "pause", operation, follow=True).flash_messages[0][0]
+        == "error"
+    )
     Operation.objects.filter(pk=operation.pk).update(kind="restart")
     for action, by in (("pause", "root"), ("resume", "")):
         assert (
-            root.act(OPERATIONS, action, operation, follow=True).told[0][0] == "success"
+            root.act(OPERATIONS, action, operation, follow=True).flash_messages[0][0]
+            == "success"
         )
         operation.refresh_from_db()
         assert operation.pause_actor == by
     page = root.act(OPERATIONS, "take_back", operation, follow=True)
-    assert "The operation is not paused" in page.told[0][1]
+    assert "The operation is not paused" in page.flash_messages[0][1]

@@ -169,7 +169,7 @@ def test_unusable_store_shows_the_reason(root, external):
 
 def test_list_action_requests_a_health_check(root, external):
     page = root.act(LIST, "look", external, follow=True)
-    assert page.told == [("success", "Checking ours.")]
+    assert page.flash_messages == [("success", "Checking ours.")]
 
 
 def test_managed_store_delete_requires_its_name(root, managed):
@@ -187,7 +187,7 @@ def test_managed_store_delete_requires_its_name(root, managed):
 def test_external_store_is_only_removed_from_the_panel(root, external):
     assert "The etcd itself is not changed" in root.get(delete_url(external)).text
     page = root.post(delete_url(external), confirm="ours", follow=True)
-    assert page.told[0][1].startswith("Removed ours from the panel.")
+    assert page.flash_messages[0][1].startswith("Removed ours from the panel.")
     assert not Store.objects.exists()
     assert LogEntry.objects.filter(action_flag=3, object_repr="ours").exists()
 
@@ -297,11 +297,11 @@ def test_token_page_lists_registered_members(root, token):
 
 def test_unused_token_can_be_revoked_only_once(root, token):
     page = root.act(TOKENS, "burn", token, follow=True)
-    assert page.told == [("success", f"Revoked: {token.address}")]
+    assert page.flash_messages == [("success", f"Revoked: {token.address}")]
     token.refresh_from_db()
     assert token.state == "burnt"
     page = root.act(TOKENS, "burn", token, follow=True)
-    assert page.told[0][0] == "error"
+    assert page.flash_messages[0][0] == "error"
 
 
 def test_view_permission_cannot_revoke_a_token(staff, token):

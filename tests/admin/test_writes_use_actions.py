@@ -214,4 +214,6 @@ def test_rejection_is_a_message_not_a_server_error(root, rows, blocked_actions):
     operation = Operation.objects.get(cluster_name="b")
     path = reverse("admin:clusters_operation_changelist")
     page = root.act(path, "retry", operation, follow=True)
-    assert page.told == [("error", "“create b: failed”: Actions are blocked.")]
+    assert page.flash_messages == [
+        ("error", "“create b: failed”: Actions are blocked.")
+    ]

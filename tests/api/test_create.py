@@ -84,7 +84,7 @@ def test_unknown_fields_are_field_errors(api, host):
 
 
 @pytest.mark.parametrize(
-    ("field", "value", "place"),
+    ("field", "value", "error_field"),
     [
         ("size", "3", "size"),
         ("size", 3.0, "size"),
@@ -108,12 +108,12 @@ def test_unknown_fields_are_field_errors(api, host):
     ],
 )
 def test_value_of_the_wrong_type_is_rejected_not_coerced(
-    api, host, field, value, place
+    api, host, field, value, error_field
 ):
     response = api.post("/clusters/", BODY | {field: value})
 
     assert response.status_code == 400
-    assert list(response.json()["errors"]) == [place]
+    assert list(response.json()["errors"]) == [error_field]
     assert not Cluster.objects.exists()
 
 

@@ -19,7 +19,7 @@ def engine(db):
 
 
 @pytest.fixture
-def meet(api):
+def discovery_store(api):
     body = {"name": "meet", "protocol": "v2", "host": "engine", "version": "3.5.36"}
     assert api.post("/discovery/stores/", body).status_code == 202
     Operation.objects.update(state="succeeded")
@@ -42,7 +42,7 @@ def errors(api, **more):
     }
 
 
-def test_v2_discovery_with_extra_members_creates_proxies(api, meet):
+def test_v2_discovery_with_extra_members_creates_proxies(api, discovery_store):
     body = BODY | {"bootstrap": "discovery_v2", "extra_members": 2}
 
     response = api.post("/clusters/", body | {"discovery": {"store": "meet"}})
@@ -54,7 +54,7 @@ def test_v2_discovery_with_extra_members_creates_proxies(api, meet):
     assert api.found("/discovery/stores/meet/")["needed_by"] == ["shop"]
 
 
-def test_plan_names_the_store_before_a_token_exists(api, meet):
+def test_plan_names_the_store_before_a_token_exists(api, discovery_store):
     found = plan(api, bootstrap="discovery_v2", extra_members=1)
 
     assert found["bootstrap"] == "discovery_v2"

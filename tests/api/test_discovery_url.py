@@ -123,7 +123,7 @@ def test_response_is_plain_text_for_any_accept_header(token, worker, accept):
 
 
 @pytest.mark.parametrize(
-    ("query", "said"),
+    ("query", "expected_error"),
     [
         ("size=x", "integer"),
         ("size=0", "Choose a size from 1 to"),
@@ -134,10 +134,10 @@ def test_response_is_plain_text_for_any_accept_header(token, worker, accept):
         ("store=nix", "There is no v2 discovery store of this name"),
     ],
 )
-def test_invalid_query_returns_a_one_line_error(token, store, query, said):
+def test_invalid_query_returns_a_one_line_error(token, store, query, expected_error):
     body = assert_plain_text(bearer_client(token).get(f"/new?{query}"), 400)
 
-    assert said in body
+    assert expected_error in body
     assert body.count("\n") == 1
     assert not DiscoveryToken.objects.exists()
 

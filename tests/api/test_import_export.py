@@ -24,23 +24,33 @@ MEMBER = """
       - --listen-peer-urls=http://0.0.0.0:2380
       - --advertise-client-urls=http://{name}:2379
       - --initial-advertise-peer-urls=http://{name}:2380
-      - {meeting}
+      - {bootstrap_flag}
 """
 STATIC = "--initial-cluster=" + ",".join(f"m{n}=http://m{n}:2380" for n in (1, 2, 3))
 PUBLIC = "--discovery=https://discovery.etcd.io/{uuid}"
 
 
-def compose(meeting=STATIC):
+def compose(bootstrap_flag=STATIC):
     members = (
-        MEMBER.format(name=f"m{n}", client=23790 + n, peer=23800 + n, meeting=meeting)
+        MEMBER.format(
+            name=f"m{n}",
+            client=23790 + n,
+            peer=23800 + n,
+            bootstrap_flag=bootstrap_flag,
+        )
         for n in (1, 2, 3)
     )
     volumes = "".join(f"\n  m{n}_data: {{}}" for n in (1, 2, 3))
     return f"services:{''.join(members)}\nvolumes:{volumes}\n"
 
 
-def body(meeting=STATIC, **more):
-    return {"compose": compose(meeting), "name": "shop", "hosts": ["engine"], **more}
+def body(bootstrap_flag=STATIC, **more):
+    return {
+        "compose": compose(bootstrap_flag),
+        "name": "shop",
+        "hosts": ["engine"],
+        **more,
+    }
 
 
 @pytest.fixture

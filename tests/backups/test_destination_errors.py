@@ -7,7 +7,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from clusters.backups import destination as backups_destination
+from clusters.backups import destination as destination_module
 from clusters.backups import object_stores
 from clusters.core.errors import BackendError, Unavailable
 from tests.manifests import manifest
@@ -65,7 +65,7 @@ def test_s3_errors_get_a_code_and_message(status, body, code, words):
         fake_s3(lambda *_: (status, body)) as url,
         pytest.raises(BackendError, match=words) as refused,
     ):
-        backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
+        destination_module.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
             "", is_known=False
         )
     assert refused.value.code == code
@@ -84,7 +84,7 @@ def test_upload_fails_on_an_error_with_status_200(monkeypatch):
         return 200, ERROR % b"InternalError" if method == "POST" else b""
 
     with fake_s3(answer) as url:
-        destination = backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY)
+        destination = destination_module.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(BackendError):
             destination.save(manifest(), [b"x" * (17 << 20)])
 
@@ -98,7 +98,7 @@ def test_unresponsive_server_times_out(monkeypatch):
         return 200, b""
 
     with fake_s3(answer) as url:
-        destination = backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY)
+        destination = destination_module.SnapshotDestination(bucket_at(url, "a"), KEY)
         with pytest.raises(Unavailable):
             destination.initialize("", is_known=False)
         over.set()
@@ -112,7 +112,7 @@ def test_nothing_is_written_to_a_server_that_cannot_list():
         return (200 if "list-type" in path else 404), b""
 
     with fake_s3(answer) as url, pytest.raises(BackendError) as refused:
-        backups_destination.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
+        destination_module.SnapshotDestination(bucket_at(url, "a"), KEY).initialize(
             "", is_known=False
         )
     assert (refused.value.code, methods) == ("endpoint_wrong", {"GET"})

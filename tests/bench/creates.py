@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from tests.bench.pairs import Timed
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.ports import free_ports
 
 SIZE = 3
@@ -17,16 +17,16 @@ REFERENCE = " (reference)"
 class TimedCreates:
     """Creates on one host and version; each is deleted before the next is timed."""
 
-    def __init__(self, api: Door, host: str, version: str) -> None:
-        self.door = api
+    def __init__(self, api: PanelApi, host: str, version: str) -> None:
+        self.api = api
         self.host = host
         self.version = version
 
     def timed(self, body: dict[str, Any]) -> Timed:
         """Return the time from submit to the stream's end, and the step durations."""
-        took, operation = self.door.timed("/clusters/", body)
-        parts = step_durations(self.door.rest.get(f"/operations/{operation}/"))
-        self.door.delete(body["name"])
+        took, operation = self.api.timed("/clusters/", body)
+        parts = step_durations(self.api.rest.get(f"/operations/{operation}/"))
+        self.api.delete(body["name"])
         return took, parts
 
     def body(self, name: str, size: int = SIZE) -> dict[str, Any]:
@@ -52,11 +52,11 @@ class TimedCreates:
             "client_port": client,
             "peer_port": peer,
         }
-        took, operation = self.door.timed(f"/{STORES}/", body)
+        took, operation = self.api.timed(f"/{STORES}/", body)
         try:
-            yield took, step_durations(self.door.rest.get(f"/operations/{operation}/"))
+            yield took, step_durations(self.api.rest.get(f"/operations/{operation}/"))
         finally:
-            self.door.delete(name, STORES)
+            self.api.delete(name, STORES)
 
 
 def step_durations(operation: dict[str, Any]) -> dict[str, float]:

@@ -11,7 +11,7 @@ from pathlib import Path
 import docker
 
 from tests import dependencies
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.scenarios.panels import find_containers, remove_containers
 from tests.up.panels import Panel
 
@@ -20,7 +20,7 @@ BEGINS = "Initialize and start etcd server"
 MADE = ("create", "start")
 
 
-def journal_faults(api: Door, operation: str) -> Iterator[str]:
+def journal_faults(api: PanelApi, operation: str) -> Iterator[str]:
     """Yield the missing or repeated steps that the operation's journal shows."""
     progress = api.rest.get(f"/operations/{operation}/")
     if progress["state"] != "succeeded":

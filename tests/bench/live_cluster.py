@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 from tests.bench import pairs
 from tests.bench.outcome import Outcome
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.continuous_writer import ContinuousWriter
 from tests.ports import free_ports
 from tests.up.panels import Panel
@@ -21,9 +21,9 @@ PAUSE, PAUSE_OF_SCRIPT = "pause", "pause (reference)"
 class LiveClusterBenchmark:
     """A panel, and the counts of acknowledged and lost writes over all runs."""
 
-    def __init__(self, panel: Panel, api: Door, version: str) -> None:
+    def __init__(self, panel: Panel, api: PanelApi, version: str) -> None:
         self.panel = panel
-        self.door = api
+        self.api = api
         self.version = version
         self.written = self.missing = 0
 
@@ -31,7 +31,7 @@ class LiveClusterBenchmark:
     def cluster(self, name: str, *, by_panel: bool) -> Iterator[list[str]]:
         """Yield a new cluster's endpoints; repair is paused for a script's cluster."""
         ports = free_ports(2 * SIZE)
-        self.door.create(
+        self.api.create(
             {
                 "name": name,
                 "size": SIZE,
@@ -42,9 +42,9 @@ class LiveClusterBenchmark:
             }
         )
         if not by_panel:
-            self.door.rest.call("PATCH", f"/clusters/{name}/", {"hands_off": True})
+            self.api.rest.call("PATCH", f"/clusters/{name}/", {"hands_off": True})
         yield [f"127.0.0.1:{port}" for port in ports[:SIZE]]
-        self.door.delete(name)
+        self.api.delete(name)
 
     @contextmanager
     def writes(self, endpoints: list[str]) -> Iterator[ContinuousWriter]:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from etcdpanel.home import ROOT
 from etcdpanel.up.prepare import ADMIN
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.ports import free_port
 from tests.up.panels import Panel
 
@@ -27,13 +27,13 @@ def scratch(kind: str) -> Iterator[Path]:
 @contextlib.contextmanager
 def running(
     prepare: Callable[[Panel], None] = lambda _: None, **environment: str
-) -> Iterator[tuple[Panel, Door]]:
+) -> Iterator[tuple[Panel, PanelApi]]:
     with scratch("home") as folder:
         panel = Panel(folder / "var", free_port(), **environment)
         try:
             prepare(panel)
             panel.start()
-            yield panel, Door(panel.port, _token(panel))
+            yield panel, PanelApi(panel.port, _token(panel))
         finally:
             _stop(panel)
 

@@ -13,7 +13,7 @@ from etcdpanel.up.api_client import ApiClient
 TIMEOUT = 120.0
 
 
-class Door:
+class PanelApi:
     """A REST client for one panel and one token."""
 
     def __init__(self, port: int, token: str) -> None:
@@ -75,3 +75,6 @@ class Door:
             yield connection.getresponse()
         finally:
             connection.close()
+
+
+Door = PanelApi  # still imported by figures/health.py

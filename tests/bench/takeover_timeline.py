@@ -68,9 +68,9 @@ class TakeoverTimeline:
     def _follow(self) -> None:
         with contextlib.closing(_reader(self.panel)) as connection:
             while not self._stop.wait(EVERY):
-                self._look(*(connection.execute(self.query).fetchone() or ("", 0)))
+                self._poll(*(connection.execute(self.query).fetchone() or ("", 0)))
 
-    def _look(self, owner: str, fence: int) -> None:
+    def _poll(self, owner: str, fence: int) -> None:
         now = time.monotonic()
         if not self.killed:
             if self.armed.exists():

@@ -16,7 +16,7 @@ from etcdpanel.home import ROOT
 from etcdpanel.up.child import LOW_MEMORY_ENV, kill_group
 from tests import dependencies
 from tests.bench.panel import running, scratch
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.up.panels import Panel, until
 
 # A worker logs this when it starts taking tasks.
@@ -58,10 +58,14 @@ class Stage:
     """The panel, its workers and the folder of failpoint trigger files."""
 
     def __init__(
-        self, panel: Panel, api: Door, trigger_dir: Path, second: SecondWorker | None
+        self,
+        panel: Panel,
+        api: PanelApi,
+        trigger_dir: Path,
+        second: SecondWorker | None,
     ) -> None:
         self.panel = panel
-        self.door = api
+        self.api = api
         self.places = trigger_dir
         self.second = second
         self.log = panel.home.logs / "worker.log"

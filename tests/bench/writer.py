@@ -30,7 +30,7 @@ from clusters.engine.operations.journal import Journal  # noqa: E402
 from clusters.models import Operation  # noqa: E402
 from clusters.models.event import LogLine  # noqa: E402
 from clusters.models.operation import OperationKind, OperationState, Via  # noqa: E402
-from etcdpanel.up.console import say as tell  # noqa: E402
+from etcdpanel.up.console import say as print_line  # noqa: E402
 
 LEASE = timedelta(minutes=10)
 # Long enough that one poll of a stream never finds two events.
@@ -39,7 +39,7 @@ PAUSES = (0.03, 0.09)
 
 def main(count: int) -> None:
     journal = Journal(claimed(), LEASE)
-    tell(str(journal.operation.pk))
+    print_line(str(journal.operation.pk))
     sys.stdin.readline()
     committed: list[float] = []
     pause = threading.Event()
@@ -48,7 +48,7 @@ def main(count: int) -> None:
         text = Text("line {number} of the bench", {"number": number})
         journal.write([LogLine(code="bench", text=text)], noting(committed))
     first = journal.operation.last_event + 1
-    tell(json.dumps({first + n: at for n, at in enumerate(committed)}))
+    print_line(json.dumps({first + n: at for n, at in enumerate(committed)}))
     transitions.apply_next_move(journal, None, {}, is_complete=True)
     # The thread that sends wakeups would die with this process.
     sys.stdin.readline()

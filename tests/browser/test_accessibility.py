@@ -150,16 +150,18 @@ def findings(tab, address):
 
 
 @pytest.mark.sampled(rows=())
-@pytest.mark.parametrize("look", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
+@pytest.mark.parametrize(
+    "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
+)
 def test_no_page_has_serious_accessibility_violations(
-    chromium, web, root, samples, look
+    chromium, web, root, samples, display_options
 ):
     routes = PAGES + ADMIN
     if is_sampled():  # every fifth page, varying with the seed
         routes = (PAGES + sample_admin_routes(ADMIN, samples))[seed() // 2 % 5 :: 5]
     urls = [*pages(root, routes, samples), "/nothing/here/"]
     assert len(urls) > len(routes) / 2
-    tab = Tab(chromium, web, root, **look)
+    tab = Tab(chromium, web, root, **display_options)
     found = {}  # finding -> first page that has it
     for address in urls:
         for finding, page in findings(tab, address):
@@ -169,9 +171,11 @@ def test_no_page_has_serious_accessibility_violations(
 
 
 @pytest.mark.sampled(rows=())
-@pytest.mark.parametrize("look", [LIGHT, DARK], ids=["wide, light", "phone, dark"])
-def test_the_connect_drawer_has_no_violations(tab_with, docker, look):
+@pytest.mark.parametrize(
+    "display_options", [LIGHT, DARK], ids=["wide, light", "phone, dark"]
+)
+def test_the_connect_drawer_has_no_violations(tab_with, docker, display_options):
     builders.cluster_row("demo")
-    page = tab_with(**look).open("/clusters/demo/")
+    page = tab_with(**display_options).open("/clusters/demo/")
     page.get_by_role("button", name="Connect").click()
     assert Axe().run(page, context="#connect").response["violations"] == []

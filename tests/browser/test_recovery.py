@@ -27,15 +27,15 @@ def open_and_check_layout(tab):
     return page
 
 
-@pytest.mark.parametrize("look", DISPLAYS)
-def test_the_button_works_once_the_name_is_typed(tab_with, lost, look):
-    page = open_and_check_layout(tab_with(**DISPLAYS[look]))
+@pytest.mark.parametrize("display_name", DISPLAYS)
+def test_the_button_works_once_the_name_is_typed(tab_with, lost, display_name):
+    page = open_and_check_layout(tab_with(**DISPLAYS[display_name]))
     page.get_by_label("Type a to confirm").fill("a")
     page.get_by_role("button", name="Recover a").click()
     until(lambda: Operation.objects.filter(kind="recover").exists())
 
 
-@pytest.mark.parametrize("look", DISPLAYS)
-def test_recovery_report_is_readable(tab_with, recovered, look):
-    page = open_and_check_layout(tab_with(**DISPLAYS[look]))
+@pytest.mark.parametrize("display_name", DISPLAYS)
+def test_recovery_report_is_readable(tab_with, recovered, display_name):
+    page = open_and_check_layout(tab_with(**DISPLAYS[display_name]))
     assert page.get_by_text("etcd1 had 28,100 keys").is_visible()

@@ -171,11 +171,11 @@ def test_a_redirect_is_not_followed(caller):
 def test_no_request_is_sent_to_a_link_local_peer(caller, monkeypatch):
     with raw_server(replies_with(http_response("secret"))) as server:
 
-        class Pretended(socket.socket):
+        class FakeSocket(socket.socket):
             def getpeername(self):
                 return ("169.254.169.254", 80)
 
-        monkeypatch.setattr(socket, "socket", Pretended)
+        monkeypatch.setattr(socket, "socket", FakeSocket)
         reason = reason_of(caller, server.url)
     assert "169.254.169.254 is not allowed" in reason
     assert server.asked == []

@@ -39,7 +39,7 @@ def world() -> Iterator[World]:
 
 
 @pytest.fixture(params=HOST_IDS)
-def place(request: pytest.FixtureRequest) -> Iterator[HostSetup]:
+def host_setup(request: pytest.FixtureRequest) -> Iterator[HostSetup]:
     kind, _, which = request.param.partition("-")
     with ExitStack() as stack:
         match kind:
@@ -94,19 +94,21 @@ def docker_host(which: str, stack: ExitStack) -> HostSetup:
 @pytest.fixture
 def process_site(tmp_path: Path) -> Iterator[Site]:
     """Return a one-member site on a process host with the newest etcd."""
-    place = process_host(tmp_path, NEWEST)
-    site = Site(place, build_cluster_spec(place, 1), place.open())
+    host_setup = process_host(tmp_path, NEWEST)
+    site = Site(host_setup, build_cluster_spec(host_setup, 1), host_setup.open())
     yield site
     site.clear()
 
 
 @pytest.fixture
-def make_site(place: HostSetup) -> Iterator[Callable[[int], Site]]:
+def make_site(host_setup: HostSetup) -> Iterator[Callable[[int], Site]]:
     """Return a factory for sites of a given size, cleaned up after the test."""
     sites: list[Site] = []
 
     def make(size: int) -> Site:
-        sites.append(Site(place, build_cluster_spec(place, size), place.open()))
+        sites.append(
+            Site(host_setup, build_cluster_spec(host_setup, size), host_setup.open())
+        )
         return sites[-1]
 
     yield make
@@ -126,7 +128,7 @@ def site(make_site: Callable[[int], Site]) -> Site:
 def subnet_site(make_site):
     """Return a one-member site on a network with an explicit subnet."""
     site = make_site(1)
-    if site.place.in_containers:
+    if site.host_setup.in_containers:
         create_network_on_free_subnet(site.driver, site.spec.network_name, site.labels)
     return site
 

@@ -131,7 +131,7 @@ class DockerWorld:
         self.driver.start_instance(self.create(launch).id)
         return self.driver.find_instance(launch.name)
 
-    def stranger(self, name: str = "", **host_config) -> str:
+    def foreign_container(self, name: str = "", **host_config) -> str:
         """Create a container that the panel does not own and return its ID."""
         body = {
             "Image": f"{REPOSITORY}:v3.6.17",

@@ -38,8 +38,8 @@ FAST_ELECTIONS = {"heartbeat_interval": 50, "election_timeout": 500}
 
 def by_host_kind(test: Mapping[str, Any]) -> tuple[Any, ...]:
     """Return the sampling key that runs each test on each kind of host, old or new."""
-    others = [value for name, value in test.items() if name != "place"]
-    return test["place"].partition("-")[0], *others
+    others = [value for name, value in test.items() if name != "host_setup"]
+    return test["host_setup"].partition("-")[0], *others
 
 
 @dataclass
@@ -65,7 +65,7 @@ class HostSetup:
 class Site:
     """A cluster that a test builds step by step, using only a driver."""
 
-    place: HostSetup
+    host_setup: HostSetup
     spec: ClusterSpec
     driver: Driver
     installation: str = INSTALLATION
@@ -81,7 +81,7 @@ class Site:
 
     @property
     def etcd(self) -> Connection:
-        return self.place.connect(self.access)
+        return self.host_setup.connect(self.access)
 
     def access(self, name: str) -> MemberAccess:
         member = self.spec.member(name)
@@ -99,19 +99,19 @@ class Site:
             name=self.spec.instance(member),
             member=member.name,
             version=self.spec.version,
-            image=self.place.image,
+            image=self.host_setup.image,
             flags=flags,
             labels=self.labels | {f"{LABEL}.member": member.name},
             bind_address=self.spec.bind_address,
             client_port=member.client_port,
             peer_port=member.peer_port,
-            network=self.spec.network_name if self.place.in_containers else "",
+            network=self.spec.network_name if self.host_setup.in_containers else "",
             volume=volume,
         )
         return replace(launch, **changes)
 
     def make_network(self) -> None:
-        if self.place.in_containers:
+        if self.host_setup.in_containers:
             self.driver.create_network(self.spec.network_name, self.labels)
 
     def make(self, member: MemberSpec, **changes: Any) -> str:
@@ -179,14 +179,14 @@ class Site:
                 self.driver.remove_instance(seen.id)
         for member in self.spec.members:
             self.driver.remove_volume(self.spec.volume(member))
-        if not self.place.in_containers:
+        if not self.host_setup.in_containers:
             return
         network = self.driver.find_network(self.spec.network_name)
         if network is not None:
             self.driver.remove_network(network.id)
 
 
-def build_cluster_spec(place: HostSetup, size: int) -> ClusterSpec:
+def build_cluster_spec(host_setup: HostSetup, size: int) -> ClusterSpec:
     """Build a cluster spec with a unique name and free ports."""
     ports = iter(free_ports(2 * size))
     members = tuple(
@@ -202,8 +202,8 @@ def build_cluster_spec(place: HostSetup, size: int) -> ClusterSpec:
     return ClusterSpec(
         name=name,
         size=size,
-        version=place.version,
-        host_kind=place.kind,
+        version=host_setup.version,
+        host_kind=host_setup.kind,
         members=members,
         token=name,
         options=FAST_ELECTIONS,
@@ -218,7 +218,7 @@ def by_address(address: str) -> MemberAccess:
 
 def address_in(site, number):
     subnet = "10.0.0.0/24"
-    if site.place.in_containers:
+    if site.host_setup.in_containers:
         subnet = site.driver.network_subnet(site.spec.network_name) or subnet
     return subnet.replace(".0/24", f".{number}")
 

@@ -24,8 +24,8 @@ pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 UNKNOWN_ID = "f" * 64
 
 
-def test_optional_protocols_match_the_capabilities_of_the_host(place):
-    driver, can = place.open(), place.kind.capabilities
+def test_optional_protocols_match_the_capabilities_of_the_host(host_setup):
+    driver, can = host_setup.open(), host_setup.kind.capabilities
     assert isinstance(driver, NetworkDriver) == can.networks
     assert isinstance(driver, ServiceDriver) == can.containers
     assert isinstance(driver, RestartDriver) == can.restarts_members
@@ -39,7 +39,7 @@ def test_lookups_of_missing_objects_return_nothing(site, member):
     assert driver.find_all("nobody") == ()
     assert driver.find_volumes("nobody") == ()
     assert driver.log_tail(site.spec.instance(member), 10) == ()
-    if site.place.in_containers:
+    if site.host_setup.in_containers:
         assert driver.find_network("t-nowhere-net") is None
         assert driver.find_networks("nobody") == ()
         assert driver.names_on_network("t-nowhere-net") == {}
@@ -56,7 +56,7 @@ def test_usable_host_reports_its_engine_and_versions(site):
 
 
 def test_image_or_binary_is_found_and_pinned(site):
-    seen = site.driver.find_image(site.place.image or site.spec.version)
+    seen = site.driver.find_image(site.host_setup.image or site.spec.version)
     assert seen is not None
     assert seen.id
     assert seen.pinned
@@ -120,7 +120,7 @@ def test_starting_a_missing_instance_fails(site):
 def test_removing_missing_objects_succeeds(site, member):
     site.driver.remove_instance(UNKNOWN_ID)
     site.driver.remove_volume(site.spec.volume(member))
-    if site.place.in_containers:
+    if site.host_setup.in_containers:
         site.driver.remove_network(UNKNOWN_ID)
 
 
@@ -140,7 +140,7 @@ def test_new_driver_finds_and_removes_a_running_member(site, member):
     site.start(member)
     site.await_service(member)
     before = site.driver.find_instance(site.spec.instance(member))
-    another = site.place.open()
+    another = site.host_setup.open()
     assert another.find_instance(site.spec.instance(member)) == before
     another.start_instance(before.id)
     assert another.find_instance(site.spec.instance(member)) == before
@@ -165,11 +165,11 @@ def test_member_ports_are_busy_until_it_is_removed(site, member):
 
 def test_port_of_a_foreign_process_is_busy(site, request):
     port = free_port()
-    if site.place.kind == HostKind.MEMORY:
+    if site.host_setup.kind == HostKind.MEMORY:
         request.getfixturevalue("world").take_port(port)
     else:
-        stranger = socket.create_server(("127.0.0.1", port))
-        request.addfinalizer(stranger.close)
+        foreign_listener = socket.create_server(("127.0.0.1", port))
+        request.addfinalizer(foreign_listener.close)
     assert port in site.driver.busy_ports("127.0.0.1", [port])
 
 
@@ -205,7 +205,7 @@ def test_recreated_member_keeps_its_data(site, member):
     site.make(member)
     site.start(member)
     before = site.await_service(member)
-    revision = site.place.write(site.endpoint(member))
+    revision = site.host_setup.write(site.endpoint(member))
     assert revision > before.revision
     site.remove(member)
     assert site.driver.find_volume(site.spec.volume(member)) is not None
@@ -270,7 +270,7 @@ def test_all_volumes_and_networks_of_an_installation_are_listed(make_site):
     }
     assert volumes == {site.spec.volume(member) for member in site.spec.members}
     site.driver.remove_volume(f"{site.spec.name}-foreign")
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         return
     networks = {
         seen.name
@@ -322,7 +322,7 @@ def test_stopped_member_stays_stopped_until_started(site, member):
 
 
 def test_probe_of_a_closed_port_reports_unreachable(site):
-    report = site.place.connect(by_address).probe(f"127.0.0.1:{free_port()}", 0.5)
+    report = site.host_setup.connect(by_address).probe(f"127.0.0.1:{free_port()}", 0.5)
     assert not report.reachable
     assert not report.serves
     assert report.error
@@ -335,7 +335,7 @@ def test_started_member_responds_on_its_peer_port(site, member):
 
 
 def test_network_reports_labels_and_names_until_removed(site, member):
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         with pytest.raises(BackendError) as refusal:
             networks_of(site.driver)
         assert refusal.value.code == "unsupported_on_host"

@@ -19,7 +19,7 @@ from tests.drivers.test_contract_restore import build_restore_request, never
 
 pytestmark = [
     pytest.mark.sampled(rows=[by_host_kind]),
-    pytest.mark.parametrize("place", HOST_IDS[1:], indirect=True),
+    pytest.mark.parametrize("host_setup", HOST_IDS[1:], indirect=True),
 ]
 # Special characters that neither a shell nor etcdctl may interpret.
 ROOT = EtcdLogin(user="root", password="a:b $c 'd'")
@@ -42,7 +42,7 @@ def locked(site, member):
     site.make(member)
     site.start(member)
     site.await_service(member)
-    revision = site.place.write(site.endpoint(member))
+    revision = site.host_setup.write(site.endpoint(member))
     enable_authentication(site.endpoint(member))
     return revision
 
@@ -51,7 +51,7 @@ def test_verification_uses_the_credentials_in_the_snapshot(
     site, member, locked, tmp_path
 ):
     access = replace(site.access(member.name), credentials=Credentials(login=ROOT))
-    etcd = site.place.connect(lambda _: access)
+    etcd = site.host_setup.connect(lambda _: access)
     etcd.try_login(member.name, ROOT)
     file = tmp_path / "snapshot.db"
     with file.open("wb") as opened:
@@ -79,7 +79,7 @@ def test_offline_snapshot_needs_no_credentials(site, member, locked, tmp_path):
         volume=site.spec.volume(member),
         labels=site.labels,
         version=site.spec.version,
-        image=site.place.image,
+        image=site.host_setup.image,
     )
     with site.driver.rescued(request, tmp_path / "scratch", never) as rescued:
         contents = read_contents(rescued.database)

@@ -20,7 +20,7 @@ UNKNOWN_ID = "f" * 64
 def other(site):
     """Yield the name of a second network, created on container hosts only."""
     name = f"{site.spec.name}-other"
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         yield name
         return
     site.driver.create_network(name, site.labels)
@@ -42,7 +42,7 @@ def test_host_reports_its_clock_offset(site):
 
 def test_network_has_the_requested_subnet(subnet_site):
     driver, name = subnet_site.driver, subnet_site.spec.network_name
-    if not subnet_site.place.in_containers:
+    if not subnet_site.host_setup.in_containers:
         assert get_error_code(networks_of, driver) == "unsupported_on_host"
         return
     assert driver.network_subnet("t-nowhere-net") == ""
@@ -52,7 +52,7 @@ def test_network_has_the_requested_subnet(subnet_site):
 
 
 def test_network_gets_a_subnet_by_default(site):
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         return
     subnet = site.driver.network_subnet(site.spec.network_name)
     assert subnet
@@ -60,7 +60,7 @@ def test_network_gets_a_subnet_by_default(site):
 
 
 def test_overlapping_or_invalid_subnet_is_rejected(subnet_site):
-    if not subnet_site.place.in_containers:
+    if not subnet_site.host_setup.in_containers:
         return
     driver, name = subnet_site.driver, f"{subnet_site.spec.network_name}-2"
     within = driver.network_subnet(subnet_site.spec.network_name).replace("/24", "/25")
@@ -80,7 +80,7 @@ def test_all_member_names_resolve_to_its_address(subnet_site):
     driver, network = subnet_site.driver, subnet_site.spec.network_name
     address, named = address_in(subnet_site, 10), ("etcd1", "etcd1.ex.test")
     subnet_site.make(member, address=address, hostname=named[1], aliases=named)
-    if not subnet_site.place.in_containers:
+    if not subnet_site.host_setup.in_containers:
         return
     assert driver.address_of(network, "etcd1") == ""  # not running yet
     subnet_site.start(member)
@@ -93,7 +93,7 @@ def test_all_member_names_resolve_to_its_address(subnet_site):
 
 
 def test_member_gets_an_address_by_default(site, member):
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         return
     site.make(member)
     site.start(member)
@@ -103,7 +103,7 @@ def test_member_gets_an_address_by_default(site, member):
 
 
 def test_fixed_address_outside_the_subnet_is_rejected(site, member):
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         return
 
     def run():
@@ -115,7 +115,7 @@ def test_fixed_address_outside_the_subnet_is_rejected(site, member):
 
 
 def test_process_host_rejects_name_servers(site, member):
-    if site.place.in_containers:
+    if site.host_setup.in_containers:
         return
     site.driver.create_volume(site.spec.volume(member), site.labels)
     launch = site.launch(member, name_servers=("127.0.0.53",))
@@ -123,7 +123,7 @@ def test_process_host_rejects_name_servers(site, member):
 
 
 def test_peer_port_is_not_published_if_disabled(site, member):
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         return
     site.make(member, publish_peer=False)
     site.start(member)
@@ -134,7 +134,7 @@ def test_peer_port_is_not_published_if_disabled(site, member):
 def test_instance_joins_and_leaves_a_second_network(site, member, other):
     driver, instance = site.driver, site.spec.instance(member)
     known = site.make(member)
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         assert get_error_code(networks_of, driver) == "unsupported_on_host"
         return
     site.start(member)
@@ -157,7 +157,7 @@ def test_instance_joins_and_leaves_a_second_network(site, member, other):
 
 
 def test_reconnecting_with_other_aliases_is_rejected(site, member, other):
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         return
     known = site.make(member)
     site.driver.connect_instance(other, known, ("store",))
@@ -167,7 +167,7 @@ def test_reconnecting_with_other_aliases_is_rejected(site, member, other):
 
 
 def test_missing_objects_fail_to_connect_but_disconnect(site, member):
-    if not site.place.in_containers:
+    if not site.host_setup.in_containers:
         return
     driver, network = site.driver, site.spec.network_name
     known = site.make(member)
@@ -204,7 +204,7 @@ def test_put_files_fails_for_a_missing_instance(site):
 
 @pytest.mark.parametrize("name", ["../ca.pem", "/etc/ca.pem", "a/b", "", "..", "."])
 def test_put_files_rejects_names_outside_its_folder(site, member, name):
-    if site.place.kind == "memory":
+    if site.host_setup.kind == "memory":
         return
     known = site.make(member)
     assert get_error_code(site.driver.put_files, known, {name: "x"}) == "name_invalid"
@@ -212,7 +212,7 @@ def test_put_files_rejects_names_outside_its_folder(site, member, name):
 
 def test_probe_proxy_tells_a_member_from_a_closed_port(site, member):
     silent = f"127.0.0.1:{free_port()}"
-    assert site.place.connect(by_address).probe_proxy(silent, 0.5) is None
+    assert site.host_setup.connect(by_address).probe_proxy(silent, 0.5) is None
     assert probe_proxy("nonsense", 0.5) is None
     site.make(member)
     site.start(member)

@@ -30,7 +30,7 @@ def copied(site, member, tmp_path):
     site.make(member)
     site.start(member)
     site.await_service(member)
-    revision = site.place.write(site.endpoint(member))
+    revision = site.host_setup.write(site.endpoint(member))
     file = tmp_path / "snapshot.db"
     with file.open("wb") as opened:
         opened.writelines(site.etcd.snapshots(member.name).copy(never))
@@ -43,7 +43,7 @@ def build_restore_request(site, file, volume, flags):
         labels=site.labels,
         snapshot=file,
         version=site.spec.version,
-        image=site.place.image,
+        image=site.host_setup.image,
         flags=flags,
     )
 
@@ -109,8 +109,8 @@ def test_verification_reports_contents_and_cleans_up(site, member, copied):
     assert state.hash_kv == hashed.hash_kv
     assert state.compact_revision == max(hashed.compact_revision, 0)
     assert site.driver.find_volume(volume) is None
-    if site.place.kind == HostKind.PROCESS:
-        assert not any(site.place.folder.glob("trial*"))
+    if site.host_setup.kind == HostKind.PROCESS:
+        assert not any(site.host_setup.folder.glob("trial*"))
 
 
 def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):
@@ -119,14 +119,14 @@ def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):
     site.build()
     spec = site.spec
     survivor = spec.members[0]
-    revision = site.place.write(site.endpoint(survivor))
+    revision = site.host_setup.write(site.endpoint(survivor))
     for member in spec.members:
         site.driver.remove_instance(site.id_of(member))  # kills it
     request = OfflineSnapshotSpec(
         volume=spec.volume(survivor),
         labels=site.labels,
         version=spec.version,
-        image=site.place.image,
+        image=site.host_setup.image,
     )
     position = site.driver.wal_position(request)
     assert position.term > 1
@@ -146,7 +146,10 @@ def test_recreating_a_member_cleans_up_an_interrupted_copy(
     site.driver.remove_instance(site.id_of(member))
     spec, volume = site.spec, site.spec.volume(member)
     request = OfflineSnapshotSpec(
-        volume=volume, labels=site.labels, version=spec.version, image=site.place.image
+        volume=volume,
+        labels=site.labels,
+        version=spec.version,
+        image=site.host_setup.image,
     )
     with monkeypatch.context() as killed:
         killed.setattr("clusters.drivers.docker.restore._remove_all", lambda *_: None)
@@ -160,5 +163,5 @@ def test_recreating_a_member_cleans_up_an_interrupted_copy(
     site.driver.create_instance(site.launch(member, flags=flags))
     assert site.driver.find_volume(f"{volume}-rescue") is None
     assert site.driver.find_instance(f"{volume}-rescue-from") is None
-    if site.place.kind == HostKind.PROCESS:
-        assert not any(site.place.folder.glob("trial*"))
+    if site.host_setup.kind == HostKind.PROCESS:
+        assert not any(site.host_setup.folder.glob("trial*"))

@@ -26,15 +26,15 @@ pytestmark = pytest.mark.sampled(rows=[by_host_kind])
 @pytest.fixture
 def service(subnet_site, request):
     """Return the Service for a one-member zone, without creating it."""
-    if subnet_site.place.kind == "docker":
+    if subnet_site.host_setup.kind == "docker":
         dependencies.coredns_image(
-            request.node.callspec.params["place"].partition("-")[2]
+            request.node.callspec.params["host_setup"].partition("-")[2]
         )
     address = address_in(subnet_site, 2)
     zone = zone_of(subnet_site)
     return ServiceSpec(
         name=f"{subnet_site.spec.name}-dns",
-        image=subnet_site.place.name_server,
+        image=subnet_site.host_setup.name_server,
         command=("-conf", COREFILE_PATH),
         labels=subnet_site.labels,
         network=subnet_site.spec.network_name,
@@ -55,7 +55,7 @@ def zone_of(site):
 
 def test_name_server_serves_the_files_it_started_with(subnet_site, service):
     driver = subnet_site.driver
-    if not subnet_site.place.in_containers:
+    if not subnet_site.host_setup.in_containers:
         assert get_error_code(services_of, driver) == "unsupported_on_host"
         return
     driver.create_service(service)
@@ -79,11 +79,11 @@ def test_name_server_serves_the_files_it_started_with(subnet_site, service):
 def query_name_server(site, server):
     """Return the name server's records, or None while it does not respond."""
     with suppress(BackendError):
-        return site.place.resolver(server).inspect(zone_of(site))[server]
+        return site.host_setup.resolver(server).inspect(zone_of(site))[server]
 
 
 def test_starting_a_service_twice_does_not_restart_it(subnet_site, service):
-    if not subnet_site.place.in_containers:
+    if not subnet_site.host_setup.in_containers:
         return
     driver = subnet_site.driver
     driver.create_service(service)
@@ -95,7 +95,7 @@ def test_starting_a_service_twice_does_not_restart_it(subnet_site, service):
 
 
 def test_service_is_created_once_and_removed_completely(subnet_site, service):
-    if not subnet_site.place.in_containers:
+    if not subnet_site.host_setup.in_containers:
         return
     driver = subnet_site.driver
     driver.create_service(service)
@@ -110,7 +110,7 @@ def test_service_is_created_once_and_removed_completely(subnet_site, service):
 
 
 def test_service_with_a_missing_image_is_rejected(subnet_site, service):
-    if not subnet_site.place.in_containers:
+    if not subnet_site.host_setup.in_containers:
         return
     wrong = replace(service, image="coredns/coredns:0.0.1")
     assert get_error_code(subnet_site.driver.create_service, wrong) == "image_not_found"

@@ -84,8 +84,8 @@ def test_unreadable_folder_is_not_reported_as_missing(written, inside):
 def contained(request):
     """Yield a site, its member's container ID and the folder of its volume."""
     with ExitStack() as stack:
-        place = docker_host(request.param, stack)
-        site = Site(place, build_cluster_spec(place, 1), place.open())
+        host_setup = docker_host(request.param, stack)
+        site = Site(host_setup, build_cluster_spec(host_setup, 1), host_setup.open())
         site.make_network()
         (member,) = site.spec.members
         known = site.make(member)

@@ -43,9 +43,9 @@ class World:
         self._process.kill()
         self._process.wait()
 
-    def begin_anew(self) -> None:
+    def reset_world(self) -> None:
         """Reset all state for the next test."""
-        self._send_control("begin_anew")
+        self._send_control("reset_world")
 
     def keep(self, name: str) -> None:
         """Save the current state under a name."""

@@ -40,7 +40,7 @@ def _own_home(settings, tmp_path):
 
 @pytest.fixture
 def world(shared_world, settings, monkeypatch):
-    shared_world.begin_anew()
+    shared_world.reset_world()
     settings.PANEL_MEMORY_SOCKET = shared_world.socket
     settings.PANEL_BOOTSTRAP_SECONDS = 120  # timeout tests override this
     monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))

@@ -27,12 +27,12 @@ def formed(request):
             "--discovery-fallback=exit",
             "--enable-v2",
         )
-        with started_manual_cluster(request.param, *discovery_flags) as hand:
-            yield hand, store, url
+        with started_manual_cluster(request.param, *discovery_flags) as manual_cluster:
+            yield manual_cluster, store, url
 
 
-def start_proxy(hand, url, *flags):
-    proxy = hand.start("extra", f"--discovery={url}", "--proxy=on", *flags)
+def start_proxy(manual_cluster, url, *flags):
+    proxy = manual_cluster.start("extra", f"--discovery={url}", "--proxy=on", *flags)
     proxy.program.await_answer(lambda: probe_proxy(endpoint_of(proxy), 2))
     return proxy
 
@@ -50,17 +50,17 @@ def request_json(member, path, method="GET", body=None):
 def request_json_with_retries(member, path, *how):
     """Retry the request while members elect a leader or catch up."""
 
-    def said():
+    def read_report():
         with suppress(OSError):
             return request_json(member, path, *how)
 
-    return await_true(said)
+    return await_true(read_report)
 
 
 def test_probe_distinguishes_proxies_from_members(formed):
-    hand, _, url = formed
-    first = hand.members[0]
-    proxy = start_proxy(hand, url)
+    manual_cluster, _, url = formed
+    first = manual_cluster.members[0]
+    proxy = start_proxy(manual_cluster, url)
     assert probe_proxy(endpoint_of(proxy), 60) is True
     assert probe_proxy(endpoint_of(first), 60) is False
     assert probe(endpoint_of(proxy), 1).reachable is False  # it speaks no gRPC
@@ -70,16 +70,18 @@ def test_probe_distinguishes_proxies_from_members(formed):
 
 
 def test_proxy_forwards_requests_and_has_no_member_folder(formed):
-    hand, store, url = formed
-    proxy = start_proxy(hand, url)
+    manual_cluster, store, url = formed
+    proxy = start_proxy(manual_cluster, url)
     request_json_with_retries(proxy, "/v2/keys/greeting", "PUT", b"value=hello")
-    agreed = request_json_with_retries(hand.members[1], "/v2/keys/greeting?quorum=true")
+    agreed = request_json_with_retries(
+        manual_cluster.members[1], "/v2/keys/greeting?quorum=true"
+    )
     assert agreed["node"]["value"] == "hello"
     assert (
         request_json_with_retries(proxy, "/v2/keys/greeting")["node"]["value"]
         == "hello"
     )
-    made = sorted(path.name for path in (hand.folder / "extra").iterdir())
+    made = sorted(path.name for path in (manual_cluster.folder / "extra").iterdir())
     assert made == ["proxy"]
     names = store.registrations(url.rpartition("/")[2]).values()
     assert len(names) == 3
@@ -87,8 +89,8 @@ def test_proxy_forwards_requests_and_has_no_member_folder(formed):
 
 
 def test_a_proxy_starts_again_when_the_store_is_gone(formed):
-    hand, store, url = formed
-    proxy = start_proxy(hand, url)
+    manual_cluster, store, url = formed
+    proxy = start_proxy(manual_cluster, url)
     store.kill()
     for end in (proxy.program.stop, proxy.program.kill):
         end()
@@ -99,9 +101,9 @@ def test_a_proxy_starts_again_when_the_store_is_gone(formed):
 
 
 def test_proxy_is_detected_while_its_members_are_down(formed):
-    hand, _, url = formed
-    proxy = start_proxy(hand, url)
-    for member in hand.members:
+    manual_cluster, _, url = formed
+    proxy = start_proxy(manual_cluster, url)
+    for member in manual_cluster.members:
         if member is not proxy:
             member.program.kill()
     assert probe_proxy(endpoint_of(proxy), 60) is True
@@ -117,9 +119,9 @@ def test_proxy_is_detected_while_its_members_are_down(formed):
 
 
 def test_a_proxy_that_waits_for_its_store_answers_nothing(formed):
-    hand, store, url = formed
+    manual_cluster, store, url = formed
     store.kill()
-    proxy = hand.start("extra", f"--discovery={url}", "--proxy=on")
+    proxy = manual_cluster.start("extra", f"--discovery={url}", "--proxy=on")
     proxy.program.await_answer(lambda: "retry connecting" in proxy.program.output)
     assert probe_proxy(endpoint_of(proxy), 0.5) is None
 

@@ -154,7 +154,9 @@ def test_without_a_quorum_a_member_is_reachable_and_does_not_serve(site_with):
     kill(site, third)
     report = until(
         lambda: probe(site.spec.endpoint(first), 1.0),
-        lambda said: said.reachable and not said.leader_id and said.members,
+        lambda reported: (
+            reported.reachable and not reported.leader_id and reported.members
+        ),
     )
     assert not report.serves
     assert report.error == "no leader"
@@ -301,13 +303,13 @@ def test_members_with_auth_serve_despite_several_alarms(site_with):
     enable_auth(members[0])
     report = until(
         lambda: probe(site.spec.endpoint(members[0]), TIMEOUT),
-        lambda said: said.wants_login,
+        lambda reported: reported.wants_login,
     )
     assert (report.serves, report.alarms) == (True, ("NOSPACE",))
 
 
 @pytest.mark.parametrize(
-    ("said", "alarms", "corrupt"),
+    ("reported", "alarms", "corrupt"),
     [
         ("memberID:7 alarm:NOSPACE ", ("NOSPACE",), ()),
         ("memberID:7  alarm:NOSPACE", ("NOSPACE",), ()),
@@ -316,8 +318,8 @@ def test_members_with_auth_serve_despite_several_alarms(site_with):
         ("etcdserver: no leader", (), ()),
     ],
 )
-def test_alarms_are_parsed_in_each_versions_format(said, alarms, corrupt):
-    assert parse_alarms([said, said]) == (alarms, corrupt)
+def test_alarms_are_parsed_in_each_versions_format(reported, alarms, corrupt):
+    assert parse_alarms([reported, reported]) == (alarms, corrupt)
 
 
 def test_tls_listener_is_identified(tmp_path):

@@ -17,7 +17,7 @@ CANARY = "canary-7c1e"
 
 
 @pytest.fixture
-def meet(manage, host):
+def create_managed_store(manage, host):
     """Return a function that runs `create_store meet --host world` with extra
     arguments.
     """
@@ -44,8 +44,10 @@ EXTERNAL_URL = "http://10.0.0.5:2379"
 # Stores
 
 
-def test_managed_store_starts_an_operation(meet):
-    done = meet("--client-port", "23790", "--peer-port", "23800", "--anonymous")
+def test_managed_store_starts_an_operation(create_managed_store):
+    done = create_managed_store(
+        "--client-port", "23790", "--peer-port", "23800", "--anonymous"
+    )
     operation = Operation.objects.get()
     assert (done.code, done.err) == (0, "")
     assert f"operation {operation.pk}" in done.out
@@ -54,16 +56,16 @@ def test_managed_store_starts_an_operation(meet):
     assert Store.objects.get().anonymous
 
 
-def test_wait_prints_the_store_in_a_table(meet, worker):
-    done = meet("--wait")
+def test_wait_prints_the_store_in_a_table(create_managed_store, worker):
+    done = create_managed_store("--wait")
     assert (done.code, done.err) == (0, "")
     headings, row = done.out.splitlines()[-2:]
     assert headings.split()[:2] == ["NAME", "PROTOCOL"]
     assert row.split()[:2] == ["meet", "v2"]
 
 
-def test_wait_with_json_includes_the_store(meet, worker):
-    result = meet("--wait", "--json").json()
+def test_wait_with_json_includes_the_store(create_managed_store, worker):
+    result = create_managed_store("--wait", "--json").json()
     assert result["state"] == "succeeded"
     assert result["store"]["name"] == "meet"
     assert result["store"]["is_managed"]
@@ -140,8 +142,8 @@ def test_list_shows_the_address_and_why_a_store_is_unusable(manage, ours):
     assert (found["name"], found["usable"]) == ("ours", False)
 
 
-def test_list_shows_a_store_being_created(manage, meet):
-    meet()
+def test_list_shows_a_store_being_created(manage, create_managed_store):
+    create_managed_store()
     assert manage("list_stores").out.splitlines()[1].split()[2] == "creating"
 
 
@@ -171,8 +173,10 @@ def test_terminal_prompts_for_the_name(manage, ours, monkeypatch):
     assert done.code == 0
 
 
-def test_managed_store_is_deleted_with_its_resources(manage, meet, worker, world):
-    meet("--wait")
+def test_managed_store_is_deleted_with_its_resources(
+    manage, create_managed_store, worker, world
+):
+    create_managed_store("--wait")
     done = manage("delete_store", "meet", "--confirm", "meet", "--wait")
     assert (done.code, done.err) == (0, "")
     assert done.out.splitlines()[-1] == "meet was deleted."
@@ -180,8 +184,10 @@ def test_managed_store_is_deleted_with_its_resources(manage, meet, worker, world
     assert world.things()["instances"] == []
 
 
-def test_store_in_use_by_a_bootstrap_cannot_be_deleted(manage, meet, create):
-    meet()
+def test_store_in_use_by_a_bootstrap_cannot_be_deleted(
+    manage, create_managed_store, create
+):
+    create_managed_store()
     Operation.objects.update(state="succeeded")
     create()
     Cluster.objects.filter(name="a").update(ticket={"store": "meet"})
@@ -201,8 +207,8 @@ def test_unknown_store_is_bad_input(manage, db):
 # Tokens
 
 
-def test_a_token_is_printed_and_nothing_else(manage, meet, worker):
-    meet("--wait")
+def test_a_token_is_printed_and_nothing_else(manage, create_managed_store, worker):
+    create_managed_store("--wait")
     done = manage("new_token", "--store", "meet", "--size", "5")
     assert (done.code, done.err) == (0, "")
     assert URL.fullmatch(done.out)
@@ -211,8 +217,8 @@ def test_a_token_is_printed_and_nothing_else(manage, meet, worker):
     assert (found["size"], found["state"]) == (3, "fresh")
 
 
-def test_reached_as_sets_the_host_in_the_url(manage, meet, worker):
-    meet("--wait")
+def test_reached_as_sets_the_host_in_the_url(manage, create_managed_store, worker):
+    create_managed_store("--wait")
     Cluster.objects.update(bind_address="0.0.0.0")
     done = manage("new_token", "--reached-as", "box.example")
     assert done.out.startswith("http://box.example:")
@@ -221,9 +227,11 @@ def test_reached_as_sets_the_host_in_the_url(manage, meet, worker):
     assert odd.err.startswith("reached-as: ")
 
 
-def test_missing_worker_is_a_failure_not_bad_input(manage, meet, monkeypatch):
+def test_missing_worker_is_a_failure_not_bad_input(
+    manage, create_managed_store, monkeypatch
+):
     monkeypatch.setattr(tokens, "MAX_WAIT_SECONDS", 0.0)
-    meet()
+    create_managed_store()
     done = manage("new_token")
     assert (done.code, done.out) == (1, "")
     assert done.err.startswith("No token was created: No worker responded in time.")

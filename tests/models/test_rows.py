@@ -214,14 +214,14 @@ def test_deleted_default_host_is_not_recreated():
 def test_cluster_spec_round_trips(host, request):
     row = cluster_row(host=request.getfixturevalue(host), options={"pre_vote": True})
     kind = () if host == "docker" else (process_host(),)
-    drafted = spec(
+    original_spec = spec(
         *kind,
         client_ports=(20_000, 20_001, 20_002),
         peer_ports=(20_010, 20_011, 20_012),
         options={"pre_vote": True},
     )
-    assert row.to_spec() == drafted
-    assert row.to_spec().fingerprint() == drafted.fingerprint()
+    assert row.to_spec() == original_spec
+    assert row.to_spec().fingerprint() == original_spec.fingerprint()
 
 
 def test_members_keep_their_original_order(docker):

@@ -59,14 +59,14 @@ def test_exit_code_for_a_timeout(create):
 
 
 @pytest.fixture
-def heard():
+def default_sigint():
     """Restore the default SIGINT handler, which background runs may have disabled."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     yield
     signal.signal(signal.SIGINT, before)
 
 
-def test_exit_code_for_an_interrupt(create, worker, heard):
+def test_exit_code_for_an_interrupt(create, worker, default_sigint):
     class Impatient(io.StringIO):
         """Stream that raises SIGINT on write."""
 

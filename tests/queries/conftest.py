@@ -11,7 +11,7 @@ from tests.builders import member_facts, member_states
 def observe():
     """Return a function that stores a health check with `serving` serving members."""
 
-    def look(name="a", serving=3, leader="etcd1", status="unreachable"):
+    def store_results(name="a", serving=3, leader="etcd1", status="unreachable"):
         cluster = Cluster.objects.get(name=name)
         definition = cluster.to_spec()
         statuses = []
@@ -30,4 +30,4 @@ def observe():
         Observation.keep(summary.state, facts, cluster=cluster)
         return cluster
 
-    return look
+    return store_results

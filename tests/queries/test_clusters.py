@@ -170,10 +170,10 @@ def test_the_page_shows_the_newest_operations(docker):
     assert shown[0].id == str(newest.pk)
 
 
-@pytest.mark.parametrize("look", [queries.cluster_page, queries.cluster_row])
-def test_unknown_cluster_is_not_found(look, db):
+@pytest.mark.parametrize("query_function", [queries.cluster_page, queries.cluster_row])
+def test_unknown_cluster_is_not_found(query_function, db):
     with pytest.raises(NotFoundError) as error:
-        look("gone")
+        query_function("gone")
     assert error.value.code == "no_such_cluster"
 
 

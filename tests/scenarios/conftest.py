@@ -37,8 +37,8 @@ def environment() -> dict[str, str]:
 @pytest.fixture(scope="session")
 def discovery_panel(tmp_path_factory):
     """The shared panel, with every etcd minor version and discovery service."""
-    with start_discovery_panel(tmp_path_factory.mktemp("met")) as met:
-        yield met
+    with start_discovery_panel(tmp_path_factory.mktemp("met")) as started_panel:
+        yield started_panel
 
 
 @pytest.fixture

@@ -135,11 +135,13 @@ def start_discovery_panel(folder: Path, **environment: str) -> Iterator[Discover
         panel.prefix = (*limit, *_with_resolver(folder, resolver))
         stores: dict[tuple[str, str], str] = {}
         try:
-            met = DiscoveryPanel(PanelClient(panel.start()), service, servers)
-            stores = met.stores
-            yield met
+            discovery_panel = DiscoveryPanel(
+                PanelClient(panel.start()), service, servers
+            )
+            stores = discovery_panel.stores
+            yield discovery_panel
             for name in stores.values():
-                met.driven.ended(met.driven.delete(name))
+                discovery_panel.driven.ended(discovery_panel.driven.delete(name))
         finally:
             panel.end()
             remove_members(panel)

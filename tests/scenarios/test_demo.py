@@ -14,18 +14,18 @@ ROW = re.compile(r"^(etcd\d) +([0-9a-f]+) +started +(?:voter|leader) ", re.MULTI
 
 
 @pytest.fixture(params=[Containers, Processes, Fetched])
-def place(request):
+def demo_host(request):
     return request.param()
 
 
 @pytest.fixture
-def panel(place, tmp_path):
-    panel = Panel(tmp_path / "var", free_port(), **place.environment())
+def panel(demo_host, tmp_path):
+    panel = Panel(tmp_path / "var", free_port(), **demo_host.environment())
     panel.reserve_broker_port()
     yield panel
     panel.command("stop")
     panel.end()
-    place.clear(panel)
+    demo_host.clear(panel)
 
 
 def run_command(panel, command):
@@ -40,34 +40,34 @@ def parse_output(printed):
     return {number: name for name, number in ROW.findall(printed)}, endpoint
 
 
-def has_expected_warning(place, panel, printed):
+def has_expected_warning(demo_host, panel, printed):
     cluster = PanelClient(panel).get("/clusters/demo/")
     marks = {mark["code"] for mark in cluster["marks"]}
     warned = "it can corrupt data" in printed
-    return ("release_corrupting" in marks) == place.corrupts == warned
+    return ("release_corrupting" in marks) == demo_host.corrupts == warned
 
 
 @pytest.mark.sampled(rows=())
-def test_demo_starts_three_members_and_cleans_up(place, panel, record_property):
+def test_demo_starts_three_members_and_cleans_up(demo_host, panel, record_property):
     began = time.monotonic()
     printed = run_command(panel, "demo")
     record_property("seconds_to_the_table", round(time.monotonic() - began, 1))
-    words = f"3 members of etcd {place.version()} as {place.words}."
+    words = f"3 members of etcd {demo_host.version()} as {demo_host.words}."
     assert f"Creating demo: {words}" in printed
-    assert place.why in printed
+    assert demo_host.why in printed
     assert re.search(r"login  admin / \S{20}", printed)
     shown, endpoint = parse_output(printed)
     assert sorted(shown.values()) == ["etcd1", "etcd2", "etcd3"]
-    assert shown == etcdctl(place.etcdctl, endpoint)
-    assert has_expected_warning(place, panel, printed)
-    members = place.members(panel)
+    assert shown == etcdctl(demo_host.etcdctl, endpoint)
+    assert has_expected_warning(demo_host, panel, printed)
+    members = demo_host.members(panel)
     assert len(members) == 3
     assert "The cluster demo already exists." in run_command(panel, "demo")
-    assert place.members(panel) == members
+    assert demo_host.members(panel) == members
     assert "Members keep running." in run_command(panel, "stop")
     assert panel.pids() == {}
-    assert place.members(panel) == members
-    assert shown == etcdctl(place.etcdctl, endpoint)
+    assert demo_host.members(panel) == members
+    assert shown == etcdctl(demo_host.etcdctl, endpoint)
     assert "Deleting the cluster demo." in run_command(panel, "demo-clean")
-    until(lambda: place.left(panel) == [])
+    until(lambda: demo_host.left(panel) == [])
     assert panel.pids() == {}

@@ -29,7 +29,7 @@ def check_keys(world: World) -> None:
     """
     for member, endpoint in world.serving().items():
         found = call(endpoint, Connection.read)
-        world.ledger.check(member, found.keys, found.revision)
+        world.known_keys.check(member, found.keys, found.revision)
         world.cluster_id = found.cluster_id
         if found.has_authentication != world.has_authentication:
             state = "on" if found.has_authentication else "off"

@@ -58,10 +58,12 @@ class Client:
 class Writer(Client):
     """Puts new keys, one at a time, and records each acknowledgement."""
 
-    def __init__(self, endpoints: Callable[[], list[str]], ledger: KeyModel) -> None:
+    def __init__(
+        self, endpoints: Callable[[], list[str]], known_keys: KeyModel
+    ) -> None:
         super().__init__(endpoints)
         self.paused = threading.RLock()
-        self._ledger = ledger
+        self._known_keys = known_keys
         self._numbers = itertools.count(1)
 
     @property
@@ -77,7 +79,7 @@ class Writer(Client):
             key = f"{prefix}{next(self._numbers):07}"
             try:
                 connection = self._connect()
-                self._ledger.unanswered.add(key)
+                self._known_keys.unanswered.add(key)
                 header = connection.put(key, value)
             except grpc.RpcError as error:
                 self.error = error.details()
@@ -85,7 +87,7 @@ class Writer(Client):
                     self._disconnect()
                 return False
             self.error = ""
-            self._ledger.acknowledge(Write(key, header.revision, header.cluster_id))
+            self._known_keys.acknowledge(Write(key, header.revision, header.cluster_id))
             return True
 
 

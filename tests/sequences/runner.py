@@ -50,7 +50,7 @@ def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
             where = f"step {world.number} ({world.step})"
             text = f"{where}: {error}\nReplay: {run.replay(done)}"
             raise SequenceError(text) from error
-        return world.ledger.total
+        return world.known_keys.total
 
 
 def _steps(run: Run, world: World) -> Iterator[Step]:
@@ -71,7 +71,8 @@ def _run_step(world: World, step: Step) -> str:
     check(world, promises_writes=row.promises_writes)
     return (
         f"{world.number:4} {step!s:32}{time.monotonic() - started:6.1f} s  "
-        f"{len(world.members)} x {world.version:7}{len(world.ledger.verified):6} keys  "
+        f"{len(world.members)} x {world.version:7}"
+        f"{len(world.known_keys.verified):6} keys  "
         f"{world.outcome.state} {world.outcome.code}"
     )
 

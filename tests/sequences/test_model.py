@@ -17,7 +17,7 @@ ROW = {"is_here": True, "sha256": "a", "taken_at": "2026-01-01T00:00:00Z"}
 
 
 @pytest.fixture
-def ledger():
+def known_keys():
     made = KeyModel()
     made.acknowledge(Write("a", 2, OLD))
     made.acknowledge(Write("b", 3, OLD))
@@ -27,31 +27,31 @@ def ledger():
 @pytest.mark.parametrize(
     "found", [{"a": 2}, {"a": 2, "b": 4}, {"a": 2, "b": 3, "c": 4}]
 )
-def test_a_lost_changed_or_resurrected_key_is_reported(ledger, found):
+def test_a_lost_changed_or_resurrected_key_is_reported(known_keys, found):
     with pytest.raises(GuaranteeError, match="guarantee 1"):
-        ledger.check("etcd1", found, 4)
+        known_keys.check("etcd1", found, 4)
 
 
-def test_an_unanswered_write_must_stay_once_it_was_read(ledger):
-    ledger.unanswered.add("c")
-    ledger.check("etcd1", {"a": 2, "b": 3}, 3)
-    ledger.check("etcd2", {"a": 2, "b": 3, "c": 4}, 4)
+def test_an_unanswered_write_must_stay_once_it_was_read(known_keys):
+    known_keys.unanswered.add("c")
+    known_keys.check("etcd1", {"a": 2, "b": 3}, 3)
+    known_keys.check("etcd2", {"a": 2, "b": 3, "c": 4}, 4)
     with pytest.raises(GuaranteeError, match="etcd3 lacks"):
-        ledger.check("etcd3", {"a": 2, "b": 3}, 4)
+        known_keys.check("etcd3", {"a": 2, "b": 3}, 4)
 
 
-def test_a_restore_replaces_only_what_the_old_cluster_acknowledged(ledger):
-    ledger.acknowledge(Write("c", 100, NEW))
-    assert ledger.replace({"a": 2}, NEW, may_go_down=False) == {"a": 2, "b": 3}
-    assert ledger.expected() == {"a": 2, "c": 100}
+def test_a_restore_replaces_only_what_the_old_cluster_acknowledged(known_keys):
+    known_keys.acknowledge(Write("c", 100, NEW))
+    assert known_keys.replace({"a": 2}, NEW, may_go_down=False) == {"a": 2, "b": 3}
+    assert known_keys.expected() == {"a": 2, "c": 100}
 
 
-def test_the_revision_goes_down_only_on_request(ledger):
-    ledger.replace({"a": 2}, NEW, may_go_down=False)
+def test_the_revision_goes_down_only_on_request(known_keys):
+    known_keys.replace({"a": 2}, NEW, may_go_down=False)
     with pytest.raises(GuaranteeError, match="from 3 to 2"):
-        ledger.check("etcd1", {"a": 2}, 2)
-    ledger.replace({"a": 2}, NEW, may_go_down=True)
-    ledger.check("etcd1", {"a": 2}, 2)
+        known_keys.check("etcd1", {"a": 2}, 2)
+    known_keys.replace({"a": 2}, NEW, may_go_down=True)
+    known_keys.check("etcd1", {"a": 2}, 2)
 
 
 @pytest.mark.parametrize(

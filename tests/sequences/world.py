@@ -45,8 +45,8 @@ class World:
         self.source = ""  # the ID of the snapshot that was last restored
         self.undo: Snapshot | None = None
         self.deferred: list[GuaranteeError] = []  # reported when the sequence ends
-        self.ledger = KeyModel()
-        self.writer = Writer(self.endpoints, self.ledger)
+        self.known_keys = KeyModel()
+        self.writer = Writer(self.endpoints, self.known_keys)
         self.watcher = Watcher(self.endpoints)
         self.snapshots = Snapshots(rest, folder, host.releases)
 
@@ -115,7 +115,7 @@ class World:
 
     def acknowledged(self) -> Keys:
         with self.writer.paused:
-            return self.ledger.expected()
+            return self.known_keys.expected()
 
     def request(self, method: str, path: str, body: Any = None, **how: Any) -> Outcome:
         """Run the step's operation, with the step's interruption."""

@@ -71,7 +71,7 @@ class FaultInjector(threading.Thread):
         while not self.stop.wait(self.rng.uniform(*PAUSE)):
             try:
                 self.inject()
-            except Exception as error:  # noqa: BLE001 (told with the other faults)
+            except Exception as error:  # noqa: BLE001 (reported with the other faults)
                 self.record.live_violations.append(("vandal", repr(error)))
         self.watchers.shutdown(wait=True)
 

@@ -80,8 +80,8 @@ def check_no_duplicates(record: Record, found: Findings) -> Iterator[Violation]:
     for key, count in keys.items():
         if count > 1:
             yield Violation("duplicated", f"{count} operations of the key {key}")
-    known = {wish.key for wish in record.submissions}
-    promised = {pk for wish in record.submissions for pk in wish.operations}
+    known = {submission.key for submission in record.submissions}
+    promised = {pk for submission in record.submissions for pk in submission.operations}
     for operation in found.operations:
         was_requested = operation.key in known or operation.id in promised
         if operation.via != "panel" and not was_requested:

@@ -83,8 +83,8 @@ class Soak:
         rng: random.Random,
         report: Reporter,
     ) -> None:
-        self.place, self.strangers = environment, foreign
-        self.rng, self.tell = rng, report
+        self.soak_env, self.foreign = environment, foreign
+        self.rng, self.print_line = rng, report
         self.record, self.found, self.live_clusters = (
             Record(),
             Findings(),
@@ -109,14 +109,14 @@ class Soak:
         return random.Random(self.rng.random())
 
     def client(self, name: str, stop: threading.Event | None = None) -> Client:
-        token = self.place.token(name)
-        return Client(self.place.panel.port, token, self.record, stop or self.over)
+        token = self.soak_env.token(name)
+        return Client(self.soak_env.panel.port, token, self.record, stop or self.over)
 
     def person(
         self, kind: type[SimulatedUser], name: str, stop: threading.Event | None = None
     ) -> SimulatedUser:
         client = self.client(name, stop)
-        return kind(client, self.live_clusters, self.new_rng(), self.place.address)
+        return kind(client, self.live_clusters, self.new_rng(), self.soak_env.address)
 
     # Warm-up
 
@@ -131,12 +131,12 @@ class Soak:
         """Measure idle memory, after the broker fallback process has exited (a
         minute).
         """
-        until(self.place.alone, SETTLE_TIMEOUT)
+        until(self.soak_env.alone, SETTLE_TIMEOUT)
         NEVER.wait(MEMORY_DELAY_SECONDS)
-        return measure_memory(self.place)
+        return measure_memory(self.soak_env)
 
     def size(self) -> Size:
-        return Size(**self.place.inside.ask("size"))
+        return Size(**self.soak_env.inside.ask("size"))
 
     # Load
 
@@ -146,7 +146,7 @@ class Soak:
             thread.start()
         while (left := began + seconds - time.monotonic()) > 0:
             NEVER.wait(min(left, PROGRESS_SECONDS))
-            self.tell(self.progress(time.monotonic() - began))
+            self.print_line(self.progress(time.monotonic() - began))
         self.record.seconds = time.monotonic() - began
         self.fault_injector.stop.set()
         self.over.set()
@@ -173,13 +173,13 @@ class Soak:
         self.watcher.join()
         self.found.running = self.watcher.poll()
         self.found.left_over += self.strays()
-        self.found.broken_invariants += self.place.inside.ask("broken")
-        self.tell(f"at rest after {self.found.seconds_to_rest:.0f} s")
+        self.found.broken_invariants += self.soak_env.inside.ask("broken")
+        self.print_line(f"at rest after {self.found.seconds_to_rest:.0f} s")
 
     def unsettled_problems(self) -> list[str]:
         """Return the problems that show the panel has not settled yet."""
-        waiting = [f"{row}" for row in self.place.inside.ask("active")]
-        if waiting or not self.place.whole():
+        waiting = [f"{row}" for row in self.soak_env.inside.ask("active")]
+        if waiting or not self.soak_env.whole():
             return waiting or ["a process of the panel is missing"]
         states = {row["name"]: row["verdict"]["state"] for row in self.clusters()}
         ill = [f"{name} is {s}" for name, s in states.items() if s != "healthy"]
@@ -216,11 +216,11 @@ class Soak:
             for number in range(1, row["size"] + 1)
             for suffix in ("", "-data")
         }
-        foreign = {folder.name for folder in self.strangers.folders}
+        foreign = {folder.name for folder in self.foreign.folders}
         there = {
             path.name
             for kind in ("volumes", "instances")
-            for path in (self.place.host / kind).iterdir()
+            for path in (self.soak_env.host / kind).iterdir()
             if not path.name.startswith(DRAFT_PREFIX)
         }
         homes = {life.cluster for life in self.watcher.poll()}
@@ -240,11 +240,11 @@ class Soak:
         self.delete([cluster.name for cluster in half])
         self.others_untouched(standing[len(half) :])
         self.delete([row["name"] for row in self.clusters()])
-        inside = self.place.inside
+        inside = self.soak_env.inside
         self.found.left_over += self.strays() + inside.ask("left_over")
-        left = find_member_processes(self.place.panel)
+        left = find_member_processes(self.soak_env.panel)
         self.found.left_over += [f"the process {p.pid}" for p in left]
-        self.found.foreign_touched = self.strangers.touched()
+        self.found.foreign_touched = self.foreign.touched()
         self.found.memory = (self.found.memory[0], self.memory())
         self.found.size = (self.found.size[0], self.size())
         rows = inside.ask("operations")

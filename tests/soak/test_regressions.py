@@ -43,11 +43,11 @@ def test_a_delete_at_the_last_moment_of_a_create_is_not_lost(
 ):
     """The delete used to be accepted as a cancel while the create still succeeded."""
     operation = create()
-    look = full_check.observe_cluster
+    original_observe = full_check.observe_cluster
 
     def asked_meanwhile(cluster, reports):
         assert delete().pk == operation.pk
-        return look(cluster, reports)
+        return original_observe(cluster, reports)
 
     monkeypatch.setattr(full_check, "observe_cluster", asked_meanwhile)
     assert finish(operation).state == "cancelled"

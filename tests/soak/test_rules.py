@@ -180,7 +180,7 @@ def test_create_on_a_foreign_folder_must_not_succeed(record, found):
 
 
 @pytest.mark.parametrize(
-    "told",
+    "logged_events",
     [
         [(1, "asked"), (3, "operation_succeeded")],
         [(1, "asked")],
@@ -190,8 +190,8 @@ def test_create_on_a_foreign_folder_must_not_succeed(record, found):
         [(1, "operation_succeeded"), (2, "operation_succeeded")],
     ],
 )
-def test_a_gap_or_a_wrong_end_in_a_log_is_found(record, found, told):
-    found.events["3"] = told
+def test_a_gap_or_a_wrong_end_in_a_log_is_found(record, found, logged_events):
+    found.events["3"] = logged_events
     assert kinds(record, found) == ["events"]
 
 

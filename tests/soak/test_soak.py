@@ -17,7 +17,7 @@ DATABASE = os.environ.get("DATABASE") or "sqlite"
 
 
 @pytest.fixture
-def tell(request):
+def write_report(request):
     """Return a function that prints lines as one block, bypassing pytest's capture."""
     reporter = request.config.pluginmanager.getplugin("terminalreporter")
     capture = request.config.pluginmanager.getplugin("capturemanager")
@@ -31,10 +31,10 @@ def tell(request):
     return write
 
 
-def test_work_with_random_kills_loses_nothing(tell, record_property):
+def test_work_with_random_kills_loses_nothing(write_report, record_property):
     seed = int(os.environ.get("ETCDPANEL_SEED") or time.time())
     outcome = run_soak(MINUTES, seed, DATABASE, print)
-    tell(outcome.lines)
+    write_report(outcome.lines)
     for name, figure in outcome.figures.items():
         record_property(name, figure)
     assert not outcome.faults, f"ETCDPANEL_SEED={seed} repeats the same choices"

@@ -74,7 +74,7 @@ class SimulatedUser(threading.Thread):
             scenario = self.rng.choices(scenarios, weights)[0]
             try:
                 scenario()
-            except Exception as error:  # noqa: BLE001 (told with the other faults)
+            except Exception as error:  # noqa: BLE001 (reported with the other faults)
                 self.client.wrong(f"{scenario.__name__}: {error!r}")
 
     def scenarios(self) -> dict[Callable[[], object], int]:

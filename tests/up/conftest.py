@@ -13,8 +13,8 @@ def panel(tmp_path_factory):
 
 
 @pytest.fixture
-def stranger(tmp_path):
+def unstarted_panel(tmp_path):
     """A second panel with its own home."""
-    stranger = Panel(tmp_path / "var", free_port())
-    yield stranger
-    stranger.end()
+    unstarted_panel = Panel(tmp_path / "var", free_port())
+    yield unstarted_panel
+    unstarted_panel.end()

@@ -67,10 +67,10 @@ def test_second_panel_on_the_same_home_reports_pid_and_address(panel):
     assert panel.ask("/healthz")[0] == 200
 
 
-def test_port_conflict_names_the_owning_process(panel, stranger):
-    stranger.environment["ETCDPANEL_PORT"] = str(panel.port)
+def test_port_conflict_names_the_owning_process(panel, unstarted_panel):
+    unstarted_panel.environment["ETCDPANEL_PORT"] = str(panel.port)
 
-    refused = stranger.command("run")
+    refused = unstarted_panel.command("run")
 
     assert refused.returncode == EXIT_PORT_TAKEN
     assert f"Port {panel.port} on 127.0.0.1 is taken by pid" in refused.stderr

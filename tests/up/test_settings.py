@@ -234,10 +234,12 @@ def test_url_options_override_the_default_session_options():
         ("ETCDPANEL_LEASE_SECONDS", "1", "ETCDPANEL_LEASE_SECONDS must be a number"),
     ],
 )
-def test_invalid_setting_stops_the_start_with_one_line(stranger, name, value, sentence):
-    stranger.environment[name] = value
+def test_invalid_setting_stops_the_start_with_one_line(
+    unstarted_panel, name, value, sentence
+):
+    unstarted_panel.environment[name] = value
 
-    done = stranger.command("run")
+    done = unstarted_panel.command("run")
 
     assert done.returncode == EXIT_BAD_SETTING
     assert done.stderr.startswith(sentence)

@@ -145,7 +145,7 @@ def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
     monkeypatch.setattr(work_poller, "connection", database)
     polling, may_end = threading.Event(), threading.Event()
 
-    def look():
+    def poll_once():
         polling.set()
         may_end.wait(60)
 
@@ -155,7 +155,9 @@ def test_fork_waits_for_the_poll_and_a_closed_database(monkeypatch):
         happened.append("forked")
         os.waitpid(child, 0)
 
-    threads = [threading.Thread(target=work_poller.run_without_forking, args=[look])]
+    threads = [
+        threading.Thread(target=work_poller.run_without_forking, args=[poll_once])
+    ]
     threads[0].start()
     assert polling.wait(60)
     threads.append(threading.Thread(target=fork))

@@ -91,5 +91,5 @@ def visitor(ann):
 
 
 @pytest.fixture
-def stranger(db):
+def anonymous_visitor(db):
     return Visitor()

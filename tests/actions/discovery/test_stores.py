@@ -116,7 +116,7 @@ def test_v3_store_uses_the_newest_release(make):
 
 
 @pytest.mark.parametrize(
-    ("asked", "said"),
+    ("asked", "expected_errors"),
     [
         ({"protocol": "v4"}, ["protocol: store_protocol_unknown"]),
         ({"version": "3.6.17"}, ["version: store_without_v2"]),
@@ -131,8 +131,8 @@ def test_v3_store_uses_the_newest_release(make):
         ({"version": "3.5.1"}, ["version: release_corrupting"]),
     ],
 )
-def test_invalid_managed_store_reports_field_errors(make, asked, said):
-    assert problems(make, **asked) == said
+def test_invalid_managed_store_reports_field_errors(make, asked, expected_errors):
+    assert problems(make, **asked) == expected_errors
     assert not Store.objects.exists()
 
 
@@ -204,7 +204,7 @@ V2 = {"protocol": "v2"}
 
 
 @pytest.mark.parametrize(
-    ("asked", "said"),
+    ("asked", "expected_errors"),
     [
         ({"protocol": "x"}, ["protocol: store_protocol_unknown"]),
         ({"name": "A"}, ["name: name_invalid"]),
@@ -225,8 +225,8 @@ V2 = {"protocol": "v2"}
         ({"access": StoreAccess(cert="c")}, ["key: certificate_incomplete"]),
     ],
 )
-def test_invalid_external_store_reports_field_errors(add, asked, said):
-    assert problems(add, **{"name": "far", **asked}) == said
+def test_invalid_external_store_reports_field_errors(add, asked, expected_errors):
+    assert problems(add, **{"name": "far", **asked}) == expected_errors
     assert not Store.objects.exists()
 
 

@@ -26,7 +26,7 @@ from tests.bench import members, pairs
 from tests.bench.live_cluster import SIZE
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.bench.restore_script import ScriptedCluster
 from tests.ports import free_ports
 from tests.up.panels import Panel
@@ -59,7 +59,7 @@ def measure(count: int) -> list[Outcome]:
 
 
 @contextmanager
-def filled_cluster(api: Door, version: str) -> Iterator[list[str]]:
+def filled_cluster(api: PanelApi, version: str) -> Iterator[list[str]]:
     """Create a cluster with the test data and yield its endpoints."""
     ports = free_ports(2 * SIZE)
     api.create(
@@ -84,12 +84,12 @@ class Sides:
     """The two sides to compare: the panel and etcd's tools."""
 
     def __init__(
-        self, panel: Panel, api: Door, etcd: Path, endpoints: list[str]
+        self, panel: Panel, api: PanelApi, etcd: Path, endpoints: list[str]
     ) -> None:
         self.host = panel.home.path / "hosts/local"
         self.aside = panel.home.path / "aside"
         self.aside.mkdir()
-        self.door, self.etcd, self.endpoints = api, etcd, endpoints
+        self.api, self.etcd, self.endpoints = api, etcd, endpoints
 
     def await_verification(self) -> None:
         """Wait for the test restore after the first snapshot, which would skew
@@ -102,13 +102,11 @@ class Sides:
             threading.Event().wait(0.2)
 
     def newest(self) -> dict[str, Any]:
-        found: dict[str, Any] = self.door.rest.results(f"/clusters/{NAME}/snapshots/")[
-            0
-        ]
+        found: dict[str, Any] = self.api.rest.results(f"/clusters/{NAME}/snapshots/")[0]
         return found
 
     def saves(self, _number: int) -> pairs.Timed:
-        return self.door.timed(f"/clusters/{NAME}/snapshots/", {})[0], {}
+        return self.api.timed(f"/clusters/{NAME}/snapshots/", {})[0], {}
 
     def saves_by_tool(self, number: int) -> pairs.Timed:
         file = self.aside / f"{number}.db"
@@ -122,7 +120,7 @@ class Sides:
     def restores(self, snapshot: dict[str, Any], _number: int) -> pairs.Timed:
         body = {"in_place": True, "confirm": NAME}
         os.sync()  # as before the script
-        return self.door.timed(f"/snapshots/{snapshot['id']}/restore/", body)[0], {}
+        return self.api.timed(f"/snapshots/{snapshot['id']}/restore/", body)[0], {}
 
     def restores_by_tool(self, snapshot: dict[str, Any], number: int) -> pairs.Timed:
         """Restore the same file into a separate cluster with the same data."""
@@ -163,7 +161,7 @@ def measure_recovery(count: int) -> list[Outcome]:
     ]
 
 
-def _time_recovery(panel: Panel, api: Door, name: str, version: str) -> float:
+def _time_recovery(panel: Panel, api: PanelApi, name: str, version: str) -> float:
     ports = free_ports(2 * SIZE)
     body = {"name": name, "size": SIZE, "version": version, "hosts": ["local"]}
     own = {"client_ports": ports[:SIZE], "peer_ports": ports[SIZE:]}

@@ -16,7 +16,7 @@ from tests.bench import pairs
 from tests.bench.creates import SIZE, TimedCreates, format_step_medians
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.discovery_services.name_server import NameServer, name_server
 from tests.discovery_services.resolver import resolver_of
 
@@ -46,7 +46,7 @@ def measure_docker(count: int) -> list[Outcome]:
 
 
 @contextmanager
-def _panel() -> Iterator[tuple[Door, NameServer]]:
+def _panel() -> Iterator[tuple[PanelApi, NameServer]]:
     """Run a panel that, like its members, resolves through a test name server."""
     folders = os.pathsep.join(str(dependencies.etcd_dir(line)) for line in LINES)
     with ExitStack() as stack:
@@ -58,7 +58,7 @@ def _panel() -> Iterator[tuple[Door, NameServer]]:
         yield api, servers
 
 
-def _by_store(api: Door, host: str, protocol: str, count: int) -> Outcome:
+def _by_store(api: PanelApi, host: str, protocol: str, count: int) -> Outcome:
     """etcd 3.7 has no v2 discovery, neither as a store nor as a member."""
     store, member = ("3.5", "3.6") if protocol == "v2" else ("3.7", "3.7")
     store_creates = TimedCreates(api, host, _version(store))
@@ -75,7 +75,7 @@ def _by_store(api: Door, host: str, protocol: str, count: int) -> Outcome:
         return made.outcome(count, description)
 
 
-def _by_zone(api: Door, servers: NameServer, count: int) -> Outcome:
+def _by_zone(api: PanelApi, servers: NameServer, count: int) -> Outcome:
     def wanted(body: dict[str, Any]) -> dict[str, Any]:
         domain = f"{body['name']}.{ZONE}"
         servers.records += _records(domain, body["peer_ports"])
@@ -89,7 +89,7 @@ class _ModeComparison:
     """Alternating creates with one discovery mode and with static bootstrap."""
 
     def __init__(
-        self, api: Door, host: str, version: str, mode: str, wanted: ExtraFields
+        self, api: PanelApi, host: str, version: str, mode: str, wanted: ExtraFields
     ) -> None:
         self.creates = TimedCreates(api, host, version)
         self.mode = mode
@@ -117,7 +117,7 @@ class _ModeComparison:
 
 
 def _records(domain: str, ports: list[int]) -> list[SrvRecord | AddressRecord]:
-    """Return the records that the panel would tell the user to add."""
+    """Return the records that the panel would ask the user to add."""
     name = f"_etcd-server._tcp.{domain}"
     found: list[SrvRecord | AddressRecord] = []
     for number, port in enumerate(ports, 1):

@@ -18,7 +18,7 @@ from tests.bench.compose import Compose, project
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.readiness import await_all
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.offline import REPOSITORY
 from tests.ports import free_ports
 
@@ -65,24 +65,24 @@ def engine(url: str) -> Iterator[docker.APIClient]:
 class Create:
     """The panel's side: one REST call, then its event stream to the end."""
 
-    def __init__(self, api: Door, client: docker.APIClient) -> None:
-        self.door = api
+    def __init__(self, api: PanelApi, client: docker.APIClient) -> None:
+        self.api = api
         self.client = client
 
     def template(self) -> dict[str, list[str]]:
         """Return command lines to copy; this also warms up workers and engine."""
         for _ in range(2):
-            self.door.create(self.body(TEMPLATE))
+            self.api.create(self.body(TEMPLATE))
             found = {
                 member: self.seen(TEMPLATE, member)["Config"]["Cmd"] for member in NAMES
             }
-            self.door.delete(TEMPLATE)
+            self.api.delete(TEMPLATE)
         return found
 
     def run(self, number: int) -> pairs.Timed:
         name = f"pair{number}"
-        took = self.door.create(self.body(name))
-        self.door.delete(name)
+        took = self.api.create(self.body(name))
+        self.api.delete(name)
         return took, {}
 
     def seen(self, cluster: str, member: str) -> dict[str, Any]:

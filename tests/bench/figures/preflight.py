@@ -49,7 +49,7 @@ def _in_turn(count: int, check: Callable[[str], Check]) -> dict[str, list[Check]
 
 def _check(creates: TimedCreates, mode: str) -> Check:
     """Submit a dry run and poll until its check is done."""
-    rest, body = creates.door.rest, creates.body("planned", SIZE) | MODES[mode]
+    rest, body = creates.api.rest, creates.body("planned", SIZE) | MODES[mode]
     began = time.monotonic()
     address = rest.call("POST", "/clusters/?dry_run=true", body)["check"]
     path = address.removeprefix("/api/v1")

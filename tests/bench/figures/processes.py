@@ -16,7 +16,7 @@ from tests.bench import members, pairs
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.readiness import await_all
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.ports import free_ports
 from tests.up.panels import Panel
 
@@ -40,28 +40,28 @@ def measure(count: int) -> list[Outcome]:
 class Create:
     """The panel's side: one REST call, then its event stream to the end."""
 
-    def __init__(self, panel: Panel, api: Door, version: str) -> None:
-        self.door = api
+    def __init__(self, panel: Panel, api: PanelApi, version: str) -> None:
+        self.api = api
         self.version = version
         self.instances = panel.home.path / "hosts/local/instances"
 
     def template(self) -> list[list[str]]:
         """Return command lines to copy; this also warms up the workers."""
         for _ in range(2):
-            self.door.create(self.body(TEMPLATE))
+            self.api.create(self.body(TEMPLATE))
             folders = [self.instances / f"{TEMPLATE}-{name}" for name in NAMES]
             found = [members.command_line(folder) for folder in folders]
-            self.door.delete(TEMPLATE)
+            self.api.delete(TEMPLATE)
         return found
 
     def run(self, number: int) -> pairs.Timed:
         name, began = f"pair{number}", time.time()
-        took = self.door.create(self.body(name))
+        took = self.api.create(self.body(name))
         folders = [self.instances / f"{name}-{member}" for member in NAMES]
         forks = [members.forked_at(folder) for folder in folders]
         logs = [folder / "etcd.log" for folder in folders]
         served = max(map(members.served_at, logs))
-        self.door.delete(name)
+        self.api.delete(name)
         return took, {
             "submit → first fork": min(forks) - began,
             "submit → last fork": max(forks) - began,

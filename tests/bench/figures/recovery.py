@@ -137,7 +137,7 @@ class Run:
         self.is_restarted = is_restarted
         self.members = setup.members(stage.panel)
         version = dependencies.etcd_dir(LINE).name
-        self.creates = TimedCreates(stage.door, setup.host, version)
+        self.creates = TimedCreates(stage.api, setup.host, version)
         self.places = itertools.cycle(setup.places)
         self.prefix = f"kill{os.getpid()}"
         self.names = (f"{self.prefix}-{number}" for number in itertools.count(1))
@@ -150,12 +150,12 @@ class Run:
 
     def undisturbed(self, _: int) -> pairs.Timed:
         name = next(self.names)
-        took, _ = self.stage.door.timed("/clusters/", self.creates.body(name))
+        took, _ = self.stage.api.timed("/clusters/", self.creates.body(name))
         self.delete(name)
         return took, {}
 
     def killed(self, _: int) -> pairs.Timed:
-        failpoint, name, api = next(self.places), next(self.names), self.stage.door
+        failpoint, name, api = next(self.places), next(self.names), self.stage.api
         body, before = self.creates.body(name), self.stage.readied()
         armed = self.stage.arm(failpoint)
         with TakeoverTimeline(
@@ -185,7 +185,7 @@ class Run:
         self.stage.settle()
 
     def delete(self, name: str) -> None:
-        api, path = self.stage.door, f"/clusters/{name}/"
+        api, path = self.stage.api, f"/clusters/{name}/"
         if api.rest.find(path) is None:
             return  # a failed create was rolled back
         response = api.rest.call("DELETE", f"{path}?confirm={name}")

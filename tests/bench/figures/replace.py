@@ -51,7 +51,7 @@ class Sides(LiveClusterBenchmark):
             self.lose(name)
             self.await_lost(name)
             path = f"/clusters/{name}/members/{LOST}/replace/"
-            took, _ = self.door.timed(path, {})
+            took, _ = self.api.timed(path, {})
         return took, {}
 
     def theirs(self, number: int) -> pairs.Timed:
@@ -81,7 +81,7 @@ class Sides(LiveClusterBenchmark):
         ends = time.monotonic() + TIMEOUT
         while time.monotonic() < ends:
             path = f"/clusters/{name}/members/{LOST}/replace/?dry_run=true"
-            if not self.door.rest.call("POST", path, {})["errors"]:
+            if not self.api.rest.call("POST", path, {})["errors"]:
                 return
             threading.Event().wait(PAUSE)
         raise TimeoutError(f"no member of {name} is lost")

@@ -60,7 +60,7 @@ class Sides(LiveClusterBenchmark):
             self.writes(endpoints) as writes,
         ):
             path = f"/clusters/{name}/resize/"
-            took = sum(self.door.timed(path, {"size": n})[0] for n in (5, 3))
+            took = sum(self.api.timed(path, {"size": n})[0] for n in (5, 3))
         return took, {PAUSE: writes.longest}
 
     def theirs(self, number: int) -> pairs.Timed:

@@ -68,7 +68,7 @@ class Sides(LiveClusterBenchmark):
             self.cluster(name, by_panel=True) as endpoints,
             self.writes(endpoints) as writes,
         ):
-            took, _ = self.door.timed(f"/clusters/{name}/{action}/", body)
+            took, _ = self.api.timed(f"/clusters/{name}/{action}/", body)
         return took, {PAUSE: writes.longest}
 
     def theirs(self, number: int, then: Path) -> pairs.Timed:

@@ -9,7 +9,7 @@ from tests.bench import pairs
 from tests.bench.creates import STORES, TimedCreates, format_step_medians
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 
 TARGET = 1.0
 MORE_SECONDS = 0.3
@@ -26,7 +26,7 @@ def measure_docker(count: int) -> list[Outcome]:
         return [_measure(api, "docker", count)]
 
 
-def _measure(api: Door, host: str, count: int) -> Outcome:
+def _measure(api: PanelApi, host: str, count: int) -> Outcome:
     api.usable_host(host)
     version = dependencies.etcd_dir(LINE).name
     creates = TimedCreates(api, host, version)

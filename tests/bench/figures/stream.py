@@ -17,7 +17,7 @@ from etcdpanel.home import ROOT
 from tests.bench.outcome import Outcome
 from tests.bench.pairs import quantile
 from tests.bench.panel import running
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.up.panels import Panel
 
 TARGET_MS = 25.0
@@ -34,7 +34,7 @@ def measure(_count: int) -> list[Outcome]:
         return [_measure(panel, api, clients) for clients in CLIENTS]
 
 
-def _measure(panel: Panel, api: Door, clients: int) -> Outcome:
+def _measure(panel: Panel, api: PanelApi, clients: int) -> Outcome:
     writer = subprocess.Popen(
         [sys.executable, "-m", "tests.bench.writer", str(LINES)],
         cwd=ROOT,
@@ -55,7 +55,7 @@ def _measure(panel: Panel, api: Door, clients: int) -> Outcome:
 
 
 def _follow(
-    api: Door, operation: str, clients: int, writer: subprocess.Popen[str]
+    api: PanelApi, operation: str, clients: int, writer: subprocess.Popen[str]
 ) -> list[dict[int, float]]:
     """Return each client's arrival time for each event."""
     selector = selectors.DefaultSelector()
@@ -71,7 +71,7 @@ def _follow(
     return arrivals
 
 
-def _connect(api: Door, operation: str) -> socket.socket:
+def _connect(api: PanelApi, operation: str) -> socket.socket:
     connection = socket.create_connection(("127.0.0.1", api.port))
     request = (
         f"GET /api/v1/operations/{operation}/events/ HTTP/1.1\r\n"

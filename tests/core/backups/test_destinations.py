@@ -24,7 +24,7 @@ def problems(name="offsite", address="/mnt/nas", passphrase="", **fields):
 
 
 @pytest.mark.parametrize(
-    ("address", "said"),
+    ("address", "extra_fields"),
     [
         ("/mnt/nas/etcd copies", {}),
         ("s3://backups", KEY),
@@ -32,8 +32,8 @@ def problems(name="offsite", address="/mnt/nas", passphrase="", **fields):
         ("s3://backups", {**KEY, "endpoint": "https://s3.example.com:9000"}),
     ],
 )
-def test_common_destinations_are_accepted(address, said):
-    assert problems(address=address, **said) == set()
+def test_common_destinations_are_accepted(address, extra_fields):
+    assert problems(address=address, **extra_fields) == set()
 
 
 @pytest.mark.parametrize(
@@ -53,12 +53,12 @@ def test_common_destinations_are_accepted(address, said):
     ],
 )
 def test_invalid_address_is_rejected(address, code):
-    said = KEY if address.startswith("s3://") else {}
-    assert problems(address=address, **said) == {("address", code)}
+    extra_fields = KEY if address.startswith("s3://") else {}
+    assert problems(address=address, **extra_fields) == {("address", code)}
 
 
 @pytest.mark.parametrize(
-    ("said", "wrong"),
+    ("extra_fields", "wrong"),
     [
         ({"secret_key": ""}, ("secret_key", "key_missing")),
         ({"access_key": "a b"}, ("access_key", "key_invalid")),
@@ -70,13 +70,13 @@ def test_invalid_address_is_rejected(address, code):
         ({"name": "Off Site"}, ("name", "name_invalid")),
     ],
 )
-def test_error_is_reported_on_its_field(said, wrong):
-    assert problems(**{"address": "s3://backups", **KEY, **said}) == {wrong}
+def test_error_is_reported_on_its_field(extra_fields, wrong):
+    assert problems(**{"address": "s3://backups", **KEY, **extra_fields}) == {wrong}
 
 
 def test_folder_rejects_bucket_settings():
-    said = {"endpoint": "http://127.0.0.1:1", "region": "x"}
-    assert problems(**said) == {
+    extra_fields = {"endpoint": "http://127.0.0.1:1", "region": "x"}
+    assert problems(**extra_fields) == {
         ("endpoint", "only_for_buckets"),
         ("region", "only_for_buckets"),
     }

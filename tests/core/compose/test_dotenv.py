@@ -71,7 +71,7 @@ def test_crlf_and_bom_are_ignored():
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected_error"),
     [
         (
             "A=1\nhunter2 hunter2=x",
@@ -88,12 +88,12 @@ def test_crlf_and_bom_are_ignored():
         ("{hunter2}", "Line 1 of the .env file: It does not have the form"),
     ],
 )
-def test_invalid_line_is_reported_by_number_without_its_content(text, said):
+def test_invalid_line_is_reported_by_number_without_its_content(text, expected_error):
     with pytest.raises(SpecError) as error:
         read_env_file(text)
     (problem,) = error.value.problems
     assert problem.field == "env_file"
-    assert str(problem.text).startswith(said)
+    assert str(problem.text).startswith(expected_error)
     assert "hunter2" not in str(problem.text)
 
 

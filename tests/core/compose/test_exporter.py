@@ -44,7 +44,7 @@ STORES = DiscoveryResources(
 ACCEPT = ("size_even", "published_beyond_loopback", "release_corrupting")
 
 
-def round_trip(definition, candidates, places=STORES, repository=REPOSITORY):
+def round_trip(definition, candidates, store_candidates=STORES, repository=REPOSITORY):
     """Export the spec, import the result and return the new spec."""
     text = dump_compose(export_compose(definition, repository=repository))
     reading = read_compose(
@@ -54,7 +54,7 @@ def round_trip(definition, candidates, places=STORES, repository=REPOSITORY):
     assert reading.not_understood == ()
     hosts = tuple(candidates)
     asked = replace(reading.request, hosts=hosts, accept=ACCEPT)
-    return build_spec(asked, candidates, places)
+    return build_spec(asked, candidates, store_candidates)
 
 
 def test_service_has_the_members_command_ports_and_volume():

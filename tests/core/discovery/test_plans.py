@@ -47,7 +47,7 @@ GONE = "the cluster is being deleted"
 IMAGE = ObservedImage(id="d", reference="coredns:1", pinned="")
 
 
-def drafted(mode, network="", extra=0, size=1, **discovery):
+def draft_spec(mode, network="", extra=0, size=1, **discovery):
     stores = DiscoveryResources(stores={"meet": STORE, "three": V3})
     cluster_request = request(
         bootstrap=mode,
@@ -77,7 +77,7 @@ END = [f"await_health a: {READ}", f"set_restart_policy etcd1@docker: {POLICY}"]
 
 
 def test_v2_attaches_the_store_during_discovery():
-    assert lines(plan_create(drafted("discovery_v2"), observed_cluster())) == [
+    assert lines(plan_create(draft_spec("discovery_v2"), observed_cluster())) == [
         HOST,
         NETWORK,
         f"check_discovery meet: {FIND}",
@@ -92,7 +92,7 @@ def test_v2_attaches_the_store_during_discovery():
 
 def test_on_the_stores_own_network_nothing_is_attached():
     assert lines(
-        plan_create(drafted("discovery_v2", "meet-net"), observed_cluster())
+        plan_create(draft_spec("discovery_v2", "meet-net"), observed_cluster())
     ) == [
         HOST,
         f"check_discovery meet: {FIND}",
@@ -104,23 +104,23 @@ def test_on_the_stores_own_network_nothing_is_attached():
 
 
 @pytest.mark.parametrize(
-    ("mode", "place"),
+    ("mode", "store_label"),
     [("discovery_v3", "three"), ("discovery_public", "https://discovery.etcd.io")],
 )
-def test_v3_and_public_discovery_attach_no_store(mode, place):
-    assert lines(plan_create(drafted(mode), observed_cluster())) == [
+def test_v3_and_public_discovery_attach_no_store(mode, store_label):
+    assert lines(plan_create(draft_spec(mode), observed_cluster())) == [
         HOST,
         NETWORK,
-        f"check_discovery {place}: {FIND}",
-        f"prepare_ticket {place}: {REGISTER}",
+        f"check_discovery {store_label}: {FIND}",
+        f"prepare_ticket {store_label}: {REGISTER}",
         *member(),
-        f"await_registration {place}: {ALL}",
+        f"await_registration {store_label}: {ALL}",
         *END,
     ]
 
 
 def test_managed_dns_starts_the_name_server_first():
-    made = drafted("dns_srv", domain="ex.test")
+    made = draft_spec("dns_srv", domain="ex.test")
     assert lines(plan_create(made, observed_cluster())) == [
         HOST,
         NETWORK,
@@ -136,12 +136,14 @@ def test_managed_dns_starts_the_name_server_first():
 
 def test_existing_name_server_image_is_not_pulled():
     world = observed_cluster(observed_host(dns_image=IMAGE))
-    kinds = [s.kind for s in plan_create(drafted("dns_srv", domain="ex.test"), world)]
+    kinds = [
+        s.kind for s in plan_create(draft_spec("dns_srv", domain="ex.test"), world)
+    ]
     assert StepKind.PULL_IMAGE not in kinds
 
 
 def test_an_external_zone_is_only_checked():
-    made = drafted("dns_srv", domain="ex.test", dns="external")
+    made = draft_spec("dns_srv", domain="ex.test", dns="external")
     assert lines(plan_create(made, observed_cluster())) == [
         HOST,
         NETWORK,
@@ -152,7 +154,7 @@ def test_an_external_zone_is_only_checked():
 
 
 def test_a_proxy_starts_when_the_cluster_has_formed():
-    plan = plan_create(drafted("discovery_v2", extra=1), observed_cluster())
+    plan = plan_create(draft_spec("discovery_v2", extra=1), observed_cluster())
     assert lines(plan)[-6:] == [
         f"await_health a: {READ}",
         "start_proxy etcd2@docker: a proxy starts once the cluster has formed",
@@ -175,7 +177,7 @@ def test_a_proxy_starts_when_the_cluster_has_formed():
     ],
 )
 def test_removal_detaches_the_store_before_the_network(plan, cause):
-    steps = plan(drafted("discovery_v2", extra=1), observed_cluster())
+    steps = plan(draft_spec("discovery_v2", extra=1), observed_cluster())
     assert lines(steps) == [
         f"remove_member etcd1@docker: {cause}",
         f"remove_volume etcd1@docker: {cause}",
@@ -190,7 +192,7 @@ def test_removal_detaches_the_store_before_the_network(plan, cause):
 
 
 def test_removal_includes_the_name_server():
-    steps = plan_removal(drafted("dns_srv", domain="ex.test"), observed_cluster())
+    steps = plan_removal(draft_spec("dns_srv", domain="ex.test"), observed_cluster())
     assert lines(steps) == [
         f"remove_member etcd1@docker: {GONE}",
         f"remove_volume etcd1@docker: {GONE}",
@@ -221,7 +223,7 @@ def observed_without(*missing, dns=None):
 
 
 def test_a_proxy_is_repaired_as_a_proxy():
-    plan = plan_repair(drafted("discovery_v2", extra=1), observed_without("etcd2"))
+    plan = plan_repair(draft_spec("discovery_v2", extra=1), observed_without("etcd2"))
     assert lines(plan) == [
         "create_member etcd2@docker: missing, but its data is intact",
         "start_proxy etcd2@docker: stopped, but its data is intact",
@@ -248,12 +250,12 @@ def test_a_proxy_is_repaired_as_a_proxy():
     ],
 )
 def test_a_name_server_is_repaired_too(dns, planned):
-    made = drafted("dns_srv", domain="ex.test", subnet="10.213.7.0/24")
+    made = draft_spec("dns_srv", domain="ex.test", subnet="10.213.7.0/24")
     assert lines(plan_repair(made, observed_without(dns=dns))) == planned
 
 
 def test_a_repair_needs_neither_store_nor_token():
-    plan = plan_repair(drafted("discovery_v2", size=3), observed_without("etcd2"))
+    plan = plan_repair(draft_spec("discovery_v2", size=3), observed_without("etcd2"))
     kinds = {step.kind for step in plan}
     assert not kinds & {
         StepKind.CHECK_DISCOVERY,
@@ -264,7 +266,7 @@ def test_a_repair_needs_neither_store_nor_token():
 
 
 def test_members_that_register_all_start_at_once():
-    plan = plan_create(drafted("discovery_v2", size=3), observed_cluster())
+    plan = plan_create(draft_spec("discovery_v2", size=3), observed_cluster())
     starts = [step for step in plan if step.kind == StepKind.START_MEMBER]
     assert not any("start_member" in need for s in starts for need in s.needs)
 
@@ -278,10 +280,10 @@ def test_member_created_for_an_old_token_is_recreated():
             volumes=[observed_resource("a-etcd1-data")],
         )
     )
-    plan = lines(plan_create(drafted("discovery_v2"), world))
+    plan = lines(plan_create(draft_spec("discovery_v2"), world))
     assert [line for line in plan if "etcd1" in line][:2] == [
         "create_member etcd1@docker: needs the new token",
         "start_member etcd1@docker: not running",
     ]
-    kinds = [step.kind for step in plan_create(drafted("static"), world)]
+    kinds = [step.kind for step in plan_create(draft_spec("static"), world)]
     assert StepKind.CREATE_MEMBER not in kinds

@@ -234,7 +234,7 @@ def test_public_service_and_its_token_url_are_validated(given, found):
 # Specs
 
 
-def drafted(mode, *stores, at=None, **asked):
+def draft_spec(mode, *stores, at=None, **asked):
     there = host_candidates(at or host_candidate())
     wanted = request(bootstrap=mode, hosts=tuple(there), **asked)
     return build_spec(wanted, there, discovery_stores(*stores))
@@ -253,20 +253,20 @@ def drafted(mode, *stores, at=None, **asked):
 def test_the_default_version_is_the_newest_that_fits_the_mode(mode, version):
     zone = DiscoveryRequest(domain="ex.test") if mode == "dns_srv" else None
     asked = {"discovery": zone} if zone else {}
-    assert drafted(mode, STORE, V3, **asked).version == version
+    assert draft_spec(mode, STORE, V3, **asked).version == version
 
 
 def test_proxies_choose_an_older_version_and_so_do_v2_stores():
-    assert drafted("discovery_v2", STORE, extra_members=1).version == "3.5.36"
-    assert drafted("static", size=1, serves="v2").version == "3.5.36"
-    assert drafted("static", size=1, serves="v3").version == "3.7.4"
+    assert draft_spec("discovery_v2", STORE, extra_members=1).version == "3.5.36"
+    assert draft_spec("static", size=1, serves="v2").version == "3.5.36"
+    assert draft_spec("static", size=1, serves="v3").version == "3.7.4"
     only = host_candidate(versions=("3.7.4",))
     asked = request(bootstrap="discovery_v2")
     assert default_version([only], asked) == Version.parse("3.6.17")
 
 
 def test_extra_members_come_last_as_proxies():
-    made = drafted("discovery_v2", STORE, size=3, extra_members=2)
+    made = draft_spec("discovery_v2", STORE, size=3, extra_members=2)
     assert [m.name for m in made.voters] == ["etcd1", "etcd2", "etcd3"]
     assert [m.name for m in made.proxies] == ["etcd4", "etcd5"]
     assert [m.role for m in made.members] == [Role.VOTER] * 3 + [Role.PROXY] * 2
@@ -275,17 +275,17 @@ def test_extra_members_come_last_as_proxies():
 
 def test_member_names_must_cover_proxies_too():
     names = ("a", "b", "c", "d")
-    made = drafted("discovery_v2", STORE, extra_members=1, member_names=names)
+    made = draft_spec("discovery_v2", STORE, extra_members=1, member_names=names)
     assert made.proxies[0].name == "d"
     with pytest.raises(SpecError) as error:
-        drafted("discovery_v2", STORE, extra_members=1, member_names=names[:3])
+        draft_spec("discovery_v2", STORE, extra_members=1, member_names=names[:3])
     assert error.value.code == "member_names_count"
 
 
 def test_duplicate_names_are_rejected_up_front():
     """A v3 store does not detect them, and the cluster fails."""
     with pytest.raises(SpecError) as error:
-        drafted("discovery_v3", V3, member_names=("a", "b", "a"))
+        draft_spec("discovery_v3", V3, member_names=("a", "b", "a"))
     assert error.value.code == "member_name_twice"
 
 
@@ -294,29 +294,29 @@ def test_duplicate_names_are_rejected_up_front():
 
 def test_v2_ids_derive_from_the_full_url():
     url = "http://meet:2379/v2/keys/discovery/t"
-    made = drafted("discovery_v2", STORE, discovery=DiscoveryRequest(url=url))
+    made = draft_spec("discovery_v2", STORE, discovery=DiscoveryRequest(url=url))
     ids = [member_id([f"http://etcd{n}:2380"], url) for n in (1, 2, 3)]
     assert [made.predicted_member_id(m) for m in made.voters] == ids
     assert made.predicted_cluster_id() == cluster_id(ids)
 
 
 def test_v3_ids_derive_from_the_token():
-    made = drafted("discovery_v3", V3, discovery=DiscoveryRequest(token="t"))
+    made = draft_spec("discovery_v3", V3, discovery=DiscoveryRequest(token="t"))
     ids = [member_id([f"http://etcd{n}:2380"], "t") for n in (1, 2, 3)]
     assert made.predicted_cluster_id() == cluster_id(ids)
 
 
 def test_srv_ids_derive_from_the_cluster_token_and_fqdns():
-    made = drafted("dns_srv", discovery=DiscoveryRequest(domain="ex.test"))
+    made = draft_spec("dns_srv", discovery=DiscoveryRequest(domain="ex.test"))
     ids = [member_id([f"http://etcd{n}.ex.test:2380"], "a") for n in (1, 2, 3)]
     assert made.predicted_cluster_id() == cluster_id(ids)
 
 
 def test_ids_are_unknown_without_a_token_and_for_proxies():
-    made = drafted("discovery_v2", STORE, extra_members=1)
+    made = draft_spec("discovery_v2", STORE, extra_members=1)
     assert made.predicted_cluster_id() == 0
     own = DiscoveryRequest(token="t")
-    made = drafted("discovery_v2", STORE, extra_members=1, discovery=own)
+    made = draft_spec("discovery_v2", STORE, extra_members=1, discovery=own)
     assert made.predicted_member_id(made.proxies[0]) == 0
     assert made.predicted_member_id(made.voters[0]) != 0
 
@@ -338,7 +338,7 @@ def test_specs_and_requests_round_trip_in_every_mode():
         },
     }
     for mode in BootstrapMode:
-        made = drafted(mode.value, STORE, V3, **asked.get(mode.value, _srv(mode)))
+        made = draft_spec(mode.value, STORE, V3, **asked.get(mode.value, _srv(mode)))
         assert ClusterSpec.from_json(made.as_json()) == made
         wanted = request(bootstrap=mode.value, **asked.get(mode.value, {}))
         assert ClusterRequest.from_json(wanted.as_json()) == wanted
@@ -350,7 +350,7 @@ def _srv(mode):
 
 
 def test_rows_without_discovery_fields_are_still_read():
-    made = drafted("static")
+    made = draft_spec("static")
     old = made.as_json()
     for name in ("ticket", "serves", "store_volume"):
         del old[name]

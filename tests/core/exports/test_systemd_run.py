@@ -15,7 +15,7 @@ from tests.ports import free_ports
 
 
 @pytest.fixture
-def place(tmp_path):
+def unit_setup(tmp_path):
     """Command prefix that mounts etcd and /var/lib where the units expect them."""
     data = tmp_path / "lib"
     data.mkdir()
@@ -50,23 +50,23 @@ class NotifySocket:
         self.wire.settimeout(0)
         self.is_ready = False
 
-    def look(self):
+    def poll_readiness(self):
         with suppress(BlockingIOError):
             while True:
                 self.is_ready |= b"READY=1" in self.wire.recv(4096)
         return self.is_ready
 
 
-def test_systemd_finds_nothing_wrong_with_any_unit(files, place, tmp_path):
+def test_systemd_finds_nothing_wrong_with_any_unit(files, unit_setup, tmp_path):
     require(shutil.which("systemd-analyze"), "no systemd", "apt-get install systemd")
     others = write_units(spec(host_candidate(), name="b"), tmp_path)
-    assert verify_units([*files, *others], *place) == ""
+    assert verify_units([*files, *others], *unit_setup) == ""
 
 
-def test_member_reports_ready_only_once_there_is_a_quorum(files, place, tmp_path):
+def test_member_reports_ready_only_once_there_is_a_quorum(files, unit_setup, tmp_path):
     sockets = [NotifySocket(tmp_path / f"notify-{n}") for n in range(3)]
     units = [
-        Unit(file, *place, NOTIFY_SOCKET=str(one.path))
+        Unit(file, *unit_setup, NOTIFY_SOCKET=str(one.path))
         for file, one in zip(files, sockets, strict=True)
     ]
     try:
@@ -75,11 +75,13 @@ def test_member_reports_ready_only_once_there_is_a_quorum(files, place, tmp_path
         units[0].program.await_answer(
             lambda: "is starting a new election" in units[0].program.output
         )
-        assert not sockets[0].look()
+        assert not sockets[0].poll_readiness()
         units[1].start()
-        await_true(lambda: all([sockets[0].look(), sockets[1].look()]))
+        await_true(
+            lambda: all([sockets[0].poll_readiness(), sockets[1].poll_readiness()])
+        )
         units[2].start()
-        await_true(sockets[2].look)
+        await_true(sockets[2].poll_readiness)
     finally:
         for unit in units:
             unit.stop()

@@ -32,35 +32,39 @@ def record(bench, port, target="n1"):
 @scene("srv_not_found")
 def dns_has_no_srv_records(bench, stores):
     flags, _ = srv_member_flags(bench)
-    return bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1").ends().heard("ex.test")
+    return (
+        bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1")
+        .ends()
+        .captured_log("ex.test")
+    )
 
 
 @scene("srv_without_this_member")
 def dns_record_has_another_port(bench, stores):
     flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer + 1), "n1 60 IN A 127.0.0.1")
-    return bench.start_with_dns(flags, *zone).ends().heard("n1")
+    return bench.start_with_dns(flags, *zone).ends().captured_log("n1")
 
 
 @scene("srv_without_this_member")
 def dns_record_has_another_address(bench, stores):
     flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer, "n2"), "n1 60 IN A 127.0.0.1", "n2 60 IN A 127.0.0.2")
-    return bench.start_with_dns(flags, *zone).ends().heard("n1")
+    return bench.start_with_dns(flags, *zone).ends().captured_log("n1")
 
 
 @scene("srv_target_unknown")
 def dns_target_has_no_address(bench, stores):
     flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer, "gone"), "n1 60 IN A 127.0.0.1")
-    return bench.start_with_dns(flags, *zone).ends().heard("gone.ex.test")
+    return bench.start_with_dns(flags, *zone).ends().captured_log("gone.ex.test")
 
 
 @scene("name_not_resolved")
 def dns_advertised_name_unresolvable(bench, stores):
     flags, peer = srv_member_flags(bench, host="zz.ex.test")
     zone = (record(bench, peer), "n1 60 IN A 127.0.0.1")
-    return bench.start_with_dns(flags, *zone).ends().heard("zz.ex.test")
+    return bench.start_with_dns(flags, *zone).ends().captured_log("zz.ex.test")
 
 
 @scene("srv_not_found", ("3.4",))
@@ -68,21 +72,21 @@ def dns_plain_http_unsupported(bench, stores):
     peer = free_port()
     flags = bench.member("n1", discovery_srv="ex.test")
     zone = (f"_etcd-server._tcp 60 IN SRV 0 0 {peer} n1", "n1 60 IN A 127.0.0.1")
-    return bench.start_with_dns(flags, *zone).ends().heard("ex.test")
+    return bench.start_with_dns(flags, *zone).ends().captured_log("ex.test")
 
 
 @scene("name_server_fails")
 def dns_server_fails(bench, stores):
     flags, _ = srv_member_flags(bench)
     etcd = bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1", mood="servfail")
-    return etcd.ends().heard("server misbehaving")
+    return etcd.ends().captured_log("server misbehaving")
 
 
 @scene("name_server_fails")
 def dns_server_times_out(bench, stores):
     flags, _ = srv_member_flags(bench)
     etcd = bench.start_with_dns(flags, "n1 60 IN A 127.0.0.1", mood="silent")
-    return etcd.ends().heard("i/o timeout")
+    return etcd.ends().captured_log("i/o timeout")
 
 
 @scene("srv_record_twice")
@@ -90,7 +94,7 @@ def dns_has_one_record_twice(bench, stores):
     flags, peer = srv_member_flags(bench)
     other = record(bench, peer).replace("SRV 0 0", "SRV 5 0")
     zone = (record(bench, peer), other, "n1 60 IN A 127.0.0.1")
-    return bench.start_with_dns(flags, *zone).ends().heard(f"n1.ex.test:{peer}")
+    return bench.start_with_dns(flags, *zone).ends().captured_log(f"n1.ex.test:{peer}")
 
 
 @scene("srv_scheme_differs", FROM_3_5)
@@ -101,7 +105,7 @@ def dns_records_are_of_the_other_scheme(bench, stores):
         "n1 60 IN A 127.0.0.1",
     )
     etcd = bench.start_with_dns(flags, *zone).ends()
-    return etcd.heard(f"https://n1.ex.test:{peer}", f"http://n1.ex.test:{peer}")
+    return etcd.captured_log(f"https://n1.ex.test:{peer}", f"http://n1.ex.test:{peer}")
 
 
 @scene("name_not_resolved")
@@ -109,7 +113,7 @@ def static_peer_name_unresolvable(bench, stores):
     flags = bench.member(initial_advertise_peer_urls="http://n1.ex.test:2380")
     flags["initial_cluster"] = "a=http://127.0.0.1:2380"
     etcd = bench.start_with_dns(flags)
-    return etcd.wait_for_log("failed to resolve").heard("n1.ex.test")
+    return etcd.wait_for_log("failed to resolve").captured_log("n1.ex.test")
 
 
 # etcd skips the target and forms a smaller cluster; only the panel's DNS check notices.
@@ -117,11 +121,11 @@ def static_peer_name_unresolvable(bench, stores):
 def dns_one_target_of_two_has_no_address(bench, stores):
     flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer), record(bench, peer, "gone"), "n1 60 IN A 127.0.0.1")
-    return bench.start_with_dns(flags, *zone).wait_for_log(READY).heard()
+    return bench.start_with_dns(flags, *zone).wait_for_log(READY).captured_log()
 
 
 @scene("")
 def dns_zone_is_correct(bench, stores):
     flags, peer = srv_member_flags(bench)
     zone = (record(bench, peer), "n1 60 IN A 127.0.0.1")
-    return bench.start_with_dns(flags, *zone).wait_for_log(READY).heard()
+    return bench.start_with_dns(flags, *zone).wait_for_log(READY).captured_log()

@@ -80,7 +80,7 @@ class EtcdProcess:
         self.process.wait()
         return self
 
-    def heard(self, *words: str) -> CapturedLog:
+    def captured_log(self, *words: str) -> CapturedLog:
         return CapturedLog(self.text.splitlines()[-LINES_TO_READ:], words)
 
 

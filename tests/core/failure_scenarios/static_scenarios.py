@@ -47,14 +47,14 @@ def add_member(store, flags):
 @scene("cluster_lists_others")
 def member_joins_without_being_added(bench, stores):
     first, _ = start_single_member(bench)
-    return bench.start(joining_flags(bench, first)).ends().heard()
+    return bench.start(joining_flags(bench, first)).ends().captured_log()
 
 
 @scene("cluster_lists_others")
 def member_added_with_another_url(bench, stores):
     first, store = start_single_member(bench)
     add_member(store, bench.member("b"))
-    return bench.start(joining_flags(bench, first)).ends().heard()
+    return bench.start(joining_flags(bench, first)).ends().captured_log()
 
 
 @scene("already_bootstrapped")
@@ -67,7 +67,7 @@ def member_lost_its_data(bench, stores):
     await_true(lambda: knows_client_urls(flags[0], 2))
     running[1].kill()
     shutil.rmtree(flags[1]["data_dir"])
-    return bench.start(flags[1]).ends().heard()
+    return bench.start(flags[1]).ends().captured_log()
 
 
 def knows_client_urls(flags, size: int) -> bool:
@@ -103,14 +103,14 @@ def is_removed(store, member):
 @scene("member_was_removed")
 def member_is_removed_while_it_runs(bench, stores):
     _, etcd = start_and_remove_member(bench)
-    return etcd.ends().heard()
+    return etcd.ends().captured_log()
 
 
 @scene("member_was_removed")
 def removed_member_is_started_again(bench, stores):
     flags, etcd = start_and_remove_member(bench)
     etcd.ends()
-    return bench.start(flags).ends().heard()
+    return bench.start(flags).ends().captured_log()
 
 
 @scene("cluster_id_mismatch")
@@ -120,14 +120,14 @@ def members_have_different_tokens(bench, stores):
     first, _ = (
         bench.start(each | {"initial_cluster_token": each["name"]}) for each in flags
     )
-    return first.wait_for_log("cluster ID mismatch").heard()
+    return first.wait_for_log("cluster ID mismatch").captured_log()
 
 
 @scene("version_too_old", tuple(OLDER))
 def older_etcd_on_newer_data(bench, stores):
     flags, store = start_single_member(bench)
     store.etcd.wait_for_log("cluster version is updated").kill()
-    return bench.start(flags, line=OLDER[bench.line]).ends().heard()
+    return bench.start(flags, line=OLDER[bench.line]).ends().captured_log()
 
 
 # A clean stop flushes everything, so 3.6 then fails on the data itself.
@@ -136,7 +136,7 @@ def older_etcd_on_data_that_a_newer_one_wrote_in_full(bench, stores):
     flags, store = start_single_member(bench)
     store.etcd.wait_for_log('"new-storage-version":"3.7.0"').stop()
     older = bench.start(flags, line=OLDER[bench.line])
-    return older.wait_for_log("is not supported").ends().heard()
+    return older.wait_for_log("is not supported").ends().captured_log()
 
 
 def upgrade_with_v2_keys(bench, later: int):
@@ -152,7 +152,7 @@ def upgrade_with_v2_keys(bench, later: int):
         old.wait_for_log("saved snapshot")
     old.kill()
     del flags["enable_v2"]
-    return bench.start(flags).ends().heard()
+    return bench.start(flags).ends().captured_log()
 
 
 @scene("v2_content_left", ("3.6",))
@@ -174,7 +174,7 @@ def quota_is_reached(bench, stores):
             store.call("kv/put", key="YQ==", value="YWFh" * 4000)
         except OSError:
             break
-    return store.etcd.wait_for_log("NOSPACE").heard()
+    return store.etcd.wait_for_log("NOSPACE").captured_log()
 
 
 @scene("too_many_learners", ("3.5", "3.6", "3.7"))
@@ -184,7 +184,7 @@ def too_many_learners(bench, stores):
         url = bench.member("b")["initial_advertise_peer_urls"]
         with suppress(OSError):
             store.call("cluster/member/add", peerURLs=[url], isLearner=True)
-    return store.etcd.wait_for_log("too many learner").heard()
+    return store.etcd.wait_for_log("too many learner").captured_log()
 
 
 @scene("data_in_use")
@@ -193,7 +193,7 @@ def data_is_open_in_another_etcd(bench, stores):
     return (
         bench.etcd(data_dir=first["data_dir"], initial_cluster=None)
         .wait_for_log("flocked by another process")
-        .heard()
+        .captured_log()
     )
 
 
@@ -204,7 +204,9 @@ def run_with_mount(bench, how):
     flags = bench.static()
     Path(flags["data_dir"]).mkdir(mode=0o700)
     around = (*UNSHARE_COMMAND, f"ip link set lo up; {how}", flags["data_dir"])
-    return bench.start(flags, around=around, environment=SYSTEM_PATH).ends().heard()
+    return (
+        bench.start(flags, around=around, environment=SYSTEM_PATH).ends().captured_log()
+    )
 
 
 @scene("disk_full")
@@ -228,20 +230,24 @@ def certificate_file_is_invalid(bench, stores):
         cert_file=str(file),
         key_file=str(file),
     )
-    return bench.start(flags).ends().heard("tls: ")
+    return bench.start(flags).ends().captured_log("tls: ")
 
 
 @scene("peers_unreachable")
 def other_member_never_starts(bench, stores):
     both = [bench.member(name, **FAST_ELECTIONS) for name in "ab"]
     flags = both[0] | {"initial_cluster": format_initial_cluster(*both)}
-    return bench.start(flags).wait_for_log("connection refused").heard()
+    return bench.start(flags).wait_for_log("connection refused").captured_log()
 
 
 @scene("environment_conflicts")
 def variable_conflicts_with_flag(bench, stores):
     flags = bench.static()
-    return bench.start(flags, environment={"ETCD_NAME": "b"}).ends().heard("ETCD_NAME")
+    return (
+        bench.start(flags, environment={"ETCD_NAME": "b"})
+        .ends()
+        .captured_log("ETCD_NAME")
+    )
 
 
 @scene("certificate_invalid")
@@ -268,4 +274,4 @@ def peers_do_not_trust_one_another(bench, stores):
         "peer_client_cert_auth": "true",
     }
     (bench.folder / "other").mkdir()
-    return bench.start(first).wait_for_log("tls: ").heard() if other else None
+    return bench.start(first).wait_for_log("tls: ").captured_log() if other else None

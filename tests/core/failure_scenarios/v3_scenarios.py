@@ -19,7 +19,7 @@ def discovery_flags(store, token, **changes):
 
 @scene("discovery_token_unknown", FROM_3_6)
 def v3_size_key_is_missing(bench, stores):
-    return bench.etcd(**discovery_flags(stores.v3, "unknown")).ends().heard()
+    return bench.etcd(**discovery_flags(stores.v3, "unknown")).ends().captured_log()
 
 
 @scene("discovery_size_invalid", FROM_3_6)
@@ -27,14 +27,16 @@ def v3_size_is_no_number(bench, stores):
     return (
         bench.etcd(**discovery_flags(stores.v3, stores.v3.v3_token("abc")))
         .ends()
-        .heard()
+        .captured_log()
     )
 
 
 @scene("discovery_size_invalid", FROM_3_6)
 def v3_size_is_zero(bench, stores):
     return (
-        bench.etcd(**discovery_flags(stores.v3, stores.v3.v3_token("0"))).ends().heard()
+        bench.etcd(**discovery_flags(stores.v3, stores.v3.v3_token("0")))
+        .ends()
+        .captured_log()
     )
 
 
@@ -42,23 +44,23 @@ def v3_size_is_zero(bench, stores):
 def v3_one_more_than_the_size(bench, stores):
     flags = discovery_flags(stores.v3, stores.v3.v3_token("1"))
     bench.etcd("a", **flags).wait_for_log(READY)
-    return bench.etcd("b", **flags).ends().heard()
+    return bench.etcd("b", **flags).ends().captured_log()
 
 
 @scene("discovery_incomplete", FROM_3_6)
 def v3_token_without_endpoints(bench, stores):
-    return bench.etcd(discovery_token="t").ends().heard()
+    return bench.etcd(discovery_token="t").ends().captured_log()
 
 
 @scene("discovery_incomplete", FROM_3_6)
 def v3_endpoints_without_a_token(bench, stores):
-    return bench.etcd(discovery_endpoints=stores.v3.endpoint).ends().heard()
+    return bench.etcd(discovery_endpoints=stores.v3.endpoint).ends().captured_log()
 
 
 @scene("proxy_gone", FROM_3_6)
 def v3_fallback_to_a_proxy(bench, stores):
     flags = discovery_flags(stores.v3, "t", discovery_fallback="proxy")
-    return bench.etcd(**flags).ends().heard()
+    return bench.etcd(**flags).ends().captured_log()
 
 
 @scene("discovery_unreachable", FROM_3_6)
@@ -70,7 +72,7 @@ def v3_store_does_not_answer(bench, stores):
         "discovery_endpoints": url,
         **SHORT_REQUEST_TIMEOUT,
     }
-    return bench.etcd(**flags).wait_for_log(RETRIES).heard(f"127.0.0.1:{port}")
+    return bench.etcd(**flags).wait_for_log(RETRIES).captured_log(f"127.0.0.1:{port}")
 
 
 # Only gRPC logs a warning here; etcd keeps logging "waiting for peers".
@@ -79,7 +81,7 @@ def v3_store_dies_while_a_member_waits(bench, stores):
     own = Stores(bench).v3
     etcd = bench.etcd(**discovery_flags(own, own.v3_token("2"))).wait_for_log(WAITS)
     own.etcd.kill()
-    return etcd.wait_for_log("connection refused").heard(
+    return etcd.wait_for_log("connection refused").captured_log(
         own.endpoint.removeprefix("http://")
     )
 
@@ -93,7 +95,7 @@ def v3_name_of_the_store_is_unknown(bench, stores):
         **SHORT_REQUEST_TIMEOUT,
     }
     etcd = bench.start_with_dns(bench.member(**flags))
-    return etcd.wait_for_log(RETRIES, "no such host").heard("store.ex.test")
+    return etcd.wait_for_log(RETRIES, "no such host").captured_log("store.ex.test")
 
 
 @scene("discovery_waiting", FROM_3_6)
@@ -101,14 +103,14 @@ def v3_one_of_three_waits(bench, stores):
     etcd = bench.etcd(
         **discovery_flags(stores.v3, stores.v3.v3_token("3"))
     ).wait_for_log(WAITS)
-    return etcd.heard("1 of 3")
+    return etcd.captured_log("1 of 3")
 
 
 @scene("discovery_names_merged", FROM_3_6)
 def v3_duplicate_name(bench, stores):
     flags = discovery_flags(stores.v3, stores.v3.v3_token("2"))
     bench.etcd("a", **flags)
-    return bench.etcd("a", **flags).ends().heard()
+    return bench.etcd("a", **flags).ends().captured_log()
 
 
 @scene("discovery_login_refused", FROM_3_6)
@@ -121,7 +123,7 @@ def v3_password_is_wrong(bench, stores):
     return (
         bench.etcd(**discovery_flags(stores.with_login, "t", **credentials))
         .ends()
-        .heard()
+        .captured_log()
     )
 
 
@@ -133,13 +135,13 @@ def v3_user_may_not_read_there(bench, stores):
         **LONG_DIAL_TIMEOUT,
     }
     etcd = bench.etcd(**discovery_flags(stores.with_login, "t", **credentials))
-    return etcd.wait_for_log("permission denied").heard()
+    return etcd.wait_for_log("permission denied").captured_log()
 
 
 @scene("discovery_login_refused", FROM_3_6)
 def v3_store_requires_credentials(bench, stores):
     etcd = bench.etcd(**discovery_flags(stores.with_login, "t"))
-    return etcd.wait_for_log("user name is empty").heard()
+    return etcd.wait_for_log("user name is empty").captured_log()
 
 
 @scene("discovery_certificate_refused", FROM_3_6)
@@ -147,7 +149,7 @@ def v3_certificate_is_untrusted(bench, stores):
     with_tls = {"discovery_insecure_transport": "false", **SHORT_REQUEST_TIMEOUT}
     flags = discovery_flags(stores.with_tls, "t", **with_tls)
     message = "unknown authority"
-    return bench.etcd(**flags).wait_for_log(RETRIES, message).heard(message)
+    return bench.etcd(**flags).wait_for_log(RETRIES, message).captured_log(message)
 
 
 @scene("discovery_wants_tls", FROM_3_6)
@@ -157,7 +159,7 @@ def v3_store_speaks_tls_and_the_member_does_not(bench, stores):
     return (
         bench.etcd(**flags)
         .wait_for_log(RETRIES, "error reading server preface")
-        .heard()
+        .captured_log()
     )
 
 
@@ -170,13 +172,17 @@ def v3_store_resets_plaintext_client(bench, stores):
         "discovery_endpoints": url,
         **SHORT_REQUEST_TIMEOUT,
     }
-    return bench.etcd(**flags).wait_for_log(RETRIES, "connection reset by peer").heard()
+    return (
+        bench.etcd(**flags)
+        .wait_for_log(RETRIES, "connection reset by peer")
+        .captured_log()
+    )
 
 
 @scene("flag_unknown", UP_TO_3_5)
 def v3_discovery_unsupported(bench, stores):
     flags = discovery_flags(stores.v3, "t")
-    return bench.etcd(**flags).ends().heard("--discovery-token")
+    return bench.etcd(**flags).ends().captured_log("--discovery-token")
 
 
 @scene("variable_unknown", UP_TO_3_5)
@@ -184,9 +190,13 @@ def v3_token_as_a_variable_that_is_ignored(bench, stores):
     flags = bench.static()
     variables = {"ETCD_DISCOVERY_TOKEN": "t"}
     etcd = bench.start(flags, environment=variables).wait_for_log(READY)
-    return etcd.heard("ETCD_DISCOVERY_TOKEN")
+    return etcd.captured_log("ETCD_DISCOVERY_TOKEN")
 
 
 @scene("several_bootstrap_modes", FROM_3_6)
 def v3_token_beside_an_initial_cluster(bench, stores):
-    return bench.start(bench.static(**discovery_flags(stores.v3, "t"))).ends().heard()
+    return (
+        bench.start(bench.static(**discovery_flags(stores.v3, "t")))
+        .ends()
+        .captured_log()
+    )

@@ -32,7 +32,7 @@ def test_cluster_is_healthy_if_the_panel_has_credentials(is_let_in):
 
 
 @pytest.mark.parametrize(
-    ("said", "what", "do"),
+    ("auth_state", "what", "do"),
     [
         ({}, "has no etcd credentials", "Set etcd credentials"),
         (
@@ -43,8 +43,8 @@ def test_cluster_is_healthy_if_the_panel_has_credentials(is_let_in):
         ({"is_lost": True}, "secret key has changed", "SECRET_KEY_FALLBACKS"),
     ],
 )
-def test_missing_or_rejected_credentials_come_with_advice(said, what, do):
-    found = auth_issue(wants_login=True, **said)
+def test_missing_or_rejected_credentials_come_with_advice(auth_state, what, do):
+    found = auth_issue(wants_login=True, **auth_state)
     assert found.code == "auth_on"
     assert what in str(found.what)
     assert do in str(found.do)

@@ -47,8 +47,8 @@ class Run:
         given = {k: v for k, v in {**flags, **named}.items() if v is not None}
         return [f"--{key}={value}" for key, value in given.items()]
 
-    def lines(self, environment=None, heard=lambda _: False, **changes):
-        """Return the log once the process exits or `heard` accepts it."""
+    def lines(self, environment=None, is_complete=lambda _: False, **changes):
+        """Return the log once the process exits or `is_complete` accepts it."""
         log = self.folder / "log"
         with log.open("wb") as file:
             process = subprocess.Popen(
@@ -62,7 +62,7 @@ class Run:
             try:
                 until(
                     lambda: (process.poll(), _last_lines(log)),
-                    lambda now: now[0] is not None or heard(now[1]),
+                    lambda now: now[0] is not None or is_complete(now[1]),
                 )
             finally:
                 process.kill()
@@ -194,7 +194,7 @@ def test_data_folder_is_not_writable(run):
 
 
 def test_corrupt_wal(run):
-    assert explain_log(run.lines(heard=serves)) is None  # a healthy start
+    assert explain_log(run.lines(is_complete=serves)) is None  # a healthy start
     (wal,) = run.folder.glob("data/member/wal/0*.wal")
     content = bytearray(wal.read_bytes())
     content[100] ^= 0xFF
@@ -203,7 +203,7 @@ def test_corrupt_wal(run):
 
 
 def test_truncated_database(run):
-    run.lines(heard=serves)
+    run.lines(is_complete=serves)
     os.truncate(run.folder / "data/member/snap/db", 5000)
     assert run.explained().code == "data_damaged"
 
@@ -217,7 +217,7 @@ def test_ignored_variable_is_not_the_exit_cause(run):
 def test_v2_discovery_service_unreachable(tmp_path, line):
     run = Run(line, tmp_path)
     url = f"http://127.0.0.1:{run.other}/v2/keys/token"
-    found = run.explained(discovery=url, initial_cluster=None, heard=explain_log)
+    found = run.explained(discovery=url, initial_cluster=None, is_complete=explain_log)
     assert found.code == "discovery_unreachable"
 
 
@@ -228,7 +228,7 @@ def test_v3_discovery_store_unreachable(tmp_path):
         discovery_endpoints=f"http://127.0.0.1:{run.other}",
         discovery_request_timeout="1s",
         initial_cluster=None,
-        heard=explain_log,
+        is_complete=explain_log,
     )
     assert found.code == "discovery_unreachable"
 

@@ -43,7 +43,7 @@ CASES = [
 
 
 @pytest.fixture(scope="module")
-def heard(request, tmp_path_factory):
+def scenario_log(request, tmp_path_factory):
     """Run a version's selected scenarios when the first one is requested."""
     played = {}
     wanted = {
@@ -79,9 +79,9 @@ def run_scenarios(line, names, folder):
 
 @pytest.mark.sampled
 @pytest.mark.parametrize(("line", "scene"), CASES)
-def test_member_log_yields_the_expected_cause(line, scene, heard):
+def test_member_log_yields_the_expected_cause(line, scene, scenario_log):
     dependencies.etcd_dir(line)
-    member = heard(line, scene)
+    member = scenario_log(line, scene)
     found = explain_log(member.lines)
     if not scene.code:
         assert found is None, found

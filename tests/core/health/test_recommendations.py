@@ -178,7 +178,7 @@ def test_possibly_intended_changes_can_be_accepted(code, words):
 
 
 @pytest.mark.parametrize(
-    ("code", "commands", "offer", "words"),
+    ("code", "commands", "expected_action", "words"),
     [
         (IssueCode.CORRUPT, ("hashkv",), "type", "Compare the data of the members"),
         (IssueCode.NO_SPACE, ("compact", "disarm"), "free_space", SPACE),
@@ -187,9 +187,9 @@ def test_possibly_intended_changes_can_be_accepted(code, words):
         (IssueCode.QUOTA_NEAR, ("compact", "defrag"), "free_space", SPACE),
     ],
 )
-def test_repair_commands_become_the_action(code, commands, offer, words):
+def test_repair_commands_become_the_action(code, commands, expected_action, words):
     found = recommend(STARTED, STARTED, STARTED, code=code, commands=commands)
-    assert (found.offer, str(found.words)) == (offer, words)
+    assert (found.offer, str(found.words)) == (expected_action, words)
     assert found.commands == commands
 
 

@@ -18,15 +18,15 @@ def make_relocation(*away, hosts=(), spec=None, **given):
     """Build a relocation for a cluster on hosts one to three with an overlay."""
     there = [CANDIDATES[name] for name in ("one", "two", "three")]
     spec = spec or builders.spec(*there, network="overlay")
-    offers = {
-        name: builders.unusable_host(name) if name in away else offer
-        for name, offer in CANDIDATES.items()
+    host_candidates = {
+        name: builders.unusable_host(name) if name in away else candidate
+        for name, candidate in CANDIDATES.items()
     }
     return Relocation(
         **{
             "spec": spec,
             "unreachable": away,
-            "candidates": offers,
+            "candidates": host_candidates,
             "hosts": hosts,
             **given,
         }

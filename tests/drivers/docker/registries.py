@@ -70,7 +70,7 @@ def _wait_for_url(url: str) -> None:
 
 def publish_image(world: DockerWorld, registry: str, megabytes: int = 8) -> str:
     """Push an etcd image with a random new layer, then delete the local copy."""
-    box = world.stranger()
+    box = world.foreign_container()
     world.raw.put_archive(box, "/tmp", _tar(os.urandom(megabytes * 1_000_000)))
     repository = f"{registry}/coreos/etcd"
     world.raw.commit(box, repository=repository, tag="v3.6.17")

@@ -69,9 +69,11 @@ def log_of(world, image):
     return world.driver.log_tail(launch.name, 10)
 
 
-@pytest.mark.parametrize("said", ["arm64", "amd64"])
-def test_mismatch_is_detected_regardless_of_image_metadata(world, said):
-    log = log_of(world, load_image(world, elf_header(ARM64), said))
+@pytest.mark.parametrize("declared_architecture", ["arm64", "amd64"])
+def test_mismatch_is_detected_regardless_of_image_metadata(
+    world, declared_architecture
+):
+    log = log_of(world, load_image(world, elf_header(ARM64), declared_architecture))
     found = explain_log(log)
     assert found.code == "image_for_other_processor"
     assert "for arm64, but the engine runs on amd64" in str(found.cause)

@@ -73,7 +73,7 @@ def test_engine_reports_its_version_and_etcd_versions(world):
 
 
 @pytest.mark.parametrize(
-    ("said", "ahead"),
+    ("engine_time", "ahead"),
     [
         ({"SystemTime": "2026-11-22T21:30:22.123456789Z"}, 17.123),
         ({"SystemTime": "2026-11-22T23:29:30+02:00"}, -30.0),
@@ -84,10 +84,10 @@ def test_engine_reports_its_version_and_etcd_versions(world):
         ({}, None),
     ],
 )
-def test_engine_clock_is_parsed_in_any_time_zone(said, ahead):
+def test_engine_clock_is_parsed_in_any_time_zone(engine_time, ahead):
     half_past_nine = datetime(2026, 11, 22, 21, 30, tzinfo=UTC).timestamp()
     answered = half_past_nine + 5
-    assert facts_module._clock_ahead(said, half_past_nine, answered) == ahead
+    assert facts_module._clock_ahead(engine_time, half_past_nine, answered) == ahead
 
 
 def test_only_the_configured_repository_counts(world):

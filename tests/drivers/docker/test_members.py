@@ -107,7 +107,7 @@ def test_three_members_find_one_another_by_name(world):
 
 
 def test_image_entrypoint_is_ignored(world):
-    box = world.stranger()
+    box = world.foreign_container()
     reference = f"{world.name}/etcd:v3.6.17"
     world.images.add(reference)
     change = 'ENTRYPOINT ["/usr/local/bin/etcdctl"]'
@@ -118,7 +118,7 @@ def test_image_entrypoint_is_ignored(world):
 
 
 def test_anonymous_volume_is_removed_with_the_container(world):
-    box = world.stranger()
+    box = world.foreign_container()
     reference = f"{world.name}/etcd:v3.6.17"
     world.images.add(reference)
     world.raw.commit(box, f"{world.name}/etcd", tag="v3.6.17", changes="VOLUME /extra")
@@ -196,7 +196,7 @@ def test_log_of_a_missing_member_is_empty(world):
 
 def test_foreign_container_is_rejected_and_left_alone(world):
     launch = world.launch()
-    theirs = world.stranger(launch.name)
+    theirs = world.foreign_container(launch.name)
     error = get_error(world.create, launch)
     assert error.code == "name_taken"
     assert launch.name in str(error.text)

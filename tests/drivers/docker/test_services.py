@@ -182,13 +182,13 @@ def test_name_server_responds_after_a_restart(world, service):
     known = ZoneMember(name="ns", fqdn="ns.dns.ex.test", address="10.0.0.2")
     zone = Zone(domain="ex.test", members=(known,))
 
-    def look():
+    def inspect_zone():
         try:
             return Resolver((server,), 2.0).inspect(zone)[server]
         except BackendError:
             return None
 
-    assert until(look, bool).addresses == {"ns.dns.ex.test": ("10.0.0.2",)}
+    assert until(inspect_zone, bool).addresses == {"ns.dns.ex.test": ("10.0.0.2",)}
 
 
 @pytest.mark.parametrize("version", ["3.6.17", "3.7.4"])

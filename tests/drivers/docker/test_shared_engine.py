@@ -106,7 +106,7 @@ def test_container_is_not_found_by_an_id_prefix(world):
 
 def test_only_containers_of_the_installation_are_listed(world):
     world.create(world.launch("etcd1"))
-    world.stranger()
+    world.foreign_container()
     others = {INSTALLATION: f"{world.name}-other"}
     world.create(world.launch("etcd2", labels=others))
     assert [found.name for found in world.driver.find_all(world.name)] == [
@@ -198,7 +198,7 @@ def test_panel_on_another_engine_counts_as_outside(world, monkeypatch):
 
 
 def test_panel_on_the_host_network_counts_as_outside(world, monkeypatch):
-    panel = world.stranger(NetworkMode="host")
+    panel = world.foreign_container(NetworkMode="host")
     monkeypatch.setattr(panel_container, "detect_container_ids", lambda: (panel,))
     with another_driver(world) as driver:
         assert driver.is_inside("bridge") is None

@@ -128,7 +128,7 @@ class Control:
                 things.pop(name, None)
 
     def take_alias(self, network: str, alias: str, owner: str) -> None:
-        self.engine.networks[network].strangers[alias] = owner
+        self.engine.networks[network].foreign_aliases[alias] = owner
 
     def take_port(self, port: int, owner: str) -> None:
         self.engine.ports[port] = owner

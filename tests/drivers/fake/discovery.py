@@ -73,7 +73,7 @@ class DiscoveryLayer(ServiceLayer):
 
     # Member behavior
 
-    def meet(self) -> None:
+    def run_discovery(self) -> None:
         """Advance every member that is waiting for discovery."""
         # Two rounds, so that the first members learn about the last ones.
         for _ in range(2):

@@ -131,7 +131,7 @@ class Dispatcher:
     def _do(self, verb: str, target: str, args: list[Any]) -> Any:
         if self.stopped and not verb.startswith(("registry_", "dns_")):
             raise FakeEngineError("engine_unreachable", "connection refused")
-        self.engine.meet()
+        self.engine.run_discovery()
         if refusal := self._fault("refuse", verb, target):
             raise FakeEngineError(
                 refusal.value, f"{verb} of {target} is refused on demand"

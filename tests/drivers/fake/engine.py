@@ -237,7 +237,7 @@ class Engine(VersionLayer):
             return
         instance.lines.append('{"level":"info","msg":"starting an etcd server"}')
         instance.is_proxy = parse_flags(instance.flags).get("proxy") == "on"
-        self.meet()
+        self.run_discovery()
 
     def write(self, endpoint: str) -> int:
         instance = self.at(endpoint)

@@ -55,7 +55,7 @@ class NetworkLayer:
         there = self.instances.values()
         names = {name: i.name for i in there for name in i.names_on(network)}
         known = self.networks.get(network)
-        return names | (known.strangers if known else {})
+        return names | (known.foreign_aliases if known else {})
 
     def address_of(self, network: str, name: str) -> str:
         if network not in self.networks:
@@ -83,7 +83,7 @@ class NetworkLayer:
         if network is None:
             return
         users = [i.name for i in self.instances.values() if network.name in i.networks]
-        users += network.strangers.values()
+        users += network.foreign_aliases.values()
         if users or self.is_inside(network.name):
             raise FakeEngineError(
                 "network_in_use", f"{network.name} has active endpoints"

@@ -50,7 +50,7 @@ class Network:
     labels: dict[str, str]
     subnet: str = ""
     is_chosen: bool = False  # explicit subnet, so fixed addresses are allowed
-    strangers: dict[str, str] = field(default_factory=dict)  # alias -> container
+    foreign_aliases: dict[str, str] = field(default_factory=dict)  # alias -> container
 
 
 @dataclass

@@ -20,10 +20,10 @@ class Server(socketserver.ThreadingUnixStreamServer):
 
     def __init__(self, path: Path) -> None:
         self.kept: dict[str, tuple[Any, ...]] = {}
-        self.begin_anew()
+        self.reset_world()
         super().__init__(str(path), Handler)
 
-    def begin_anew(self) -> None:
+    def reset_world(self) -> None:
         """Start a new world. Hanging calls are released and affect only the old one."""
         if hasattr(self, "control"):
             self.control.let_go()
@@ -37,7 +37,7 @@ class Server(socketserver.ThreadingUnixStreamServer):
             self.kept[name] = deepcopy((now.engine, now.log, now.offers))
 
     def put_back(self, name: str) -> None:
-        self.begin_anew()
+        self.reset_world()
         now = self.pretence
         now.engine, now.log, now.offers = deepcopy(self.kept[name])
         self.control = Control(now)
@@ -62,7 +62,7 @@ class Handler(socketserver.StreamRequestHandler):
 
     def _reply(self, call: dict[str, Any]) -> Any:
         verb, args = call["verb"], call["args"]
-        if verb in {"begin_anew", "keep", "put_back"}:
+        if verb in {"reset_world", "keep", "put_back"}:
             getattr(self.server, verb)(*args)
             return None
         if call.get("control"):

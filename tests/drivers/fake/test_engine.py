@@ -26,8 +26,8 @@ def driver(world):
 
 @pytest.fixture
 def site(world):
-    place = fake_host(world)
-    return Site(place, build_cluster_spec(place, 3), place.open())
+    host_setup = fake_host(world)
+    return Site(host_setup, build_cluster_spec(host_setup, 3), host_setup.open())
 
 
 def instance(site, number):

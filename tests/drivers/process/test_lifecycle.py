@@ -137,7 +137,7 @@ def test_concurrent_threads_start_one_process(process_site, member):
     instance_id = process_site.make(member)
     threads = [
         threading.Thread(
-            target=process_site.place.open().start_instance, args=(instance_id,)
+            target=process_site.host_setup.open().start_instance, args=(instance_id,)
         )
         for _ in range(8)
     ]

@@ -15,8 +15,10 @@ def site_with(tmp_path):
     sites = []
 
     def make(line):
-        place = process_host(tmp_path, line)
-        sites.append(Site(place, build_cluster_spec(place, 1), place.open()))
+        host_setup = process_host(tmp_path, line)
+        sites.append(
+            Site(host_setup, build_cluster_spec(host_setup, 1), host_setup.open())
+        )
         return sites[-1]
 
     yield make

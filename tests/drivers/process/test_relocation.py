@@ -59,20 +59,23 @@ def revision_of(site, member):
 def test_moved_home_keeps_its_data(process_site, member, written, elsewhere):
     before = process_site.driver.find_instance(process_site.spec.instance(member))
     kill(process_site, member)
-    shutil.move(process_site.place.folder, elsewhere.place.folder)
+    shutil.move(process_site.host_setup.folder, elsewhere.host_setup.folder)
     elsewhere.start(member)
     assert revision_of(elsewhere, member) == written
-    assert not process_site.place.folder.exists()
+    assert not process_site.host_setup.folder.exists()
     after = elsewhere.driver.find_instance(process_site.spec.instance(member))
     assert (after.id, after.labels) == (before.id, before.labels)
-    assert after.moved == (str(process_site.place.folder), str(elsewhere.place.folder))
+    assert after.moved == (
+        str(process_site.host_setup.folder),
+        str(elsewhere.host_setup.folder),
+    )
 
 
 def test_running_member_survives_renaming_the_home(
     process_site, member, written, elsewhere
 ):
     before = process_site.driver.find_instance(process_site.spec.instance(member))
-    process_site.place.folder.rename(elsewhere.place.folder)
+    process_site.host_setup.folder.rename(elsewhere.host_setup.folder)
     elsewhere.start(member)
     after = elsewhere.driver.find_instance(process_site.spec.instance(member))
     assert (after.state, after.started_at) == (RunState.RUNNING, before.started_at)
@@ -85,13 +88,13 @@ def test_running_member_survives_renaming_the_home(
 def test_copied_home_leaves_the_original_member_alone(
     process_site, member, written, elsewhere
 ):
-    shutil.copytree(process_site.place.folder, elsewhere.place.folder)
+    shutil.copytree(process_site.host_setup.folder, elsewhere.host_setup.folder)
     seen = elsewhere.driver.find_instance(process_site.spec.instance(member))
     assert seen.state == RunState.EXITED
     with pytest.raises(BackendError) as refusal:
         elsewhere.start(member)
     assert refusal.value.code == "home_is_a_copy"
-    assert str(process_site.place.folder) in str(refusal.value.text)
+    assert str(process_site.host_setup.folder) in str(refusal.value.text)
     elsewhere.remove(member)
     assert revision_of(process_site, member) == written
 
@@ -100,10 +103,13 @@ def test_new_panel_at_the_old_path_does_not_block_members(
     process_site, member, written, elsewhere
 ):
     kill(process_site, member)
-    shutil.move(process_site.place.folder, elsewhere.place.folder)
-    spec = build_cluster_spec(process_site.place, 1)
+    shutil.move(process_site.host_setup.folder, elsewhere.host_setup.folder)
+    spec = build_cluster_spec(process_site.host_setup, 1)
     new_site = Site(
-        process_site.place, spec, process_site.place.open(), "another-installation"
+        process_site.host_setup,
+        spec,
+        process_site.host_setup.open(),
+        "another-installation",
     )
     new_site.build()
     try:
@@ -118,11 +124,11 @@ def test_moved_home_works_if_the_old_path_is_unreadable(
 ):
     """For example, the old location is in another user's home folder."""
     kill(process_site, member)
-    shutil.move(process_site.place.folder, elsewhere.place.folder)
+    shutil.move(process_site.host_setup.folder, elsewhere.host_setup.folder)
     is_dir = Path.is_dir
 
     def looked_at(path):
-        if path == process_site.place.folder:
+        if path == process_site.host_setup.folder:
             raise PermissionError(errno.EACCES, "Permission denied", str(path))
         return is_dir(path)
 
@@ -136,12 +142,12 @@ def test_copy_of_a_stopped_home_writes_only_its_own_data(
     process_site, member, elsewhere
 ):
     kill(process_site, member)
-    shutil.copytree(process_site.place.folder, elsewhere.place.folder)
-    before = written_at(process_site.place.folder)
+    shutil.copytree(process_site.host_setup.folder, elsewhere.host_setup.folder)
+    before = written_at(process_site.host_setup.folder)
     elsewhere.start(member)
     elsewhere.await_service(member)
     put(elsewhere.endpoint(member))
-    assert written_at(process_site.place.folder) == before
+    assert written_at(process_site.host_setup.folder) == before
 
 
 def written_at(folder):
@@ -154,16 +160,16 @@ def test_file_flags_point_to_the_new_location(process_site, member, elsewhere):
     key = Path(process_site.driver.files_dir(instance)) / "key"
     flags = process_site.launch(member).flags
     known = process_site.make(member, flags=(*flags, f"--discovery-key={key}"))
-    shutil.move(process_site.place.folder, elsewhere.place.folder)
+    shutil.move(process_site.host_setup.folder, elsewhere.host_setup.folder)
     elsewhere.driver.start_instance(known)
     argv = json.loads((folder_of(elsewhere) / "pid.json").read_text())["argv"]
     assert f"--discovery-key={elsewhere.driver.files_dir(instance)}/key" in argv
-    assert not [flag for flag in argv if f"{process_site.place.folder}/" in flag]
+    assert not [flag for flag in argv if f"{process_site.host_setup.folder}/" in flag]
 
 
 def test_symlinked_home_is_the_same_home(process_site, member, written, elsewhere):
-    elsewhere.place.folder.symlink_to(process_site.place.folder)
-    linked = ProcessDriver(elsewhere.place.folder, process_site.driver._extra_dirs)
+    elsewhere.host_setup.folder.symlink_to(process_site.host_setup.folder)
+    linked = ProcessDriver(elsewhere.host_setup.folder, process_site.driver._extra_dirs)
     seen = linked.find_instance(process_site.spec.instance(member))
     assert seen.state == RunState.RUNNING
     kill(process_site, member)
@@ -177,7 +183,7 @@ def test_member_of_a_moved_home_still_matches_its_plan(process_site, member, els
     )
     step = CreateMember()
     step.apply(build_create_job(process_site, member), None)
-    shutil.move(process_site.place.folder, elsewhere.place.folder)
+    shutil.move(process_site.host_setup.folder, elsewhere.host_setup.folder)
     job = build_create_job(elsewhere, member)
     assert isinstance(step.evaluate(job, step.observe(job)), Done)
     other = build_create_job(elsewhere, member, options={"heartbeat_interval": 77})

@@ -15,7 +15,7 @@ from tests.engine.conftest import ACTOR
 
 
 @pytest.fixture(autouse=True)
-def place(settings, tmp_path):
+def snapshot_dir(settings, tmp_path):
     settings.PANEL_HOME = tmp_path
 
 
@@ -28,7 +28,7 @@ def other_world(tmp_path_factory):
 @pytest.fixture
 def other(other_world, transactional_db):
     """Return a second host with a separate fake engine."""
-    other_world.begin_anew()
+    other_world.reset_world()
     host = Host.objects.create(name="other", kind="memory", address=other_world.socket)
     full_check.observe_host(host)
     return host

@@ -15,7 +15,7 @@ MEMBERS = ("etcd1", "etcd2", "etcd3")
 
 
 @pytest.fixture(autouse=True)
-def place(settings, tmp_path):
+def snapshot_dir(settings, tmp_path):
     settings.PANEL_HOME = tmp_path
     return tmp_path / "snapshots"
 
@@ -48,12 +48,12 @@ def list_volumes(world):
     return sorted(v for v in world.things()["volumes"] if v.startswith("a-"))
 
 
-def test_verification_result_is_recorded(taken, finish, place):
+def test_verification_result_is_recorded(taken, finish, snapshot_dir):
     done = finish(actions.verify_snapshot(ACTOR, taken.pk))
     assert done.state == "succeeded", done
     taken.refresh_from_db()
     assert taken.proven_at is not None
-    stored_manifest = json.loads(next(place.rglob("*.json")).read_text())
+    stored_manifest = json.loads(next(snapshot_dir.rglob("*.json")).read_text())
     assert stored_manifest["proof"]["sound"]
     assert stored_manifest["proof"]["same"]
     assert stored_manifest["proof"]["revision"] == taken.revision
@@ -72,10 +72,10 @@ def test_uploaded_snapshot_is_verified_without_a_cluster(taken, world, finish):
     assert world.things() == before
 
 
-def test_verification_detects_altered_data(taken, world, finish, place):
+def test_verification_detects_altered_data(taken, world, finish, snapshot_dir):
     """The checksum is valid; only the hash from the members reveals the change."""
     wiring.get_snapshot_catalog().folder.change(taken.key, proof={})
-    manifest = next(place.rglob("*.json"))
+    manifest = next(snapshot_dir.rglob("*.json"))
     stored_manifest = json.loads(manifest.read_text())
     manifest.write_text(
         json.dumps(stored_manifest | {"hash_kv": stored_manifest["hash_kv"] + 1})
@@ -132,8 +132,8 @@ def test_a_restore_that_fails_leaves_the_cluster_as_it_was(taken, world, finish)
     assert len(list_volumes(world)) == 3
 
 
-def test_a_damaged_snapshot_touches_no_member(taken, world, finish, place):
-    data = next(place.rglob("*.db"))
+def test_a_damaged_snapshot_touches_no_member(taken, world, finish, snapshot_dir):
+    data = next(snapshot_dir.rglob("*.db"))
     content = data.read_bytes()
     data.write_bytes(bytes([content[0] ^ 1]) + content[1:])
     before = world.things()

@@ -11,13 +11,13 @@ from clusters.models.operation import Via
 from tests.engine.backups.test_restore import (
     get_revision,
     lose_members,
-    place,
+    snapshot_dir,
     taken,
     write_keys,
 )
 from tests.engine.conftest import ACTOR
 
-__all__ = ["place", "taken"]
+__all__ = ["snapshot_dir", "taken"]
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from clusters.drivers.memory import MemoryDriver
 from clusters.engine import wiring
 from clusters.engine.backups import offline_snapshots
 from clusters.engine.steps import pre_restore_snapshots, restore_state
-from clusters.engine.steps import restore as steps_restore
+from clusters.engine.steps import restore as restore_steps
 from clusters.engine.steps.members import SetRestartPolicy
 from clusters.engine.steps.snapshots import TakeSnapshot
 from clusters.etcd.wal import Position
@@ -21,13 +21,13 @@ from tests.engine.backups.test_restore import (
     get_revision,
     list_volumes,
     lose_members,
-    place,
+    snapshot_dir,
     taken,
 )
 from tests.engine.backups.test_restore_guarantees import restore, succeed, undo
 from tests.engine.conftest import ACTOR
 
-__all__ = ["place", "succeed", "taken"]
+__all__ = ["snapshot_dir", "succeed", "taken"]
 
 pytestmark = pytest.mark.guarantee
 
@@ -172,7 +172,7 @@ def test_a_revision_above_the_planned_one_rolls_the_restore_back(
     """As when stopped members were adopted after a restore that has no record."""
     monkeypatch.setattr(restore_state, "MARGIN", 2)
     with monkeypatch.context() as patched:
-        patched.setattr(steps_restore, "find_highest_revision", lambda *_: 0)
+        patched.setattr(restore_steps, "find_highest_revision", lambda *_: 0)
         failed = restore(taken)
         done = finish(failed)
     assert (done.state, done.code) == ("failed", "revision_too_low")

@@ -16,13 +16,13 @@ from tests.engine.backups.test_restore import (
     MEMBERS,
     get_revision,
     lose_members,
-    place,
+    snapshot_dir,
     taken,
     write_keys,
 )
 from tests.engine.conftest import ACTOR
 
-__all__ = ["place", "taken"]
+__all__ = ["snapshot_dir", "taken"]
 
 pytestmark = pytest.mark.guarantee
 
@@ -101,12 +101,12 @@ def test_members_that_had_a_quorum_are_not_rolled_back(taken, world, finish, suc
 def test_members_killed_late_in_a_restore_are_started_again(
     taken, world, succeed, monkeypatch
 ):
-    look, alive = AwaitHealth.observe, list(MEMBERS)
+    original_observe, alive = AwaitHealth.observe, list(MEMBERS)
 
     def reboot(handler, job):
         while alive:
             world.crash(f"a-{alive.pop()}", 137)
-        return look(handler, job)
+        return original_observe(handler, job)
 
     monkeypatch.setattr(AwaitHealth, "observe", reboot)
     succeed(restore(taken))
@@ -242,11 +242,11 @@ def test_a_recovery_prefers_a_snapshot_that_is_ahead_of_the_survivor(
 
 
 def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monkeypatch):
-    operation, look = restore(taken), AwaitHealth.observe
+    operation, original_observe = restore(taken), AwaitHealth.observe
 
     def cancel(handler, job):
         actions.cancel_operation(ACTOR, operation.pk)
-        return look(handler, job)
+        return original_observe(handler, job)
 
     monkeypatch.setattr(AwaitHealth, "observe", cancel)
     succeed(operation)
@@ -255,14 +255,14 @@ def test_a_cancel_after_the_members_started_comes_too_late(taken, succeed, monke
 
 
 def test_recovery_skips_a_damaged_snapshot_and_reconfirms(
-    taken, world, finish, succeed, place
+    taken, world, finish, succeed, snapshot_dir
 ):
     succeed(actions.take_snapshot(ACTOR, "a"))
     newer = Snapshot.objects.exclude(pk=taken.pk).get()
     lose_members(world, *MEMBERS)
     shown = queries.preview_recovery("a").fingerprint
     assert shown == str(newer.pk)
-    (place / f"{newer.key}.db").write_bytes(bytes(newer.size))
+    (snapshot_dir / f"{newer.key}.db").write_bytes(bytes(newer.size))
     assert finish(actions.verify_snapshot(ACTOR, newer.pk)).state == "failed"
     assert queries.preview_recovery("a").snapshot.id == str(taken.pk)
     with pytest.raises(ConflictError, match="has changed"):

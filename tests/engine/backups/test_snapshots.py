@@ -15,30 +15,32 @@ from tests.engine.conftest import ACTOR
 
 
 @pytest.fixture
-def place(settings, tmp_path):
+def snapshot_dir(settings, tmp_path):
     """Return the snapshot folder of a separate home."""
     settings.PANEL_HOME = tmp_path
     return tmp_path / "snapshots"
 
 
 @pytest.fixture
-def take(cluster, place, finish):
+def take(cluster, snapshot_dir, finish):
     def ask():
         return finish(actions.take_snapshot(ACTOR, "a"))
 
     return ask
 
 
-def files(place):
-    return sorted(str(path.relative_to(place)) for path in place.rglob("*.*"))
+def files(snapshot_dir):
+    return sorted(
+        str(path.relative_to(snapshot_dir)) for path in snapshot_dir.rglob("*.*")
+    )
 
 
-def test_snapshot_has_a_self_contained_manifest(take, place):
+def test_snapshot_has_a_self_contained_manifest(take, snapshot_dir):
     done = take()
     assert (done.state, done.explanation) == ("succeeded", "The snapshot is complete.")
-    data, manifest_file = files(place)
-    written = (place / data).read_bytes()
-    manifest = json.loads((place / manifest_file).read_text())
+    data, manifest_file = files(snapshot_dir)
+    written = (snapshot_dir / data).read_bytes()
+    manifest = json.loads((snapshot_dir / manifest_file).read_text())
     cluster = Cluster.objects.get()
     assert manifest["cluster"] == "a"
     assert Path(data).parent.name == manifest["cluster_uuid"] == str(cluster.pk)
@@ -76,68 +78,68 @@ def test_snapshot_without_a_quorum_is_stored_and_marked(take, world):
     assert row.agreement == "without a quorum: the newest writes may be missing"
 
 
-def test_snapshot_fails_if_no_member_responds(take, world, place):
+def test_snapshot_fails_if_no_member_responds(take, world, snapshot_dir):
     for name in ("etcd1", "etcd2", "etcd3"):
         world.remove(f"a-{name}")
     done = take()
     assert (done.state, done.code) == ("failed", "no_member")
     assert done.explanation == "No member of a answers."
-    assert files(place) == []
+    assert files(snapshot_dir) == []
 
 
-def test_failed_copy_is_retried(take, world, place):
+def test_failed_copy_is_retried(take, world, snapshot_dir):
     world.refuse("member_copy", code="members_unavailable")
     assert take().state == "succeeded"
-    assert len(files(place)) == 2
+    assert len(files(snapshot_dir)) == 2
 
 
-def test_full_disk_is_reported_before_writing(take, place, monkeypatch):
+def test_full_disk_is_reported_before_writing(take, snapshot_dir, monkeypatch):
     usage = SimpleNamespace(free=1024**2)
     monkeypatch.setattr("shutil.disk_usage", lambda _: usage)
     done = take()
     assert (done.state, done.code) == ("failed", "disk_full")
     assert "512 MB" in done.explanation
-    assert files(place) == []
+    assert files(snapshot_dir) == []
 
 
-def test_catalog_follows_manual_folder_changes(take, place, tmp_path):
+def test_catalog_follows_manual_folder_changes(take, snapshot_dir, tmp_path):
     take()
     before = Snapshot.objects.get()
     aside = tmp_path / "aside"
-    place.rename(aside)
+    snapshot_dir.rename(aside)
     wiring.get_snapshot_catalog().maintain()
     assert not Snapshot.objects.exists()
-    aside.rename(place)
+    aside.rename(snapshot_dir)
     wiring.get_snapshot_catalog().maintain()
     assert Snapshot.objects.get().pk == before.pk
 
 
-def test_file_that_does_not_match_its_manifest_is_ignored(take, place):
+def test_file_that_does_not_match_its_manifest_is_ignored(take, snapshot_dir):
     take()
-    data = next(place.rglob("*.db"))
+    data = next(snapshot_dir.rglob("*.db"))
     data.write_bytes(data.read_bytes()[:-1])
     Snapshot.objects.all().delete()
     wiring.get_snapshot_catalog().maintain()
     assert not Snapshot.objects.exists()
 
 
-def test_pin_and_delete_are_applied_to_the_folder(take, place):
+def test_pin_and_delete_are_applied_to_the_folder(take, snapshot_dir):
     take()
     row = Snapshot.objects.get()
     actions.pin_snapshot(ACTOR, row.pk, pinned=True)
     wiring.get_snapshot_catalog().maintain()
-    assert json.loads(next(place.rglob("*.json")).read_text())["pinned"]
+    assert json.loads(next(snapshot_dir.rglob("*.json")).read_text())["pinned"]
     Snapshot.objects.all().delete()
     wiring.get_snapshot_catalog().maintain()
     assert Snapshot.objects.get().pinned  # the folder is authoritative
     actions.delete_snapshot(ACTOR, row.pk)
     assert queries.snapshot_total().count == 0
     wiring.get_snapshot_catalog().maintain()
-    assert files(place) == []
+    assert files(snapshot_dir) == []
     assert not Snapshot.objects.exists()
 
 
-def test_snapshots_outlive_their_cluster(take, finish, delete, place):
+def test_snapshots_outlive_their_cluster(take, finish, delete, snapshot_dir):
     take()
     assert finish(delete()).state == "succeeded"
     wiring.get_snapshot_catalog().maintain()
@@ -145,7 +147,7 @@ def test_snapshots_outlive_their_cluster(take, finish, delete, place):
     assert not row.is_there
 
 
-def test_manual_snapshot_is_not_preempted(cluster, place):
+def test_manual_snapshot_is_not_preempted(cluster, snapshot_dir):
     operation = actions.take_snapshot(ACTOR, "a")
     with pytest.raises(ConflictError):
         actions.delete_cluster(ACTOR, "a", confirm="a")
@@ -153,14 +155,16 @@ def test_manual_snapshot_is_not_preempted(cluster, place):
     assert operation.state == "queued"
 
 
-def test_partial_files_are_deleted_or_completed(place, take):
+def test_partial_files_are_deleted_or_completed(snapshot_dir, take):
     take()
-    data, manifest_file = sorted(place.rglob("*.*"))
+    data, manifest_file = sorted(snapshot_dir.rglob("*.*"))
     manifest_file.rename(manifest_file.with_name(f"{manifest_file.name}.part"))
-    (place / "gone").mkdir()
-    (place / "gone" / "half.db.part").write_bytes(b"half")
+    (snapshot_dir / "gone").mkdir()
+    (snapshot_dir / "gone" / "half.db.part").write_bytes(b"half")
     wiring.get_snapshot_catalog().maintain()
-    assert files(place) == [str(p.relative_to(place)) for p in (data, manifest_file)]
+    assert files(snapshot_dir) == [
+        str(p.relative_to(snapshot_dir)) for p in (data, manifest_file)
+    ]
     assert Snapshot.objects.count() == 1
 
 

@@ -29,8 +29,8 @@ def impatient(monkeypatch):
 @pytest.fixture
 def served(monkeypatch):
     """Run token tasks synchronously."""
-    ring = "clusters.actions.discovery.tokens.enqueue_token_request"
-    monkeypatch.setattr(ring, token_requests.process_token)
+    enqueue_path = "clusters.actions.discovery.tokens.enqueue_token_request"
+    monkeypatch.setattr(enqueue_path, token_requests.process_token)
 
 
 def check_store(name="meet"):

@@ -223,15 +223,15 @@ def test_store_outage_after_registration_is_harmless(
     """The registry stops responding, but every member serves."""
     from clusters.discovery.memory import MemoryRegistry
 
-    look = MemoryRegistry.inspect
+    original_inspect = MemoryRegistry.inspect
     died = threading.Event()
 
     def die(registry, path):
-        seen = look(registry, path)
+        seen = original_inspect(registry, path)
         if seen and len(seen.registrations) == 3:
             world.stop_registry()
             died.set()
-            return look(registry, path)
+            return original_inspect(registry, path)
         return seen
 
     monkeypatch.setattr(MemoryRegistry, "inspect", die)

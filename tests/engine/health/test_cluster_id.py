@@ -21,11 +21,11 @@ def override_probe(monkeypatch):
     probe = FakeConnection.probe
 
     def change(changed):
-        def heard(etcd, member, timeout):
+        def patched_probe(etcd, member, timeout):
             port = etcd.access(member).client.port
             return changed(port, probe(etcd, member, timeout))
 
-        monkeypatch.setattr(FakeConnection, "probe", heard)
+        monkeypatch.setattr(FakeConnection, "probe", patched_probe)
 
     return change
 

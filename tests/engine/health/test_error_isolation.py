@@ -18,12 +18,12 @@ def break_check(monkeypatch, function_name, first, error):
     """Make the check of `first` raise; return a list of the other names checked."""
     seen = []
 
-    def look(row, *_):
+    def fake_check(row, *_):
         if row.name == first:
             raise error
         seen.append(row.name)
 
-    monkeypatch.setattr(full_check, function_name, look)
+    monkeypatch.setattr(full_check, function_name, fake_check)
     return seen
 
 

@@ -64,9 +64,11 @@ def ask(cluster, finish):
     snapshot = Snapshot.objects.get().pk
 
     def change_request(kind, **wanted):
-        wished = ChangeRequest(kind=kind, **wanted)
+        requested_change = ChangeRequest(kind=kind, **wanted)
         accept = ["single_member"]
-        return actions.change_members(ACTOR, "a", wished, confirm="a", accept=accept)
+        return actions.change_members(
+            ACTOR, "a", requested_change, confirm="a", accept=accept
+        )
 
     requests = {
         "restore": lambda: actions.restore_in_place(ACTOR, snapshot, confirm="a"),

@@ -13,12 +13,12 @@ pytestmark = pytest.mark.guarantee
 
 @pytest.fixture
 def worker(monkeypatch):
-    def ring(cluster_id):
+    def fake_enqueue(cluster_id):
         tasks.watch_cluster(str(cluster_id))
         return True
 
     monkeypatch.setattr(refresh, "has_external_broker", lambda: True)
-    monkeypatch.setattr(refresh, "enqueue_cluster_check", ring)
+    monkeypatch.setattr(refresh, "enqueue_cluster_check", fake_enqueue)
 
 
 @pytest.mark.parametrize(

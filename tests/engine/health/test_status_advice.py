@@ -53,12 +53,12 @@ def test_full_database_advises_free_space(cluster, world):
     assert "    etcdpanel free-space a" in next_step_lines(lose(world, cluster))
 
 
-@pytest.mark.parametrize("offer", COMMANDS)
-def test_each_advised_command_parses(offer):
+@pytest.mark.parametrize("action_code", COMMANDS)
+def test_each_advised_command_parses(action_code):
     act = RecommendedActionView(
-        offer=offer, words="", member="etcd1", operation="0" * 32, quota=1
+        offer=action_code, words="", member="etcd1", operation="0" * 32, quota=1
     )
-    name, *arguments = COMMANDS[offer].format(name="a", act=act).split()
+    name, *arguments = COMMANDS[action_code].format(name="a", act=act).split()
     command = load_command_class("clusters", name.replace("-", "_"))
     assert command.create_parser("etcdpanel", name).parse_known_args(arguments)[1] == []
 

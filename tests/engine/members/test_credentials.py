@@ -8,7 +8,7 @@ from django.core.management import call_command
 from django.db.models.functions import Now
 
 from clusters import actions, queries
-from clusters.actions import credentials as desk
+from clusters.actions import credentials as credential_actions
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.engine import credential_tests, sweep
@@ -21,11 +21,13 @@ USERS = {"root": "hunter2"}
 
 
 @pytest.fixture(autouse=True)
-def place(settings, tmp_path, monkeypatch):
+def snapshot_dir(settings, tmp_path, monkeypatch):
     """Use a separate home folder and run credential tests synchronously."""
     settings.PANEL_HOME = tmp_path
     monkeypatch.setattr(
-        desk, "enqueue_credentials_test", credential_tests.run_credential_test
+        credential_actions,
+        "enqueue_credentials_test",
+        credential_tests.run_credential_test,
     )
     return tmp_path / "snapshots"
 
@@ -63,7 +65,9 @@ def test_snapshot_without_credentials_fails_with_advice(locked, finish):
     assert "etcdpanel set-credentials" in done.advice
 
 
-def test_snapshots_are_taken_and_verified_with_credentials(locked, finish, place):
+def test_snapshots_are_taken_and_verified_with_credentials(
+    locked, finish, snapshot_dir
+):
     set_login()
     assert (get_health_note().code, queries.cluster_credentials("a").user) == (
         "logged_in",
@@ -71,7 +75,7 @@ def test_snapshots_are_taken_and_verified_with_credentials(locked, finish, place
     )
     assert queries.cluster_page("a").verdict.wants_login
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
-    manifest_text = next(place.rglob("*.json")).read_text()
+    manifest_text = next(snapshot_dir.rglob("*.json")).read_text()
     assert json.loads(manifest_text)["authentication"] is True
     assert "hunter2" not in manifest_text
     row = Snapshot.objects.get()
@@ -106,8 +110,8 @@ def test_untestable_credentials_are_stored_only_if_accepted(locked, world):
 
 
 def test_nothing_is_stored_without_a_worker(locked, monkeypatch):
-    monkeypatch.setattr(desk, "enqueue_credentials_test", lambda _: None)
-    monkeypatch.setattr(desk, "MAX_WAIT_SECONDS", 0.1)
+    monkeypatch.setattr(credential_actions, "enqueue_credentials_test", lambda _: None)
+    monkeypatch.setattr(credential_actions, "MAX_WAIT_SECONDS", 0.1)
     assert "No worker" in str(get_problem().text)
 
 

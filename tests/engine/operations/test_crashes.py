@@ -78,12 +78,12 @@ def test_database_outage_in_the_final_check_is_tolerated(create, finish, monkeyp
     answers = iter([OperationalError("the database system is starting up")])
     observe = transitions.full_check.observe_cluster
 
-    def look(*args):
+    def patched_observe(*args):
         for error in answers:
             raise error
         return observe(*args)
 
-    monkeypatch.setattr(transitions.full_check, "observe_cluster", look)
+    monkeypatch.setattr(transitions.full_check, "observe_cluster", patched_observe)
     assert finish(create()).state == "succeeded"
 
 

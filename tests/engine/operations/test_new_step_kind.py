@@ -15,7 +15,7 @@ from tests.engine.conftest import ACTOR
 
 
 @pytest.fixture
-def ring_bell(monkeypatch):
+def new_step_kind(monkeypatch):
     """Return a new step kind, registered as if it were a member of StepKind."""
     kind = str.__new__(StepKind, "ring_bell")
     kind._name_, kind._value_ = "RING_BELL", "ring_bell"
@@ -24,18 +24,19 @@ def ring_bell(monkeypatch):
 
 
 def test_new_operation_runs_with_a_new_step_kind(
-    create, finish, monkeypatch, ring_bell, client
+    create, finish, monkeypatch, new_step_kind, client
 ):
-    rung = []
+    woken = []
 
     def plan_wake(spec, _observed):
         return in_sequence(
-            member_step(member, ring_bell, say("it sleeps")) for member in spec.voters
+            member_step(member, new_step_kind, say("it sleeps"))
+            for member in spec.voters
         )
 
-    class RingBell(StepHandler):
+    class WakeMember(StepHandler):
         def observe(self, job):
-            return job.member.name in rung
+            return job.member.name in woken
 
         def evaluate(self, job, observed):
             return (
@@ -45,7 +46,7 @@ def test_new_operation_runs_with_a_new_step_kind(
             )
 
         def apply(self, job, observed):
-            rung.append(job.member.name)
+            woken.append(job.member.name)
 
     rules = OperationRules(
         planner=plan_wake,
@@ -56,7 +57,7 @@ def test_new_operation_runs_with_a_new_step_kind(
         success=say("All are awake."),
     )
     monkeypatch.setitem(OPERATIONS, "wake", rules)
-    monkeypatch.setitem(HANDLERS, ring_bell, RingBell())
+    monkeypatch.setitem(HANDLERS, new_step_kind, WakeMember())
 
     assert finish(create()).state == "succeeded"
     cluster = Cluster.objects.get()
@@ -66,5 +67,5 @@ def test_new_operation_runs_with_a_new_step_kind(
     assert busy.next_act.words == "Watch it wake up"
     done = finish(operation)
     assert (done.state, done.explanation) == ("succeeded", "All are awake.")
-    assert sorted(rung) == ["etcd1", "etcd2", "etcd3"]
+    assert sorted(woken) == ["etcd1", "etcd2", "etcd3"]
     assert [step.kind for step in done.steps] == ["ring_bell"] * 3

@@ -55,11 +55,11 @@ def test_one_slow_member_does_not_stop_a_removal(finish, monkeypatch):
         missed.append(endpoint)
         return MemberReport(endpoint=endpoint, reachable=False, error="too late")
 
-    def look(handler, job, original=LeaveCluster.observe):
+    def patched_observe(handler, job, original=LeaveCluster.observe):
         with monkeypatch.context() as during_this_step:
             during_this_step.setattr(FakeConnection, "probe", slow)
             return original(handler, job)
 
-    monkeypatch.setattr(LeaveCluster, "observe", look)
+    monkeypatch.setattr(LeaveCluster, "observe", patched_observe)
     assert finish(operation).state == "succeeded"
     assert missed

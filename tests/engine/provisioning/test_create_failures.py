@@ -24,7 +24,7 @@ def nothing_is_left(world):
 
 
 @pytest.mark.parametrize(
-    ("stranger", "name"),
+    ("add_foreign", "name"),
     [
         ("add_instance", "a-etcd2"),
         ("add_volume", "a-etcd1-data"),
@@ -32,9 +32,9 @@ def nothing_is_left(world):
     ],
 )
 def test_foreign_object_with_the_same_name_is_never_touched(
-    create, finish, world, stranger, name
+    create, finish, world, add_foreign, name
 ):
-    getattr(world, stranger)(name)
+    getattr(world, add_foreign)(name)
     before = world.things()
     progress = finish(create())
     assert (progress.state, progress.code) == ("rejected", "name_conflict")

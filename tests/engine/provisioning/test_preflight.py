@@ -21,7 +21,7 @@ EXPLICIT_PORTS = {
 def check(host):
     """Return a function that runs the preflight for a request and returns its view."""
 
-    def look(**wanted):
+    def run_check(**wanted):
         request = ClusterRequest(name="a", hosts=("world",), **wanted)
         plan = queries.preview_cluster(request)
         begun = actions.start_check(
@@ -30,7 +30,7 @@ def check(host):
         assert check_runner.run_check(begun.pk)
         return queries.check_view(begun.pk)
 
-    return look
+    return run_check
 
 
 def levels(view):
@@ -296,7 +296,7 @@ OWN_TOKEN_REQUEST = {
 
 
 @pytest.mark.parametrize(
-    ("size", "names", "said"),
+    ("size", "names", "expected_line"),
     [
         ("5", (), "The token's cluster size is 5, but the cluster's is 3."),
         ("0", (), "The token's cluster size is 0, but the cluster's is 3."),
@@ -307,13 +307,13 @@ OWN_TOKEN_REQUEST = {
     ],
 )
 def test_own_token_is_validated_against_its_store(
-    check, create_store, world, size, names, said
+    check, create_store, world, size, names, expected_line
 ):
     create_store()
     world.register("/v2/keys/discovery/t", size, names)
     view = check(**OWN_TOKEN_REQUEST)
-    assert said in [line.text for line in view.lines]
-    assert view.blocked == ("unused" not in said)
+    assert expected_line in [line.text for line in view.lines]
+    assert view.blocked == ("unused" not in expected_line)
 
 
 @pytest.mark.parametrize(

@@ -50,7 +50,7 @@ def kind(request):
 
 
 @pytest.fixture
-def stranger(kind, name):
+def create_foreign(kind, name):
     """A function that creates the foreign resource, which must stay unchanged."""
     made = {}
 
@@ -63,8 +63,8 @@ def stranger(kind, name):
 
 
 @pytest.mark.fault("F35")
-def test_existing_foreign_name_is_rejected(outside, name, stranger, kind):
-    stranger()
+def test_existing_foreign_name_is_rejected(outside, name, create_foreign, kind):
+    create_foreign()
     progress = outside.ended(create(outside, name))
     assert (progress["state"], progress["code"]) == ("rejected", "name_conflict")
     assert kind in progress["explanation"]
@@ -74,12 +74,12 @@ def test_existing_foreign_name_is_rejected(outside, name, stranger, kind):
 
 @pytest.mark.fault("F35")
 def test_name_taken_during_create_causes_a_rollback(
-    outside, hold_points, name, stranger, kind
+    outside, hold_points, name, create_foreign, kind
 ):
     with hold_points.held(FOREIGN_RESOURCES[kind][1]) as held:
         operation = create(outside, name)
         held.await_worker()
-        stranger()
+        create_foreign()
     progress = outside.ended(operation)
     assert (progress["state"], progress["code"]) == ("failed", "name_conflict")
     assert f"{kind} {name}-" in progress["explanation"]

@@ -191,12 +191,12 @@ def test_members_return_with_their_engine_without_recreation(
 
 
 @pytest.mark.fault("F28")
-@pytest.mark.parametrize("place", HELD)
+@pytest.mark.parametrize("hold_point", HELD)
 def test_create_resumes_when_its_engine_returns(
-    engine, driven, own_hold_points, name, place, record_property
+    engine, driven, own_hold_points, name, hold_point, record_property
 ):
-    size, how = HELD[place]
-    with own_hold_points.held(place) as held:
+    size, how = HELD[hold_point]
+    with own_hold_points.held(hold_point) as held:
         operation = create(driven, name, size)
         held.await_worker()
         # The first member may start while the others are still being created.

@@ -45,7 +45,7 @@ def store():
 
 
 @pytest.fixture
-def place(driven, store):
+def registered_store(driven, store):
     chosen = unique("place")
     body = {"name": chosen, "protocol": "v2", "member_url": store.member_url}
     status, answer = driven.ask("POST", "/discovery/stores/", body)
@@ -67,11 +67,11 @@ def token_of(driven, store_name):
 
 @pytest.mark.fault("F41")
 def test_store_failure_rolls_back_and_a_retry_uses_a_new_token(
-    driven, own_hold_points, store, place, name
+    driven, own_hold_points, store, registered_store, name
 ):
     wanted = {
         "bootstrap": "discovery_v2",
-        "discovery": {"store": place},
+        "discovery": {"store": registered_store},
         "version": dependencies.etcd_dir("3.5").name,
         **ports(3),
     }
@@ -79,7 +79,7 @@ def test_store_failure_rolls_back_and_a_retry_uses_a_new_token(
         first = driven.create(name, "docker", **wanted)
         held.await_worker()
         until(lambda: count_waiting(logs_of(name)) == 2)
-        assert len(store.registrations(token_of(driven, place))) == 2
+        assert len(store.registrations(token_of(driven, registered_store))) == 2
         store.kill()
     ended = driven.ended(first)
     assert (ended["state"], ended["code"]) == ("failed", "discovery_timeout"), ended
@@ -90,6 +90,6 @@ def test_store_failure_rolls_back_and_a_retry_uses_a_new_token(
     status, again = driven.ask("POST", f"/operations/{first}/retry/")
     assert status == 202, again
     driven.succeeded(again["operation"])
-    tokens = driven.get(f"/discovery/tokens/?store={place}")["results"]
+    tokens = driven.get(f"/discovery/tokens/?store={registered_store}")["results"]
     assert sorted(token["state"] for token in tokens) == ["burnt", "used"]
     driven.succeeded(driven.delete(name))

@@ -34,19 +34,21 @@ def panel(tmp_path_factory, server):
 
 
 @pytest.mark.fault("F22")
-@pytest.mark.sampled(one_of=["place"])
-@pytest.mark.parametrize("place", [HELD, STARTED])
-def test_create_resumes_after_a_database_crash(panel, server, place, record_property):
+@pytest.mark.sampled(one_of=["failpoint"])
+@pytest.mark.parametrize("failpoint", [HELD, STARTED])
+def test_create_resumes_after_a_database_crash(
+    panel, server, failpoint, record_property
+):
     name = unique("d")
-    panel.break_at(place)
+    panel.break_at(failpoint)
     operation = panel.begin(name, 3)
-    panel.hold_at(place, operation)
+    panel.hold_at(failpoint, operation)
     # The first member starts once it is created, the others once all are.
-    running = int(place == STARTED or held_member(panel, operation) != "etcd1")
+    running = int(failpoint == STARTED or held_member(panel, operation) != "etcd1")
     until(lambda: len(panel.etcds(name)) == running, TIMEOUT)
     before = panel.etcds(name)
     server.restart()
-    panel.let_go(place)
+    panel.let_go(failpoint)
     back = time.monotonic()
     panel.succeeded(operation)
     record_property("done_after", round(time.monotonic() - back, 1))

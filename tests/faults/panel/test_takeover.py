@@ -19,7 +19,7 @@ LEASE = 4
 BEFORE = "start_member.before_call"
 AFTER = "create_member.after_call"
 HELD = "create_volume.before_call"
-FAILPOINTS = [f"{place}=hang" for place in (BEFORE, AFTER, HELD)]
+FAILPOINTS = [f"{failpoint}=hang" for failpoint in (BEFORE, AFTER, HELD)]
 SHORT = {"ETCDPANEL_LEASE_SECONDS": str(LEASE)}
 pytestmark = pytest.mark.siblings
 
@@ -73,12 +73,14 @@ def count_lease_losses(panel):
 
 @pytest.mark.fault("F10")
 @pytest.mark.sampled
-@pytest.mark.parametrize("place", [BEFORE, AFTER])
-def test_worker_frozen_beyond_its_lease_is_fenced_off(panel, place, record_property):
+@pytest.mark.parametrize("failpoint", [BEFORE, AFTER])
+def test_worker_frozen_beyond_its_lease_is_fenced_off(
+    panel, failpoint, record_property
+):
     name = unique("f")
-    panel.break_at(place)
+    panel.break_at(failpoint)
     operation = panel.begin(name, 3)
-    sleeper = panel.hold_at(place, operation)
+    sleeper = panel.hold_at(failpoint, operation)
     first = panel.rows.operation(operation)["fence"]
     losses = count_lease_losses(panel)
     with frozen_without_locks(panel, sleeper):
@@ -88,7 +90,7 @@ def test_worker_frozen_beyond_its_lease_is_fenced_off(panel, place, record_prope
         panel.assert_ran_once(operation, name, 3)
         before = panel.rows.all_of(operation), panel.etcds(), panel.folders(name)
     assert before[0][0]["fence"] > first
-    panel.let_go(place)
+    panel.let_go(failpoint)
     until(lambda: count_lease_losses(panel) > losses)
     now = panel.rows.all_of(operation), panel.etcds(), panel.folders(name)
     assert now == before

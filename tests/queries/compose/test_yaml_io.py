@@ -98,7 +98,7 @@ def test_json_is_read_too():
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected_error"),
     [
         ("a: [", "compose_not_yaml: Line 1, column 5: expected the node content, but"),
         ("a:\n\tb: 1", "compose_not_yaml: Line 2: Indented with a tab. YAML"),
@@ -134,8 +134,8 @@ def test_json_is_read_too():
         ),
     ],
 )
-def test_invalid_yaml_reports_position_and_reason(text, said):
-    assert read_error(text).startswith(said)
+def test_invalid_yaml_reports_position_and_reason(text, expected_error):
+    assert read_error(text).startswith(expected_error)
 
 
 def test_oversized_file_is_rejected_before_parsing():
@@ -225,7 +225,7 @@ def test_curly_quotes_are_literal_outside_etcd_settings():
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "place"),
+    ("old", "new", "position"),
     [
         (
             "quay.io/coreos/etcd:v3.6.17",
@@ -237,6 +237,6 @@ def test_curly_quotes_are_literal_outside_etcd_settings():
         ("  etcd1:", "  “etcd1”:", "2, column 3"),
     ],
 )
-def test_curly_quotes_in_etcd_settings_are_rejected(old, new, place):
+def test_curly_quotes_in_etcd_settings_are_rejected(old, new, position):
     message = read_error(ETCD.replace(old, new, 1))
-    assert message.startswith(f"compose_not_yaml: Line {place}: YAML does not treat")
+    assert message.startswith(f"compose_not_yaml: Line {position}: YAML does not treat")

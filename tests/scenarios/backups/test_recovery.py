@@ -104,10 +104,10 @@ def test_stale_members_cannot_rejoin_a_recovered_cluster(driven, line, tmp_path)
     for member in GONE:
         lose_process(driven.panel, name, member)
 
-    def offered():
+    def recommended_action():
         return driven.get(f"/clusters/{name}/")["next_act"]
 
-    until(lambda: (offered() or {}).get("offer") == "recover", 120)
+    until(lambda: (recommended_action() or {}).get("offer") == "recover", 120)
     submit_and_wait(driven, "POST", f"/clusters/{name}/recover/", {"confirm": name})
     for endpoint in endpoints(driven, name):
         assert keys(endpoint) == before

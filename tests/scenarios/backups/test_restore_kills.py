@@ -67,14 +67,14 @@ def readers(driven, name):
     """Read from all members continuously, and collect the distinct results."""
     seen, over, ports = set(), threading.Event(), endpoints(driven, name)
 
-    def look(endpoint):
+    def poll_member(endpoint):
         while not over.wait(0.05):
             try:
                 seen.add(read(endpoint))
             except etcd3.exceptions.Etcd3Exception:
                 continue
 
-    looking = [threading.Thread(target=look, args=(port,)) for port in ports]
+    looking = [threading.Thread(target=poll_member, args=(port,)) for port in ports]
     for one in looking:
         one.start()
     try:

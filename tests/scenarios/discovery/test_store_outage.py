@@ -42,8 +42,8 @@ def discovery_panel(tmp_path_factory, late):
         tmp_path_factory.mktemp("lost"),
         ETCDPANEL_ETCD_DIRS=os.pathsep.join(folders),
         ETCDPANEL_BOOTSTRAP_SECONDS=f"{DEADLINE}",
-    ) as met:
-        yield met
+    ) as started_panel:
+        yield started_panel
 
 
 # A compiled program, because the panel does not accept a script as etcd.
@@ -89,7 +89,7 @@ def store(mode):
 
 
 @pytest.fixture
-def place(discovery_panel, mode, store):
+def registered_store(discovery_panel, mode, store):
     """Register the store with the panel as an external one and return its name."""
     name = unique("place")
     external = {"name": name, "protocol": mode[-2:], "member_url": store.url}
@@ -100,12 +100,12 @@ def place(discovery_panel, mode, store):
 
 @pytest.mark.sampled(one_of=["mode"])
 def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
-    discovery_panel, mode, late, store, place
+    discovery_panel, mode, late, store, registered_store
 ):
     name = unique("lost")
     late.touch()
     wanted = {
-        "discovery": {"store": place},
+        "discovery": {"store": registered_store},
         "version": version(MODES[mode][0]),
         "member_names": ["etcd1", "etcd2", SLOW],
     }
@@ -126,7 +126,11 @@ def test_create_is_rolled_back_and_a_retry_uses_a_new_token(
     late.unlink()
     _, again = discovery_panel.driven.ask("POST", f"/operations/{first}/retry/")
     discovery_panel.driven.succeeded(again["operation"])
-    until(lambda: _states_of_tokens(discovery_panel, place) == ["burnt", "used"])
+    until(
+        lambda: (
+            _states_of_tokens(discovery_panel, registered_store) == ["burnt", "used"]
+        )
+    )
     discovery_panel.driven.succeeded(discovery_panel.driven.delete(name))
 
 
@@ -149,6 +153,8 @@ def _logs(discovery_panel, name):
     return [file.read_text() for file in files]
 
 
-def _states_of_tokens(discovery_panel, place):
-    tokens = discovery_panel.driven.get(f"/discovery/tokens/?store={place}")["results"]
+def _states_of_tokens(discovery_panel, registered_store):
+    tokens = discovery_panel.driven.get(f"/discovery/tokens/?store={registered_store}")[
+        "results"
+    ]
     return sorted(token["state"] for token in tokens)

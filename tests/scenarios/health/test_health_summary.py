@@ -82,11 +82,11 @@ def page(driven, name):
 def wait_for_health(driven, name, condition, seconds=REPORT_SECONDS):
     """Return the cluster's detail once its health summary meets the condition."""
 
-    def look():
+    def poll_once():
         found = page(driven, name)
         return found if condition(found["verdict"]) else None
 
-    return until(look, seconds, tell=lambda: page(driven, name))
+    return until(poll_once, seconds, tell=lambda: page(driven, name))
 
 
 def run(line, command):

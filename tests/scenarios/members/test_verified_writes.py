@@ -48,11 +48,13 @@ def blocked(driven, path, body=None):
     return ended
 
 
-def next_step(driven, name, offer):
+def next_step(driven, name, action_code):
     def act():
         return driven.get(f"/clusters/{name}/")["next_act"] or {}
 
-    return until(lambda: (found := act()).get("offer") == offer and found, tell=act)
+    return until(
+        lambda: (found := act()).get("offer") == action_code and found, tell=act
+    )
 
 
 def test_free_space_shrinks_every_member(discovery_panel, name):

@@ -96,15 +96,15 @@ def test_stale_form_is_shown_again_after_a_change(browser, program, create, fini
     assert not Operation.objects.filter(kind="delete").exists()
 
 
-@pytest.mark.parametrize("door", ["form", "rest"])
+@pytest.mark.parametrize("interface", ["form", "rest"])
 def test_a_delete_in_the_middle_of_a_create_leaves_nothing(
-    door, browser, program, create, finish, world
+    interface, browser, program, create, finish, world
 ):
     world.form_after(30)
     operation = create()
     worker = start_in_a_thread(operation)
     until(lambda: len(world.things()["instances"]) == 3)
-    if door == "form":
+    if interface == "form":
         press_delete(browser)
     else:
         assert program.delete(DELETE_URL).json()["operation"] == str(operation.pk)
@@ -115,11 +115,11 @@ def test_a_delete_in_the_middle_of_a_create_leaves_nothing(
     assert not Cluster.objects.exists()
 
 
-@pytest.mark.parametrize("door", ["form", "rest"])
+@pytest.mark.parametrize("interface", ["form", "rest"])
 def test_delete_preempts_a_pending_repair(
-    door, browser, program, repairing, finish, world
+    interface, browser, program, repairing, finish, world
 ):
-    if door == "form":
+    if interface == "form":
         press_delete(browser)
     else:
         assert program.delete(DELETE_URL).status_code == 202

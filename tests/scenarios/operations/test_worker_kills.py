@@ -188,12 +188,12 @@ def track_min_members(panel):
     """Yield a list that ends up holding the lowest number of running members."""
     seen, over = [], threading.Event()
 
-    def look():
+    def poll():
         while not over.wait(0.1):
             seen.append(len(find_member_processes(panel)))
             seen[:] = [min(seen)]
 
-    looking = threading.Thread(target=look)
+    looking = threading.Thread(target=poll)
     looking.start()
     try:
         yield seen

@@ -58,7 +58,7 @@ def recover_returning(world: World, when: str) -> None:
     outcome = confirm(world, world.path("recover/"), body, on_progress=thaw)
     if world.expect(outcome, may_fail=() if frozen else ["has_quorum"]):
         world.undo = None
-        world.source = world.require_snapshot(world.ledger.verified).row["id"]
+        world.source = world.require_snapshot(world.known_keys.verified).row["id"]
 
 
 def recover_from_snapshot(world: World, _: str) -> None:

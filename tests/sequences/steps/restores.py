@@ -81,7 +81,9 @@ def switch_model(world: World, contents: Contents, *, may_go_down: bool) -> Keys
     if may_go_down:
         world.watcher.restart()
     with world.writer.paused:
-        return world.ledger.replace(contents.keys, cluster_id, may_go_down=may_go_down)
+        return world.known_keys.replace(
+            contents.keys, cluster_id, may_go_down=may_go_down
+        )
 
 
 def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) -> None:

@@ -33,12 +33,14 @@ def fill(world: World, _: str) -> None:
 def delete_keys(world: World, _: str) -> None:
     """Delete all of the writer's keys, simulating an application's mistake."""
     request = etcdrpc.DeleteRangeRequest(**prefix_range(WRITES))
-    ledger = world.ledger
+    known_keys = world.known_keys
     with world.writer.paused:
         check_keys(world)
         call(world.endpoints()[0], lambda e: e.kv.DeleteRange(request, **e.options))
-        keys = ledger.verified.items()
-        ledger.verified = {key: at for key, at in keys if not key.startswith(WRITES)}
+        keys = known_keys.verified.items()
+        known_keys.verified = {
+            key: at for key, at in keys if not key.startswith(WRITES)
+        }
 
 
 def compact(world: World, _: str) -> None:

@@ -36,32 +36,32 @@ def addresses():
 
 @pytest.mark.parametrize("path", list(addresses()))
 @pytest.mark.parametrize("method", ["get", "post"])
-def test_anonymous_user_is_redirected_to_login(stranger, path, method):
-    page = getattr(stranger, method)(path)
+def test_anonymous_user_is_redirected_to_login(anonymous_visitor, path, method):
+    page = getattr(anonymous_visitor, method)(path)
     assert (page.status, page.redirect_url.split("?")[0]) == (302, "/accounts/login/")
 
 
-def test_anonymous_user_changes_nothing(stranger, docker):
+def test_anonymous_user_changes_nothing(anonymous_visitor, docker):
     cluster = builders.cluster_row()
-    stranger.post("/clusters/a/delete/", confirm="a")
-    stranger.post("/clusters/a/automatic-repair/", hands_off="on")
+    anonymous_visitor.post("/clusters/a/delete/", confirm="a")
+    anonymous_visitor.post("/clusters/a/automatic-repair/", hands_off="on")
     cluster.refresh_from_db()
     assert not cluster.hands_off
     assert not cluster.operations.exists()
 
 
-def test_wrong_password_shows_a_form_error(stranger):
-    page = stranger.post("/accounts/login/", username="ann", password="wrong")
+def test_wrong_password_shows_a_form_error(anonymous_visitor):
+    page = anonymous_visitor.post("/accounts/login/", username="ann", password="wrong")
     assert "Please enter a correct username and password" in page.text
     assert page.root.id("id_username")["value"] == "ann"
 
 
-def test_login_redirects_to_the_requested_page(stranger, ann):
+def test_login_redirects_to_the_requested_page(anonymous_visitor, ann):
     ann.set_password("a long enough one")
     ann.save()
-    shown = stranger.get("/accounts/login/", next="/hosts/")
+    shown = anonymous_visitor.get("/accounts/login/", next="/hosts/")
     assert "Log in to continue." in shown.text
-    page = stranger.post(
+    page = anonymous_visitor.post(
         "/accounts/login/",
         username="ann",
         password="a long enough one",

@@ -28,9 +28,9 @@ def test_invalid_theme_is_ignored(visitor):
     assert theme(visitor.get("/")) == "auto"
 
 
-def test_anonymous_user_can_choose_a_theme(stranger):
-    stranger.post("/theme/", theme="dark", next="/accounts/login/")
-    assert theme(stranger.get("/accounts/login/")) == "dark"
+def test_anonymous_user_can_choose_a_theme(anonymous_visitor):
+    anonymous_visitor.post("/theme/", theme="dark", next="/accounts/login/")
+    assert theme(anonymous_visitor.get("/accounts/login/")) == "dark"
 
 
 def test_the_language_is_switched_from_any_page(visitor):

@@ -29,16 +29,20 @@ def choose_password(visitor, path, password=PASSWORD):
     return visitor.post(shown.redirect_url, sent)
 
 
-def test_a_new_user_chooses_a_password_by_a_link_that_works_once(root, stranger):
+def test_a_new_user_chooses_a_password_by_a_link_that_works_once(
+    root, anonymous_visitor
+):
     path = link_on(root.post("/users/new/", NEW))
     assert "no password yet" in root.get("/users/").text
-    weak = choose_password(stranger, path, "short")
+    weak = choose_password(anonymous_visitor, path, "short")
     assert "too short" in weak.text
-    assert choose_password(stranger, path).redirect_url == "/accounts/login/"
-    assert "The password is set." in stranger.get("/accounts/login/").text
-    entered = stranger.post("/accounts/login/", username="eve", password=PASSWORD)
+    assert choose_password(anonymous_visitor, path).redirect_url == "/accounts/login/"
+    assert "The password is set." in anonymous_visitor.get("/accounts/login/").text
+    entered = anonymous_visitor.post(
+        "/accounts/login/", username="eve", password=PASSWORD
+    )
     assert entered.redirect_url == "/"
-    assert "Viewer" in stranger.get("/account/").text
+    assert "Viewer" in anonymous_visitor.get("/account/").text
     again = Visitor().get(path)
     assert "This link has already been used or has expired." in again.text
     assert again.status == 200

@@ -55,17 +55,17 @@ def test_the_list_calls_it_uploaded_and_not_deleted(visitor):
 
 
 @pytest.mark.parametrize(
-    ("content", "told"),
+    ("content", "expected_error"),
     [
         (bytes(200_000), "This is not an etcd snapshot."),
         (sample()[:-100], "The file is truncated"),
         (b"", "Choose a file."),
     ],
 )
-def test_invalid_file_is_a_field_error(visitor, home, content, told):
+def test_invalid_file_is_a_field_error(visitor, home, content, expected_error):
     page = visitor.post(PATH, name="shop", file=named(content) if content else "")
     assert page.status == 422
-    assert told in page.notes("file")
+    assert expected_error in page.notes("file")
     assert page.root.id("id_name")["value"] == "shop"
     assert not Snapshot.objects.exists()
     assert not list(home.rglob("data"))

@@ -278,10 +278,10 @@ def test_revoking_an_unknown_token_is_not_found(visitor):
     assert visitor.post(f"/tokens/{uuid.uuid4()}/revoke/").status == 404
 
 
-def test_anonymous_user_cannot_change_a_store(stranger):
+def test_anonymous_user_cannot_change_a_store(anonymous_visitor):
     discovery_builders.managed()
-    stranger.post("/stores/etcd-discovery/anonymous/", anonymous="on")
-    stranger.post("/stores/etcd-discovery/delete/", confirm="etcd-discovery")
+    anonymous_visitor.post("/stores/etcd-discovery/anonymous/", anonymous="on")
+    anonymous_visitor.post("/stores/etcd-discovery/delete/", confirm="etcd-discovery")
     assert not Store.objects.get().anonymous
     assert not Operation.objects.exists()
     assert Cluster.objects.exists()

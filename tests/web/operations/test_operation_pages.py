@@ -382,17 +382,17 @@ def test_paused_operation_shows_actor_time_and_next_actions(visitor, docker):
     action_names = ("pause", "resume", "roll-back-member", "cancel")
     path = f"/operations/{operation.pk}/"
 
-    def offered():
+    def available_actions():
         forms = {form["action"] for form in show(visitor, operation).root.all("form")}
         return [action for action in action_names if f"{path}{action}/" in forms]
 
-    assert offered() == ["pause", "cancel"]
+    assert available_actions() == ["pause", "cancel"]
     assert visitor.post(f"{path}pause/").redirect_url == path
-    assert offered() == ["resume", "cancel"]
+    assert available_actions() == ["resume", "cancel"]
     assert "pauses before the next member" in show(visitor, operation).text
     operation.steps.filter(target="etcd1").update(state="succeeded")
     Operation.objects.filter(pk=operation.pk).update(paused_at=timezone.now())
-    assert offered() == ["resume", "roll-back-member", "cancel"]
+    assert available_actions() == ["resume", "roll-back-member", "cancel"]
     page = show(visitor, operation)
     assert "paused by ann 0 s ago" in page.text
     assert "Members on the new version: 1 of 1." in page.text
@@ -400,7 +400,7 @@ def test_paused_operation_shows_actor_time_and_next_actions(visitor, docker):
     shown = page.root.one("input", name="member")["value"]
     assert visitor.post(f"{path}roll-back-member/", member="etcd2").status == 409
     assert visitor.post(f"{path}roll-back-member/", member=shown).redirect_url == path
-    assert offered() == ["cancel"]
+    assert available_actions() == ["cancel"]
 
 
 def test_rolling_operation_groups_steps_by_member(visitor, docker):

@@ -70,17 +70,17 @@ def test_unsupported_mode_stays_visible_with_the_reason(visitor, version, mode, 
 
 
 @pytest.mark.parametrize(
-    ("mode", "offered"),
+    ("mode", "expected_versions"),
     [
         ("discovery_v2", ["3.6.17", "3.5.36", "3.4.45"]),
         ("discovery_v3", ["3.7.4", "3.6.17"]),
         ("dns_srv", ["3.7.4", "3.6.17", "3.5.36"]),
     ],
 )
-def test_versions_are_filtered_by_mode(visitor, mode, offered):
+def test_versions_are_filtered_by_mode(visitor, mode, expected_versions):
     page = visitor.preview(bootstrap=mode)
     options = [o["value"] for o in page.root.id("id_version").all("option")]
-    assert options == ["", *offered]
+    assert options == ["", *expected_versions]
     assert page.root.id("version-rest").text
 
 
@@ -218,7 +218,7 @@ def test_user_supplied_token_predicts_the_ids(visitor):
 
 
 @pytest.mark.parametrize(
-    ("mode", "field", "value", "said"),
+    ("mode", "field", "value", "expected_error"),
     [
         ("discovery_v2", "store", "moon", "There is no discovery store named moon."),
         ("discovery_v2", "token", "a b", "letters, digits, dots"),
@@ -235,7 +235,9 @@ def test_user_supplied_token_predicts_the_ids(visitor):
         ("dns_srv", "subnet", "10.0.0.0/33", ""),
     ],
 )
-def test_invalid_discovery_setting_is_a_field_error(visitor, mode, field, value, said):
+def test_invalid_discovery_setting_is_a_field_error(
+    visitor, mode, field, value, expected_error
+):
     discovery_builders.managed()
     discovery_builders.external()
     answers = {"bootstrap": mode, "discovery.domain": "etcd.example.com"}
@@ -243,7 +245,7 @@ def test_invalid_discovery_setting_is_a_field_error(visitor, mode, field, value,
     assert page.status == 422
     notes = page.notes(f"discovery.{field}")
     assert notes
-    assert said in notes
+    assert expected_error in notes
     assert page.root.id("refused").all("a", href=f"#notes-discovery.{field}")
     assert not Cluster.objects.filter(serves="").exists()
 
