@@ -131,7 +131,7 @@ def admins():
 
 
 def test_action_list_is_complete():
-    assert set(ACTION_NAMES) == set(actions.__all__) - {"Asker"}
+    assert set(ACTION_NAMES) == set(actions.__all__) - {"Actor", "Asker"}
 
 
 def test_list_actions_write_nothing_when_actions_are_blocked(

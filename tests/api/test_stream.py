@@ -124,7 +124,7 @@ def test_finished_operation_streams_all_lines_and_closes(web, log, token):
 class AlwaysAuthorized:
     """Access check that always passes."""
 
-    def holds(self):
+    def is_valid(self):
         return True
 
 

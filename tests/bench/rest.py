@@ -75,6 +75,3 @@ class PanelApi:
             yield connection.getresponse()
         finally:
             connection.close()
-
-
-Door = PanelApi  # still imported by figures/health.py

@@ -24,7 +24,7 @@ from tests.bench import pairs
 from tests.bench.fleet import Fleet
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
-from tests.bench.rest import Door
+from tests.bench.rest import PanelApi
 from tests.bench.simulator import Simulator, simulated
 from tests.ports import free_ports
 from tests.up.panels import Panel, is_monitor, until
@@ -108,7 +108,7 @@ class Bench:
     """A panel with its simulated fleet."""
 
     def __init__(
-        self, panel: Panel, door: Door, fleet: Fleet, simulator: Simulator
+        self, panel: Panel, door: PanelApi, fleet: Fleet, simulator: Simulator
     ) -> None:
         self._panel, self._door = panel, door
         self._fleet, self._simulator = fleet, simulator
