@@ -72,10 +72,13 @@ class KeyedThreadPool:
         with self._lock:
             try:
                 while self._queues:
-                    if not (self._start_next() or self._changed.wait(_POLL_SECONDS)):
-                        self._clock += _POLL_SECONDS
+                    self._start_next_or_wait()
             finally:
                 self._is_dispatching = False
+
+    def _start_next_or_wait(self) -> None:
+        if not (self._start_next() or self._changed.wait(_POLL_SECONDS)):
+            self._clock += _POLL_SECONDS
 
     def _start_next(self) -> bool:
         limits, now = self._limits, self._clock
