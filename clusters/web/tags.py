@@ -178,7 +178,7 @@ def export_sentence(export: Export) -> str:
 
 
 @register.filter
-def door(via: str) -> str:
+def interface_label(via: str) -> str:
     return str(labels.INTERFACES.get(via, via))
 
 
