@@ -87,7 +87,9 @@ class AuthInterceptor(
     ) -> Any:
         deadline = time.monotonic() + (details.timeout or 0)
         call = continuation(details, request)
-        if not is_auth_required(_error_message(call)):
+        # Without a token, etcd takes a client certificate's common name as the user.
+        is_denied = call.code() is grpc.StatusCode.PERMISSION_DENIED
+        if not (is_denied or is_auth_required(_error_message(call))):
             return call
         self.is_wanted, self.is_open = True, False
         if cached_token := _tokens.get(self._key):

@@ -118,14 +118,25 @@ def test_both_certificates_are_verified(access, tmp_path):
     assert named.maintenance(NAME).releases().server
 
 
-def test_the_common_name_of_the_certificate_is_the_etcd_user(access):
+def enable_auth(access, *users):
     with client_of(access) as client:
         auth = etcdrpc.AuthStub(client.channel)
         auth.RoleAdd(etcdrpc.AuthRoleAddRequest(name="root"))
-        for user in ("root", "client"):
+        for user in users:
             auth.UserAdd(etcdrpc.AuthUserAddRequest(name=user, password=ROOT.password))
             auth.UserGrantRole(etcdrpc.AuthUserGrantRoleRequest(user=user, role="root"))
         auth.AuthEnable(etcdrpc.AuthEnableRequest())
+
+
+def test_the_login_is_used_if_the_common_name_is_no_etcd_user(access):
+    enable_auth(access, "root")
+    etcd = connect(access, login=ROOT)
+    assert etcd.probe(NAME, TIMEOUT).serves
+    assert b"".join(etcd.snapshots(NAME).copy(lambda: False))
+
+
+def test_the_common_name_of_the_certificate_is_the_etcd_user(access):
+    enable_auth(access, "root", "client")
     etcd = connect(access)
     assert etcd.probe(NAME, TIMEOUT).serves
     assert b"".join(etcd.snapshots(NAME).copy(lambda: False))
