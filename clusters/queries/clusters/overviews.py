@@ -37,7 +37,7 @@ from clusters.queries.cluster_rows import (
 from clusters.queries.health.recommended_actions import recommended_actions
 from clusters.queries.health.summaries import (
     HealthSummaryView,
-    exception_ids,
+    store_or_unhealthy_ids,
     with_state,
 )
 from clusters.queries.texts import translate_stored
@@ -158,7 +158,9 @@ def _count(name_filter: Q) -> dict[str, tuple[int, int]]:
         "total": Count("*"),
         "found": Count("pk", filter=name_filter) if name_filter else Count("*"),
     }
-    exceptions = with_state(Cluster.objects.filter(pk__in=exception_ids())).order_by()
+    exceptions = with_state(
+        Cluster.objects.filter(pk__in=store_or_unhealthy_ids())
+    ).order_by()
     overview_rows = Case(When(serves="", then=F("state")), default=Value(_STORES))
     groups = exceptions.values(group=overview_rows).annotate(**totals)
     everything = Cluster.objects.order_by().values(group=Value(_ALL))
@@ -178,7 +180,7 @@ def _most_severe(name_filter: Q, count: int) -> QuerySet:
     rows = with_state(Cluster.objects.filter(name_filter, serves=""))
     healthy = rows.filter(state=ClusterState.HEALTHY).order_by("name").values("pk")
     first = Cluster.objects.filter(pk__in=healthy[:count]).order_by().values("pk")
-    return exception_ids().union(first, all=True)
+    return store_or_unhealthy_ids().union(first, all=True)
 
 
 def _overview_rows(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:

@@ -102,7 +102,7 @@ def with_state(rows: QuerySet[Cluster]) -> QuerySet:
     return rows.annotate(is_fresh=IS_FRESH, state=state)
 
 
-def exception_ids() -> QuerySet:
+def store_or_unhealthy_ids() -> QuerySet:
     """Return the IDs of discovery stores and of all clusters that may not be healthy.
 
     Each part uses an index, so the cost does not grow with the healthy clusters.
