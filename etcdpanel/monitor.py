@@ -13,7 +13,9 @@ import signal
 import subprocess
 import sys
 import threading
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +30,9 @@ log = logging.getLogger(__name__)
 PROCESS_NAME = "health-monitor"
 RESTART_SECONDS = 1.0
 _POLL_SECONDS = 1.0
+# A monitor is hung after this many polls without a heartbeat. Polls are counted, not
+# seconds, so that time in which the worker was suspended too does not count.
+MAX_SILENT_POLLS = 60
 # Each open gRPC channel takes one file; the usual soft limit is 1,024.
 _OPEN_FILES = 16384
 # More objects than a batch of checks holds, so that few reach an older generation.
@@ -43,8 +48,38 @@ class MonitorStep(bootsteps.StartStopStep):
         return MonitorProcess()
 
 
+class Watchdog:
+    """A pipe to which the monitor writes a heartbeat after each tick."""
+
+    def __init__(self) -> None:
+        self._read_fd, self.write_fd = os.pipe()
+        os.set_blocking(self._read_fd, False)
+        os.set_blocking(self.write_fd, False)
+
+    def watch(self, has_exited: Callable[[], bool], kill: Callable[[], None]) -> None:
+        """Wait until the monitor has exited, and kill it if its heartbeats stop."""
+        pause, silent_polls = threading.Event(), 0
+        while not has_exited():
+            pause.wait(_POLL_SECONDS)
+            silent_polls = 0 if self._read_heartbeats() else silent_polls + 1
+            if silent_polls == MAX_SILENT_POLLS:
+                log.error("The health monitor is not responding; killing it.")
+                kill()
+
+    def _read_heartbeats(self) -> bytes:
+        try:
+            return os.read(self._read_fd, 65536)
+        except BlockingIOError:
+            return b""
+
+
+def send_heartbeat(fd: int) -> None:
+    with suppress(BlockingIOError, BrokenPipeError):  # the worker is frozen or gone
+        os.write(fd, b".")
+
+
 class MonitorProcess:
-    """Starts the monitor, and starts it again when it dies.
+    """Starts the monitor, and starts it again when it dies or hangs.
 
     The first one is forked, to share the worker's memory. That is safe only now, before
     the worker has threads and connections, so a replacement is a new interpreter.
@@ -54,9 +89,11 @@ class MonitorProcess:
         self._stopping = threading.Event()
         self._lock = threading.Lock()
         self._replacement: subprocess.Popen[bytes] | None = None
+        self._watchdog = Watchdog()
+        self._arguments = (os.getpid(), self._watchdog.write_fd)
         connections.close_all()
         self._forked = multiprocessing.get_context("fork").Process(
-            target=run, args=[os.getpid()], name=PROCESS_NAME, daemon=True
+            target=run, args=self._arguments, name=PROCESS_NAME, daemon=True
         )
         self._forked.start()
 
@@ -72,20 +109,26 @@ class MonitorProcess:
     terminate = stop
 
     def _supervise(self) -> None:
-        self._forked.join()
+        self._watchdog.watch(lambda: not self._forked.is_alive(), self._forked.kill)
         while not self._stopping.wait(RESTART_SECONDS):
             log.warning("The health monitor has ended; starting it again.")
-            command = [sys.executable, "-P", "-m", __name__, str(os.getpid())]
+            command = [sys.executable, "-P", "-m", __name__, *map(str, self._arguments)]
             paths = filter(None, (str(ROOT), os.environ.get("PYTHONPATH")))
             environment = os.environ | {"PYTHONPATH": os.pathsep.join(paths)}
             with self._lock:
                 if self._stopping.is_set():
                     return
-                self._replacement = subprocess.Popen(command, env=environment)  # noqa: S603 (this module)
-            self._replacement.wait()
+                process = self._replacement = subprocess.Popen(  # noqa: S603 (this module)
+                    command, env=environment, pass_fds=[self._watchdog.write_fd]
+                )
+            self._watchdog.watch(partial(_has_exited, process), process.kill)
 
 
-def run(worker_pid: int) -> None:
+def _has_exited(process: subprocess.Popen[bytes]) -> bool:
+    return process.poll() is not None
+
+
+def run(worker_pid: int, heartbeat_fd: int) -> None:
     """Run health checks until the worker is gone."""
     from clusters.engine.monitor.loop import Monitor  # needs django.setup()
 
@@ -95,7 +138,8 @@ def run(worker_pid: int) -> None:
     with suppress(OSError):  # the name in `top`; Linux only
         Path("/proc/self/comm").write_text(PROCESS_NAME)
     threading.Thread(target=_exit_with, args=[worker_pid], daemon=True).start()
-    Monitor(max_channels=_raise_open_files_limit() // 2).run_forever()
+    monitor = Monitor(max_channels=_raise_open_files_limit() // 2)
+    monitor.run_forever(after_tick=partial(send_heartbeat, heartbeat_fd))
 
 
 def _exit_with(worker_pid: int) -> None:
@@ -121,4 +165,4 @@ def _raise_open_files_limit() -> int:
 if __name__ == "__main__":
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     django.setup()
-    run(int(sys.argv[1]))
+    run(int(sys.argv[1]), int(sys.argv[2]))

@@ -99,7 +99,8 @@ def get_pending_tokens() -> tuple[uuid.UUID, ...]:
 def is_overdue() -> bool:
     """Return whether no worker has checked any host recently."""
     observations = Observation.objects.filter(host__isnull=False)
-    recent = observations.filter(seen_at__gt=Now() - OVERDUE)
+    # A time in the future is from before the database's clock was set back.
+    recent = observations.filter(seen_at__range=(Now() - OVERDUE, Now() + OVERDUE))
     return Host.objects.exists() and not recent.exists()
 
 

@@ -79,14 +79,16 @@ class Observation(models.Model):
 
     @classmethod
     def began_at(cls, cluster_id: uuid.UUID) -> float:
-        """Return when a cluster's stored observation began, or 0 if unknown.
+        """Return when a cluster's latest stored full check began, or 0 if unknown.
 
-        The value is Unix time by the database's clock.
+        The value is Unix time by the database's clock. A time in the future, from
+        before that clock was set back, counts as unknown.
         """
         rows = cls.objects.filter(cluster_id=cluster_id)
-        return float(
-            (rows.values_list("facts", flat=True).first() or {}).get("began_at", 0)
-        )
+        for facts, now in rows.values_list("facts", Now()):
+            if (began_at := float(facts.get("began_at", 0))) <= now.timestamp():
+                return began_at
+        return 0.0
 
     @classmethod
     def outdated(cls, cluster: Cluster) -> OutdatedDefinition | None:
@@ -107,17 +109,18 @@ class Observation(models.Model):
             row, is_new = cls.objects.select_for_update().get_or_create(
                 **subject, defaults={**fresh, "since": Now()}
             )
-            # This becomes `subject.observation`, so it needs the key of the stored row.
-            new = cls(pk=row.pk, status=status, facts=facts, **subject)
+            # By ID, or Django would cache this unsaved row as `subject.observation`.
+            ids = {f"{name}_id": getattr(row, f"{name}_id") for name in _SUBJECTS}
+            new = cls(status=status, facts=facts, **ids)
             if transition := new.transition_from(None if is_new else row):
                 transition.save()
             if is_new:
                 return
-            if not new.continues(row):
+            if not new.has_same_condition(row):
                 fresh["since"] = Now()
             cls.objects.filter(pk=row.pk).update(**fresh)
 
-    def continues(self, previous: "Observation") -> bool:
+    def has_same_condition(self, previous: "Observation") -> bool:
         """Return whether the condition is unchanged, so that `since` stays."""
         return _condition(self.status, self.facts) == _condition(
             previous.status, previous.facts

@@ -19,7 +19,7 @@ from clusters.models.operation import ACTIVE_STATES
 
 MIN_INTERVAL_SECONDS = 5.0
 MAX_INTERVAL_SECONDS = 10.0
-# Between the two, the interval grows with the number of clusters to hold this rate.
+# With many clusters, the interval grows up to its maximum to stay below this rate.
 CHECKS_PER_SECOND = 100
 
 _PAUSING = select_kinds(lambda rules: rules.pauses_health_checks)
@@ -45,14 +45,19 @@ def monitored_clusters() -> QuerySet[Cluster]:
 
 
 def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Claim]:
-    """Claim up to `limit` clusters, requested ones first, then the longest overdue."""
-    is_due = Q(next_check_at=None) | Q(
-        next_check_at__lte=Now() - timedelta(seconds=overdue_by)
+    """Claim up to `limit` clusters, requested ones first, then the longest overdue.
+
+    A time later than any claim could have set is due too: the clock was set back.
+    """
+    latest = Now() + timedelta(seconds=interval + 2 * MAX_INTERVAL_SECONDS)
+    due = monitored_clusters().filter(
+        Q(next_check_at=None)
+        | Q(next_check_at__lte=Now() - timedelta(seconds=overdue_by))
+        | Q(next_check_at__gt=latest)
     )
     # On SQLite a transaction takes the write lock, which an idle poll must not do.
-    if not Cluster.objects.filter(is_due).exists():
+    if not due.exists():
         return []
-    due = monitored_clusters().filter(is_due)
     due = due.order_by(F("next_check_at").asc(nulls_first=True))
     with transaction.atomic():
         locked = due.select_for_update(skip_locked=True, no_key=True)

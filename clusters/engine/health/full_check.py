@@ -75,18 +75,13 @@ ANSWER_SECONDS = 0.25
 
 
 class Check(NamedTuple):
-    """The cluster that a health check is about, and the drivers of its hosts.
-
-    A check that `is_quick` follows one that found the same instances, a current
-    definition and no divergent members, and does not query these again.
-    """
+    """The cluster that a health check is about, and the drivers of its hosts."""
 
     cluster: Cluster
     spec: ClusterSpec
     members: Sequence[Member]
     drivers: Mapping[str, Driver]
     start: CheckStart
-    is_quick: bool = False
 
 
 class EtcdProbes(NamedTuple):
@@ -131,20 +126,23 @@ def _store_engine_id(host: Host, facts: HostFacts) -> None:
 
 
 def observe_cluster(
-    cluster: Cluster, heard: Mapping[str, MemberReport] = _NO_REPORTS
+    cluster: Cluster, fresh_reports: Mapping[str, MemberReport] = _NO_REPORTS
 ) -> ObservedCluster:
     """Check a cluster's health and store the result; return the state of its hosts.
 
-    The members are probed unless `heard` has a fresh report for each of them.
+    The members are probed unless `fresh_reports` has a report for each of them.
+    `cluster` is reloaded if it has changed since the caller read it.
     """
     start = CheckStart.read(cluster)
+    if cluster.generation != start.generation:
+        cluster.refresh_from_db()
     members = _members(cluster)
     spec = cluster.to_spec(members)
     backends = wiring.build_backends(spec)
     with network_call():
         observed = inspect_hosts(cluster, spec, backends)
         deactivate(after=ANSWER_SECONDS)
-        probes = probe_etcd(spec, backends, heard)
+        probes = probe_etcd(spec, backends, fresh_reports)
     if outdated_definition.store_adopted_ids(cluster, spec, observed, probes.reports):
         members = _members(cluster)
         spec = cluster.to_spec(members)
@@ -171,12 +169,12 @@ def inspect_hosts(
 def probe_etcd(
     spec: ClusterSpec,
     backends: Backends,
-    heard: Mapping[str, MemberReport] = _NO_REPORTS,
+    fresh_reports: Mapping[str, MemberReport] = _NO_REPORTS,
 ) -> EtcdProbes:
     """Probe the members and proxies, without using the database."""
     etcd = backends.etcd(spec)
-    has_all_reports = heard.keys() >= {member.name for member in spec.peers}
-    reports = heard if has_all_reports else probe_members(spec, backends)
+    has_all_reports = fresh_reports.keys() >= {member.name for member in spec.peers}
+    reports = fresh_reports if has_all_reports else probe_members(spec, backends)
     return EtcdProbes(
         reports=reports,
         silent_peers=silent_peers(etcd, {m.name: reports[m.name] for m in spec.peers}),
@@ -231,9 +229,7 @@ def evaluate(
         if member.counts:
             now = _build_member_state(row.name, status, report, facts)
             members.append(replace(now, is_stopped=member.is_stopped))
-    return _store_cluster_health(
-        check, observed, verified, members, tuple(observations)
-    )
+    return _build_result(check, observed, verified, members, tuple(observations))
 
 
 def instance_signature(observed: ObservedCluster) -> int:
@@ -383,7 +379,7 @@ def _build_member_state(
     )
 
 
-def _store_cluster_health(
+def _build_result(
     check: Check,
     observed: ObservedCluster,
     verified: CheckedReports,
@@ -396,7 +392,7 @@ def _store_cluster_health(
     known = get_expected_cluster_id(cluster, spec)
     emptied = [member.name for member in members if member.is_emptied]
     reached = before.advance(_revision(verified), timezone.now().isoformat())
-    divergent = () if check.is_quick else find_divergent_members(cluster)
+    divergent = () if check.start.is_quick else find_divergent_members(cluster)
     is_lost = _is_login_lost(cluster)
     has_login = bool(cluster.sealed_login) and not is_lost
     login = find_auth_issues(
@@ -408,7 +404,7 @@ def _store_cluster_health(
     )
     stale = (
         None
-        if check.is_quick
+        if check.start.is_quick
         else outdated_definition.detect_outdated(
             cluster, spec, observed, verified.reports
         )
@@ -457,7 +453,7 @@ def _store_cluster_health(
         cluster=cluster,
         start=check.start,
         observation=Observation(
-            cluster=cluster, status=summary.state.value, facts=facts
+            cluster_id=cluster.pk, status=summary.state.value, facts=facts
         ),
         members=observations,
         reached=reached,

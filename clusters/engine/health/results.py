@@ -1,5 +1,6 @@
 """Store the results of cluster health checks, many in one transaction."""
 
+import logging
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -14,22 +15,25 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import space_samples
 from clusters.models import Cluster, Observation, StateTransition
 
-# In Unix time by the database's clock: when the oldest input of a check was read, and
-# when it began to probe. They differ if it used an earlier listing of the hosts.
-_TIMES = ("began_at", "probed_at")
+log = logging.getLogger(__name__)
+
+# An older result, as from a worker that was frozen, must not be shown as current.
+MAX_AGE_SECONDS = 60.0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class CheckStart:
     """The database's state when a check began, read before any member is probed.
 
-    `previous` holds the facts of the cluster's stored observation.
+    `time` is Unix time by the database's clock. `previous` holds the facts of the
+    cluster's stored observation. A check that `is_quick` takes over from these that the
+    definition is current and that no member diverges.
     """
 
-    began_at: float
-    probed_at: float
+    time: float
     generation: int
     previous: Mapping[str, Any]
+    is_quick: bool = False
 
     @classmethod
     def read(cls, cluster: Cluster) -> Self:
@@ -42,25 +46,30 @@ class CheckStart:
     def at(
         cls, now: datetime, generation: int, facts: Mapping[str, Any] | None
     ) -> Self:
-        return cls(
-            began_at=now.timestamp(),
-            probed_at=now.timestamp(),
-            generation=generation,
-            previous=facts or {},
-        )
+        return cls(time=now.timestamp(), generation=generation, previous=facts or {})
+
+    @property
+    def last_full_check(self) -> float:
+        """The start of the full check that `previous` is based on, or 0."""
+        return float(self.previous.get("began_at", 0))
 
     def as_facts(self) -> dict[str, float]:
-        return {name: getattr(self, name) for name in _TIMES}
+        """Return the start of the latest full check (`began_at`) and of the latest
+        check of either kind (`probed_at`)."""
+        full_check = self.last_full_check if self.is_quick else self.time
+        return {"began_at": full_check, "probed_at": self.time}
 
     def is_superseded_by(self, stored: Mapping[str, Any]) -> bool:
-        """Return whether a check that began later has been stored meanwhile.
+        """Return whether this check must not replace the stored facts.
 
-        The previous time counts too, in case the database's clock was set back.
+        A quick check replaces only the facts that it started from. A full check yields
+        only to a later full check that was stored while it ran; one stored earlier can
+        seem later if the database's clock was set back.
         """
-        return any(
-            stored.get(name, 0) > max(started, self.previous.get(name, 0))
-            for name, started in self.as_facts().items()
-        )
+        if self.is_quick:
+            return stored != self.previous
+        full_check = float(stored.get("began_at", 0))
+        return full_check != self.last_full_check and full_check > self.time
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -78,9 +87,9 @@ class CheckResult:
 def store(results: Sequence[CheckResult], *, wait: bool) -> set[uuid.UUID]:
     """Store results of different clusters, and return the IDs of those stored.
 
-    A result is dropped if a newer one exists, or if its cluster was changed or deleted
-    during the check. Without `wait` it is also dropped while another transaction has
-    locked the cluster, so that one cluster cannot delay a batch.
+    A result is dropped if it is superseded or too old, or if its cluster was changed or
+    deleted during the check. Without `wait` it is also dropped while another
+    transaction has locked the cluster, so that one cluster cannot delay a batch.
     """
     by_id = {result.cluster.pk: result for result in results}
     with transaction.atomic():
@@ -129,6 +138,9 @@ class _Batch:
         stored = old.facts if old else {}
         if cluster_id in self._busy or start.is_superseded_by(stored):
             return False
+        if (age := self._now.timestamp() - start.time) > MAX_AGE_SECONDS:
+            log.warning("Dropped a check of %s that took %d s.", result.cluster, age)
+            return False
         for member in result.members:
             self._replace(self._members.get(member.member_id), member)
         reached = result.reached.merge(
@@ -158,7 +170,7 @@ class _Batch:
             self._unchanged.append(old.pk)
             return
         new.seen_at = self._now
-        new.since = old.since if old and new.continues(old) else self._now
+        new.since = old.since if old and new.has_same_condition(old) else self._now
         self._changed.append(new)
         if transition := new.transition_from(old):
             self._transitions.append(transition)

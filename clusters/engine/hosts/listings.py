@@ -38,11 +38,11 @@ def list_host(driver: Driver, installation: str) -> Listing | None:
     )
 
 
-class TimedListing(NamedTuple):
-    """A listing, or None for a failure, and a time not later than its start."""
+class _Entry(NamedTuple):
+    """A listing (None if it failed) and a time read before the host was called."""
 
     listing: Listing | None
-    began_at: float
+    requested_at: float
 
 
 class ListingCache:
@@ -53,19 +53,19 @@ class ListingCache:
 
     def __init__(self) -> None:
         self._locks: dict[str, threading.Lock] = {}
-        self._latest: dict[str, TimedListing] = {}
+        self._latest: dict[str, _Entry] = {}
 
     def get(
         self, host: str, driver: Driver, installation: str, *, now: float, oldest: float
-    ) -> TimedListing:
-        """Return a listing that began at `oldest` or later; list the host if needed."""
+    ) -> Listing | None:
+        """Return a listing from `oldest` or later, or None if listing failed."""
         with self._locks.setdefault(host, threading.Lock()):
             found = self._latest.get(host)
             # One from the far future is from before the clock was set back.
             if (
                 found is None
-                or not oldest <= found.began_at <= now + _MAX_AHEAD_SECONDS
+                or not oldest <= found.requested_at <= now + _MAX_AHEAD_SECONDS
             ):
-                found = TimedListing(list_host(driver, installation), now)
+                found = _Entry(list_host(driver, installation), now)
                 self._latest[host] = found
-            return found
+            return found.listing

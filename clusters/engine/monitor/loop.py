@@ -26,22 +26,28 @@ from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.quick import Baseline, DueCluster
 from clusters.etcd.channels import ChannelPool
-from clusters.models import Cluster, Host, StateTransition, Store
+from clusters.models import Cluster, Host, Observation, StateTransition, Store
 
 TICK_SECONDS = 0.5
 # Hosts and stores are due at this age, and found within `_POLL_SECONDS` after it.
 HOST_SECONDS = 8.5
 STORE_SECONDS = 4.0
-# The key is a cluster's set of hosts. A check of a hung cluster waits for 3 s.
-FAST = Limits(running_per_key=32, active_per_key=8, active=12, active_seconds=0.2)
-SLOW = Limits(running_per_key=48, active_per_key=3, active=4, active_seconds=2.0)
+# The key is a cluster's set of hosts. One pool runs the quick checks of healthy
+# clusters, the other everything else, where a check of a hung cluster waits for 3 s.
+HEALTHY_POOL = Limits(
+    running_per_key=32, active_per_key=8, active=12, active_seconds=0.2
+)
+GENERAL_POOL = Limits(
+    running_per_key=48, active_per_key=3, active=4, active_seconds=2.0
+)
 
 _POLL_SECONDS = 1.0
 _COUNT_SECONDS = 5.0
 _CLEAN_UP_SECONDS = 60.0
 # Claims are limited to spread the checks over the interval and over the workers.
 _MIN_BATCH = 10
-_CATCH_UP = 1.25
+# A tick claims this multiple of its even share, so that a backlog shrinks.
+_BATCH_HEADROOM = 1.25
 
 _Row = TypeVar("_Row", bound=Model)
 
@@ -57,39 +63,40 @@ class Monitor:
     def __init__(self, max_channels: int) -> None:
         self.channels = ChannelPool(max_channels)
         self._listings = ListingCache()
-        self._fast = KeyedThreadPool(FAST)
-        self._slow = KeyedThreadPool(SLOW)
+        self._healthy_pool = KeyedThreadPool(HEALTHY_POOL)
+        self._general_pool = KeyedThreadPool(GENERAL_POOL)
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
         self._cluster_count = 0
 
-    def run_forever(self) -> None:
+    def run_forever(self, after_tick: Callable[[], None]) -> None:
         pause = threading.Event()
         while True:
             ends = time.monotonic() + TICK_SECONDS
             with logged_errors():
                 self.tick()
+            after_tick()
             pause.wait(ends - time.monotonic())
 
     def tick(self) -> None:
         """Start the checks that are due, and store the quick ones that end in time."""
         ends = time.monotonic() + TICK_SECONDS
-        if self._is_time("count", _COUNT_SECONDS):
+        if self._record_run_if_due("count", _COUNT_SECONDS):
             self._cluster_count = Cluster.objects.count()
-        if self._is_time("poll", _POLL_SECONDS - TICK_SECONDS / 2):
+        if self._record_run_if_due("poll", _POLL_SECONDS - TICK_SECONDS / 2):
             self._start_due(Host.objects.all(), HOST_SECONDS, self._check_host)
             self._start_due(Store.objects.all(), STORE_SECONDS, self._check_store)
         self._start_due_clusters()
-        self._fast.wait(max(ends - time.monotonic(), 0))
+        self._healthy_pool.wait(max(ends - time.monotonic(), 0))
         self._store_results()
-        if self._is_time("clean up", _CLEAN_UP_SECONDS):
+        if self._record_run_if_due("clean up", _CLEAN_UP_SECONDS):
             self._clean_up()
 
     def finish(self, timeout: float) -> bool:
         """Wait for the running checks and store them; return False on a timeout."""
-        is_done = self._fast.wait(timeout) and self._slow.wait(timeout)
+        is_done = self._healthy_pool.wait(timeout) and self._general_pool.wait(timeout)
         self._store_results()
         return is_done
 
@@ -97,7 +104,8 @@ class Monitor:
     def _interval(self) -> float:
         return claims.interval_seconds(self._cluster_count)
 
-    def _is_time(self, key: Hashable, seconds: float) -> bool:
+    def _record_run_if_due(self, key: Hashable, seconds: float) -> bool:
+        """Record a run and return True, unless `key` ran in the last `seconds`."""
         now = time.monotonic()
         if now - self._last_run.get(key, -math.inf) < seconds:
             return False
@@ -106,22 +114,32 @@ class Monitor:
 
     def _start_due_clusters(self) -> None:
         share = self._cluster_count * TICK_SECONDS / self._interval
-        limit = _MIN_BATCH + int(_CATCH_UP * share)
-        claimed = dict(claims.claim_due(limit, self._interval - TICK_SECONDS / 2))
-        if not (waiting := claimed.keys() - self._running):
+        limit = _MIN_BATCH + int(_BATCH_HEADROOM * share)
+        claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
+        requested = {claim.cluster_id for claim in claimed if claim.is_requested}
+        if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
             return
         for due in quick.load(waiting):
             cluster_id = due.cluster.pk
             self._running.add(cluster_id)
             baseline = self._baselines.get(cluster_id)
-            if baseline and not claimed[cluster_id] and due.continues(baseline):
-                job = partial(self._check_quickly, due, baseline)
-                if due.is_healthy:
-                    self._fast.submit(due.spec.hosts, job)
-                else:
-                    self._slow.submit(due.spec.hosts, database_slot()(job))
+            is_requested = cluster_id in requested
+            if baseline and not is_requested and due.allows_quick_check(baseline):
+                self._start_quick(due, baseline)
             else:
-                self._start_full(due, is_requested=claimed[cluster_id])
+                self._start_full(due, is_requested=is_requested)
+
+    def _start_quick(self, due: DueCluster, baseline: Baseline) -> None:
+        check = partial(self._check_quickly, due, baseline)
+
+        def check_with_database() -> None:
+            with database_slot():
+                check()
+
+        if due.is_healthy:
+            self._healthy_pool.submit(due.spec.hosts, check)
+        else:
+            self._general_pool.submit(due.spec.hosts, check_with_database)
 
     def _check_quickly(self, due: DueCluster, baseline: Baseline) -> None:
         result = None
@@ -141,13 +159,15 @@ class Monitor:
         def check() -> None:
             # A repair would race with the request that waits for this check.
             checked = sweep.check_cluster(cluster_id, may_repair=not is_requested)
-            if checked and (
-                baseline := Baseline.of(due, checked.seen, self._cluster_count)
-            ):
+            # A result that was dropped must not postpone the next full check.
+            if checked is None or Observation.began_at(cluster_id) < due.start.time:
+                return
+            count = self._cluster_count
+            if baseline := Baseline.from_full_check(due, checked.seen, count):
                 self._baselines[cluster_id] = baseline
 
         self._baselines.pop(cluster_id, None)
-        self._slow.submit(due.spec.hosts, partial(self._run, cluster_id, check))
+        self._general_pool.submit(due.spec.hosts, partial(self._run, cluster_id, check))
 
     def _run(self, subject: Hashable, check: Callable[[], None]) -> None:
         try:
@@ -174,23 +194,28 @@ class Monitor:
         seconds: float,
         check: Callable[[_Row, datetime], None],
     ) -> None:
-        """Check the hosts or stores that no worker has observed for `seconds`."""
-        is_old = Q(observation__seen_at__lte=Now() - timedelta(seconds=seconds))
-        for row in rows.filter(is_old | Q(observation=None)).annotate(now=Now()):
+        """Check the hosts or stores that no worker has observed for `seconds`.
+
+        An observation in the future is from before the clock was set back.
+        """
+        period = timedelta(seconds=seconds)
+        recent = Q(observation__seen_at__range=(Now() - period, Now() + period))
+        for row in rows.filter(~recent | Q(observation=None)).annotate(now=Now()):
             subject = (type(row), row.pk)
             # A check that fails stores nothing, and must not be repeated at once.
-            if subject not in self._running and self._is_time(subject, seconds / 2):
+            if subject not in self._running and self._record_run_if_due(
+                subject, seconds / 2
+            ):
                 self._running.add(subject)
                 job = partial(check, row, vars(row)["now"])
-                self._slow.submit(subject, partial(self._run, subject, job))
+                self._general_pool.submit(subject, partial(self._run, subject, job))
 
     def _check_host(self, host: Host, now: datetime) -> None:
         def list_host(driver: Driver, installation: str) -> Listing | None:
             at = now.timestamp()
-            found = self._listings.get(
+            return self._listings.get(
                 host.name, driver, installation, now=at, oldest=at
             )
-            return found.listing
 
         with isolate_errors(host):
             full_check.observe_host(host, list_host)
@@ -205,4 +230,4 @@ class Monitor:
                 self._baselines.pop(cluster_id, None)
         self.channels.close_idle()
         StateTransition.delete_expired()
-        self._slow.submit("releases", wiring.get_release_store().remove_unused)
+        self._general_pool.submit("releases", wiring.get_release_store().remove_unused)

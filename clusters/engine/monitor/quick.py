@@ -38,7 +38,7 @@ from clusters.models import Cluster, Host, Member
 from clusters.models.credentials import LoginLostError
 
 # Listings omit some details, such as a container's restart policy, so a full check is
-# repeated: after one second for each cluster of the panel, within these bounds.
+# repeated every N seconds in a panel with N clusters, within these bounds.
 MIN_BASELINE_SECONDS = 30
 MAX_BASELINE_SECONDS = 600
 
@@ -48,13 +48,16 @@ class Baseline:
     """The hosts' state at the last full check of a cluster whose members all ran."""
 
     spec: ClusterSpec
+    generation: int
     seen: ObservedCluster
     signature: int
     expires_at: float
 
     @classmethod
-    def of(cls, due: "DueCluster", seen: ObservedCluster, count: int) -> Self | None:
-        """Return None if the cluster needs full checks. `count`: all clusters."""
+    def from_full_check(
+        cls, due: "DueCluster", seen: ObservedCluster, cluster_count: int
+    ) -> Self | None:
+        """Return the baseline, or None if the cluster needs full checks."""
         spec, hosts = due.spec, seen.hosts.values()
         states = [instance.state for host in hosts for instance in _instances(host)]
         if (
@@ -63,11 +66,12 @@ class Baseline:
             or spec.voters != spec.members
         ):
             return None
-        seconds = min(max(count, MIN_BASELINE_SECONDS), MAX_BASELINE_SECONDS)
+        seconds = min(max(cluster_count, MIN_BASELINE_SECONDS), MAX_BASELINE_SECONDS)
         # The cluster's ID sets its place in the period, to spread the full checks.
         now, offset = time.monotonic(), due.cluster.pk.int % seconds
         return cls(
             spec=spec,
+            generation=due.start.generation,
             seen=seen,
             signature=full_check.instance_signature(seen),
             expires_at=now + seconds - (now + offset) % seconds,
@@ -93,14 +97,18 @@ class DueCluster:
     def is_healthy(self) -> bool:
         return self.status == ClusterState.HEALTHY
 
-    def continues(self, baseline: Baseline) -> bool:
-        """Return whether a quick check applies. Another worker may have stored a newer
-        state of the instances than the baseline has."""
+    def allows_quick_check(self, baseline: Baseline) -> bool:
+        """Return whether the baseline is current and the stored result agrees with it.
+
+        Another worker may have stored a newer result, or the clock been set back.
+        """
         stored = self.start.previous
         return (
             not baseline.is_expired
             and stored.get("instances") == baseline.signature
             and not any(stored.get(name) for name in ("drift", "odd", "outdated"))
+            and self.start.last_full_check <= self.start.time
+            and self.start.generation == baseline.generation
             and self.spec == baseline.spec
         )
 
@@ -143,13 +151,13 @@ def run(
     """
     drivers = {name: wiring.driver_for(host) for name, host in due.hosts.items()}
     with network_call():
-        start = _confirm_hosts(due, baseline.seen, drivers, listings, max_age)
-        probes = _probe(due, channels) if start else None
-    if start is None or probes is None:
+        if not _are_hosts_unchanged(due, baseline.seen, drivers, listings, max_age):
+            return None
+        probes = _probe(due, channels)
+    if probes is None:
         return None
-    check = full_check.Check(
-        due.cluster, due.spec, due.members, drivers, start, is_quick=True
-    )
+    start = replace(due.start, is_quick=True)
+    check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
     result = full_check.evaluate(check, baseline.seen, probes)
     facts = result.observation.facts
     needs_diagnosis = (
@@ -160,25 +168,22 @@ def run(
     return None if needs_diagnosis else result
 
 
-def _confirm_hosts(
+def _are_hosts_unchanged(
     due: DueCluster,
     seen: ObservedCluster,
     drivers: Mapping[str, Driver],
     listings: ListingCache,
     max_age: float,
-) -> CheckStart | None:
-    """Return the start dated back to the oldest listing, or None if a host differs."""
-    start, now = due.start, due.start.probed_at
-    oldest = min(max(now - max_age, start.previous.get("began_at", 0)), now)
+) -> bool:
+    """Compare `seen` with listings that are newer than the last full check."""
+    now = due.start.time
+    oldest = max(now - max_age, due.start.last_full_check)
     for name, driver in drivers.items():
-        listing, began_at = listings.get(
-            name, driver, seen.installation, now=now, oldest=oldest
-        )
+        listing = listings.get(name, driver, seen.installation, now=now, oldest=oldest)
         host = seen.hosts[name]
         if listing is None or not _is_unchanged(due.spec, host, listing, driver):
-            return None
-        start = replace(start, began_at=min(start.began_at, began_at))
-    return start
+            return False
+    return True
 
 
 def _instances(host: ObservedHost) -> list[ObservedInstance]:

@@ -10,7 +10,7 @@ from django.db.models.functions import Now
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.engine.health import claims, results
 from clusters.engine.health.results import CheckResult, CheckStart
-from clusters.models import Cluster, Observation, StateTransition
+from clusters.models import Cluster, Host, Observation, StateTransition
 from tests.builders import cluster_row, operation_row
 from tests.engine.health.conftest import make_due
 from tests.racing import run_concurrently
@@ -32,6 +32,12 @@ def result(cluster, status="healthy", **facts):
         reached=RevisionWatermark(),
         space=None,
     )
+
+
+def started(check, seconds=0, *, is_quick=False):
+    """Return the result with its start moved by `seconds`."""
+    start = replace(check.start, time=check.start.time + seconds, is_quick=is_quick)
+    return replace(check, start=start)
 
 
 def test_each_due_cluster_is_claimed_by_one_worker():
@@ -65,16 +71,66 @@ def test_the_interval_grows_with_the_number_of_clusters(count, seconds):
 
 
 @pytest.mark.guarantee
-@pytest.mark.parametrize("time", ["began_at", "probed_at"])
-def test_an_older_result_is_dropped_with_its_members(time):
+@pytest.mark.parametrize("is_confirmed", [False, True])
+def test_an_older_result_is_dropped_with_its_members(is_confirmed):
     (cluster,) = clusters(1)
-    old = result(cluster)
-    later = replace(old.start, **{time: old.start.began_at + 1})
-    new = replace(result(cluster, "degraded"), start=later, members=())
+    old = started(result(cluster), seconds=-1)
+    new = replace(result(cluster, "degraded"), members=())
     assert results.store([new], wait=True) == {cluster.pk}
+    if is_confirmed:
+        quick = started(result(cluster, "degraded"), is_quick=True)
+        assert results.store([replace(quick, members=())], wait=False) == {cluster.pk}
     assert results.store([old], wait=True) == set()
     stored = Observation.objects.filter(host=None)
     assert list(stored.values_list("status", flat=True)) == ["degraded"]
+
+
+@pytest.mark.guarantee
+@pytest.mark.parametrize("is_quick_first", [True, False])
+def test_a_quick_result_never_displaces_a_concurrent_full_one(is_quick_first):
+    (cluster,) = clusters(1)
+    results.store([started(result(cluster), seconds=-2)], wait=True)
+    full = started(result(cluster, "degraded", odd=["etcd2"]), seconds=-1)
+    quick = started(result(cluster, odd=[]), is_quick=True)
+    for check in (quick, full) if is_quick_first else (full, quick):
+        results.store([check], wait=True)
+    assert Observation.objects.get(cluster=cluster).facts["odd"] == ["etcd2"]
+
+
+@pytest.mark.guarantee
+def test_a_quick_result_is_not_a_fresh_check_for_a_request():
+    (cluster,) = clusters(1)
+    full = started(result(cluster), seconds=-1)
+    results.store([full], wait=True)
+    assert results.store([started(result(cluster), is_quick=True)], wait=False)
+    assert Observation.began_at(cluster.pk) == full.start.time
+
+
+def test_the_result_of_a_worker_that_was_frozen_is_dropped():
+    (cluster,) = clusters(1)
+    assert results.store([started(result(cluster), seconds=-61)], wait=True) == set()
+
+
+def test_a_result_from_before_the_clock_was_set_back_is_not_fresh_and_is_replaced():
+    (cluster,) = clusters(1)
+    assert results.store([started(result(cluster), seconds=3600)], wait=True)
+    assert Observation.began_at(cluster.pk) == 0
+    assert results.store([result(cluster)], wait=True)
+
+
+def test_a_poll_opens_no_transaction_for_a_paused_cluster(django_assert_num_queries):
+    (paused,) = clusters(1)
+    operation_row(paused.name, kind="restore")
+    with django_assert_num_queries(1):
+        assert claims.claim_due(9, 60) == []
+
+
+def test_keep_leaves_no_unsaved_observation_on_its_subject():
+    clusters(1)
+    host = Host.objects.get()
+    Observation.keep("unusable", {}, host=host)
+    host.observation.save()
+    assert host.observation == Observation.objects.get(host=host)
 
 
 @pytest.mark.guarantee

@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 from django.db import connection
+from django.db.models import F
 from django.db.models.functions import Now
 
 from clusters import queries, tasks
@@ -12,8 +13,8 @@ from clusters.actions.health import refresh
 from clusters.core.observed import NO_ANSWER, MemberReport
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
-from clusters.engine.health import claims, full_check, threads
-from clusters.engine.monitor import quick
+from clusters.engine.health import claims, full_check, results, threads
+from clusters.engine.monitor import loop, quick
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Installation, Observation, Operation
 from tests.builders import cluster_row, host_row
@@ -65,7 +66,7 @@ def test_a_host_is_listed_once_for_all_its_clusters(
     for name in "abc":
         finish(create(name, size=1))
     run_round()
-    Observation.objects.exclude(host=None).update(seen_at=Now() + timedelta(hours=1))
+    monkeypatch.setattr(loop, "HOST_SECONDS", 3600)
     listed = calls_of(monkeypatch, MemoryDriver, "find_all")
     inspected = calls_of(monkeypatch, MemoryDriver, "find_instance")
     run_round()
@@ -114,7 +115,7 @@ def test_a_quick_check_notices_a_revision_that_went_back(
     assert queries.cluster_page("a").went_back
 
 
-@pytest.mark.parametrize("reason", ["expired", "restarted"])
+@pytest.mark.parametrize("reason", ["expired", "restarted", "changed", "clock"])
 def test_an_outdated_baseline_is_not_used(cluster, run_round, monkeypatch, reason):
     if reason == "expired":
         monkeypatch.setattr(quick.Baseline, "is_expired", True)
@@ -123,9 +124,65 @@ def test_an_outdated_baseline_is_not_used(cluster, run_round, monkeypatch, reaso
         row = stored()
         row.facts["instances"] += 1
         row.save()
+    if reason == "changed":
+        Cluster.objects.update(generation=F("generation") + 1)
+    if reason == "clock":  # was set back
+        row = stored()
+        row.facts["began_at"] += 3600
+        row.save()
     full = calls_of(monkeypatch, full_check, "observe_cluster")
     run_round()
     assert len(full) == 1
+
+
+@pytest.mark.guarantee
+def test_a_dropped_result_is_no_baseline(cluster, run_round, monkeypatch):
+    with monkeypatch.context() as frozen:
+        frozen.setattr(results, "MAX_AGE_SECONDS", -1)
+        run_round()
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
+    run_round()
+    assert len(full) == 1
+
+
+@pytest.mark.guarantee
+def test_a_quick_check_keeps_what_a_concurrent_full_check_finds(
+    cluster, run_round, monkeypatch
+):
+    run_round()
+    probe = full_check.probe_etcd
+
+    def overtaken(*arguments):
+        monkeypatch.setattr(full_check, "probe_etcd", probe)
+        before = stored().seen_at
+        run_round()
+        assert stored().seen_at > before
+        return probe(*arguments)
+
+    monkeypatch.setattr(full_check, "probe_etcd", overtaken)
+    monkeypatch.setattr(full_check, "find_divergent_members", lambda _: ("etcd2",))
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
+    full_check.observe_cluster(cluster)
+    assert (len(full), stored().facts["odd"]) == (1, ["etcd2"])
+
+
+def test_a_full_check_does_not_use_a_row_of_an_older_generation(cluster, monkeypatch):
+    Cluster.objects.update(hands_off=True, generation=F("generation") + 1)
+    evaluated = calls_of(monkeypatch, full_check, "evaluate")
+    full_check.observe_cluster(cluster)
+    ((check, *_),) = evaluated
+    assert check.cluster.hands_off
+    assert check.cluster.generation == check.start.generation
+
+
+def test_checks_continue_after_the_clock_is_set_back(cluster, monitor):
+    future = Now() + timedelta(hours=1)
+    Cluster.objects.update(next_check_at=future)
+    Observation.objects.update(seen_at=future)
+    assert sweep.is_overdue()
+    monitor.tick()
+    assert monitor.finish(TIMEOUT_SECONDS)
+    assert not Observation.objects.filter(seen_at__gt=Now())
 
 
 def test_hung_checks_delay_no_other_cluster(cluster, monitor, monkeypatch):
@@ -194,6 +251,7 @@ def test_a_host_is_checked_when_its_observation_is_old(host, run_round):
 
 def test_a_reconciler_leaves_claimed_clusters_to_the_monitor(cluster, monkeypatch):
     full = calls_of(monkeypatch, full_check, "observe_cluster")
+    monkeypatch.setattr(claims, "MAX_INTERVAL_SECONDS", 3600)
     claims.claim_due(1, 3600)
     sweep.check_unclaimed()
     assert full == []

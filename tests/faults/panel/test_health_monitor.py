@@ -37,6 +37,17 @@ def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):
     panel.remove(name)
 
 
+def test_a_monitor_that_hangs_is_replaced(production):
+    panel, name = production, unique("h")
+    panel.succeeded(panel.begin(name))
+    (hung,) = panel.monitors()
+    with frozen_without_locks(panel, hung):
+        until(lambda: set(panel.monitors()) - {hung}, 2 * TIMEOUT)
+        assert not alive(hung)
+    await_checks(panel, name)
+    panel.remove(name)
+
+
 def test_a_plain_celery_worker_has_a_monitor_that_ends_with_it(production):
     panel, name = production, unique("c")
     panel.succeeded(panel.begin(name))

@@ -1,0 +1,41 @@
+"""The worker kills a health monitor only when its heartbeats stop."""
+
+import os
+
+import pytest
+
+from etcdpanel import monitor
+from etcdpanel.monitor import MAX_SILENT_POLLS, Watchdog, send_heartbeat
+
+
+@pytest.fixture
+def watchdog(monkeypatch):
+    monkeypatch.setattr(monitor, "_POLL_SECONDS", 0)
+    watchdog = Watchdog()
+    yield watchdog
+    os.close(watchdog.write_fd)
+    os.close(watchdog._read_fd)
+
+
+@pytest.mark.parametrize(
+    ("polls_per_tick", "is_killed"),
+    [(MAX_SILENT_POLLS, False), (MAX_SILENT_POLLS + 1, True)],
+)
+def test_only_a_tick_beyond_the_limit_is_fatal(
+    watchdog, caplog, polls_per_tick, is_killed
+):
+    polls, kills = iter(range(3 * polls_per_tick + 1)), []
+
+    def has_exited():
+        poll = next(polls)
+        if poll % polls_per_tick == 0:
+            send_heartbeat(watchdog.write_fd)
+        return bool(kills) or poll == 3 * polls_per_tick
+
+    watchdog.watch(has_exited, lambda: kills.append(1))
+    assert bool(kills) == ("not responding" in caplog.text) == is_killed
+
+
+def test_a_worker_that_reads_no_heartbeats_does_not_block_the_monitor(watchdog):
+    for _ in range(100_000):  # more than the pipe holds
+        send_heartbeat(watchdog.write_fd)
