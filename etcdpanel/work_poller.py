@@ -1,4 +1,4 @@
-"""The lookout of a worker: it looks for work beside the bell and the scheduler.
+"""A worker's poller, which finds work even without task messages or the scheduler.
 
 It enqueues waiting work, and the checks of hosts and clusters when no periodic task has
 run for long. While there is no broker, or no pool process takes the messages (all may
