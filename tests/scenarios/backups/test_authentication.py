@@ -113,11 +113,11 @@ def test_authenticated_cluster_is_backed_up_and_restored(locked, line, host, nam
 
     # The old password comes back with the snapshot.
     call_member(endpoints(driven, name)[0], None, change_password)
-    wait_for_note(driven, name, "auth_on", "refuses")
+    wait_for_note(driven, name, "auth_on", "rejects")
     assert set_login(driven, name, SECOND)[0] == 200
     restore = f"/snapshots/{snapshot['id']}/restore/"
     submit_and_wait(driven, "POST", restore, {"in_place": True, "confirm": name})
-    wait_for_note(driven, name, "auth_on", "refuses")
+    wait_for_note(driven, name, "auth_on", "rejects")
     assert set_login(driven, name, FIRST)[0] == 200
     assert keys(driven, name, FIRST) == before
 
