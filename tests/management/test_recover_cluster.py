@@ -3,8 +3,10 @@
 import pytest
 
 from clusters.engine import sweep
-from clusters.models import Host
+from clusters.etcd.fake_client import call_fake
+from clusters.models import Host, Member
 from tests.drivers.world import World
+from tests.engine.backups.test_restore import lose_members, write_keys
 
 
 @pytest.fixture
@@ -41,3 +43,25 @@ def test_unknown_host_is_rejected(away, manage):
     done = manage("recover_cluster", "a", "--confirm", "a", "--hosts", "nowhere")
     assert done.code == 2
     assert "hosts: There is no host named nowhere." in done.err
+
+
+@pytest.mark.parametrize("state", ["stopped", "down"])
+def test_preview_says_since_when_the_survivor_missed_writes(
+    create, worker, manage, world, state
+):
+    assert create("--wait").code == 0
+    if state == "stopped":
+        assert manage("stop_member", "a", "etcd3", "--wait").code == 0
+    else:
+        assert manage("change_cluster", "a", "--repair", "off").code == 0
+        instance = Member.objects.get(name="etcd3").observation.facts["instance"]
+        call_fake(world.socket, "stop_instance", instance)
+    write_keys(world, "a", 5)
+    sweep.check_clusters()
+    lose_members(world, "etcd1", "etcd2")
+    survivor = Member.objects.get(name="etcd3")
+    since = survivor.stopped_at or survivor.observation.since
+    refused = manage("recover_cluster", "a", "--confirm", "b")
+    assert refused.code == 2
+    assert f"etcd3 has been {state} since {since:%Y-%m-%d %H:%M:%S} UTC" in refused.out
+    assert "All later writes will be lost" in refused.out

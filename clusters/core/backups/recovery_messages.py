@@ -39,3 +39,20 @@ def describe_missing_writes(count: int | None, seen_at: str) -> Text:
         "{count} writes are missing as of {when} UTC, and so are all later writes.",
         when=seen_at,
     )
+
+
+def describe_stale_survivor(member: str, since: str, *, is_stopped: bool) -> Text:
+    """Describe the loss when the survivor is down, so that its revision is unknown."""
+    if is_stopped:
+        return say(
+            "{member} has been stopped since {when} UTC. All later writes will be "
+            "lost, unless a snapshot has them.",
+            member=member,
+            when=since,
+        )
+    return say(
+        "{member} has been down since {when} UTC or earlier. All later writes will be "
+        "lost, unless a snapshot has them.",
+        member=member,
+        when=since,
+    )

@@ -49,7 +49,7 @@ class Command(OperationStartCommand):
         actor = Actor(user=None, via=Via.COMMAND)
         hosts = [name for part in args.hosts for name in part.split(",") if name]
         if not args.json:
-            self._print_relocations(args.name, hosts)
+            self._print_preview(args.name, hosts)
         question = _("Type %s to recreate all of its members: ")
         confirm = read_confirmation(self, args, args.name, question)
         operation = with_accepted_warnings(
@@ -67,8 +67,8 @@ class Command(OperationStartCommand):
         )
         return self.report_operation(args, operation)
 
-    def _print_relocations(self, name: str, hosts: Sequence[str]) -> None:
-        """Print the new hosts of members whose host is unreachable."""
+    def _print_preview(self, name: str, hosts: Sequence[str]) -> None:
+        """Print the members that move to another host, and the writes at risk."""
         found = queries.preview_recovery(name, hosts)
         for member in found.members:
             if member.goes_to:
@@ -84,6 +84,8 @@ class Command(OperationStartCommand):
             self.print_line(
                 _("All members will then run on one machine: %s.") % found.lone_host
             )
+        if all(problem.can_accept for problem in found.problems):
+            self.print_line(found.lost)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s is serving again.") % progress.cluster)

@@ -2,9 +2,11 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any
 from urllib.parse import urlsplit
 
+from clusters.core.backups.recovery_messages import describe_stale_survivor
 from clusters.core.errors import Problem
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.status import MemberStatus
@@ -23,6 +25,7 @@ from clusters.queries.backups.recovery_validation import (
 from clusters.queries.backups.snapshots import SnapshotRow, snapshot_row
 from clusters.queries.cluster_rows import find_cluster, observed_facts
 from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.texts import translate
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -123,12 +126,34 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
         needed=needed,
         can_return=remaining.can_return,
         problems=problems,
-        lost=describe_lost_writes(reached, known_revision),
+        lost=_describe_downtime(voters)
+        or describe_lost_writes(reached, known_revision),
         snapshot=snapshot_row(snapshot.pk) if snapshot else None,
         lone_host=_single_host(spec, target),
         places=relocation.usable if relocation.moving_members else (),
         request=_build_request(relocation, target, members, reached, snapshot),
     )
+
+
+def _describe_downtime(voters: Collection[Member]) -> str:
+    """Describe the survivor that went down last; return "" if one still responds."""
+    survivors = [row for row in voters if _survivor(row).is_left]
+    if any(_survivor(row).answers for row in survivors):
+        return ""
+    times = [(since, row) for row in survivors if (since := _down_since(row))]
+    if not times:
+        return ""
+    since, row = max(times, key=lambda pair: pair[0])
+    return translate(
+        describe_stale_survivor(
+            row.name, f"{since:%Y-%m-%d %H:%M:%S}", is_stopped=bool(row.stopped_at)
+        )
+    )
+
+
+def _down_since(row: Member) -> datetime | None:
+    observation = getattr(row, "observation", None)
+    return row.stopped_at or (observation.since if observation else None)
 
 
 def _relocation(
