@@ -131,13 +131,15 @@ class OperationStartCommand(PanelCommand):
     def _explain(
         self, progress: OperationProgress, write: Callable[[str], None]
     ) -> None:
-        """Print the outcome with its explanation, advice and evidence."""
+        """Print the outcome with its explanation, advice, evidence and error code."""
         write(self.outcome(progress))
         for line in (progress.explanation, progress.advice):
             if line:
                 write(line)
         for line in progress.evidence:
             write(f"  | {line}")
+        if progress.error_code:
+            write(_("Error code: %(code)s") % {"code": progress.error_code})
         if progress.can_skip_snapshot:
             write(
                 _("The safety snapshot was not taken, so the cluster was not changed.")

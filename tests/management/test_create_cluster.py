@@ -280,6 +280,7 @@ def test_failure_prints_the_reason_and_advice(create, worker, world):
     done = create("--wait")
     assert done.code == 1
     assert done.err.splitlines()[0] == "create of a: rejected."
+    assert done.err.splitlines()[-1] == f"Error code: {Operation.objects.get().code}"
     assert "a-etcd1-data" in done.err
     assert len(done.err.splitlines()) >= 2
 

@@ -12,7 +12,7 @@ from clusters.core.plan import StepKind
 from clusters.core.plan.turns import RolloutProgress
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
-from clusters.models.operation import OperationState
+from clusters.models.operation import FAILED_STATES, OperationState
 from clusters.models.step import StepState, get_rolling_progress
 from clusters.queries.codes import format_actor
 from clusters.queries.texts import translate, translate_evidence, translate_stored
@@ -68,6 +68,11 @@ class OperationRow:
     def condition(self) -> str:
         """Return the display state: `paused`, or else the stable state code."""
         return PAUSED if self.paused_at else self.state
+
+    @property
+    def error_code(self) -> str:
+        """Return the code if the operation failed, otherwise an empty string."""
+        return self.code if self.state in FAILED_STATES else ""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

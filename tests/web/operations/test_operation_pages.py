@@ -415,3 +415,10 @@ def test_rolling_operation_groups_steps_by_member(visitor, docker):
         "Restart etcd2 1/2",
         "etcd1 0/1",
     ]
+
+
+@pytest.mark.parametrize("state", ["failed", "rejected", "cancelled", "succeeded"])
+def test_only_a_failure_shows_its_error_code(visitor, docker, state):
+    operation = builders.end(builders.operation_row("demo"), state, code="disk_full")
+    is_shown = "Error code: disk_full" in show(visitor, operation).text
+    assert is_shown == (state in {"failed", "rejected"})
