@@ -185,3 +185,23 @@ def test_the_commands_for_processes_need_no_etcdctl_on_the_path(db):
     )
     assert version.startswith("etcdctl version")
     assert commands.docker == ""
+
+
+@pytest.mark.parametrize(
+    ("undos", "text"),
+    [
+        (0, "Restored on"),
+        (1, "Undoing again returns to the restored data"),
+        (2, "Restored on"),
+    ],
+)
+def test_an_undo_is_not_shown_as_a_restore(visitor, cluster, undos, text):
+    record_restore(cluster)
+    for request in [{}, *[{"undo": True}] * undos]:
+        operation = builders.operation_row("demo", "restore", request=request)
+        operation.steps.create(seq=0, kind="keep_data", state="succeeded")
+        builders.end(operation)
+    assert text in visitor.get("/clusters/demo/").root.id("banner").text
+    activity = visitor.get("/operations/").text
+    assert activity.count("Restore demo") == 1
+    assert activity.count("Undo the restore of demo") == undos

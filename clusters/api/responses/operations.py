@@ -42,6 +42,7 @@ class OperationRowAnswer(Answer):
         help_text="The user who paused the operation; etcdpanel if a member failed to "
         "start."
     )
+    is_undo = BooleanField(help_text="Whether this restore undoes the previous one.")
 
 
 class StepAnswer(Answer):

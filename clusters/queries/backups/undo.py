@@ -3,15 +3,19 @@
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from itertools import takewhile
 from typing import Any
 
 from django.utils import timezone
 
 from clusters.core.errors import Problem
+from clusters.core.plan import StepKind
 from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.models import Cluster, Snapshot
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.operation import OperationKind
+from clusters.models.step import StepState
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
     restore_problems,
@@ -33,11 +37,15 @@ class PreRestoreData:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class PreRestoreView:
-    """A cluster's pre-restore data; `since` is the time of the restore."""
+    """A cluster's pre-restore data; `since` is the time of the restore.
+
+    `is_undone` means that the restore was undone, so this is the restored data.
+    """
 
     since: datetime
     kept_until: datetime
     snapshot: SnapshotRow | None = None
+    is_undone: bool = False
 
 
 def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
@@ -57,12 +65,31 @@ def find_pre_restore_data(cluster: Cluster) -> PreRestoreData | None:
 
 
 def pre_restore_view(name: str) -> PreRestoreView | None:
-    previous = find_pre_restore_data(find_cluster(name))
+    cluster = find_cluster(name)
+    previous = find_pre_restore_data(cluster)
     if previous is None:
         return None
     until = previous.since + timedelta(days=PRE_RESTORE_DATA_DAYS)
     snapshot = snapshot_row(previous.snapshot.pk) if previous.snapshot else None
-    return PreRestoreView(since=previous.since, kept_until=until, snapshot=snapshot)
+    return PreRestoreView(
+        since=previous.since,
+        kept_until=until,
+        snapshot=snapshot,
+        is_undone=_is_undone(cluster),
+    )
+
+
+def _is_undone(cluster: Cluster) -> bool:
+    """Return whether an odd number of undos followed the last restore."""
+    restores = Operation.objects.filter(
+        cluster=cluster,
+        kind=OperationKind.RESTORE,
+        steps__kind=StepKind.COMMIT_DATA,
+        steps__state=StepState.SUCCEEDED,
+    )
+    requests = restores.order_by("-created_at").values_list("request", flat=True)
+    undos = list(takewhile(lambda request: request.get("undo"), requests))
+    return len(undos) % 2 == 1
 
 
 def save_pre_restore_request(cluster: Cluster) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from typing import Any
 from django.db.models import Q
 
 from clusters.core.errors import NotFoundError
+from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import StepKind
 from clusters.core.plan.turns import RolloutProgress
 from clusters.core.text import say
@@ -63,6 +64,13 @@ class OperationRow:
     is_over: bool
     paused_at: datetime | None
     paused_by: str
+    is_undo: bool = False
+
+    @property
+    def title(self) -> str:
+        if self.is_undo:
+            return translate(say("Undo the restore of {name}", name=self.cluster))
+        return translate(OPERATIONS[self.kind].title(self.cluster))
 
     @property
     def condition(self) -> str:
@@ -254,6 +262,7 @@ def _row(operation: Operation) -> dict[str, Any]:
         "is_over": operation.is_over,
         "paused_at": operation.paused_at,
         "paused_by": format_actor(operation.pause_actor) if operation.paused_at else "",
+        "is_undo": bool(operation.request.get("undo")),
     }
 
 
