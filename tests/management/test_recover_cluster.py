@@ -65,3 +65,10 @@ def test_preview_says_since_when_the_survivor_missed_writes(
     assert refused.code == 2
     assert f"etcd3 has been {state} since {since:%Y-%m-%d %H:%M:%S} UTC" in refused.out
     assert "All later writes will be lost" in refused.out
+
+
+def test_healthy_cluster_needs_no_recovery(create, worker, manage):
+    assert create("--wait").code == 0
+    refused = manage("recover_cluster", "a", "--confirm", "a")
+    assert (refused.code, refused.out) == (2, "")
+    assert refused.err == "name: a has a quorum, so it needs no recovery.\n"

@@ -267,8 +267,8 @@ CLUSTER_ACTIONS = (
         page=PageText(
             title=say("Restore the members of {name}?"),
             description=say(
-                "etcd's member list was changed outside the panel. The cluster gets "
-                "its configured members back."
+                "If etcd's member list was changed outside the panel, the cluster "
+                "gets its configured members back."
             ),
             button=say("Restore the members"),
             footnote=_DATA_KEPT,
@@ -277,7 +277,7 @@ CLUSTER_ACTIONS = (
             "keep": PageText(
                 title=say("Keep the members of {name} as they are?"),
                 description=say(
-                    "etcd's member list was changed outside the panel. The "
+                    "If etcd's member list was changed outside the panel, the "
                     "configuration is updated to match it."
                 ),
                 button=say("Update the configuration"),

@@ -155,7 +155,7 @@ class SavePreviousData(_SaveVolumes):
     def apply(self, job: Job, observed: Manifest | None) -> None:
         stored = Cluster.objects.get(name=job.spec.name).earlier
         if not stored:
-            text = say("{name} was not restored.", name=job.spec.name)
+            text = say("{name} has no restore to undo.", name=job.spec.name)
             raise BackendError(text, code="nothing_to_undo")
         spec = ClusterSpec.from_json(stored["spec"])
         previous = replace(_with_step_tag(job), spec=spec, images={})

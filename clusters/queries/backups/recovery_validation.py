@@ -59,7 +59,7 @@ def recovery_problems(
     """Yield the problems; `snapshot` is the source if no member has data."""
     name = cluster.name
     if remaining.serving >= remaining.needed:
-        text = say("{name} has a quorum. Replace the lost members.", name=name)
+        text = say("{name} has a quorum, so it needs no recovery.", name=name)
         yield Problem(field="name", code="has_quorum", text=text)
         return
     if not remaining.has_data and snapshot is None:

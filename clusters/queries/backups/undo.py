@@ -106,7 +106,7 @@ def undo_problems(name: str) -> Iterator[Problem]:
     cluster = find_cluster(name)
     previous = find_pre_restore_data(cluster)
     if not cluster.earlier:
-        text = say("{name} was not restored.", name=name)
+        text = say("{name} has no restore to undo.", name=name)
         yield Problem(field="name", code="nothing_to_undo", text=text)
     elif previous is None:
         text = say("The pre-restore data of {name} has been removed.", name=name)

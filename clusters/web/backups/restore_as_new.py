@@ -34,8 +34,8 @@ class RestoreForm(BaseOptionsForm):
         self.fields["version"].help_text = _("The snapshot's etcd version or newer.")
         for name in _PORTS:
             self.fields[name].help_text = _(
-                "One per member, separated by commas. Default: those of the deleted "
-                "cluster if they are free, otherwise free ports."
+                "One per member, separated by commas. Default: free ports, preferably "
+                "those of the old cluster if it was deleted."
             )
         self.add_aria_attributes()
 

@@ -143,4 +143,10 @@ def test_in_place_restore_requires_confirmation(visitor, kept):
 def test_without_a_restore_there_is_nothing_to_undo(visitor, kept):
     assert "no restore to undo" in visitor.get("/clusters/a/undo-restore/").text
     refused = visitor.post("/clusters/a/undo-restore/", confirm="a")
-    assert "a was not restored." in refused.text
+    assert "a has no restore to undo." in refused.text
+
+
+def test_restore_form_does_not_call_a_live_cluster_deleted(visitor, kept):
+    text = visitor.get(f"/snapshots/{kept.pk}/restore/").text
+    assert "Default: free ports" in text
+    assert "the deleted cluster" not in text

@@ -195,3 +195,9 @@ def test_invalid_option_is_a_field_error(visitor, demo):
     assert "Use a whole number from 100" in page.notes("options.snapshot_count")
     assert page.notes("options.max_wals")
     assert not page.root.all("button", cls="primary")
+
+
+def test_sync_page_does_not_claim_a_change_that_did_not_happen(visitor, demo):
+    text = visitor.get("/clusters/demo/sync-members/").text
+    assert "etcd's member list matches the configuration." in text
+    assert "was changed outside the panel." not in text
