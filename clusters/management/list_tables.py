@@ -58,6 +58,8 @@ def _problem(cluster: ClusterRow) -> str:
     summary = cluster.verdict
     if summary.state in OK_STATES:
         return ""
+    if summary.state == ClusterState.UNKNOWN:
+        return " ".join(filter(None, (summary.what, summary.do, summary.why)))
     return summary.what if summary.code else summary.why or summary.what
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from clusters.core.text import say
 from clusters.management.tables import display_width
-from clusters.models import Operation
+from clusters.models import Observation, Operation
 from tests import builders
 from tests.management.conftest import FakeTerminal
 from tests.queries.conftest import observe  # noqa: F401 (a fixture)
@@ -148,3 +148,10 @@ def test_operations_can_be_filtered_by_cluster_and_state(manage, create):
     assert manage("list_operations", "--cluster", "c").out == "No operations found.\n"
     assert manage("list_operations", "--state", "x").err.startswith("state: Choose one")
     assert manage("list_operations", "--limit", "0").err.startswith("limit: Choose fr")
+
+
+def test_stale_cluster_says_that_checks_have_stopped(manage, three):
+    Observation.objects.update(seen_at="2020-01-01T00:00Z")
+    row = manage("list_clusters", "--check").out.splitlines()[1]
+    assert "Last checked more than" in row
+    assert "Check that the panel's worker is running. Last known state: 3 of 3" in row
