@@ -16,7 +16,7 @@ from clusters.management.progress_display import select_display
 from clusters.models import Operation
 from clusters.models.operation import OperationState
 from clusters.queries import OperationProgress
-from clusters.queries.codes import translate_code
+from clusters.queries.codes import format_kind, translate_code
 
 WAIT_SECONDS = 900
 
@@ -57,7 +57,10 @@ class OperationStartCommand(PanelCommand):
         return _("Requested: %(kind)s of %(cluster)s.")
 
     def outcome(self, progress: OperationProgress) -> str:
-        params = {"kind": translate_code(progress.kind), "cluster": progress.cluster}
+        params = {
+            "kind": format_kind(progress.kind, is_undo=progress.is_undo),
+            "cluster": progress.cluster,
+        }
         template = _("%(kind)s of %(cluster)s: %(state)s.")
         return template % {**params, "state": translate_code(progress.condition)}
 

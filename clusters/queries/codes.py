@@ -149,6 +149,14 @@ def translate_code(code: str) -> str:
     return gettext(code) if code in _CODES else code
 
 
+def format_kind(kind: str, *, is_undo: bool = False) -> str:
+    """Translate an operation's kind, using the current name of a renamed one."""
+    if is_undo:
+        return gettext("undo")
+    renamed = {"prove": gettext("verify"), "align": gettext("sync")}
+    return renamed.get(kind) or translate_code(kind)
+
+
 def translate_step(key: str) -> str:
     """Translate a step key, which is its kind followed by its target."""
     kind, space, target = key.partition(" ")
@@ -164,7 +172,7 @@ def format_actor(name: str) -> str:
     """Return a user name, or the translated "(interface)" if there was no user."""
     if not name.startswith("("):
         return name
-    return gettext("({door})").replace("{door}", translate_code(name[1:-1]))
+    return gettext("({interface})").replace("{interface}", translate_code(name[1:-1]))
 
 
 def translate_codes(codes: str) -> str:

@@ -155,3 +155,14 @@ def test_stale_cluster_says_that_checks_have_stopped(manage, three):
     row = manage("list_clusters", "--check").out.splitlines()[1]
     assert "Last checked more than" in row
     assert "Check that the panel's worker is running. Last known state: 3 of 3" in row
+
+
+@pytest.mark.parametrize(
+    ("kind", "stored", "label"),
+    [("prove", {}, "verify"), ("align", {}, "sync"), ("restore", {"undo": 1}, "undo")],
+)
+def test_text_output_uses_current_names_of_kinds(manage, three, kind, stored, label):
+    builders.end(builders.operation_row("a", kind, request=stored))
+    assert manage("list_operations").out.splitlines()[1].split()[3] == label
+    assert f"Last operation: {label}: " in manage("show_cluster", "a").out
+    assert manage("list_operations", "--json").json()[0]["kind"] == kind

@@ -35,3 +35,9 @@ def test_last_superuser_cannot_be_demoted(manage):
     assert done.code == 3
     assert "root is the last admin who can log in." in done.err
     assert User.objects.get(username="root").is_superuser
+
+
+def test_unknown_role_lists_only_the_current_names(manage):
+    done = manage("set_role", "ann", "boss")
+    assert done.code == 2
+    assert done.err == "role: Choose one of: viewer, operator, admin.\n"

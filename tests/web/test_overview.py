@@ -187,6 +187,7 @@ def test_column_header_toggles_the_sort_order(visitor, mixed):
 
     page = visitor.get("/", q="red")
     assert heads(page)["State"]["aria-sort"] == "ascending"
+    assert "Verified backup" in heads(page)
     page = follow(visitor, heads(page)["Name"].one("a"))
     page = follow(visitor, heads(page)["Name"].one("a"))
     assert heads(page)["Name"]["aria-sort"] == "descending"

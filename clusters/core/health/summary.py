@@ -217,7 +217,10 @@ def _recovery_advice(
         )
         advice = data_loss_advice(remedy, ", ".join(lost))
     elif all(member.is_stopped for member in down):
-        advice = say("Start it again when you are done; the panel does not.")
+        advice = say(
+            "The panel does not restart members that a user stopped. Start them when "
+            "ready."
+        )
     elif MemberStatus.UNSTARTED in statuses:
         advice = (
             say(

@@ -247,7 +247,7 @@ DISCOVERY_FIELDS = _table(
     RequestField(
         name="store",
         label=say("Discovery store"),
-        help=say("Its name. Default: the store on the same host."),
+        help=say("Name of the discovery store. Default: the store on the same host."),
         metavar="NAME",
     ),
     RequestField(

@@ -17,7 +17,7 @@ from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
 from clusters.queries import ClusterPage, DatabaseSpace
 from clusters.queries.clusters.client_commands import member_list_for_terminal
-from clusters.queries.codes import translate_code
+from clusters.queries.codes import format_kind
 from clusters.queries.texts import translate
 
 
@@ -69,7 +69,7 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     yield ""
     yield from _connection_lines(page)
     for operation in page.operations[:1]:
-        kind = translate_code(operation.kind)
+        kind = format_kind(operation.kind, is_undo=operation.is_undo)
         text = _format_state(kind, operation.state, operation.explanation)
         yield _("Last operation: %s") % text
 

@@ -25,7 +25,7 @@ _COLUMNS: tuple[tuple[str, LazyText, bool], ...] = (
     ("version", gettext_lazy("Version"), False),
     ("host", gettext_lazy("Host"), False),
     ("database", gettext_lazy("Database"), True),
-    ("backup", gettext_lazy("Backup"), False),
+    ("backup", gettext_lazy("Verified backup"), False),
     ("since", gettext_lazy("Since"), True),
 )
 
