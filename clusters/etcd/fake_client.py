@@ -1,4 +1,4 @@
-"""Fake etcd client for tests.
+"""Socket transport to the fake backend, for tests.
 
 The fake backend is a separate server (tests/drivers/world.py): it outlives workers as a
 real engine or store does, counts calls, and fails on demand. Each call uses one

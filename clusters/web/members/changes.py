@@ -1,4 +1,7 @@
-"""The pages of the declared cluster actions: the form, its plan, the confirmation."""
+"""The generic page for every declared cluster action: form, plan and confirmation.
+
+Besides member changes, this includes options, upgrades and database maintenance.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
