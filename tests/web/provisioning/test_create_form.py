@@ -1,5 +1,7 @@
 """The create form as it is first shown."""
 
+import re
+
 import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
@@ -256,7 +258,11 @@ def test_a_preview_reads_hosts_and_stores_once(visitor, docker):
     answers = visitor.answers()
     with CaptureQueriesContext(connection) as captured:
         assert visitor.post("/clusters/new/preview/", answers).status == 200
-    reads = [query["sql"].partition(' FROM "clusters_')[2] for query in captured]
+    # The query's own table: Django gives that of a subquery an alias such as U0.
+    own_table = re.compile(r' FROM "clusters_(?!\w+" U\d)(.*)')
+    reads = [
+        found[1] for query in captured if (found := own_table.search(query["sql"]))
+    ]
     for table in ('host" LEFT', 'portlease"', 'store" LEFT'):
         assert len([read for read in reads if read.startswith(table)]) == 1, table
-    assert len([read for read in reads if read]) <= 10
+    assert len(reads) <= 10
