@@ -103,7 +103,7 @@ def test_upload_over_the_size_cap_is_rejected(tmp_path, monkeypatch):
     pieces = [sample(), *[bytes(MIB)] * 8]
     code, text = upload_error(tmp_path, *pieces, capacity=4 * MIB)
     assert code == "snapshots_full"
-    assert "leave 4 MB" in text
+    assert "leave only 4 MB" in text
 
 
 def test_concurrent_uploads_share_the_size_cap(tmp_path, monkeypatch):
