@@ -116,7 +116,9 @@ class HostFacts:
 
     `disk_free` and `disk_size` are in bytes. `repository` is the source of its images.
     `clock_ahead` is its clock's lead over the panel's, in seconds. `engine_id`
-    identifies the engine regardless of its address.
+    identifies the engine or machine regardless of its address. `address` is the
+    detected IPv4 address at which other machines reach it. `host_key` and
+    `jump_host_key` are the fingerprints that its SSH servers presented.
     """
 
     usable: bool
@@ -129,6 +131,10 @@ class HostFacts:
     repository: str = ""
     clock_ahead: float | None = None
     processors: int | None = None
+    address: str = ""
+    architecture: str = ""
+    host_key: str = ""
+    jump_host_key: str = ""
     orphans: tuple[Orphan, ...] = ()
     code: str = ""
     reason: Text = NOTHING

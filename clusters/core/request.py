@@ -109,13 +109,22 @@ class ClusterRequest:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostCandidate:
-    """A host available for members. `leased` maps allocated ports to clusters."""
+    """A host available for members. `leased` maps allocated ports to clusters.
+
+    Hosts with the same `machine` share their ports; it is empty for the panel's own.
+    Other machines reach it at `address`, which is empty if unknown. A host that
+    `is_drained` gets no new members.
+    """
 
     name: str
     kind: HostKind
     image_repository: str = ""
     facts: HostFacts | None = None
     leased: Mapping[int, str] = field(default_factory=dict)
+    machine: str = ""
+    address: str = ""
+    zone: str = ""
+    is_drained: bool = False
 
     @property
     def capabilities(self) -> HostCapabilities:

@@ -9,6 +9,7 @@ from clusters.core.capabilities import (
     DOCKER_HOST,
     MEMORY_HOST,
     PROCESS_HOST,
+    SYSTEMD_HOST,
     HostCapabilities,
 )
 from clusters.core.discovery_config import NO_DISCOVERY_CONFIG, DiscoveryConfig, DnsKind
@@ -30,6 +31,7 @@ class HostKind(StrEnum):
     MEMORY = "memory"
     PROCESS = "process"
     DOCKER = "docker"
+    SYSTEMD = "systemd"
 
     @property
     def capabilities(self) -> HostCapabilities:
@@ -41,6 +43,8 @@ class HostKind(StrEnum):
                 return PROCESS_HOST
             case HostKind.DOCKER:
                 return DOCKER_HOST
+            case HostKind.SYSTEMD:
+                return SYSTEMD_HOST
 
 
 class BootstrapMode(StrEnum):
@@ -80,6 +84,10 @@ class MemberSpec:
     `address` is its fixed IPv4 address on the cluster's network, if it needs one, and
     `aliases` are its additional host names there.
 
+    `published_address` is set in a cluster that spans machines: the IPv4 address of the
+    member's machine, on which its ports are published and which it advertises. Without
+    it, the member uses the cluster's bind address and network.
+
     `etcd_id`, `volume` and `initial_cluster` are set for members that joined later.
     etcd derives their IDs from the time, so they cannot be predicted. Until it has
     joined, such a member is a learner without an ID.
@@ -100,6 +108,7 @@ class MemberSpec:
     initial_cluster: str = ""
     counts: bool = True
     is_stopped: bool = False
+    published_address: str = ""
 
     @property
     def waits_to_join(self) -> bool:
@@ -250,16 +259,25 @@ class ClusterSpec:
         """Return the host name by which the other members reach the member."""
         if self.bootstrap == BootstrapMode.DNS_SRV:
             return f"{member.name}.{self.ticket.domain}"
-        return member.name if self.capabilities.networks else self.address_of(member)
+        return member.name if self.peers_by_name(member) else self.address_of(member)
+
+    def peers_by_name(self, member: MemberSpec) -> bool:
+        """Return whether peers dial the member's container, not its published ports."""
+        return self.capabilities.networks and not member.published_address
+
+    @property
+    def is_published(self) -> bool:
+        """Return whether any member advertises the address of its machine."""
+        return any(member.published_address for member in self.members)
 
     def peer_url(self, member: MemberSpec) -> str:
         """Return the URL at which the other members reach the member."""
-        port = PEER_PORT if self.capabilities.networks else member.peer_port
+        port = PEER_PORT if self.peers_by_name(member) else member.peer_port
         return Endpoint(host=self.host_name(member), port=port).url
 
     def client_url(self, member: MemberSpec) -> str:
         """Return the URL that the member advertises to clients."""
-        port = CLIENT_PORT if self.capabilities.networks else member.client_port
+        port = CLIENT_PORT if self.peers_by_name(member) else member.client_port
         return Endpoint(host=self.host_name(member), port=port).url
 
     def published_client(self, member: MemberSpec) -> Endpoint:
@@ -285,9 +303,13 @@ class ClusterSpec:
         """
         return min(self.voters, key=self.peer_url)
 
-    def address_of(self, member: MemberSpec) -> str:  # noqa: ARG002 (members share one bind address)
-        """Return the IP address at which the member's ports are published."""
-        return self.dial_address
+    def address_of(self, member: MemberSpec) -> str:
+        """Return the IP address at which clients reach the member's ports."""
+        return member.published_address or self.dial_address
+
+    def bind_address_of(self, member: MemberSpec) -> str:
+        """Return the IP address to which the member's ports are bound on its host."""
+        return member.published_address or self.bind_address
 
     @property
     def dial_address(self) -> str:
@@ -332,7 +354,12 @@ class ClusterSpec:
         return spec_hash(self.as_json())
 
     def as_json(self) -> dict[str, Any]:
-        return asdict(self)
+        """Serialize, omitting an empty `published_address` to keep old hashes."""
+        values = asdict(self)
+        for member in values["members"]:
+            if not member["published_address"]:
+                del member["published_address"]
+        return values
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:

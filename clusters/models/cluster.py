@@ -195,6 +195,9 @@ class Member(models.Model):
     address = models.GenericIPAddressField(
         _("IP address on the network"), null=True, blank=True
     )
+    published_address = models.GenericIPAddressField(
+        _("published address"), null=True, editable=False
+    )
     aliases = models.JSONField(
         _("aliases on the network"), default=list, blank=True, editable=False
     )
@@ -239,6 +242,7 @@ class Member(models.Model):
             initial_cluster=self.initial_cluster,
             counts=self.counts,
             is_stopped=self.stopped_at is not None,
+            published_address=self.published_address or "",
         )
 
 

@@ -5,13 +5,16 @@ from typing import ClassVar
 from django.db import models, transaction
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.etcd.access import Trust
+from clusters.core.hosts.access import Authentication, HostAccess, SshAccess
 from clusters.core.names import DNS_LABEL
 from clusters.core.spec import HostKind
+from clusters.models.encryption import decrypt_fields
 from clusters.models.installation import Installation
 
 
 class Host(models.Model):
-    """A Docker engine, or this machine running members as plain processes."""
+    """A Docker engine, a machine with systemd, or a worker that runs processes."""
 
     name = models.SlugField(_("name"), max_length=40, unique=True)
     kind = models.CharField(
@@ -31,7 +34,22 @@ class Host(models.Model):
         blank=True,
         help_text=_("Where images are pulled from. Default: as in the settings."),
     )
-    # The ID of the Docker engine that has its members; empty until first observed.
+    # Overrides the address that the host check detects.
+    advertise_address = models.GenericIPAddressField(
+        _("advertise address"), protocol="IPv4", null=True, blank=True
+    )
+    zone = models.CharField(_("zone"), max_length=63, blank=True, default="")
+    authentication = models.CharField(max_length=10, default="", editable=False)
+    # `private_key` for an SSH key of its own; `ca`, `certificate` and `key` for TLS.
+    encrypted_credentials = models.TextField(default="", editable=False)
+    # Pinned fingerprints; see core.hosts.access.SshAccess.
+    host_key = models.CharField(max_length=100, default="", editable=False)
+    jump_host = models.CharField(max_length=300, default="", editable=False)
+    jump_host_key = models.CharField(max_length=100, default="", editable=False)
+    # The name of the worker machine that has a process host; empty: any worker.
+    worker = models.CharField(max_length=63, default="", editable=False)
+    is_drained = models.BooleanField(default=False, editable=False)
+    # The ID of the engine or machine that has its members; empty until first observed.
     engine_id = models.CharField(max_length=120, blank=True, editable=False)
     created_at = models.DateTimeField(_("created"), auto_now_add=True)
 
@@ -52,6 +70,26 @@ class Host(models.Model):
 
     def __str__(self) -> str:
         return self.name
+
+    @property
+    def access(self) -> HostAccess:
+        """Return the credentials; DecryptionError if the secret key has changed."""
+        if self.authentication == Authentication.ENVIRONMENT:
+            return None
+        secrets = decrypt_fields(self.encrypted_credentials)
+        if self.authentication == Authentication.TLS:
+            return Trust(
+                roots=secrets.get("ca", ""),
+                cert=secrets.get("certificate", ""),
+                key=secrets.get("key", ""),
+            )
+        return SshAccess(
+            address=self.address,
+            private_key=secrets.get("private_key") or Installation.ssh_private_key(),
+            host_key=self.host_key,
+            jump_host=self.jump_host,
+            jump_host_key=self.jump_host_key,
+        )
 
     @classmethod
     def make_first(cls) -> None:

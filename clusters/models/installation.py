@@ -2,8 +2,12 @@
 
 import uuid
 
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from django.db import models
 from django.utils.translation import gettext_lazy as _
+
+from clusters.models.encryption import decrypt_fields, encrypt_fields
 
 
 class Installation(models.Model):
@@ -21,6 +25,9 @@ class Installation(models.Model):
     snapshot_warnings = models.JSONField(default=dict, editable=False)
     # When a worker's pool last ran a periodic task.
     last_task_at = models.DateTimeField(null=True, editable=False)
+    # The panel's own SSH key, generated on first use.
+    ssh_key = models.TextField(default="", editable=False)
+    encrypted_ssh_key = models.TextField(default="", editable=False)
 
     class Meta:
         verbose_name = _("panel identity")
@@ -34,3 +41,34 @@ class Installation(models.Model):
         """Return the panel's ID, creating it on first use."""
         row, _is_new = cls.objects.get_or_create(only=True)
         return str(row.id)
+
+    @classmethod
+    def ssh_public_key(cls) -> str:
+        """Return the panel's public key as a line for `authorized_keys`."""
+        return cls._with_ssh_key().ssh_key
+
+    @classmethod
+    def ssh_private_key(cls) -> str:
+        """Return the private key; DecryptionError if the secret key has changed."""
+        return str(decrypt_fields(cls._with_ssh_key().encrypted_ssh_key)["private_key"])
+
+    @classmethod
+    def _with_ssh_key(cls) -> "Installation":
+        row, _is_new = cls.objects.get_or_create(only=True)
+        if row.ssh_key:
+            return row
+        key = Ed25519PrivateKey.generate()
+        public = key.public_key().public_bytes(
+            serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH
+        )
+        private = key.private_bytes(
+            serialization.Encoding.PEM,
+            serialization.PrivateFormat.OpenSSH,
+            serialization.NoEncryption(),
+        )
+        # Conditional, so that concurrent callers all get the first key.
+        cls.objects.filter(ssh_key="").update(
+            ssh_key=f"{public.decode()} etcdpanel",
+            encrypted_ssh_key=encrypt_fields({"private_key": private.decode()}),
+        )
+        return cls.objects.get()

@@ -228,6 +228,7 @@ def _save_new_members(cluster: Cluster, new_members: Collection[MemberSpec]) -> 
             peer_port=planned.peer_port,
             role=planned.role,
             address=planned.address or None,
+            published_address=planned.published_address or None,
             volume=planned.volume,
             counts=False,
         )

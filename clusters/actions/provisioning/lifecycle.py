@@ -214,6 +214,7 @@ def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
             peer_port=planned.peer_port,
             role=planned.role,
             address=planned.address or None,
+            published_address=planned.published_address or None,
             aliases=list(planned.aliases),
         )
         PortLease.objects.bulk_create(

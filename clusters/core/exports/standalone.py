@@ -67,7 +67,7 @@ def build_standalone_container(
         network=spec.network_name,
         aliases=network_aliases(spec, member),
         address=member.address if _has_external_zone(spec) else "",
-        bind_address=spec.bind_address,
+        bind_address=spec.bind_address_of(member),
         published={CLIENT_PORT: member.client_port, PEER_PORT: member.peer_port},
         # The panel's name server is not exported, and nothing needs it.
         name_servers=() if spec.has_own_dns else spec.ticket.name_servers,

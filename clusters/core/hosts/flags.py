@@ -87,7 +87,8 @@ def _address_flags(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     if spec.capabilities.networks:
         listen, client, peer = ANY_ADDRESS, CLIENT_PORT, PEER_PORT
     else:
-        listen, client, peer = spec.bind_address, member.client_port, member.peer_port
+        listen = spec.bind_address_of(member)
+        client, peer = member.client_port, member.peer_port
     return (
         f"--name={member.name}",
         f"--listen-client-urls={Endpoint(host=listen, port=client).url}",

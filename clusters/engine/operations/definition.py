@@ -199,4 +199,9 @@ def _get_location_fields(member: MemberSpec) -> dict[str, Any]:
     """Return the member's host, address and ports, which may have changed."""
     ports = {name: getattr(member, name) for name in _PORT_FIELDS}
     host = Host.objects.get(name=member.host)
-    return {"host": host, "address": member.address or None, **ports}
+    return {
+        "host": host,
+        "address": member.address or None,
+        "published_address": member.published_address or None,
+        **ports,
+    }

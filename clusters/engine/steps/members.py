@@ -173,7 +173,7 @@ def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
         "version": spec.version,
         "image": job.images.get(member.host, ""),
         "flags": flags,
-        "bind_address": spec.bind_address,
+        "bind_address": spec.bind_address_of(member),
         "client_port": member.client_port,
         "peer_port": member.peer_port,
         "network": spec.network_name if spec.capabilities.networks else "",

@@ -60,7 +60,7 @@ def machine_key(host: Host) -> str:
     """
     capabilities = HostKind(host.kind).capabilities
     local = capabilities.local or (
-        capabilities.local_by_socket
+        capabilities.socket_is_local
         and (not host.address or host.address.startswith(("unix://", "npipe://")))
     )
     return "" if local else host.address or host.name
@@ -75,6 +75,10 @@ def _candidate(host: Host, leased: Mapping[int, str]) -> HostCandidate:
         image_repository=host.image_repository or observed_repository,
         facts=facts,
         leased=leased,
+        machine=machine_key(host),
+        address=host.advertise_address or (facts.address if facts else ""),
+        zone=host.zone,
+        is_drained=host.is_drained,
     )
 
 
