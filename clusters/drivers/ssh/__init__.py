@@ -1,0 +1,13 @@
+"""The SSH transport that drivers use to run scripts and to forward sockets."""
+
+from clusters.drivers.ssh.connection import SshConnection
+from clusters.drivers.ssh.errors import CommandCanceled
+from clusters.drivers.ssh.values import CommandResult, Fingerprints, Target
+
+__all__ = [
+    "CommandCanceled",
+    "CommandResult",
+    "Fingerprints",
+    "SshConnection",
+    "Target",
+]

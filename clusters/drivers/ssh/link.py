@@ -1,0 +1,153 @@
+"""The live connection to a host, and its replacement when it is lost.
+
+Everything here runs in the event loop's thread.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import asyncssh
+
+from clusters.core.errors import BackendError, Unavailable
+from clusters.drivers.ssh import errors
+from clusters.drivers.ssh.login import Login, is_prohibited
+from clusters.drivers.ssh.loop import spawn
+from clusters.drivers.ssh.values import Fingerprints, Server
+
+# sshd allows 10 sessions per connection by default. Forwards do not count.
+MAX_SESSIONS = 8
+IDLE_SECONDS = 300.0
+# Calls fail at once for this long after a timeout, so that callers do not each wait.
+TIMEOUT_BACKOFF_SECONDS = 5.0
+# Likewise after a rejected login, because servers ban clients that keep trying.
+REJECTION_BACKOFF_SECONDS = 2.0
+# A failure that took this long, such as "No route to host", counts as a timeout.
+_SLOW_SECONDS = 2.0
+
+
+class Link:
+    """An authenticated connection, which closes when it is idle or retired."""
+
+    def __init__(self, connection: asyncssh.SSHClientConnection) -> None:
+        self.connection = connection
+        self.slots = asyncio.Semaphore(MAX_SESSIONS)
+        self.open_sessions = 0
+        self.abandoned_sessions = 0
+        self._users = 0
+        self._retired = False
+        self._idle_timer: asyncio.TimerHandle | None = None
+        self._close_if_unused()
+
+    @property
+    def is_closed(self) -> bool:
+        return self.connection.is_closed()
+
+    @property
+    def is_usable(self) -> bool:
+        return not self._retired and not self.is_closed
+
+    @contextmanager
+    def in_use(self) -> Iterator[None]:
+        """Keep the connection open for the duration of a command or a forward."""
+        self._users += 1
+        if self._idle_timer is not None:
+            self._idle_timer.cancel()
+        try:
+            yield
+        finally:
+            self._users -= 1
+            self._close_if_unused()
+
+    def retire(self) -> None:
+        """Take no new users, and close once the current ones have finished."""
+        self._retired = True
+        self._close_if_unused()
+
+    def _close_if_unused(self) -> None:
+        if self._users:
+            return
+        if self._idle_timer is not None:
+            self._idle_timer.cancel()
+        if self._retired:
+            self.connection.close()
+        else:
+            loop = asyncio.get_running_loop()
+            self._idle_timer = loop.call_later(IDLE_SECONDS, self.retire)
+
+
+class Dialer:
+    """Provides a host's link. Concurrent callers share one connection attempt."""
+
+    def __init__(self, server: Server, jump: Server | None, private_key: str) -> None:
+        self.server = server
+        self._login = Login(server, private_key)
+        self._jump = Login(jump, private_key) if jump else None
+        self._link: Link | None = None
+        self._attempt: asyncio.Task[Link] | None = None
+        self._failure: tuple[float, BackendError] | None = None
+
+    @property
+    def fingerprints(self) -> Fingerprints:
+        jump = self._jump.fingerprint if self._jump else ""
+        return Fingerprints(self._login.fingerprint, jump)
+
+    @property
+    def is_connected(self) -> bool:
+        return self._link is not None and self._link.is_usable
+
+    async def get_link(self) -> Link:
+        """Return a usable link, connecting if needed; raise BackendError otherwise."""
+        if self._link is not None and self._link.is_usable:
+            return self._link
+        if self._failure is not None and time.monotonic() < self._failure[0]:
+            raise _copy(self._failure[1])
+        if self._attempt is None or self._attempt.done():
+            self._attempt = spawn(self._connect())
+        return await asyncio.shield(self._attempt)
+
+    def close(self) -> None:
+        if self._link is not None:
+            self._link.retire()
+
+    async def _connect(self) -> Link:
+        started = time.monotonic()
+        try:
+            self._link = Link(await self._log_in())
+        except BackendError as error:
+            if time.monotonic() - started > _SLOW_SECONDS:
+                self._fail_for(TIMEOUT_BACKOFF_SECONDS, error)
+            elif not isinstance(error, Unavailable):
+                self._fail_for(REJECTION_BACKOFF_SECONDS, error)
+            raise
+        return self._link
+
+    async def _log_in(self) -> asyncssh.SSHClientConnection:
+        if self._jump is None:
+            return await self._login.connect(self._on_lost)
+        tunnel = await self._jump.connect(lambda _error: None)
+
+        def on_lost(error: Exception | None) -> None:
+            tunnel.close()
+            self._on_lost(error)
+
+        try:
+            return await self._login.connect(on_lost, tunnel)
+        except BackendError as error:
+            tunnel.close()
+            if is_prohibited(error.__cause__):
+                raise errors.forwarding_disabled_error(self._jump.server) from error
+            raise
+
+    def _on_lost(self, error: Exception | None) -> None:
+        if isinstance(error, asyncssh.ConnectionLost) and "keepalive" in error.reason:
+            self._fail_for(TIMEOUT_BACKOFF_SECONDS, errors.timeout_error(self.server))
+
+    def _fail_for(self, seconds: float, error: BackendError) -> None:
+        self._failure = (time.monotonic() + seconds, error)
+
+
+def _copy(error: BackendError) -> BackendError:
+    """Copy an error, because each raise of one instance extends its traceback."""
+    return type(error)(error.text, code=error.code, advice=error.advice)
