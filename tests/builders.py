@@ -1,5 +1,6 @@
 """Test data builders: pass the values a test cares about, the rest are defaults."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 from django.utils import timezone
@@ -65,6 +66,12 @@ def host_candidate(name="docker", kind=HostKind.DOCKER, *, leased=None, **given)
         facts=host_facts,
         leased=leased or {},
     )
+
+
+def machine(number, kind=HostKind.DOCKER, **overrides):
+    """Build the remote host mNUMBER, which other machines reach at 10.0.0.NUMBER."""
+    remote = {"machine": f"ssh://m{number}", "address": f"10.0.0.{number}"}
+    return replace(host_candidate(f"m{number}", kind), **{**remote, **overrides})
 
 
 def process_host(name="local", **given):

@@ -113,7 +113,8 @@ class HostCandidate:
 
     Hosts with the same `machine` share their ports; it is empty for the panel's own.
     Other machines reach it at `address`, which is empty if unknown. A host that
-    `is_drained` gets no new members.
+    `is_drained` gets no new members. `is_loopback_reachable` is false if the panel can
+    neither dial ports on the machine's loopback interface nor tunnel to them.
     """
 
     name: str
@@ -125,6 +126,7 @@ class HostCandidate:
     address: str = ""
     zone: str = ""
     is_drained: bool = False
+    is_loopback_reachable: bool = True
 
     @property
     def capabilities(self) -> HostCapabilities:

@@ -309,6 +309,8 @@ class ClusterSpec:
 
     def bind_address_of(self, member: MemberSpec) -> str:
         """Return the IP address to which the member's ports are bound on its host."""
+        if self.bind_address == ANY_ADDRESS:  # also for an address behind NAT
+            return ANY_ADDRESS
         return member.published_address or self.bind_address
 
     @property

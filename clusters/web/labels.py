@@ -164,6 +164,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "size_even": _("an even number of members"),
     "release_corrupting": _("a version that can corrupt data"),
     "published_beyond_loopback": _("ports that other machines can reach"),
+    "no_tls": _("traffic between machines without TLS"),
     "clock_differs": _("a wrong clock"),
     "member_not_lost": _("a member whose data is not lost"),
     "breaks_quorum": _("that writes fail during the change"),

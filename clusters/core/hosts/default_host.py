@@ -19,16 +19,17 @@ def with_default_host(
 def choose_default_host(candidates: Iterable[HostCandidate]) -> str:
     """Return the name of the best usable host, or "" if there is none.
 
-    Containers come before processes, and a host that has an image before one that must
-    pull it.
+    Drained hosts are skipped. Hosts that keep members on loopback come first, then
+    containers before processes, and a host that has an image before one that must pull.
     """
     ranks = []
     for candidate in candidates:
         facts = candidate.facts
-        if facts is not None and facts.usable:
+        if facts is not None and facts.usable and not candidate.is_drained:
             is_process = not candidate.capabilities.containers
             lacks = (not facts.versions, not facts.pullable)
-            ranks.append((is_process, *lacks, candidate.name))
+            is_exposed = not candidate.is_loopback_reachable
+            ranks.append((is_exposed, is_process, *lacks, candidate.name))
     return min(ranks)[-1] if ranks else ""
 
 

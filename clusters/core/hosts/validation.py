@@ -40,6 +40,19 @@ def unusable_host_problems(candidate: HostCandidate) -> Iterator[Problem]:
     )
 
 
+def drained_host_problems(
+    candidate: HostCandidate, field: str = "hosts"
+) -> Iterator[Problem]:
+    """Yield a problem if the host takes no new members."""
+    if candidate.is_drained:
+        text = say(
+            "{host} is drained and takes no new members. Choose another host, or "
+            "return it to service on its page.",
+            host=candidate.name,
+        )
+        yield Problem(field=field, code="host_drained", text=text)
+
+
 def exposed_address_problem(address: str, field: str) -> Problem:
     """Return the warning for ports that other machines can reach."""
     text = say(

@@ -19,8 +19,9 @@ from clusters.core.etcd.releases import MINOR_RELEASES, NEWEST, Version, known_v
 from clusters.core.etcd.topology import free_block
 from clusters.core.hosts.container_settings import normalize_cpus, normalize_memory
 from clusters.core.hosts.default_host import with_default_host
+from clusters.core.hosts.publishing import is_published_request
 from clusters.core.names import default_member_names
-from clusters.core.provisioning.placement import unique_hosts
+from clusters.core.provisioning.placement import member_hosts, unique_hosts
 from clusters.core.provisioning.validation import (
     request_problems,
     unaccepted_problems,
@@ -169,15 +170,18 @@ def _missing_release_problem(
 def _members(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> tuple[MemberSpec, ...]:
-    """Assign members to the hosts round-robin, with one port block per host."""
+    """Spread the members over zones and hosts, with one port block per host."""
     count = request.size + request.extra_members
     names = request.member_names or default_member_names(count)
     blocks = {offer.name: _port_block(request, offer) for offer in chosen}
     named = {*request.client_ports, *request.peer_ports}
     taken = {offer.name: {*offer.leased, *named} for offer in chosen}
+    by_name = {candidate.name: candidate for candidate in chosen}
+    hosts = member_hosts(request, by_name, len(names))
+    is_published = is_published_request(request, chosen)
     members = []
     for index, name in enumerate(names):
-        candidate = chosen[index % len(chosen)]
+        candidate = by_name[hosts[index]]
         client, peer = blocks[candidate.name][index]
         if index < len(request.preferred_ports):
             old_client, old_peer = request.preferred_ports[index]
@@ -191,6 +195,7 @@ def _members(
                 peer_port=_port_or_default(request.peer_ports, index, peer),
                 role=Role.VOTER if index < request.size else Role.PROXY,
                 aliases=tuple(request.member_aliases.get(name, ())),
+                published_address=candidate.address if is_published else "",
             )
         )
     return tuple(members)

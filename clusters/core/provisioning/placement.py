@@ -1,6 +1,6 @@
 """Validation of the hosts, addresses and ports of a request.
 
-Members are assigned to the hosts round-robin; ports are checked per host.
+Members are spread over zones and hosts; ports are checked per host.
 """
 
 import ipaddress
@@ -9,15 +9,23 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from clusters.core.capabilities import HostCapabilities
 from clusters.core.errors import Problem
-from clusters.core.etcd.topology import FIRST_PORT, LAST_PORT
+from clusters.core.etcd.topology import BLOCK_MEMBERS, FIRST_PORT, LAST_PORT
 from clusters.core.hosts.default_host import no_host_problems
+from clusters.core.hosts.publishing import (
+    host_address_problems,
+    is_published_request,
+    no_tls_problem,
+)
+from clusters.core.hosts.spread import spread_members
 from clusters.core.hosts.validation import (
+    drained_host_problems,
     exposed_address_problem,
     mixed_hosts_problem,
     unknown_host_problem,
     unusable_host_problems,
 )
 from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
+from clusters.core.spec import ANY_ADDRESS, LOOPBACK
 from clusters.core.text import Text, say
 
 _OBJECT = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,127}")
@@ -28,13 +36,25 @@ def placement_problems(
 ) -> Iterator[Problem]:
     """Yield all problems with the request's hosts, bind address and ports."""
     yield from _host_problems(request, candidates)
-    yield from _address_problems(request)
+    chosen = [candidates[name] for name in unique_hosts(request) if name in candidates]
+    is_one_kind = len({candidate.kind for candidate in chosen}) == 1
+    is_published = is_one_kind and is_published_request(request, chosen)
+    if is_published:
+        yield from _publishing_problems(request, chosen, candidates)
+    yield from _address_problems(request, is_published=is_published)
     yield from _port_problems(request, candidates)
 
 
 def unique_hosts(request: ClusterRequest) -> tuple[str, ...]:
     """Return the request's hosts in assignment order, without duplicates."""
     return tuple(dict.fromkeys(request.hosts))
+
+
+def member_hosts(
+    request: ClusterRequest, candidates: Mapping[str, HostCandidate], count: int
+) -> tuple[str, ...]:
+    """Return the host of each of the first `count` members."""
+    return spread_members(count, unique_hosts(request), candidates)
 
 
 def is_object_name(name: str) -> bool:
@@ -69,6 +89,22 @@ def _host_problems(
 def _usable_problems(chosen: Sequence[HostCandidate]) -> Iterator[Problem]:
     for candidate in chosen:
         yield from unusable_host_problems(candidate)
+        yield from drained_host_problems(candidate)
+
+
+def _publishing_problems(
+    request: ClusterRequest,
+    chosen: Sequence[HostCandidate],
+    candidates: Mapping[str, HostCandidate],
+) -> Iterator[Problem]:
+    # An unusable host has no detected address; its own problem says more.
+    usable = [host for host in chosen if host.facts is None or host.facts.usable]
+    problems = tuple(host_address_problems(usable))
+    yield from problems
+    if not problems and len(usable) == len(chosen):
+        count = min(max(request.size + request.extra_members, 1), BLOCK_MEMBERS)
+        used = member_hosts(request, candidates, count)
+        yield no_tls_problem(host.address for host in chosen if host.name in used)
 
 
 def _process_problems(
@@ -94,7 +130,9 @@ def _network_problems(
     engines = [
         candidate for candidate in chosen if candidate.capabilities.needs_overlay
     ]
-    if len(engines) > 1 and not request.network:
+    if len(engines) > 1 and not (
+        request.network or is_published_request(request, engines)
+    ):
         text = say(
             "Members on several engines need a network that spans them. Choose an "
             "attachable overlay network."
@@ -102,7 +140,9 @@ def _network_problems(
         yield _problem("network", "network_missing", text)
 
 
-def _address_problems(request: ClusterRequest) -> Iterator[Problem]:
+def _address_problems(
+    request: ClusterRequest, *, is_published: bool
+) -> Iterator[Problem]:
     try:
         address = ipaddress.ip_address(request.bind_address)
     except ValueError:
@@ -112,6 +152,14 @@ def _address_problems(request: ClusterRequest) -> Iterator[Problem]:
     if address.version != 4:  # noqa: PLR2004 (IPv4)
         text = say("Use an IPv4 address.")
         yield _problem("bind_address", "address_invalid", text)
+    elif is_published and str(address) not in {LOOPBACK, ANY_ADDRESS}:
+        text = say(
+            "The members cannot bind to {address}: each publishes its ports on the "
+            "address of its own machine. Leave the bind address at its default, or use "
+            "0.0.0.0 for all interfaces.",
+            address=str(address),
+        )
+        yield _problem("bind_address", "bind_address_unusable", text)
     elif not address.is_loopback:
         yield exposed_address_problem(str(address), "bind_address")
 
@@ -119,7 +167,8 @@ def _address_problems(request: ClusterRequest) -> Iterator[Problem]:
 def _port_problems(
     request: ClusterRequest, candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
-    hosts = unique_hosts(request) or ("",)
+    longest = max(len(request.client_ports), len(request.peer_ports))
+    hosts = member_hosts(request, candidates, min(longest, BLOCK_MEMBERS))
     first_named: dict[tuple[str, int], str] = {}
     for field, ports in (
         ("client_ports", request.client_ports),

@@ -3,7 +3,9 @@
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 
+from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.default_host import choose_default_host
+from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
 from clusters.core.request import HostCandidate
 from clusters.core.spec import HostKind
@@ -79,6 +81,9 @@ def _candidate(host: Host, leased: Mapping[int, str]) -> HostCandidate:
         address=host.advertise_address or (facts.address if facts else ""),
         zone=host.zone,
         is_drained=host.is_drained,
+        # Hosts without credentials may be reached through the user's own forwarding.
+        is_loopback_reachable=host.authentication != Authentication.TLS
+        or is_local_url(host.address),
     )
 
 
