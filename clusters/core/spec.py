@@ -1,7 +1,7 @@
 """The desired state of a cluster: its definition."""
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum
 from typing import Any, Self
 
@@ -158,6 +158,9 @@ class ClusterSpec:
     - `former_version`: the release before an upgrade or downgrade
     - `raises_revision`: a restore bumps the revision far above the old one
     - `copies_first`: a SafetySnapshot value
+    - `moves`: each member that moves, with the new member that succeeds it
+    - `publishes`: each member that changes its `published_address`, with the new one
+    - `waits_for_clients`: the operation pauses before an endpoint closes
     """
 
     name: str
@@ -189,6 +192,9 @@ class ClusterSpec:
     # A restore first takes a snapshot of the volumes retained by the previous one.
     saves_earlier: bool = False
     copies_first: str = SafetySnapshot.NO
+    moves: tuple[tuple[str, str], ...] = ()
+    publishes: tuple[tuple[str, str], ...] = ()
+    waits_for_clients: bool = False
 
     @property
     def voters(self) -> tuple[MemberSpec, ...]:
@@ -269,6 +275,15 @@ class ClusterSpec:
     def is_published(self) -> bool:
         """Return whether any member advertises the address of its machine."""
         return any(member.published_address for member in self.members)
+
+    def as_published(self) -> Self:
+        """Return the definition with the addresses in `publishes` applied."""
+        addresses = dict(self.publishes)
+        members = tuple(
+            replace(m, published_address=addresses.get(m.name, m.published_address))
+            for m in self.members
+        )
+        return replace(self, members=members)
 
     def peer_url(self, member: MemberSpec) -> str:
         """Return the URL at which the other members reach the member."""
@@ -356,8 +371,11 @@ class ClusterSpec:
         return spec_hash(self.as_json())
 
     def as_json(self) -> dict[str, Any]:
-        """Serialize, omitting an empty `published_address` to keep old hashes."""
+        """Serialize, omitting newer fields if empty, to keep old hashes."""
         values = asdict(self)
+        for name in ("moves", "publishes", "waits_for_clients"):
+            if not values[name]:
+                del values[name]
         for member in values["members"]:
             if not member["published_address"]:
                 del member["published_address"]
@@ -383,5 +401,7 @@ class ClusterSpec:
             "named": tuple(stored.get("named", ())),
             "strangers": tuple(stored.get("strangers", ())),
             "rounds": tuple(stored.get("rounds", ())),
+            "moves": tuple(map(tuple, stored.get("moves", ()))),
+            "publishes": tuple(map(tuple, stored.get("publishes", ()))),
         }
         return cls(**{**stored, **enums, "members": members})
