@@ -46,7 +46,14 @@ from clusters.actions.discovery.stores import (
 from clusters.actions.discovery.tokens import discard_token, new_token
 from clusters.actions.health.automation import change_cluster, set_repair_paused
 from clusters.actions.health.cluster_id import accept_cluster_id
-from clusters.actions.hosts import accept_engine
+from clusters.actions.host_removal import remove_host
+from clusters.actions.hosts import (
+    accept_engine,
+    add_host,
+    authorize_host_changes,
+    change_host,
+    check_host,
+)
 from clusters.actions.members.adoption import adopt_members
 from clusters.actions.members.changes import change_members, replace_member
 from clusters.actions.operations.cancellation import cancel_operation
@@ -70,17 +77,21 @@ __all__ = [
     "accept_engine",
     "add_destination",
     "add_external_store",
+    "add_host",
     "add_place",
     "adopt_members",
     "adopt_snapshot_folder",
+    "authorize_host_changes",
     "cancel_operation",
     "change_cluster",
+    "change_host",
     "change_key",
     "change_members",
     "change_schedule",
     "change_store",
     "change_user",
     "check_destination",
+    "check_host",
     "check_store",
     "create_cluster",
     "create_managed_store",
@@ -108,6 +119,7 @@ __all__ = [
     "reconcile_once",
     "recover_cluster",
     "remove_destination",
+    "remove_host",
     "remove_place",
     "replace_member",
     "restore_as_new",

@@ -1,23 +1,192 @@
-"""Actions on the hosts that run members."""
+"""Add and change the hosts that run members."""
 
-from django.db import transaction
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from django.db import IntegrityError, transaction
+from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.enqueue import enqueue_host_checks
-from clusters.actions.submission import Actor, authorize
-from clusters.core.errors import NotFoundError
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.core.errors import Problem, SpecError
+from clusters.core.hosts.addresses import get_server
+from clusters.core.hosts.fields import SECRET_FIELDS, parse_kind, trim
+from clusters.core.hosts.settings import HostSettings, build_settings, change_settings
+from clusters.core.names import is_dns_label
+from clusters.core.provisioning.validation import (
+    dns_label_message,
+    unaccepted_problems,
+)
 from clusters.core.text import say
-from clusters.models import Host
+from clusters.models import Host, Installation, Observation
+from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
+from clusters.queries.hosts.status import find_host
+
+MACHINE_UNVERIFIED = "machine_unverified"
+
+
+def authorize_host_changes(actor: Actor) -> None:
+    """Raise PanelError unless the actor may add, change and remove hosts."""
+    authorize(actor, AccessLevel.MANAGE_HOSTS)
+
+
+@sensitive_variables()
+def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
+    """Save a host with the given HOST_FIELDS, and have a worker check it at once."""
+    authorize_host_changes(actor)
+    host = Host(name=trim(name))
+    problems = list(_name_problems(host.name))
+    try:
+        settings = build_settings(parse_kind(kind), given)
+    except SpecError as error:
+        raise SpecError([*problems, *error.problems]) from error
+    if problems:
+        raise SpecError(problems)
+    host.kind = settings.kind.value
+    host.encrypted_credentials = encrypt_fields(settings.secrets)
+    try:
+        with transaction.atomic():
+            _lock_hosts()
+            _reject_duplicate(host, settings)
+            _save(host, settings)
+    except IntegrityError as error:  # the name was taken concurrently
+        raise SpecError(_name_problems(host.name)) from error
+    transaction.on_commit(enqueue_host_checks)
+    return host
+
+
+@sensitive_variables()
+def change_host(
+    actor: Actor,
+    name: str,
+    *,
+    is_drained: bool | None = None,
+    accept: Sequence[str] = (),
+    **given: str,
+) -> Host:
+    """Replace the given HOST_FIELDS; an empty value resets one.
+
+    A host with members keeps its pinned host key and its engine or machine ID, so a
+    new address that leads to another machine makes it unusable.
+    """
+    authorize_host_changes(actor)
+    with transaction.atomic():
+        _lock_hosts()
+        host = find_host(name, Host.objects.select_for_update())
+        connection = host.connection
+        current = host.to_settings(_read_secrets(host))
+        new = change_settings(current, given)
+        if new.target != current.target:
+            _reject_duplicate(host, new)
+            _reject_unverified_move(host, new, accept)
+            new = _without_outdated_pins(host, new, given)
+        has_secrets = not given.keys().isdisjoint(SECRET_FIELDS)
+        if new.authentication != current.authentication or (
+            has_secrets and new.secrets != current.secrets
+        ):
+            host.encrypted_credentials = encrypt_fields(new.secrets)
+        host.is_drained = host.is_drained if is_drained is None else is_drained
+        _save(host, new)
+        if host.connection != connection:
+            Observation.objects.filter(host=host).delete()
+    transaction.on_commit(enqueue_host_checks)
+    return host
+
+
+def check_host(actor: Actor, name: str) -> None:
+    """Have a worker check the host now."""
+    authorize(actor, AccessLevel.VIEW)
+    find_host(name)
+    transaction.on_commit(enqueue_host_checks)
 
 
 def accept_engine(actor: Actor, name: str) -> None:
-    """Accept the Docker engine that now answers at the host's address.
+    """Accept the Docker engine or the machine that now answers at the host's address.
 
     Members whose data is not on it count as lost. Raises NotFoundError for an unknown
     host.
     """
     authorize(actor)
-    if not Host.objects.filter(name=name).update(engine_id=""):
-        raise NotFoundError(
-            say("There is no host named {name}.", name=name[:60]), code="no_such_host"
-        )
+    Host.objects.filter(pk=find_host(name).pk).update(engine_id="")
     transaction.on_commit(enqueue_host_checks)
+
+
+def _lock_hosts() -> None:
+    """Serialize changes, so that two requests cannot add one address twice."""
+    list(Installation.objects.select_for_update())
+
+
+def _name_problems(name: str) -> Iterator[Problem]:
+    if not is_dns_label(name):
+        yield Problem(field="name", code="name_invalid", text=dns_label_message())
+    elif Host.objects.filter(name=name).exists():
+        text = say("A host named {name} already exists.", name=name)
+        yield Problem(field="name", code="name_taken", text=text)
+
+
+def _read_secrets(host: Host) -> dict[str, str]:
+    """Return the stored secrets; none if they are lost, so they can be replaced."""
+    with suppress(DecryptionError):
+        return decrypt_fields(host.encrypted_credentials)
+    return {}
+
+
+def _reject_duplicate(host: Host, settings: HostSettings) -> None:
+    for other in Host.objects.filter(kind=host.kind).exclude(name=host.name):
+        if other.to_settings().target == settings.target:
+            text = say(
+                "This machine is already the host {name}. Members on one machine fail "
+                "together, so use that host instead.",
+                name=other.name,
+            )
+            field = "address" if settings.address else "worker"
+            raise SpecError([Problem(field=field, code="host_duplicate", text=text)])
+
+
+def _reject_unverified_move(
+    host: Host, new: HostSettings, accept: Sequence[str]
+) -> None:
+    """Reject a new address if nothing would show that it leads to another machine."""
+    if host.engine_id or not host.members.exists():
+        return
+    text = say(
+        "{name} has members, and the panel has no machine ID to compare. If this is "
+        "another machine, they count as lost. Accept “machine_unverified” to continue.",
+        name=host.name,
+    )
+    field = "address" if new.address else "worker"
+    problem = Problem(field=field, code=MACHINE_UNVERIFIED, text=text, can_accept=True)
+    if unaccepted_problems([problem], accept):
+        raise SpecError([problem])
+
+
+def _without_outdated_pins(
+    host: Host, new: HostSettings, given: Mapping[str, str]
+) -> HostSettings:
+    """Drop the fingerprints of servers that the host no longer uses.
+
+    One that the old server never presented was entered for the intended one, and stays.
+    """
+    observation = Observation.objects.filter(host=host).first()
+    presented = observation.facts if observation else {}
+
+    def is_outdated(pin: str) -> bool:
+        return pin not in given and getattr(new, pin) == presented.get(pin)
+
+    is_moved = get_server(new.address) != get_server(host.address)
+    if is_moved and is_outdated("host_key") and not host.members.exists():
+        new = replace(new, host_key="")
+    is_moved = get_server(new.jump_host) != get_server(host.jump_host)
+    if is_moved and is_outdated("jump_host_key"):
+        new = replace(new, jump_host_key="")
+    return new
+
+
+def _save(host: Host, settings: HostSettings) -> None:
+    """Save the settings, spelling the zone as other hosts do."""
+    zones = Host.objects.exclude(name=host.name).values_list("zone", flat=True)
+    spellings = {zone.casefold(): zone for zone in zones}
+    zone = spellings.get(settings.zone.casefold(), settings.zone)
+    host.set_settings(replace(settings, zone=zone))
+    host.save()

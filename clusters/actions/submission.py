@@ -40,6 +40,7 @@ class AccessLevel(StrEnum):
 
     VIEW = "look"
     CHANGE = "change"
+    MANAGE_HOSTS = "manage_hosts"
     MANAGE_USERS = "manage_users"
 
 
@@ -58,6 +59,10 @@ def authorize(actor: Actor, level: AccessLevel = AccessLevel.CHANGE) -> None:
             say("Your account has the Viewer role and cannot make changes."),
             code="only_looks",
             advice=say("Ask an admin for the Operator role."),
+        )
+    if level == AccessLevel.MANAGE_HOSTS and not actor.user.is_superuser:
+        raise PanelError(
+            say("Only an admin can manage hosts."), code="superuser_needed"
         )
     if level == AccessLevel.MANAGE_USERS and not actor.user.is_superuser:
         raise PanelError(

@@ -131,6 +131,9 @@ _ROUTES = [
     ),
     path("checks/<uuid:check_id>/", checks.Check.as_view(), name="check"),
     path("hosts/", hosts.Hosts.as_view(), name="hosts"),
+    path("hosts/<str:name>/", hosts.HostDetail.as_view(), name="host"),
+    path("hosts/<str:name>/check/", hosts.CheckHost.as_view(), name="check_host"),
+    path("ssh-key/", hosts.SshKey.as_view(), name="ssh_key"),
     path(
         "hosts/<str:name>/accept-engine/",
         hosts.AcceptEngine.as_view(),

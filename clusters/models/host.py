@@ -1,5 +1,6 @@
 """Hosts, on which members run."""
 
+from collections.abc import Mapping
 from typing import ClassVar
 
 from django.db import models, transaction
@@ -7,10 +8,18 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.etcd.access import Trust
 from clusters.core.hosts.access import Authentication, HostAccess, SshAccess
+from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS
+from clusters.core.hosts.settings import HostSettings
 from clusters.core.names import DNS_LABEL
 from clusters.core.spec import HostKind
 from clusters.models.encryption import decrypt_fields
 from clusters.models.installation import Installation
+
+_PLAIN_FIELDS = tuple(name for name in HOST_FIELDS if name not in SECRET_FIELDS)
+_CONNECTION_FIELDS = (
+    *("address", "jump_host", "worker", "host_key", "jump_host_key"),
+    *("authentication", "encrypted_credentials"),
+)
 
 
 class Host(models.Model):
@@ -74,7 +83,7 @@ class Host(models.Model):
     @property
     def access(self) -> HostAccess:
         """Return the credentials; DecryptionError if the secret key has changed."""
-        if self.authentication == Authentication.ENVIRONMENT:
+        if self.authentication in {Authentication.ENVIRONMENT, Authentication.NONE}:
             return None
         secrets = decrypt_fields(self.encrypted_credentials)
         if self.authentication == Authentication.TLS:
@@ -90,6 +99,28 @@ class Host(models.Model):
             jump_host=self.jump_host,
             jump_host_key=self.jump_host_key,
         )
+
+    @property
+    def connection(self) -> dict[str, str]:
+        """Return the columns that decide which machine a check reaches, and how."""
+        return {name: getattr(self, name) for name in _CONNECTION_FIELDS}
+
+    def to_settings(self, secrets: Mapping[str, str] | None = None) -> HostSettings:
+        """Return the editable settings; they include only the given secrets."""
+        plain = {name: getattr(self, name) or "" for name in _PLAIN_FIELDS}
+        return HostSettings(
+            kind=HostKind(self.kind),
+            authentication=Authentication(self.authentication),
+            **plain,
+            **(secrets or {}),
+        )
+
+    def set_settings(self, settings: HostSettings) -> None:
+        """Copy the settings, except the secrets, without saving."""
+        for name in _PLAIN_FIELDS:
+            setattr(self, name, getattr(settings, name))
+        self.advertise_address = settings.advertise_address or None
+        self.authentication = settings.authentication.value
 
     @classmethod
     def make_first(cls) -> None:

@@ -53,7 +53,13 @@ from clusters.queries.discovery.tokens import (
     token_list,
     token_row,
 )
-from clusters.queries.hosts.status import HostView, host_list, operation_hosts
+from clusters.queries.hosts.status import (
+    HostView,
+    host_list,
+    host_view,
+    operation_hosts,
+    panel_public_key,
+)
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import MemberChange, member_change
 from clusters.queries.members.replace import Replacement, preview_replacement
@@ -144,6 +150,7 @@ __all__ = [
     "events_after",
     "free_name",
     "host_list",
+    "host_view",
     "hosts_of",
     "is_on_one_machine",
     "is_taken",
@@ -161,6 +168,7 @@ __all__ = [
     "operation_mark",
     "operation_progress",
     "overview",
+    "panel_public_key",
     "place_list",
     "place_row",
     "places",

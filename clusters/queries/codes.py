@@ -60,6 +60,7 @@ _CODES = frozenset(
         gettext_noop("proxy"),
         gettext_noop("process"),
         gettext_noop("docker"),
+        gettext_noop("systemd"),
         gettext_noop("memory"),
         # Discovery tokens
         gettext_noop("asked"),

@@ -104,6 +104,7 @@ CHECK: Mapping[str, StateStyle] = {
 HOST: Mapping[str, StateStyle] = {
     "process": StateStyle(_("processes"), "idle", "process"),
     "docker": StateStyle(_("Docker engine"), "idle", "docker"),
+    "systemd": StateStyle(_("systemd over SSH"), "idle", "rows"),
     "memory": StateStyle(_("simulated"), "idle", "memory"),
 }
 

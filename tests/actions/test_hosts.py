@@ -4,7 +4,7 @@ import pytest
 
 from clusters import actions
 from clusters.core.errors import NotFoundError, PanelError
-from clusters.engine.health import full_check
+from clusters.engine.health import host_check
 from clusters.models import Host
 from clusters.models.operation import Via
 from tests import builders
@@ -21,15 +21,15 @@ def docker(db):
 
 
 def test_first_observed_engine_id_is_stored(docker):
-    full_check._store_engine_id(docker, FIRST)
+    host_check._store_identity(docker, FIRST)
     assert Host.objects.get().engine_id == "one"
 
 
 def test_accepted_engine_is_stored_by_the_next_health_check(docker):
-    full_check._store_engine_id(docker, FIRST)
+    host_check._store_identity(docker, FIRST)
     actions.accept_engine(COMMAND_ACTOR, "docker")
     assert Host.objects.get().engine_id == ""
-    full_check._store_engine_id(Host.objects.get(), SECOND)
+    host_check._store_identity(Host.objects.get(), SECOND)
     assert Host.objects.get().engine_id == "two"
 
 
@@ -39,7 +39,7 @@ def test_accepting_the_engine_of_an_unknown_host_is_not_found(db):
 
 
 def test_inactive_user_cannot_accept_an_engine(docker, ann):
-    full_check._store_engine_id(docker, FIRST)
+    host_check._store_identity(docker, FIRST)
     ann.is_active = False
     with pytest.raises(PanelError):
         actions.accept_engine(actions.Actor(user=ann, via=Via.REST), "docker")

@@ -4,6 +4,7 @@ from rest_framework.serializers import (
     BooleanField,
     CharField,
     DateTimeField,
+    FloatField,
     IntegerField,
     ListField,
 )
@@ -26,7 +27,7 @@ class HostAnswer(Answer):
     """A host where members run."""
 
     name = CharField()
-    kind = CharField(help_text="docker or process.")
+    kind = CharField(help_text="systemd, docker or process.")
     address = CharField()
     usable = BooleanField(allow_null=True, help_text="Null until the first check.")
     code = CharField()
@@ -46,3 +47,32 @@ class HostAnswer(Answer):
     members = IntegerField()
     orphans = OrphanAnswer(many=True)
     seen_at = DateTimeField(allow_null=True)
+    advertise_address = CharField(
+        help_text="Address at which other machines reach it: given, or else detected."
+    )
+    detected_address = CharField()
+    zone = CharField()
+    is_drained = BooleanField(help_text="A drained host gets no new members.")
+    authentication = CharField(
+        help_text="panel_key, own_key, tls, none, or environment (the worker's own "
+        "Docker and SSH configuration)."
+    )
+    host_key = CharField(help_text="Pinned SSH fingerprint.")
+    new_host_key = CharField(
+        help_text="The fingerprint that the server presents, if it differs. To accept "
+        "it, send it as `host_key`."
+    )
+    jump_host = CharField()
+    jump_host_key = CharField()
+    new_jump_host_key = CharField()
+    worker = CharField()
+    architecture = CharField()
+    clock_ahead = FloatField(
+        allow_null=True, help_text="Seconds by which its clock leads the panel's."
+    )
+
+
+class SshKeyAnswer(Answer):
+    """The panel's own SSH key."""
+
+    public_key = CharField(help_text="A line for `authorized_keys`.")

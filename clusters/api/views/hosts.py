@@ -1,15 +1,21 @@
 """API views for hosts."""
 
+from typing import Any
+
+from django.urls import reverse
 from drf_spectacular.utils import OpenApiResponse, extend_schema
+from rest_framework import status
 from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
+from clusters.api.requests.hosts import HostBody, HostChangeBody, HostDeleteQuery
 from clusters.api.responses.base import serialize, serialize_many
-from clusters.api.responses.hosts import HostAnswer
+from clusters.api.responses.hosts import HostAnswer, SshKeyAnswer
 from clusters.api.schema import page_serializer
+from clusters.api.throttles import CheckThrottle
 
 
 class Hosts(ApiView):
@@ -24,6 +30,107 @@ class Hosts(ApiView):
         parse_query(request, NoQuery)
         hosts = serialize_many(HostAnswer, queries.host_list())
         return page_response(request, hosts, after=None)
+
+    @extend_schema(
+        operation_id="add_host",
+        summary="Add a host",
+        description="Admins only. A worker checks the host at once; poll it until "
+        "`usable` is no longer null.",
+        request=HostBody,
+        responses={201: OpenApiResponse(HostAnswer, "Added; a worker checks it.")},
+    )
+    def post(self, request: Request) -> Response:
+        actions.authorize_host_changes(self.get_actor())
+        parse_query(request, NoQuery)
+        body = HostBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        host = actions.add_host(self.get_actor(), **body.validated_data)
+        return Response(
+            serialize(HostAnswer, queries.host_view(host.name)),
+            status.HTTP_201_CREATED,
+            headers={"Location": reverse("api:host", args=[host.name])},
+        )
+
+
+class HostDetail(ApiView):
+    """One host."""
+
+    @extend_schema(
+        operation_id="show_host",
+        summary="Show a host and the result of its last check",
+        responses=HostAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        return Response(serialize(HostAnswer, queries.host_view(name)))
+
+    @extend_schema(
+        operation_id="change_host",
+        summary="Change a host",
+        description="Admins only. An empty value resets a field. A new address needs "
+        "the host's own credentials again. If the connection changes, `usable` is "
+        "null until the next check.",
+        request=HostChangeBody,
+        responses=HostAnswer,
+    )
+    def patch(self, request: Request, name: str) -> Response:
+        actions.authorize_host_changes(self.get_actor())
+        parse_query(request, NoQuery)
+        body = HostChangeBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        actions.change_host(self.get_actor(), name, **body.validated_data)
+        return Response(serialize(HostAnswer, queries.host_view(name)))
+
+    @extend_schema(
+        operation_id="remove_host",
+        summary="Remove a host that has no members",
+        description="Admins only.",
+        parameters=[HostDeleteQuery],
+        responses={204: OpenApiResponse(description="The machine is not changed.")},
+    )
+    def delete(self, request: Request, name: str) -> Response:
+        actions.authorize_host_changes(self.get_actor())
+        accept = parse_query(request, HostDeleteQuery)["accept"]
+        actions.remove_host(self.get_actor(), name, accept=accept.split(","))
+        return Response(status=status.HTTP_204_NO_CONTENT)
+
+
+class CheckHost(ApiView):
+    """Check a host ahead of schedule."""
+
+    def get_throttles(self) -> list[Any]:
+        return [CheckThrottle()]
+
+    @extend_schema(
+        operation_id="check_host",
+        summary="Check a host now",
+        request=None,
+        responses={
+            202: OpenApiResponse(
+                HostAnswer,
+                "The state before the check. `seen_at` changes when the check is done.",
+            )
+        },
+    )
+    def post(self, request: Request, name: str) -> Response:
+        parse_query(request, NoQuery)
+        actions.check_host(self.get_actor(), name)
+        found = serialize(HostAnswer, queries.host_view(name))
+        return Response(found, status.HTTP_202_ACCEPTED)
+
+
+class SshKey(ApiView):
+    """The public key with which the panel logs in to SSH hosts."""
+
+    @extend_schema(
+        operation_id="show_ssh_key",
+        summary="Show the panel's public SSH key",
+        responses=SshKeyAnswer,
+    )
+    def get(self, request: Request) -> Response:
+        parse_query(request, NoQuery)
+        key = {"public_key": queries.panel_public_key()}
+        return Response(serialize(SshKeyAnswer, key))
 
 
 class AcceptEngine(ApiView):
@@ -46,5 +153,4 @@ class AcceptEngine(ApiView):
     def post(self, request: Request, name: str) -> Response:
         parse_query(request, NoQuery)
         actions.accept_engine(self.get_actor(), name)
-        host = next(host for host in queries.host_list() if host.name == name)
-        return Response(serialize(HostAnswer, host))
+        return Response(serialize(HostAnswer, queries.host_view(name)))

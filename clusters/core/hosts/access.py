@@ -9,8 +9,10 @@ from clusters.core.etcd.access import Trust
 class Authentication(StrEnum):
     """The source of a host's credentials."""
 
-    # None are stored: a local socket, or the worker's Docker and SSH configuration.
+    # The worker's Docker and SSH configuration: built-in hosts, and the admin site's.
     ENVIRONMENT = ""
+    # None are needed: processes, a local socket or a loopback port.
+    NONE = "none"
     PANEL_KEY = "panel_key"
     OWN_KEY = "own_key"
     TLS = "tls"

@@ -1,8 +1,8 @@
-"""Run health checks on hosts and clusters, and store the observations."""
+"""Run health checks on clusters, and store the observations."""
 
 import logging
 import zlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any, NamedTuple
 
@@ -33,7 +33,6 @@ from clusters.core.members.outdated import OUTDATED_ISSUE
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     NO_ANSWER,
-    HostFacts,
     MemberReport,
     ObservedCluster,
     ObservedInstance,
@@ -46,6 +45,7 @@ from clusters.engine import wiring
 from clusters.engine.health import outdated_definition, results
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
 from clusters.engine.health.divergence import find_divergent_members
+from clusters.engine.health.host_check import observe_host as observe_host  # noqa: PLC0414 (re-exported)
 from clusters.engine.health.member_diagnosis import (
     diagnose_down_member,
     diagnose_member_data,
@@ -55,13 +55,12 @@ from clusters.engine.health.quota import propose_quota
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.engine.health.unresponsive import diagnose_unresponsive_member
-from clusters.engine.hosts import inspection, orphans, stale_members
-from clusters.engine.hosts.listings import Listing, list_host
+from clusters.engine.hosts import inspection
 from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
 from clusters.engine.job import Backends
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.etcd.connection import Connection
-from clusters.models import Cluster, Host, Installation, Member, Observation, Operation
+from clusters.models import Cluster, Member, Observation, Operation
 from clusters.models.credentials import LoginLostError
 from clusters.models.operation import ACTIVE_STATES
 
@@ -94,35 +93,6 @@ class EtcdProbes(NamedTuple):
     reports: Mapping[str, MemberReport]
     silent_peers: frozenset[str]
     proxies: Mapping[str, bool | None]
-
-
-def observe_host(
-    host: Host, lister: Callable[[Driver, str], Listing | None] = list_host
-) -> HostFacts:
-    """Check whether a host is usable, find its orphans, and store the result."""
-    if host.engine_id and not host.members.exists():
-        host.engine_id = ""  # no members there: accept any engine
-    driver = wiring.driver_for(host)
-    installation = Installation.mark()
-    with network_call():
-        facts = replace(driver.facts(), repository=wiring.repository_of(host))
-        listing = lister(driver, installation) if facts.usable else None
-    if facts.usable:
-        remaining = orphans.remove_safe_orphans(
-            orphans.find_orphans(host, listing), host, driver
-        )
-        facts = replace(facts, orphans=remaining)
-        _store_engine_id(host, facts)
-        stale_members.remove_stale_members(host, driver)
-    status = "usable" if facts.usable else "unusable"
-    Observation.keep(status, facts.as_json(), host=host)
-    return facts
-
-
-def _store_engine_id(host: Host, facts: HostFacts) -> None:
-    """Pin the host to this engine; another one must be accepted by a user."""
-    if facts.engine_id and facts.engine_id != host.engine_id:
-        Host.objects.filter(pk=host.pk).update(engine_id=facts.engine_id)
 
 
 def observe_cluster(

@@ -5,6 +5,7 @@ from functools import cached_property
 
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.default_host import choose_default_host
+from clusters.core.hosts.machines import HostLocation, group_machines
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
 from clusters.core.request import HostCandidate
@@ -19,11 +20,15 @@ def host_candidates() -> dict[str, HostCandidate]:
 
 def build_host_candidates(hosts: Iterable[Host]) -> dict[str, HostCandidate]:
     """Build the candidates from host rows that are already loaded."""
+    keys = machine_keys(hosts)
     machines: dict[str, list[int]] = {}
     for host in hosts:
-        machines.setdefault(machine_key(host), []).append(host.pk)
+        machines.setdefault(keys[host.name], []).append(host.pk)
     leased = {machine: _LeasedPorts(ids) for machine, ids in machines.items()}
-    return {host.name: _candidate(host, leased[machine_key(host)]) for host in hosts}
+    return {
+        host.name: _candidate(host, keys[host.name], leased[keys[host.name]])
+        for host in hosts
+    }
 
 
 class _LeasedPorts(Mapping[int, str]):
@@ -55,20 +60,38 @@ def default_host() -> str:
     return choose_default_host(host_candidates().values())
 
 
-def machine_key(host: Host) -> str:
-    """Return a key for the host's machine, whose ports its hosts share.
+def machine_keys(hosts: Iterable[Host]) -> dict[str, str]:
+    """Return a key by host name, equal for hosts that share a machine and its ports.
 
-    It is "" for this machine: local processes and Docker on a local socket.
+    It is "" for this machine: local processes and Docker on a local socket. Load the
+    hosts with their observations.
     """
-    capabilities = HostKind(host.kind).capabilities
-    local = capabilities.local or (
-        capabilities.socket_is_local
-        and (not host.address or host.address.startswith(("unix://", "npipe://")))
+    return group_machines(_locate(host, _detected_address(host)) for host in hosts)
+
+
+def machine_key(host: Host) -> str:
+    """Return a key for one host's machine; `machine_keys` compares several hosts."""
+    return _locate(host, "").key
+
+
+def _locate(host: Host, detected_address: str) -> HostLocation:
+    return HostLocation(
+        name=host.name,
+        kind=HostKind(host.kind),
+        address=host.address,
+        jump_host=host.jump_host,
+        worker=host.worker,
+        engine_id=host.engine_id,
+        machine_address=host.advertise_address or detected_address,
     )
-    return "" if local else host.address or host.name
 
 
-def _candidate(host: Host, leased: Mapping[int, str]) -> HostCandidate:
+def _detected_address(host: Host) -> str:
+    observation = getattr(host, "observation", None)
+    return str(observation.facts.get("address", "")) if observation else ""
+
+
+def _candidate(host: Host, machine: str, leased: Mapping[int, str]) -> HostCandidate:
     facts = _facts(host)
     observed_repository = facts.repository if facts else ""
     return HostCandidate(
@@ -77,7 +100,7 @@ def _candidate(host: Host, leased: Mapping[int, str]) -> HostCandidate:
         image_repository=host.image_repository or observed_repository,
         facts=facts,
         leased=leased,
-        machine=machine_key(host),
+        machine=machine,
         address=host.advertise_address or (facts.address if facts else ""),
         zone=host.zone,
         is_drained=host.is_drained,

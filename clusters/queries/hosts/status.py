@@ -4,14 +4,18 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 
-from django.db.models import Func, IntegerField, OuterRef, Subquery
+from django.db.models import Func, IntegerField, OuterRef, QuerySet, Subquery
 
+from clusters.core.capabilities import HostCapabilities
+from clusters.core.errors import NotFoundError
+from clusters.core.names import is_dns_label
 from clusters.core.observed import HostFacts
 from clusters.core.provisioning.builder import default_version
 from clusters.core.quantities import DISK_NEEDED
 from clusters.core.request import HostCandidate
 from clusters.core.spec import HostKind
-from clusters.models import Host, Member, Operation
+from clusters.core.text import say
+from clusters.models import Host, Installation, Member, Operation
 from clusters.queries.texts import translate
 
 # A disk is low below this free fraction, or without space for this many members.
@@ -33,6 +37,9 @@ class HostView:
     """One host. `usable` is None until the first check; sizes are in bytes.
 
     `room` is the number of additional members that fit on its disk.
+    `advertise_address` is the one in effect: the given one, or `detected_address`.
+    `host_key` and `jump_host_key` are the pinned fingerprints; `new_host_key` and
+    `new_jump_host_key` are set while a server presents a different one.
     """
 
     name: str
@@ -52,6 +59,23 @@ class HostView:
     members: int
     orphans: tuple[OrphanRow, ...]
     seen_at: datetime | None
+    advertise_address: str = ""
+    detected_address: str = ""
+    zone: str = ""
+    is_drained: bool = False
+    authentication: str = ""
+    host_key: str = ""
+    new_host_key: str = ""
+    jump_host: str = ""
+    jump_host_key: str = ""
+    new_jump_host_key: str = ""
+    worker: str = ""
+    architecture: str = ""
+    clock_ahead: float | None = None
+
+    @property
+    def capabilities(self) -> HostCapabilities:
+        return HostKind(self.kind).capabilities
 
     @property
     def room(self) -> int | None:
@@ -79,16 +103,40 @@ def host_list() -> tuple[HostView, ...]:
     return host_views(host_rows())
 
 
+def host_view(name: str) -> HostView:
+    """Return one host, or raise NotFoundError."""
+    return _view(find_host(name, _with_counts()))
+
+
+def find_host(name: str, rows: QuerySet[Host] | None = None) -> Host:
+    """Return the host's row, from `rows` if given, or raise NotFoundError."""
+    rows = Host.objects.all() if rows is None else rows
+    host = rows.filter(name=name).first() if is_dns_label(name) else None
+    if host is None:
+        raise NotFoundError(
+            say("There is no host named {name}.", name=name[:60]), code="no_such_host"
+        )
+    return host
+
+
+def panel_public_key() -> str:
+    """Return the line for `authorized_keys` that lets the panel log in."""
+    return Installation.ssh_public_key()
+
+
 def host_rows() -> tuple[Host, ...]:
     """Return every host with its last observation and its member count."""
+    return tuple(_with_counts().order_by("name"))
+
+
+def _with_counts() -> QuerySet[Host]:
     # A subquery counts in the index; a join would read and group every member.
     members = Member.objects.filter(host=OuterRef("pk")).order_by()
     count = Subquery(
         members.values(count=Func("host", function="COUNT")),
         output_field=IntegerField(),
     )
-    rows = Host.objects.select_related("observation").annotate(count=count)
-    return tuple(rows.order_by("name"))
+    return Host.objects.select_related("observation").annotate(count=count)
 
 
 def host_views(rows: Iterable[Host]) -> tuple[HostView, ...]:
@@ -128,4 +176,21 @@ def _view(host: Host) -> HostView:
             for one in known.orphans
         ),
         seen_at=observation.seen_at if observation else None,
+        advertise_address=host.advertise_address or known.address,
+        detected_address=known.address,
+        zone=host.zone,
+        is_drained=host.is_drained,
+        authentication=host.authentication or "environment",
+        host_key=host.host_key,
+        new_host_key=_if_changed(known.host_key, host.host_key),
+        jump_host=host.jump_host,
+        jump_host_key=host.jump_host_key,
+        new_jump_host_key=_if_changed(known.jump_host_key, host.jump_host_key),
+        worker=host.worker,
+        architecture=known.architecture,
+        clock_ahead=known.clock_ahead,
     )
+
+
+def _if_changed(presented: str, pinned: str) -> str:
+    return presented if pinned and presented != pinned else ""

@@ -1,0 +1,202 @@
+"""The settings of a host, and the rules for changing them."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.hosts import addresses, keys
+from clusters.core.hosts.access import Authentication
+from clusters.core.hosts.addresses import Server, Transport
+from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS, parse_fields, trim
+from clusters.core.network.engine_address import is_local_url
+from clusters.core.spec import HostKind
+from clusters.core.text import Text, say
+
+SSH_FIELDS = ("private_key", "host_key", "jump_host", "jump_host_key")
+TLS_FIELDS = ("ca", "certificate", "key")
+_COMMON_FIELDS = ("advertise_address", "zone")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class HostSettings:
+    """A host's kind and the values of HOST_FIELDS, with its secrets decrypted."""
+
+    kind: HostKind
+    authentication: Authentication = Authentication.NONE
+    address: str = ""
+    advertise_address: str = ""
+    zone: str = ""
+    host_key: str = ""
+    jump_host: str = ""
+    jump_host_key: str = ""
+    image_repository: str = ""
+    worker: str = ""
+    private_key: str = field(default="", repr=False)
+    ca: str = field(default="", repr=False)
+    certificate: str = field(default="", repr=False)
+    key: str = field(default="", repr=False)
+
+    @property
+    def transport(self) -> Transport:
+        return Transport.of(self.address)
+
+    @property
+    def server(self) -> Server | None:
+        return addresses.get_server(self.address, self.jump_host)
+
+    @property
+    def target(self) -> tuple[Server | None, str, str]:
+        """Return a value that is equal for two ways to write one host."""
+        socket = addresses.get_socket(self.address)
+        return self.server, socket, self.worker
+
+    @property
+    def secrets(self) -> dict[str, str]:
+        return {name: getattr(self, name) for name in SECRET_FIELDS}
+
+
+def get_field_names(kind: HostKind, transport: Transport) -> tuple[str, ...]:
+    """Return the fields that apply to such a host."""
+    if kind.capabilities.local:
+        return (*_COMMON_FIELDS, "worker")
+    credentials = {Transport.SSH: SSH_FIELDS, Transport.TCP: TLS_FIELDS}
+    images = ("image_repository",) if kind.capabilities.images else ()
+    return ("address", *_COMMON_FIELDS, *credentials.get(transport, ()), *images)
+
+
+def build_settings(kind: HostKind, given: Mapping[str, str]) -> HostSettings:
+    """Return the settings of a new host, or raise SpecError."""
+    return change_settings(HostSettings(kind=kind), {"address": "", **given})
+
+
+def change_settings(current: HostSettings, given: Mapping[str, str]) -> HostSettings:
+    """Return the settings with the given fields replaced, or raise SpecError.
+
+    An empty value resets a field. Stored values are not validated again.
+    """
+    values, problems = parse_fields(given)
+    try:
+        values["address"] = _parse_address(current, given, values)
+    except SpecError as error:
+        raise SpecError([*error.problems, *problems]) from error
+    used = get_field_names(current.kind, Transport.of(values["address"]))
+    unused = [name for name in HOST_FIELDS if name not in used]
+    problems += [_unused_problem(name) for name in unused if values.get(name)]
+    if problems:
+        raise SpecError(problems)
+    changes: dict[str, Any] = values | dict.fromkeys(unused, "")
+    new = replace(current, **changes)
+    new = replace(new, authentication=_choose_authentication(current, new, given))
+    if problems := list(_credential_problems(current, new, given)):
+        raise SpecError(problems)
+    return new if new.jump_host else replace(new, jump_host_key="")
+
+
+def _parse_address(
+    current: HostSettings, given: Mapping[str, str], values: Mapping[str, str]
+) -> str:
+    written = trim(given.get("address", current.address))
+    # Only the built-in Docker host may have its address detected.
+    may_stay = written or current.authentication == Authentication.ENVIRONMENT
+    if current.kind.capabilities.local or (written == current.address and may_stay):
+        return written
+    if "address" not in values:
+        limit = HOST_FIELDS["address"].max_length
+        text = say("At most {most} characters.", most=limit)
+        raise SpecError([_problem("address", "too_long", text)])
+    if not written:
+        text = say("This field is required.")
+        raise SpecError([_problem("address", "required", text)])
+    if not current.kind.capabilities.containers:
+        return addresses.parse_ssh_address(written, "address")
+    has_tls = any(given.get(name) for name in TLS_FIELDS) or bool(current.ca)
+    return addresses.parse_engine_address(written, has_tls=has_tls)
+
+
+def _choose_authentication(
+    current: HostSettings, new: HostSettings, given: Mapping[str, str]
+) -> Authentication:
+    """Keep the current one unless the request has credentials or needs others."""
+    is_same_transport = new.transport == current.transport
+    if new.transport == Transport.SSH:
+        if is_same_transport and "private_key" not in given:
+            needs_login = any(getattr(new, name) for name in SSH_FIELDS)
+            if current.authentication != Authentication.ENVIRONMENT or not needs_login:
+                return current.authentication
+        return Authentication.OWN_KEY if new.private_key else Authentication.PANEL_KEY
+    if any(getattr(new, name) for name in TLS_FIELDS):
+        return Authentication.TLS
+    if current.authentication == Authentication.ENVIRONMENT:
+        return current.authentication
+    is_kept = is_same_transport and given.keys().isdisjoint(TLS_FIELDS)
+    return current.authentication if is_kept else Authentication.NONE
+
+
+def _credential_problems(
+    current: HostSettings, new: HostSettings, given: Mapping[str, str]
+) -> Iterator[Problem]:
+    if new.jump_host_key and not new.jump_host and given.get("jump_host_key"):
+        yield _problem("jump_host", "required", say("This field is required."))
+    if new.server != current.server and (missing := _find_reused(current, new, given)):
+        text = say(
+            "The stored credentials are used only for the address that they were "
+            "given for. Enter them again for the new address."
+        )
+        yield from (_problem(name, "credentials_needed", text) for name in missing)
+    elif new.transport == Transport.TCP and (
+        new.address != current.address or not given.keys().isdisjoint(TLS_FIELDS)
+    ):
+        yield from _tls_problems(new)
+
+
+def _find_reused(
+    current: HostSettings, new: HostSettings, given: Mapping[str, str]
+) -> list[str]:
+    """Return the stored secrets that the new settings would use."""
+    if new.authentication != current.authentication:
+        return []
+    stored = {
+        Authentication.OWN_KEY: ["private_key"],
+        Authentication.TLS: ["certificate", "key"] if current.key else [],
+    }
+    return [name for name in stored.get(new.authentication, ()) if name not in given]
+
+
+def _tls_problems(new: HostSettings) -> Iterator[Problem]:
+    if not any(getattr(new, name) for name in TLS_FIELDS):
+        if not is_local_url(new.address):
+            text = say(
+                "Plain tcp:// is accepted only for this machine: anyone who can reach "
+                "the address controls the engine. Give the TLS certificates, or use "
+                "ssh://USER@HOST."
+            )
+            yield _problem("address", "address_without_tls", text)
+        return
+    needed = TLS_FIELDS if new.certificate or new.key else ("ca",)
+    for name in needed:
+        if not getattr(new, name):
+            text = say(
+                "TLS needs the CA certificate, and a client certificate needs its key."
+            )
+            yield _problem(name, "required", text)
+    if new.certificate and new.key and not keys.is_key_of(new.key, new.certificate):
+        text = say(
+            "This key does not belong to the client certificate. Give the cert.pem "
+            "and key.pem that were created together."
+        )
+        yield _problem("key", "key_mismatch", text)
+
+
+def _unused_problem(name: str) -> Problem:
+    if name in SSH_FIELDS:
+        text = say("This applies only to a host with an SSH address.")
+    elif name in TLS_FIELDS:
+        text = say("This applies only to a Docker engine with a tcp:// address.")
+    else:
+        text = say("This kind of host has no such setting. Leave it empty.")
+    return _problem(name, "field_unused", text)
+
+
+def _problem(name: str, code: str, text: Text) -> Problem:
+    return Problem(field=name, code=code, text=text)

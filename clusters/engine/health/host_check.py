@@ -1,0 +1,102 @@
+"""Check a host, pin its identity at first contact, and store the observation."""
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from django.db import transaction
+from django.db.models import Q, QuerySet
+
+from clusters.core.hosts.access import Authentication
+from clusters.core.hosts.duplicates import mark_duplicate
+from clusters.core.observed import HostFacts
+from clusters.core.spec import HostKind
+from clusters.drivers.base import Driver
+from clusters.engine import wiring
+from clusters.engine.health.threads import network_call
+from clusters.engine.hosts import orphans, stale_members
+from clusters.engine.hosts.listings import Listing, list_host
+from clusters.models import Host, Installation, Observation
+
+_PINS = ("host_key", "jump_host_key")
+
+
+def observe_host(
+    host: Host, lister: Callable[[Driver, str], Listing | None] = list_host
+) -> HostFacts:
+    """Check whether a host is usable, find its orphans, and store the result.
+
+    Nothing is stored if the host was removed or given another connection meanwhile.
+    """
+    if host.engine_id and not host.members.exists():
+        host.engine_id = ""  # no members there: accept any engine
+    driver = wiring.driver_for(host)
+    installation = Installation.mark()
+    with network_call():
+        facts = replace(driver.facts(), repository=wiring.repository_of(host))
+        listing = lister(driver, installation) if facts.usable else None
+    if not _if_unchanged(host).exists():
+        return facts
+    facts = _store_identity(host, facts)
+    if facts.usable:
+        remaining = orphans.remove_safe_orphans(
+            orphans.find_orphans(host, listing), host, driver
+        )
+        facts = replace(facts, orphans=remaining)
+        stale_members.remove_stale_members(host, driver)
+    else:
+        facts = _with_last_address(host, facts)
+    status = "usable" if facts.usable else "unusable"
+    with transaction.atomic():
+        if _if_unchanged(host).select_for_update().exists():
+            Observation.keep(status, facts.as_json(), host=host)
+    return facts
+
+
+def _if_unchanged(host: Host) -> QuerySet[Host]:
+    """Select the host's row if it still has the connection that was checked."""
+    return Host.objects.filter(pk=host.pk, **host.connection)
+
+
+def _store_identity(host: Host, facts: HostFacts) -> HostFacts:
+    """Pin the SSH servers and the engine; a user must accept different ones.
+
+    Returns the facts, as unusable if the machine already is another host.
+    """
+    for pin in _PINS:
+        presented = getattr(facts, pin)
+        is_first = presented and not getattr(host, pin)
+        if is_first and _if_unchanged(host).update(**{pin: presented}):
+            setattr(host, pin, presented)
+    if not facts.usable or not facts.engine_id or facts.engine_id == host.engine_id:
+        return facts
+    original = _find_original(host, facts.engine_id)
+    _if_unchanged(host).update(engine_id="" if original else facts.engine_id)
+    if original is None:
+        return facts
+    return mark_duplicate(facts, HostKind(host.kind), original.name)
+
+
+def _find_original(host: Host, engine_id: str) -> Host | None:
+    """Return the host that has this ID and takes precedence: in use, or older.
+
+    Hosts without credentials of their own have always been able to share an engine.
+    """
+    if host.authentication == Authentication.ENVIRONMENT:
+        return None
+    precedes = Q(members__isnull=False)
+    if not host.members.exists():
+        precedes |= Q(pk__lt=host.pk) | Q(authentication=Authentication.ENVIRONMENT)
+    others = Host.objects.filter(kind=host.kind, engine_id=engine_id)
+    return others.exclude(pk=host.pk).filter(precedes).order_by("pk").first()
+
+
+def _with_last_address(host: Host, facts: HostFacts) -> HostFacts:
+    """Keep the detected address and architecture while the host is unreachable."""
+    previous = Observation.objects.filter(host=host).first()
+    if previous is None:
+        return facts
+    return replace(
+        facts,
+        address=facts.address or previous.facts.get("address", ""),
+        architecture=facts.architecture or previous.facts.get("architecture", ""),
+    )
