@@ -17,6 +17,8 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from tests.machines.bed import IMAGE, Bed
+
 Dependency = TypeVar("Dependency")
 
 CLONE_NEWNET = 0x40000000
@@ -179,6 +181,18 @@ def clock_library() -> Path:
     return require(
         _testbed_file("lib/ahead.so"), "no clock that jumps", _install_command("clock")
     )
+
+
+def machines_bed(engine_name: str = "old") -> Bed:
+    """Return the test bed if it can start machines, which run the named engine."""
+    bed = Bed(_testbed_dir(), engine("old"))
+    _image("old", IMAGE, "machines")
+    store = _testbed_file("machines/images/.built")
+    require(store, "no images for the machines", _install_command("machines"))
+    if engine_name == "new":
+        found = _testbed_file("bin/engine-new/dockerd")
+        require(found, "no new Docker engine", _install_command("engine-new"))
+    return bed
 
 
 def _testbed_file(name: str) -> Path | None:

@@ -100,6 +100,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="faults-panel", paths=("tests/faults/panel",)),
     Suite(name="faults-outside", paths=("tests/faults/outside",)),
     Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
+    Suite(name="testbed", paths=("tests/machines",)),
     Suite(name="launcher", paths=("tests/up",)),
     Suite(name="discovery", paths=("tests/discovery_services", "tests/discovery")),
     Suite(name="soak", paths=("tests/soak",)),

@@ -13,8 +13,8 @@ from tests.ports import free_port
 from tests.scenarios.backups.test_recovery import keys
 from tests.scenarios.backups.test_restore_kills import wait_for_random_step, write
 from tests.scenarios.changes import endpoints, submit_and_wait
-from tests.scenarios.machines import NETWORK, run_machines
 from tests.scenarios.operations.test_worker_kills import dice, kill_group
+from tests.scenarios.overlay_machines import NETWORK, run_machines
 from tests.scenarios.panels import (
     PASSWORD,
     PanelClient,

@@ -1,0 +1,54 @@
+"""The machines that tests/testbed/up keeps running: up|down|running FOLDER ENGINE."""
+
+import json
+import sys
+from pathlib import Path
+
+from tests.machines.bed import Bed, in_parallel
+from tests.machines.machine_set import count_kept_machines, remove_unowned_sets, run_set
+from tests.machines.switch import remove_range_route
+
+# By file name: the kind, number and name prefix of the machines.
+KEPT_SETS = {
+    "machines.json": ("systemd", 4, "machine"),
+    "engines.json": ("docker", 3, "engine"),
+}
+
+
+def up(bed: Bed) -> None:
+    def start(file: str) -> None:
+        kind, count, prefix = KEPT_SETS[file]
+        with run_set(bed, kind, count, prefix=prefix) as machines:
+            bodies = [machine.host_body() for machine in machines]
+            (bed.folder / file).touch(mode=0o600)
+            (bed.folder / file).write_text(json.dumps(bodies, indent=2) + "\n")
+            machines.keep()
+
+    down(bed)
+    in_parallel(start, KEPT_SETS)
+
+
+def down(bed: Bed) -> None:
+    for file in KEPT_SETS:
+        (bed.folder / file).unlink(missing_ok=True)
+    remove_unowned_sets(bed, kept_too=True)
+    if not any(bed.sets.iterdir()):
+        remove_range_route()
+
+
+def is_running(bed: Bed) -> bool:
+    expected = sum(count for _, count, _ in KEPT_SETS.values())
+    has_files = all((bed.folder / file).exists() for file in KEPT_SETS)
+    return has_files and count_kept_machines(bed) == expected
+
+
+def main(command: str, folder: str, engine_url: str) -> int:
+    bed = Bed(Path(folder), engine_url)
+    if command == "running":
+        return 0 if is_running(bed) else 1
+    {"up": up, "down": down}[command](bed)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
