@@ -49,7 +49,8 @@ class Job:
     call. `images` are the pinned images by host. `reports` caches the latest member
     reports, and `scratch` holds values that this attempt got from outside. `formed`
     means the cluster has run before, so its members have data. `waited` is the seconds
-    since the step began.
+    since the step began. `skips_unreachable` is set in a delete that does not wait for
+    unreachable hosts.
     """
 
     spec: ClusterSpec
@@ -67,6 +68,7 @@ class Job:
     scratch: dict[str, str] = field(default_factory=dict)
     formed: bool = False
     waited: float = 0.0
+    skips_unreachable: bool = False
 
     @property
     def driver(self) -> Driver:

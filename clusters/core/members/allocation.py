@@ -1,13 +1,15 @@
 """Allocation of names, hosts, ports and addresses for new members."""
 
 import re
-from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from ipaddress import IPv4Address
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.topology import LAST_PORT, PEER_OFFSET, free_block
+from clusters.core.hosts.publishing import new_member_address
+from clusters.core.hosts.spread import spread_members
+from clusters.core.members.eligibility import get_default_hosts, get_eligible_hosts
 from clusters.core.names import default_member_names, is_dns_label
 from clusters.core.network.urls import parse_url
 from clusters.core.plan.replace import next_volume
@@ -28,30 +30,34 @@ def allocate_members(
 ) -> tuple[MemberSpec, ...]:
     """Return `count` new members, assigned to `hosts` round-robin.
 
-    Without `hosts`, each goes to the cluster's host with the fewest members.
+    Without `hosts`, each goes to the cluster's zone and host with the fewest members.
     """
     names = (name,) if name else tuple(_names(spec, count))
-    load = _members_per_host(spec, candidates)
-    taken = {host: set(candidates[host].leased) for host in candidates}
+    occupied = [member.host for member in spec.peers]
+    hosts = hosts or spread_members(
+        count, get_default_hosts(spec, candidates) or spec.hosts, candidates, occupied
+    )
+    allocated: dict[str, set[int]] = {}
     addresses = [m.address for m in spec.members if m.address]
     found = []
     for number, chosen in enumerate(names):
-        host = hosts[number % len(hosts)] if hosts else min(load, key=lambda h: load[h])
-        load[host] += 1
-        client, peer = _ports(spec, host, taken[host])
-        taken[host] |= {client, peer}
+        host = candidates[hosts[number % len(hosts)]]
+        on_machine = allocated.setdefault(host.machine, set())
+        client, peer = _ports(spec, host.name, {*host.leased, *on_machine})
+        on_machine.update((client, peer))
         address = _next_address(addresses) if addresses else ""
         addresses += [address] if address else []
         found.append(
             MemberSpec(
                 name=chosen,
-                host=host,
+                host=host.name,
                 client_port=client,
                 peer_port=peer,
                 role=Role.LEARNER,
                 address=address,
                 volume=_volume(spec, chosen),
                 counts=False,
+                published_address=new_member_address(spec, host),
             )
         )
     return tuple(found)
@@ -67,22 +73,21 @@ def allocate_for_peer_url(
     address = parse_url(url)
     if address is None:
         return None
-    name = address.host if spec.capabilities.networks else ""
-    if spec.capabilities.networks and not is_dns_label(name):
+    if spec.is_published:
+        eligible = get_eligible_hosts(spec, candidates)
+        hosts = [host for host in eligible if candidates[host].address == address.host]
+        if not hosts:
+            return None
+        found = allocate_members(spec, 1, candidates, hosts=hosts)[0]
+    elif not spec.capabilities.networks:
+        found = allocate_members(spec, 1, candidates)[0]
+    elif is_dns_label(address.host):
+        found = allocate_members(spec, 1, candidates, name=address.host)[0]
+    else:
         return None
-    found = allocate_members(spec, 1, candidates, name=name)[0]
-    if not spec.capabilities.networks:
+    if not spec.peers_by_name(found):
         found = replace(found, peer_port=address.port)
     return found if spec.peer_url(found) == url else None
-
-
-def _members_per_host(
-    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
-) -> Counter[str]:
-    """Count the members on each host, omitting unusable hosts if others remain."""
-    load = Counter(member.host for member in spec.peers)
-    usable = [h for h in load if (facts := candidates[h].facts) is None or facts.usable]
-    return Counter({host: load[host] for host in usable or load})
 
 
 def _names(spec: ClusterSpec, count: int) -> Iterator[str]:

@@ -5,16 +5,13 @@ with fresh reports.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from clusters.core.errors import Problem
 from clusters.core.etcd.topology import MAX_SIZE, SIZES
-from clusters.core.hosts.validation import (
-    mixed_hosts_problem,
-    unknown_host_problem,
-    unusable_host_problems,
-)
+from clusters.core.hosts.validation import unusable_host_problems
+from clusters.core.members.eligibility import get_default_hosts, new_host_problems
 from clusters.core.members.fault_tolerance import FaultTolerance, QuorumState
 from clusters.core.members.replacement import can_add_while_member_down
 from clusters.core.names import is_dns_label
@@ -133,37 +130,18 @@ def joining_problems(
             version=spec.version,
         )
         yield _problem("members", "other_member_down", text)
+    if candidates and not hosts and not get_default_hosts(spec, candidates):
+        hosts = spec.hosts  # to report why none of them is eligible
     for host in dict.fromkeys(hosts):
-        yield from _host_problems(spec, host, candidates)
+        yield from new_host_problems(spec, host, candidates)
 
 
-def get_eligible_hosts(
-    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
-) -> tuple[str, ...]:
-    """Return the hosts on which a new member of the cluster can run."""
-    return tuple(
-        h for h in sorted(candidates) if not any(_host_problems(spec, h, candidates))
-    )
-
-
-def _host_problems(
-    spec: ClusterSpec, host: str, candidates: Mapping[str, HostCandidate]
+def member_host_problems(
+    members: Iterable[MemberSpec], candidates: Mapping[str, HostCandidate]
 ) -> Iterator[Problem]:
-    candidate = candidates.get(host)
-    if candidate is None:
-        yield unknown_host_problem(host, candidates)
-    elif candidate.kind != spec.host_kind:
-        yield mixed_hosts_problem()
-    elif spec.capabilities.networks and spec.owns_network and host not in spec.hosts:
-        text = say(
-            "The members share the network {network} on {hosts}. A member on another "
-            "engine would not reach them.",
-            network=spec.network_name,
-            hosts=", ".join(spec.hosts),
-        )
-        yield _problem("hosts", "network_missing", text)
-    else:
-        yield from unusable_host_problems(candidate)
+    """Require usable hosts for the members that a change stops or starts."""
+    for host in dict.fromkeys(member.host for member in members):
+        yield from unusable_host_problems(candidates[host])
 
 
 def name_problems(spec: ClusterSpec, name: str) -> Iterator[Problem]:
@@ -259,20 +237,26 @@ def all_serve_problems(
 
 
 def choose_members_to_remove(
-    spec: ClusterSpec, count: int, observed: ObservedMembers
+    spec: ClusterSpec,
+    count: int,
+    observed: ObservedMembers,
+    candidates: Mapping[str, HostCandidate],
 ) -> tuple[str, ...]:
     """Choose the members to remove when the user names none.
 
-    Members that are down go first, then those on the fullest host, the newest first and
-    the leader last.
+    Members that are down go first, then those on drained hosts, then those in the
+    fullest zone and on the fullest host, the newest first and the leader last.
     """
     staying = [member for member in spec.peers if member.counts]
     removed: list[str] = []
     while len(removed) < count:
         load = Counter(member.host for member in staying)
+        zones = Counter(candidates[member.host].zone for member in staying)
         ranks = [
             (
                 m.name in observed.serving,
+                not candidates[m.host].is_drained,
+                -(zones[zone] if (zone := candidates[m.host].zone) else load[m.host]),
                 -load[m.host],
                 m.name == observed.leader,
                 -number,

@@ -11,7 +11,8 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.definition import with_member
 from clusters.core.plan.discovery import dns_refresh_steps
-from clusters.core.plan.join import image_steps, join_steps
+from clusters.core.plan.hosts import host_release_steps, host_setup_steps
+from clusters.core.plan.join import join_steps
 from clusters.core.plan.lifecycle import get_start_step_kinds
 from clusters.core.plan.order import in_sequence
 from clusters.core.plan.replace import replacement_steps, with_replacement
@@ -41,15 +42,11 @@ def plan_membership_change(spec: ClusterSpec, observed: ObservedCluster) -> Plan
         target=spec.name,
         cause=say("the cluster must keep its quorum"),
     )
-    images = (
-        step
-        for host in dict.fromkeys(member.host for member in joining)
-        for step in image_steps(spec, host, observed)
-    )
+    setup = host_setup_steps(spec, joining, observed)
     entering = (step for member in joining for step in join_steps(spec, member))
     copies = safety_snapshot_steps(spec)
     return in_sequence(
-        (check, *images, *copies, *entering, *_leave_steps(spec, observed))
+        (check, *setup, *copies, *entering, *leave_steps(spec, observed))
     )
 
 
@@ -87,7 +84,7 @@ def plan_align(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
 
 def plan_membership_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan removing the members that a failed change added."""
-    return in_sequence(_leave_steps(spec, observed, is_rollback=True))
+    return in_sequence(leave_steps(spec, observed, is_rollback=True))
 
 
 def membership_rollback_target(
@@ -131,7 +128,7 @@ def plan_restart(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     )
 
 
-def _leave_steps(
+def leave_steps(
     spec: ClusterSpec, observed: ObservedCluster, *, is_rollback: bool = False
 ) -> Iterator[Step]:
     """Yield the steps that remove the targeted members.
@@ -159,6 +156,7 @@ def _leave_steps(
         yield member_step(member, StepKind.FORGET_MEMBER, cause)
     if spec.about or any(not member.counts for member in spec.peers):
         yield from dns_refresh_steps(spec, observed)
+    yield from host_release_steps(spec, spec.about, observed)
 
 
 def _stop_steps(member: MemberSpec) -> Iterator[Step]:

@@ -17,6 +17,7 @@ from clusters.engine.steps import (
     hosts,
     images,
     leadership,
+    lost_hosts,
     members,
     membership,
     networks,
@@ -100,9 +101,16 @@ _RACE_CODES = {"name_taken", "members_changing"}
 def execute_step(job: Job) -> Outcome:
     """Run one attempt at a step, turning backend errors into outcomes."""
     handler = HANDLERS[job.step.kind]
+    can_skip = bool(job.step.host) and (
+        job.skips_unreachable or handler.is_cleanup(job)
+    )
+    if can_skip and lost_hosts.is_known_unusable(job):
+        return lost_hosts.skipped_outcome(job)
     try:
         return _attempt(handler, job)
     except Unavailable as error:
+        if can_skip and job.waited >= lost_hosts.HOST_WAIT_SECONDS:
+            return lost_hosts.skipped_outcome(job)
         # An election ends quickly; a Docker restart takes longer.
         retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
         return NotYet(why=error.text, retry_in=retry_in)

@@ -229,6 +229,7 @@ class StepRunner:
             scratch=self.scratch.setdefault(record.seq, {}),
             formed=self.journal.operation.rules.has_data,
             waited=self._since_start(record).total_seconds(),
+            skips_unreachable="skip_unreachable" in self.journal.operation.request,
         )
 
     def _guard(self, record: StepRecord) -> None:

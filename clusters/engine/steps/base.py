@@ -19,6 +19,10 @@ class StepHandler:
     that is observed after that call.
     """
 
+    def is_cleanup(self, job: Job) -> bool:
+        """Return whether the step may be skipped if its host is unreachable."""
+        return False
+
     def observe(self, job: Job) -> Any:
         return None
 

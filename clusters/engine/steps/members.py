@@ -1,5 +1,6 @@
 """Steps for the containers and processes of members."""
 
+from contextlib import suppress
 from typing import Any
 
 from clusters.core.errors import BackendError
@@ -19,6 +20,7 @@ from clusters.core.text import NOTHING, Text, quote, say
 from clusters.drivers.base import LaunchSpec, restarts_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import CONTAINER, StepHandler, name_conflict_failure
+from clusters.engine.steps.lost_hosts import has_departed, is_known_unusable
 
 # After this time the other members start, even if the first one does not answer yet.
 HEAD_START_SECONDS = 1.5
@@ -104,6 +106,9 @@ class SetRestartPolicy(MemberHandler):
 class UnsetRestartPolicy(MemberHandler):
     """Disable automatic restarts of a member that is to be removed."""
 
+    def is_cleanup(self, job: Job) -> bool:
+        return True
+
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is None or not job.owns(observed):
             return Done(message=say("there is nothing to restart"))
@@ -123,10 +128,10 @@ class ForgetMember(StepHandler):
     """
 
     def observe(self, job: Job) -> ObservedObject | None:
-        try:
-            return job.driver.find_volume(job.volume)
-        except BackendError:
-            return ObservedObject(id=job.volume, name=job.volume, labels=job.labels)
+        if not is_known_unusable(job):
+            with suppress(BackendError):
+                return job.driver.find_volume(job.volume)
+        return ObservedObject(id=job.volume, name=job.volume, labels=job.labels)
 
     def evaluate(self, job: Job, observed: ObservedObject | None) -> Outcome | None:
         volume = job.volume if observed is not None and job.owns(observed) else ""
@@ -136,6 +141,9 @@ class ForgetMember(StepHandler):
 
 class RemoveMember(MemberHandler):
     """Stop and remove the instance; its data is a separate step."""
+
+    def is_cleanup(self, job: Job) -> bool:
+        return has_departed(job)
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is None:

@@ -1,10 +1,16 @@
 """Steps for the Docker network on which containers reach each other by name."""
 
+from contextlib import suppress
+
+from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
+from clusters.drivers.base import networks_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import NETWORK, StepHandler, name_conflict_failure
+
+_RELEASED = "released"
 
 
 class CreateNetwork(StepHandler):
@@ -25,7 +31,10 @@ class CreateNetwork(StepHandler):
 
 
 class RemoveNetwork(StepHandler):
-    """Remove the cluster's own network."""
+    """Remove the cluster's own network, in a delete or from a host that it has left."""
+
+    def is_cleanup(self, job: Job) -> bool:
+        return not job.spec.on(job.step.host)
 
     def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)
@@ -40,10 +49,15 @@ class RemoveNetwork(StepHandler):
                     name=observed.name,
                 )
             )
+        if _RELEASED in job.scratch:
+            return Done(message=say("the network is still in use: not removed"))
         return None
 
     def apply(self, job: Job, observed: ObservedObject | None) -> None:
-        if observed is not None and job.owns(observed):
+        if self.is_cleanup(job):
+            release_network(job)
+            job.scratch[_RELEASED] = job.step.host
+        elif observed is not None and job.owns(observed):
             job.networks.remove_network(observed.id)
 
 
@@ -77,3 +91,36 @@ class LeaveNetwork(StepHandler):
 
     def apply(self, job: Job, observed: bool | None) -> None:  # noqa: FBT001
         job.networks.leave_network(job.step.target)
+
+
+def release_network(job: Job) -> None:
+    """Remove the cluster's network from a host that has no members left.
+
+    Succeeds once the last container is gone. A network that is in use because two hosts
+    share an engine stays.
+    """
+    spec = job.spec
+    if not (spec.capabilities.networks and spec.owns_network):
+        return
+    name = spec.network_name
+    with suppress(BackendError):
+        observed = job.networks.find_network(name)
+        if (
+            observed is None
+            or not job.owns(observed)
+            or observed.id in _networks_in_use(job)
+        ):
+            return
+        if job.networks.is_inside(name):
+            job.networks.leave_network(name)
+        job.networks.remove_network(observed.id)
+
+
+def _networks_in_use(job: Job) -> set[str]:
+    found = set()
+    for host in job.spec.hosts:
+        with suppress(BackendError):  # an unreachable engine is not this one
+            networks = networks_of(job.backends.drivers[host])
+            network = networks.find_network(job.spec.network_name)
+            found |= {network.id} if network else set()
+    return found

@@ -1,19 +1,16 @@
 """Steps that create and remove the data volumes of members."""
 
-from contextlib import suppress
-
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.names import instance_name
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
-from clusters.drivers.base import networks_of
 from clusters.engine.job import Job
+from clusters.engine.steps import lost_hosts
 from clusters.engine.steps.base import VOLUME, StepHandler, name_conflict_failure
+from clusters.engine.steps.networks import release_network
 
-# Most engines that restart are back by then.
-_HOST_WAIT_SECONDS = 30.0
-_UNREACHABLE = "away"
+_UNREACHABLE, _CLEANED = "away", "cleaned"
 
 
 class CreateVolume(StepHandler):
@@ -38,6 +35,9 @@ class RemoveVolume(StepHandler):
 
     def name(self, job: Job) -> str:
         return job.volume
+
+    def is_cleanup(self, job: Job) -> bool:
+        return lost_hosts.has_departed(job)
 
     def observe(self, job: Job) -> ObservedObject | None:
         return job.driver.find_volume(self.name(job))
@@ -67,14 +67,22 @@ class RemoveOldData(RemoveVolume):
     def name(self, job: Job) -> str:
         return job.step.target
 
+    def is_cleanup(self, job: Job) -> bool:
+        return False  # it holds data, so even a host known to be down is waited for
+
     def observe(self, job: Job) -> ObservedObject | None:
         if job.step.host not in job.backends.drivers:  # the host was removed
             job.scratch[_UNREACHABLE] = job.step.host
             return None
         try:
             return super().observe(job)
-        except Unavailable:
-            if job.spec.on(job.step.host) or job.waited < _HOST_WAIT_SECONDS:
+        except BackendError as error:
+            is_lost = (
+                job.waited >= lost_hosts.HOST_WAIT_SECONDS
+                if isinstance(error, Unavailable)
+                else lost_hosts.is_known_unusable(job)  # reinstalled, for example
+            )
+            if job.spec.on(job.step.host) or not is_lost:
                 raise
             job.scratch[_UNREACHABLE] = job.step.host
             return None
@@ -85,6 +93,8 @@ class RemoveOldData(RemoveVolume):
                 "{host} is unreachable: the data is left there", host=job.step.host
             )
             return Done(message=text)
+        if not job.spec.on(job.step.host) and _CLEANED not in job.scratch:
+            return None  # an instance or a network may be left without the volume
         return super().evaluate(job, observed)
 
     def apply(self, job: Job, observed: ObservedObject | None) -> None:
@@ -95,39 +105,8 @@ class RemoveOldData(RemoveVolume):
             )
             if leftover is not None and job.owns(leftover):
                 job.driver.remove_instance(leftover.id)
-        super().apply(job, observed)
+        if observed is not None and job.owns(observed):
+            super().apply(job, observed)
         if not job.spec.on(old.host):
-            _remove_network(job)
-
-
-def _remove_network(job: Job) -> None:
-    """Remove the cluster's network from a host that has no members left.
-
-    Succeeds once the last container is gone. A network that is in use because two hosts
-    share an engine stays.
-    """
-    spec = job.spec
-    if not (spec.capabilities.networks and spec.owns_network):
-        return
-    name = spec.network_name
-    with suppress(BackendError):
-        observed = job.networks.find_network(name)
-        if (
-            observed is None
-            or not job.owns(observed)
-            or observed.id in _networks_in_use(job)
-        ):
-            return
-        if job.networks.is_inside(name):
-            job.networks.leave_network(name)
-        job.networks.remove_network(observed.id)
-
-
-def _networks_in_use(job: Job) -> set[str]:
-    found = set()
-    for host in job.spec.hosts:
-        with suppress(BackendError):  # an unreachable engine is not this one
-            networks = networks_of(job.backends.drivers[host])
-            network = networks.find_network(job.spec.network_name)
-            found |= {network.id} if network else set()
-    return found
+            release_network(job)
+        job.scratch[_CLEANED] = old.volume

@@ -10,6 +10,7 @@ from clusters.core.health.lost_data import is_lost
 from clusters.core.health.status import MemberStatus
 from clusters.core.hosts.container_settings import SETTINGS, with_settings
 from clusters.core.members.allocation import allocate_members
+from clusters.core.members.eligibility import get_eligible_hosts
 from clusters.core.members.fault_tolerance import (
     FaultTolerance,
     compute_fault_tolerance,
@@ -19,7 +20,6 @@ from clusters.core.members.validation import (
     BREAKS_QUORUM,
     ObservedMembers,
     choose_members_to_remove,
-    get_eligible_hosts,
     get_restart_order,
     get_rollout_order,
     quorum_problems,
@@ -44,7 +44,7 @@ from clusters.queries.members.confirmation import (
     setting_changes,
 )
 from clusters.queries.members.lookup import resolve_member_name
-from clusters.queries.members.replace import assumed_state
+from clusters.queries.members.replace import assumed_state, hosts_without_release
 from clusters.queries.members.upgrades import ReleaseStepView, release_path
 from clusters.queries.members.validation import (
     VALIDATORS,
@@ -145,7 +145,8 @@ def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
     if is_planned:
         running = () if is_membership else spec.members
         missing_image = _hosts_missing_image(context, target)
-        observed = assumed_state(target, running, missing_image)
+        new_hosts = set(target.hosts) - set(spec.hosts)
+        observed = assumed_state(target, running, missing_image, new_hosts)
         steps = OPERATIONS[change_request.kind].planner(target, observed)
     tolerance = compute_fault_tolerance(spec, target, observed_members.serving, steps)
     if steps:
@@ -202,14 +203,10 @@ def _hosts_missing_image(
         and target.image != context.spec.image
     ):
         return context.spec.hosts
-    if context.change_request.kind not in _RELEASE_KINDS:
-        return ()
-    facts = {host: context.candidates[host].facts for host in context.spec.hosts}
-    return tuple(
-        h
-        for h, host_facts in facts.items()
-        if host_facts and target.version not in host_facts.versions
-    )
+    if context.change_request.kind in _RELEASE_KINDS:
+        return hosts_without_release(target, target.hosts, context.candidates)
+    new_hosts = [host for host in target.hosts if host not in context.spec.hosts]
+    return hosts_without_release(target, new_hosts, context.candidates)
 
 
 def _observed_members(cluster: Cluster) -> ObservedMembers:
@@ -313,7 +310,9 @@ def _select_members(
     if delta < 0:
         return (), (
             *unfinished,
-            *choose_members_to_remove(spec, -delta, context.observed),
+            *choose_members_to_remove(
+                spec, -delta, context.observed, context.candidates
+            ),
         )
     new = max(delta - len(unfinished), 0)
     found = allocate_members(

@@ -1,6 +1,6 @@
 """Preview the replacement of a member: its plan and validation problems."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 
 from clusters.core.errors import NotFoundError, Problem
@@ -16,10 +16,12 @@ from clusters.core.observed import (
     ObservedHost,
     ObservedImage,
     ObservedInstance,
+    ObservedObject,
     RunState,
 )
 from clusters.core.plan import format_plan
 from clusters.core.plan.replace import plan_replace, with_replacement
+from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation
@@ -110,23 +112,37 @@ def _has_lost_data(observation: Observation) -> bool:
     return not serves and is_lost(observation.status, cause)
 
 
+def hosts_without_release(
+    spec: ClusterSpec, hosts: Iterable[str], candidates: Mapping[str, HostCandidate]
+) -> tuple[str, ...]:
+    """Return those of the hosts that lacked the release at their last check."""
+    return tuple(
+        host
+        for host in hosts
+        if (facts := candidates[host].facts) and spec.version not in facts.versions
+    )
+
+
 def assumed_state(
     spec: ClusterSpec,
     running: Collection[MemberSpec] = (),
     missing_image: Collection[str] = (),
+    new_hosts: Collection[str] = (),
 ) -> ObservedCluster:
     """Build the observed state that a preview assumes.
 
     Every host has the image, since members ran on it, except those in `missing_image`.
-    `running` are the members that run.
+    Likewise, only `new_hosts` lack the network. `running` are the members that run.
     """
     image = ObservedImage(id="", reference="", pinned="")
+    network = ObservedObject(id="", name=spec.network_name)
     names = [(member.host, spec.instance(member)) for member in running]
     hosts = {
         host: ObservedHost(
             name=host,
             facts=HostFacts(usable=True),
             image=None if host in missing_image else image,
+            network=None if host in new_hosts else network,
             instances={
                 name: ObservedInstance(id="", name=name, state=RunState.RUNNING)
                 for where, name in names

@@ -12,6 +12,7 @@ from clusters.core.members.validation import (
     get_restart_order,
     joining_problems,
     leaving_problems,
+    member_host_problems,
     move_leader_problems,
     name_problems,
     resize_problems,
@@ -90,9 +91,23 @@ def _validate_resize(context: ChangeContext) -> Iterator[Problem]:
 def _validate_restart(context: ChangeContext) -> Iterator[Problem]:
     """Validate a restart of one member, or of all running members."""
     if context.change_request.member:
-        yield from stopping_problems(context.member, context.observed)
-    else:
-        yield from _validate_rolling(context)
+        yield from _validate_stop(context)
+        return
+    running = map(
+        context.spec.member, get_restart_order(context.spec, context.observed)
+    )
+    yield from member_host_problems(running, context.candidates)
+    yield from _validate_rolling(context)
+
+
+def _validate_stop(context: ChangeContext) -> Iterator[Problem]:
+    found = tuple(member_host_problems([context.member], context.candidates))
+    yield from found or stopping_problems(context.member, context.observed)
+
+
+def _validate_start(context: ChangeContext) -> Iterator[Problem]:
+    found = tuple(member_host_problems([context.member], context.candidates))
+    yield from found or starting_problems(context.member, context.observed)
 
 
 def _validate_rolling(context: ChangeContext) -> Iterator[Problem]:
@@ -114,6 +129,7 @@ def _validate_configure(context: ChangeContext) -> Iterator[Problem]:
         yield from option_change_problems(
             spec, change_request.options, change_request.container, context.db_size
         )
+    yield from member_host_problems(spec.members, context.candidates)
     yield from all_serve_problems(context.spec, context.observed)
 
 
@@ -137,6 +153,7 @@ def _validate_downgrade(context: ChangeContext) -> Iterator[Problem]:
 
 def _validate_release_change(context: ChangeContext, goal: str) -> Iterator[Problem]:
     """Require all members to serve, so that they can agree on a cluster version."""
+    yield from member_host_problems(context.spec.members, context.candidates)
     down = [
         m.name for m in context.spec.peers if m.name not in context.observed.serving
     ]
@@ -182,12 +199,8 @@ VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]]
     OperationKind.LEAD: lambda context: move_leader_problems(
         context.member, context.observed
     ),
-    OperationKind.STOP: lambda context: stopping_problems(
-        context.member, context.observed
-    ),
-    OperationKind.START: lambda context: starting_problems(
-        context.member, context.observed
-    ),
+    OperationKind.STOP: _validate_stop,
+    OperationKind.START: _validate_start,
     OperationKind.RESTART: _validate_restart,
     OperationKind.CONFIGURE: _validate_configure,
     OperationKind.UPGRADE: _validate_upgrade,

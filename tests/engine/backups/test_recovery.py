@@ -147,7 +147,7 @@ def test_failed_recovery_leaves_nothing_on_the_new_host(away, other_world, finis
 
 
 def test_delete_does_not_wait_for_a_lost_host(away, finish, delete, monkeypatch):
-    monkeypatch.setattr("clusters.engine.steps.volumes._HOST_WAIT_SECONDS", 0.0)
+    monkeypatch.setattr("clusters.engine.steps.lost_hosts.HOST_WAIT_SECONDS", 0.0)
     recover(finish)
     assert finish(delete()).state == "succeeded"
 

@@ -1,0 +1,29 @@
+"""Skipping of cleanup steps on hosts that have become unreachable.
+
+A machine that is gone must not block the removal of its members. If it returns, the
+host check stops the members that are left on it.
+"""
+
+from clusters.core.outcome import Done
+from clusters.core.text import say
+from clusters.engine.job import Job
+
+# Most engines that restart are back by then.
+HOST_WAIT_SECONDS = 30.0
+
+
+def has_departed(job: Job) -> bool:
+    """Return whether the step's member has left the cluster or the step's host."""
+    member = job.member
+    has_left = member.name in job.spec.named and member.waits_to_join
+    return (has_left and not member.counts) or member.host != job.step.host
+
+
+def is_known_unusable(job: Job) -> bool:
+    """Return whether the step's host failed its last check."""
+    facts = job.backends.facts.get(job.step.host)
+    return facts is not None and not facts.usable
+
+
+def skipped_outcome(job: Job) -> Done:
+    return Done(message=say("skipped: {host} is unreachable", host=job.step.host))
