@@ -1,11 +1,16 @@
-"""The machines that tests/testbed/up keeps running: up|down|running FOLDER ENGINE."""
+"""The machines that tests/testbed/up keeps running: up|down|exists FOLDER ENGINE."""
 
 import json
 import sys
 from pathlib import Path
 
 from tests.machines.bed import Bed, in_parallel
-from tests.machines.machine_set import count_kept_machines, remove_unowned_sets, run_set
+from tests.machines.machine_set import (
+    MachineSet,
+    find_kept_sets,
+    remove_unowned_sets,
+    run_set,
+)
 from tests.machines.switch import remove_range_route
 
 # By file name: the kind, number and name prefix of the machines.
@@ -16,6 +21,8 @@ KEPT_SETS = {
 
 
 def up(bed: Bed) -> None:
+    """Start the machines; existing ones that are off boot with their data."""
+
     def start(file: str) -> None:
         kind, count, prefix = KEPT_SETS[file]
         with run_set(bed, kind, count, prefix=prefix) as machines:
@@ -24,8 +31,11 @@ def up(bed: Bed) -> None:
             (bed.folder / file).write_text(json.dumps(bodies, indent=2) + "\n")
             machines.keep()
 
-    down(bed)
-    in_parallel(start, KEPT_SETS)
+    if exists(bed):
+        in_parallel(MachineSet.restore, find_kept_sets(bed))
+    else:
+        down(bed)
+        in_parallel(start, KEPT_SETS)
 
 
 def down(bed: Bed) -> None:
@@ -36,16 +46,15 @@ def down(bed: Bed) -> None:
         remove_range_route()
 
 
-def is_running(bed: Bed) -> bool:
-    expected = sum(count for _, count, _ in KEPT_SETS.values())
+def exists(bed: Bed) -> bool:
     has_files = all((bed.folder / file).exists() for file in KEPT_SETS)
-    return has_files and count_kept_machines(bed) == expected
+    return has_files and len(find_kept_sets(bed)) == len(KEPT_SETS)
 
 
 def main(command: str, folder: str, engine_url: str) -> int:
     bed = Bed(Path(folder), engine_url)
-    if command == "running":
-        return 0 if is_running(bed) else 1
+    if command == "exists":
+        return 0 if exists(bed) else 1
     {"up": up, "down": down}[command](bed)
     return 0
 

@@ -55,7 +55,6 @@ class Machine:
         self.tcp_url = f"tcp://{self.address}:{container.DOCKER_PORT}"
         self.container = f"{switch.namespace}-{name}"
         self._folder = credentials.folder / name
-        self._exists = False
 
     def __repr__(self) -> str:
         return f"<{self.kind} machine {self.name} at {self.address}>"
@@ -121,18 +120,18 @@ class Machine:
 
     @property
     def is_on(self) -> bool:
-        return self._exists and self._pid() != 0
+        return bool(self._pid())
 
     def power_on(self) -> None:
         """Boot the machine unless it is on, and wait until sshd and the engine run."""
-        is_new = not self._exists
-        if is_new:
+        pid = self._pid()
+        if pid is None:
             self._create()
-        if not self._pid():
+        if not pid:
             self._bed.docker("start", self.container)
-            self._switch.plug(self._host, self._pid())
+            self._switch.plug(self._host, self._pid() or 0)
         self._wait_for_services()
-        if is_new and self.engine == "new":
+        if pid is None and self.engine == "new":
             self._load_images()
 
     def power_off(self) -> None:
@@ -151,9 +150,8 @@ class Machine:
     def destroy(self) -> None:
         """Cut the power and wipe the disk; `power_on` then boots a blank machine."""
         self._switch.unplug(self._host)
-        if self._exists:
+        if self._pid() is not None:
             self._bed.docker("rm", "--force", self.container)
-        self._exists = False
 
     # Network faults, which last until `reconnect`
 
@@ -193,9 +191,11 @@ class Machine:
         command = ("exec", "--interactive", self.container, "bash", "-c", script)
         return self._bed.docker(*command, stdin=stdin, check=check)
 
-    def _pid(self) -> int:
-        query = ("inspect", "--format={{.State.Pid}}", self.container)
-        return int(self._bed.docker(*query).stdout)
+    def _pid(self) -> int | None:
+        """Return the PID of its systemd: 0 if it is off, None if it does not exist."""
+        query = ("container", "inspect", "--format={{.State.Pid}}", self.container)
+        found = self._bed.docker(*query, check=False)
+        return None if found.returncode else int(found.stdout)
 
     def _create(self) -> None:
         config = self._folder / "config"
@@ -213,7 +213,6 @@ class Machine:
             f"--dns={self._switch.gateway}",
             f"--label={container.SET_LABEL}={self._switch.number}",
         )
-        self._exists = True
 
     def _wait_for_services(self) -> None:
         units = "ssh docker" if self.engine else "ssh"

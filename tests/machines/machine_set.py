@@ -5,6 +5,7 @@ the next set starts, unless it is one of those that `tests/testbed/up` keeps.
 """
 
 import fcntl
+import json
 import random
 import shutil
 from collections.abc import Iterator, Sequence
@@ -76,7 +77,8 @@ class MachineSet(Sequence[Machine]):
 
     def keep(self) -> None:
         """Leave the set running after its owner ends."""
-        (self.folder / KEPT).touch()
+        names, engine = [machine.name for machine in self], self[0].engine
+        (self.folder / KEPT).write_text(json.dumps({"names": names, "engine": engine}))
 
 
 @contextmanager
@@ -106,10 +108,14 @@ def remove_unowned_sets(bed: Bed, *, kept_too: bool = False) -> None:
                 _remove(bed, Switch(int(folder.name)))
 
 
-def count_kept_machines(bed: Bed) -> int:
-    """Return the number of running machines in the kept sets."""
-    numbers = [int(file.parent.name) for file in bed.sets.glob(f"*/{KEPT}")]
-    return sum(len(_containers(bed, number)) for number in numbers)
+def find_kept_sets(bed: Bed) -> list[MachineSet]:
+    """Return the kept sets that still have their network, which a reboot removes."""
+    files = {Switch(int(file.parent.name)): file for file in bed.sets.glob(f"*/{KEPT}")}
+    return [
+        MachineSet(bed, switch, **json.loads(file.read_text()))
+        for switch, file in files.items()
+        if not switch.is_subnet_free()
+    ]
 
 
 @contextmanager
@@ -139,13 +145,9 @@ def _lock(bed: Bed, number: int) -> Iterator[bool]:
         yield is_locked
 
 
-def _containers(bed: Bed, number: int, *options: str) -> list[str]:
-    label = f"--filter=label={SET_LABEL}={number}"
-    return bed.docker("ps", "--quiet", label, *options).stdout.split()
-
-
 def _remove(bed: Bed, switch: Switch) -> None:
-    if containers := _containers(bed, switch.number, "--all"):
+    label = f"--filter=label={SET_LABEL}={switch.number}"
+    if containers := bed.docker("ps", "--all", "--quiet", label).stdout.split():
         bed.docker("rm", "--force", *containers)
     switch.remove()
     shutil.rmtree(bed.sets / str(switch.number), ignore_errors=True)

@@ -33,12 +33,13 @@ def _test_files(pattern: str) -> tuple[str, ...]:
     return tuple(sorted(str(file.relative_to(ROOT)) for file in ROOT.glob(pattern)))
 
 
-# The scenarios are split in two, so that no single suite dominates the run time.
+# The scenarios are split up, so that no single suite dominates the run time.
 BACKUP_SCENARIOS = _test_files("tests/scenarios/backups/test_*.py")
+MACHINE_SCENARIOS = _test_files("tests/scenarios/machines/test_*.py")
 LIFECYCLE_SCENARIOS = tuple(
     file
     for file in _test_files("tests/scenarios/**/test_*.py")
-    if file not in BACKUP_SCENARIOS
+    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS
 )
 ENGINE = tuple(
     file
@@ -74,6 +75,7 @@ class Suite:
 MAX_PARALLEL = 3
 # Longest first: each worker takes the next suite, so all finish at about the same time.
 SUITES: tuple[Suite, ...] = (
+    Suite(name="machines", paths=("tests/scenarios/machines",)),
     Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
     Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
     Suite(name="sequences", paths=("tests/sequences",)),

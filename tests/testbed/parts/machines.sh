@@ -8,11 +8,11 @@ up_machines() {
   need images
   need coredns
   build_image_store
-  if ! machines_command running; then
+  if ! machines_command exists; then
     say "starting four systemd machines and three Docker engines"
     [ -z "${started_list:-}" ] || echo machines >>"$started_list"
-    machines_command up || die "the machines did not start"
   fi
+  machines_command up || die "the machines did not start"
 }
 
 # A part of its own, so that it is built while the other lane compiles.
@@ -49,6 +49,6 @@ down_machines() {
   [ ! -d "$bed/machines/sets" ] || machines_command down
 }
 
-machines_command() { # up, down or running
+machines_command() { # up, down or exists
   (cd "$repo" && /usr/bin/python3 -B -m tests.machines "$1" "$bed" "$old_url" 8>&- 9>&-)
 }
