@@ -1,14 +1,16 @@
 """Fake driver for tests, backed by a fake host behind a Unix socket."""
 
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.access import Endpoint
 from clusters.core.hosts.instance_config import InstanceConfig
+from clusters.core.network.paths import Blockage
 from clusters.core.observed import (
     HostFacts,
     ObservedImage,
@@ -28,6 +30,7 @@ from clusters.drivers.base import (
     StopCheck,
     VolumeRestoreSpec,
 )
+from clusters.drivers.paths import Blocked, ProbeSpec
 from clusters.etcd.fake_client import call_fake, stream_responses
 from clusters.etcd.wal import Position
 
@@ -248,6 +251,24 @@ class MemoryDriver:
     def set_restart_policy(self, instance_id: str, *, restarts: bool = True) -> None:
         method = "set_restart_policy" if restarts else "unset_restart_policy"
         self._call(method, instance_id)
+
+    def open_probe(self, probe: ProbeSpec) -> bool:
+        ports = [endpoint.port for endpoint in probe.listen]
+        self._call("open_probe", probe.name, self._socket_path, ports)
+        return True
+
+    def dial(self, name: str, targets: Sequence[Endpoint]) -> Blocked | None:  # noqa: ARG002
+        return self._dial(self._socket_path, targets)
+
+    def dial_from_panel(self, targets: Sequence[Endpoint]) -> Blocked:
+        return self._dial("panel", targets)
+
+    def close_probe(self, name: str) -> None:
+        self._call("close_probe", name, self._socket_path)
+
+    def _dial(self, source: str, targets: Sequence[Endpoint]) -> Blocked:
+        found = self._call("dial", source, [target.address for target in targets])
+        return {t: Blockage(found[t.address]) for t in targets if t.address in found}
 
     def _call(self, method: str, *args: Any) -> Any:
         return call_fake(self._socket_path, method, *args)

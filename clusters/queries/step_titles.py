@@ -12,6 +12,7 @@ from clusters.core.plan.discovery import DNS_IMAGE
 STEP_TITLES: Mapping[str, str | Promise] = {
     StepKind.CHECK_HOST: _("Check {name}"),
     StepKind.CHECK_DISCOVERY: _("Check {name}"),
+    StepKind.CHECK_PATHS: _("Check the network paths of {name}"),
     StepKind.PULL_IMAGE: _("Fetch etcd {name}"),
     StepKind.CREATE_NETWORK: _("Create the network {name}"),
     StepKind.JOIN_NETWORK: _("Join the network {name}"),

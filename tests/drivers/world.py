@@ -206,6 +206,14 @@ class World:
     def take_port(self, port: int, owner: str = "nginx (pid 4711)") -> None:
         self._send_control("take_port", port, owner)
 
+    def block_path(self, source: str, target: str, blockage: str = "timeout") -> None:
+        """Block ADDRESS or ADDRESS:PORT for probes of a host's socket, or "panel"."""
+        self._send_control("block_path", source, target, blockage)
+
+    def probes(self) -> list[list[int]]:
+        """Return the ports of each open path probe."""
+        return self._send_control("probes")
+
     def free_disk(self, size: int) -> None:
         self._send_control("free_disk", size)
 

@@ -35,6 +35,7 @@ from clusters.models import (
 )
 from clusters.queries import ChangeRequest
 from tests.engine.conftest import ACTOR
+from tests.engine.machines import add_machines, create_on_machines
 
 REGISTRY_STEPS = {
     StepKind.CHECK_DISCOVERY,
@@ -103,6 +104,7 @@ REMOVAL_STEPS = {
 }
 READ_ONLY_STEPS = {
     StepKind.CHECK_HOST,
+    StepKind.CHECK_PATHS,
     StepKind.CHECK_DISCOVERY,
     StepKind.CHECK_MEMBER,
     StepKind.CHECK_CHANGE,
@@ -170,7 +172,8 @@ def get_scenario_key(kind):
     Kinds with the same key occur in the same operation and share one clean run.
     """
     groups = (REGISTRY_STEPS, DNS_STEPS, REPLACEMENT_STEPS, REMOVAL_STEPS)
-    own = kind if kind in {StepKind.REMOVE_OLD_DATA, StepKind.AWAIT_MEMBER} else None
+    alone = {StepKind.REMOVE_OLD_DATA, StepKind.AWAIT_MEMBER, StepKind.CHECK_PATHS}
+    own = kind if kind in alone else None
     return own, CHANGE_BY_STEP.get(kind), *(kind in group for group in groups)
 
 
@@ -280,7 +283,7 @@ class FailpointRuns:
     def _ask_for(self, name):
         for image in (*IMAGES, DNS_IMAGE):
             self.world.forget_image(image)
-        operation = self.create(name, **self._how(name))
+        operation = self._create(name)
         if self.kind in REMOVAL_STEPS:
             assert self.finish(operation).state == "succeeded"
             if self.kind == StepKind.REMOVE_OLD_DATA:
@@ -304,6 +307,11 @@ class FailpointRuns:
             sweep.check_clusters()
             return Operation.objects.get(kind="repair", cluster_name=name)
         return operation
+
+    def _create(self, name):
+        if self.kind == StepKind.CHECK_PATHS:
+            return create_on_machines(name, add_machines(self.world), version=OLD)
+        return self.create(name, **self._how(name))
 
     def _change(self, name):
         """Request the change, first fixing the leader so that all runs are alike."""
@@ -543,6 +551,7 @@ class FailpointRuns:
     def _check_always(self, operation):
         assert_log_complete(operation)
         assert_ports_allocated_once()
+        assert self.world.probes() == []
         for things in self.world.things().values():
             assert FOREIGN_NAME in things
         assert FOREIGN_NAME not in {call["target"] for call in self.world.calls()}

@@ -91,6 +91,10 @@ def is_loopback(host: str) -> bool:
     return ip is not None and ip.is_loopback
 
 
+def is_ipv4(host: str) -> bool:
+    return _canonical_ipv4(host) is not None
+
+
 def origin_of(url: str) -> str:
     """Return the scheme, host and port of a URL, or "" if it is invalid."""
     address = parse_url(url)

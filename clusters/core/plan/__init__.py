@@ -18,6 +18,7 @@ class StepKind(StrEnum):
 
     CHECK_HOST = "check_host"
     CHECK_DISCOVERY = "check_discovery"
+    CHECK_PATHS = "check_paths"
     CHECK_MEMBER = "check_member"
     CHECK_CHANGE = "check_change"
     PULL_IMAGE = "pull_image"

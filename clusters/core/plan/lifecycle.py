@@ -17,16 +17,26 @@ from clusters.core.plan.discovery import (
     registration_steps,
 )
 from clusters.core.plan.join import image_steps, promotion_steps
-from clusters.core.plan.order import in_sequence, with_dependencies, with_first_starter
+from clusters.core.plan.order import (
+    in_sequence,
+    with_dependencies,
+    with_early_path_check,
+    with_first_starter,
+)
+from clusters.core.plan.paths import path_check_steps
 from clusters.core.plan.snapshots import safety_snapshot_steps
 from clusters.core.plan.writes import verify_writes
 from clusters.core.spec import BY_REGISTRY, ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 
+_NETWORK_STEPS = frozenset({StepKind.CREATE_NETWORK, StepKind.JOIN_NETWORK})
+
 
 def plan_create(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan creating whatever is missing, ordered so that members form quickly."""
     plan = with_dependencies(_create_steps(spec, observed))
+    if not spec.capabilities.images:  # the probes need no etcd there
+        plan = with_early_path_check(plan)
     if spec.snapshot:  # it may carry alarms, or exceed the quota
         plan += in_sequence([verify_writes(spec)], after=plan)
     # Members that use a registry do not ask each other whether the cluster exists.
@@ -115,9 +125,12 @@ def _is_gone(spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster) -
 
 
 def _create_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
-    for host in spec.hosts:
-        yield from _host_steps(spec, host, observed)
-    yield from discovery_check_steps(spec)
+    setup = [step for host in spec.hosts for step in _host_steps(spec, host, observed)]
+    checks = (*discovery_check_steps(spec), *path_check_steps(spec, spec.members))
+    # The path check is listed before the networks, which wait for it.
+    networks = [s for s in setup if spec.is_published and s.kind in _NETWORK_STEPS]
+    yield from (step for step in setup if step not in networks)
+    yield from (*checks, *networks)
     if spec.raises_revision:
         cause = say("clients of the deleted cluster may reconnect")
         yield Step(kind=StepKind.PREPARE_RESTORE, target=spec.name, cause=cause)
@@ -153,6 +166,8 @@ def _host_steps(
     observed_host = observed.hosts.get(host)
     if spec.owns_network and (observed_host is None or observed_host.network is None):
         cause = say("members reach one another by name")
+        if spec.is_published:
+            cause = say("isolates the members from other containers")
         yield Step(
             kind=StepKind.CREATE_NETWORK,
             target=spec.network_name,

@@ -21,11 +21,12 @@ class Scope(Enum):
 
 _Rule = tuple[StepKind, Scope]
 
-# Nothing is changed before every host and the discovery service were checked.
-_CHECKED: tuple[_Rule, ...] = (
+_HOSTS_CHECKED: tuple[_Rule, ...] = (
     (StepKind.CHECK_HOST, Scope.EVERY),
     (StepKind.CHECK_DISCOVERY, Scope.EVERY),
 )
+# Only downloads start before the hosts, discovery service and paths are checked.
+_CHECKED: tuple[_Rule, ...] = (*_HOSTS_CHECKED, (StepKind.CHECK_PATHS, Scope.EVERY))
 _PULLED: _Rule = (StepKind.PULL_IMAGE, Scope.EVERY)
 _NETWORK: _Rule = (StepKind.CREATE_NETWORK, Scope.SAME_HOST)
 
@@ -34,7 +35,8 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.CHECK_DISCOVERY: (),
     StepKind.CHECK_MEMBER: (),
     StepKind.CHECK_CHANGE: (),
-    StepKind.PULL_IMAGE: _CHECKED,
+    StepKind.PULL_IMAGE: _HOSTS_CHECKED,
+    StepKind.CHECK_PATHS: (*_HOSTS_CHECKED, _PULLED),
     StepKind.CREATE_NETWORK: (*_CHECKED, _PULLED),
     StepKind.JOIN_NETWORK: (*_CHECKED, _NETWORK),
     StepKind.PREPARE_DISCOVERY: (*_CHECKED, _PULLED),
@@ -180,6 +182,17 @@ def in_phases(phases: Iterable[Iterable[Step]]) -> Plan:
         plan += steps
         needs = tuple(step.key for step in steps) or needs
     return tuple(plan)
+
+
+def with_early_path_check(plan: Plan) -> Plan:
+    """Return the plan with the path check running beside the downloads."""
+    pulls = {step.key for step in plan if step.kind == StepKind.PULL_IMAGE}
+    return tuple(
+        replace(step, needs=tuple(key for key in step.needs if key not in pulls))
+        if step.kind == StepKind.CHECK_PATHS
+        else step
+        for step in plan
+    )
 
 
 def with_first_starter(plan: Plan, first: str) -> Plan:

@@ -151,7 +151,7 @@ def build_restore_body(request: VolumeRestoreSpec) -> dict[str, Any]:
         f"--data-dir={DATA_DIR}",
         *request.flags,
     ]
-    return _build_isolated_body(
+    return build_isolated_body(
         request.image,
         command,
         _data_mount(request.volume, request.labels),
@@ -161,7 +161,7 @@ def build_restore_body(request: VolumeRestoreSpec) -> dict[str, Any]:
 
 def build_verification_body(request: VolumeRestoreSpec) -> dict[str, Any]:
     """Return the body for a verification member, reachable only through exec."""
-    return _build_isolated_body(
+    return build_isolated_body(
         request.image, _STANDALONE_COMMAND, _data_mount(request.volume, request.labels)
     )
 
@@ -171,7 +171,7 @@ def build_offline_member_body(
 ) -> dict[str, Any]:
     """Return the body for an isolated member on data that has lost quorum."""
     data = _data_mount(volume, request.labels)
-    return _build_isolated_body(
+    return build_isolated_body(
         request.image, [*_STANDALONE_COMMAND, FORCE_NEW_CLUSTER], data
     )
 
@@ -180,7 +180,7 @@ def build_volume_access_body(
     request: OfflineSnapshotSpec, volume: str
 ) -> dict[str, Any]:
     """Return the body for a never-started container that exposes a volume."""
-    return _build_isolated_body(
+    return build_isolated_body(
         request.image, [ETCD, "--version"], _data_mount(volume, request.labels)
     )
 
@@ -194,7 +194,7 @@ _STANDALONE_COMMAND = [
 ]
 
 
-def _build_isolated_body(
+def build_isolated_body(
     image: str, command: list[str], *mounts: dict[str, Any]
 ) -> dict[str, Any]:
     """Return the body for a container with no network and no cluster labels."""

@@ -15,6 +15,7 @@ from clusters.drivers.docker.api_errors import get_error_message
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.networks import NetworkMixin
+from clusters.drivers.docker.path_probe import PathProbeMixin
 from clusters.drivers.docker.pull import ImagePull
 from clusters.drivers.docker.restore import RestoreMixin, remove_temporary_containers
 from clusters.drivers.docker.services import ServiceMixin
@@ -26,7 +27,7 @@ ANSWER_SECONDS = 10.0
 _MAX_IMAGES_LISTED = 10
 
 
-class DockerDriver(NetworkMixin, ServiceMixin, RestoreMixin):
+class DockerDriver(NetworkMixin, PathProbeMixin, ServiceMixin, RestoreMixin):
     """A Docker engine: members are containers on a network, with data in volumes.
 
     An empty `address` selects the engine that the Docker CLI would use. An empty

@@ -21,6 +21,7 @@ from clusters.engine.steps import (
     members,
     membership,
     networks,
+    paths,
     pre_restore_snapshots,
     proxies,
     replacement_check,
@@ -37,6 +38,7 @@ from clusters.engine.steps.base import StepHandler
 HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.CHECK_HOST: hosts.CheckHost(),
     StepKind.CHECK_DISCOVERY: discovery.CheckDiscovery(),
+    StepKind.CHECK_PATHS: paths.CheckPaths(),
     StepKind.PULL_IMAGE: images.PullImage(),
     StepKind.CREATE_NETWORK: networks.CreateNetwork(),
     StepKind.JOIN_NETWORK: networks.JoinNetwork(),

@@ -20,7 +20,7 @@ from clusters.engine.health.outdated_definition import DefinitionGuard
 from clusters.engine.job import Backends, Job
 from clusters.engine.operations import log_lines, transitions
 from clusters.engine.operations.definition import get_planned_spec
-from clusters.engine.operations.executor import execute_step
+from clusters.engine.operations.executor import HANDLERS, execute_step
 from clusters.engine.operations.journal import (
     Journal,
     UserRequests,
@@ -44,6 +44,7 @@ _POLL_BACKOFF_FACTOR = 0.02
 NON_MUTATING_STEPS = {
     StepKind.CHECK_HOST,
     StepKind.CHECK_DISCOVERY,
+    StepKind.CHECK_PATHS,
     StepKind.CHECK_MEMBER,
     StepKind.CHECK_CHANGE,
     StepKind.PREPARE_RESTORE,
@@ -154,6 +155,9 @@ class StepRunner:
 
     def _transition(self) -> bool:
         """Decide what follows once steps have failed, been stopped or all finished."""
+        for record in self.records:
+            if record.state == StepState.RUNNING:  # for example, its worker was killed
+                HANDLERS[StepKind(record.kind)].abandon(self._job(record))
         is_complete = self.failure is None and not self._open_records()
         continues = transitions.apply_next_move(
             self.journal, self.failure, self.reports, is_complete=is_complete
@@ -182,9 +186,14 @@ class StepRunner:
             self.running[pool.submit(self._attempt, record)] = record
 
     def _touches(self, record: StepRecord) -> bool:
-        """Return whether a step changes the cluster; a pull does only in a create."""
+        """Return whether a step changes the cluster; a pull does only in a create.
+
+        There it does not either if the path check may still reject the create.
+        """
         is_pull = record.kind == StepKind.PULL_IMAGE
-        harmless = is_pull and not self.journal.operation.rules.rolls_back
+        checks_paths = any(r.kind == StepKind.CHECK_PATHS for r in self.records)
+        is_create = self.journal.operation.rules.rolls_back
+        harmless = is_pull and (checks_paths or not is_create)
         return not harmless and record.kind not in NON_MUTATING_STEPS
 
     def _ready(self) -> list[StepRecord]:

@@ -35,6 +35,9 @@ class StepHandler:
     def verify(self, job: Job, observed: Any) -> Outcome | None:
         return self.evaluate(job, observed)
 
+    def abandon(self, job: Job) -> None:
+        """Clean up after a step that began but will not be finished."""
+
 
 def name_conflict_failure(kind: Text, observed: ObservedObject) -> Failed:
     """Return the failure for a name held by a foreign object, which is left alone."""

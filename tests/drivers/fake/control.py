@@ -133,6 +133,12 @@ class Control:
     def take_port(self, port: int, owner: str) -> None:
         self.engine.ports[port] = owner
 
+    def block_path(self, source: str, target: str, blockage: str) -> None:
+        self.engine.paths.blocked[source, target] = blockage
+
+    def probes(self) -> list[list[int]]:
+        return sorted(self.engine.paths.probes.values())
+
     def free_disk(self, size: int) -> None:
         self.engine.disk_free = size
 

@@ -44,6 +44,9 @@ READ_ONLY_CALLS = frozenset(
         "registry_probe",
         "registry_look",
         "dns_look",
+        "open_probe",
+        "dial",
+        "close_probe",
     }
 )
 PULL_STEPS = 10

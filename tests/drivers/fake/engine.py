@@ -124,6 +124,15 @@ class Engine(VersionLayer):
             return instance and True
         return False if self.probe(endpoint, timeout)["reachable"] else None
 
+    def open_probe(self, name: str, host: str, ports: list[int]) -> None:
+        self.paths.open(name, host, ports, self.ports)
+
+    def dial(self, source: str, targets: list[str]) -> dict[str, str]:
+        return self.paths.dial(source, targets)
+
+    def close_probe(self, name: str, host: str) -> None:
+        self.paths.probes.pop((name, host), None)
+
     # Changes
 
     def pull_image(self, reference: str) -> None:

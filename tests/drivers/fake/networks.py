@@ -6,6 +6,7 @@ import secrets
 from typing import Any
 
 from tests.drivers.fake.objects import FakeEngineError, Instance, Network, Volume
+from tests.drivers.fake.paths import Paths
 
 DISK_FREE = 50 * 1024**3
 PRELOADED_IMAGES = (
@@ -23,6 +24,7 @@ class NetworkLayer:
         self.volumes: dict[str, Volume] = {}
         self.instances: dict[str, Instance] = {}
         self.ports: dict[int, str] = {}  # held by others
+        self.paths = Paths()
         self.pullable: tuple[str, ...] = ()
         self.disk_free = DISK_FREE
         self.clock_ahead = 0.0

@@ -1,0 +1,39 @@
+"""Fake hosts with addresses of their own, for clusters that span machines."""
+
+from pathlib import Path
+
+from clusters import actions
+from clusters.core.request import ClusterRequest
+from clusters.engine.health import full_check
+from clusters.models import Host
+from tests.engine.conftest import ACTOR
+
+
+def add_machines(world, zones=("", "", "")):
+    """Add the hosts m1, m2, … at 10.0.0.1, …, and return their names.
+
+    Each has its own link to the one fake engine; nothing dials the addresses.
+    """
+    for number, zone in enumerate(zones, 1):
+        link = Path(socket_of(world, f"m{number}"))
+        if not link.is_symlink():
+            link.symlink_to(world.socket)
+        host, _ = Host.objects.get_or_create(
+            name=f"m{number}",
+            kind="memory",
+            address=str(link),
+            advertise_address=f"10.0.0.{number}",
+            zone=zone,
+        )
+        full_check.observe_host(host)
+    return tuple(f"m{number}" for number in range(1, len(zones) + 1))
+
+
+def socket_of(world, host):
+    return f"{world.socket}-{host}"
+
+
+def create_on_machines(name, hosts, **wanted):
+    """Request a cluster on these hosts, accepting `no_tls`."""
+    request = ClusterRequest(name=name, hosts=hosts, accept=("no_tls",), **wanted)
+    return actions.create_cluster(ACTOR, request)
