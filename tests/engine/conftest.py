@@ -131,7 +131,7 @@ def arrange(state_cache, host, settings):
 
     def ask(name, make):
         state_cache.begin(name, make, Path(settings.PANEL_HOME) / "snapshots")
-        host.pk = Host.objects.get().pk
+        host.pk = Host.objects.get(name=host.name).pk
         host.refresh_from_db()
         full_check.observe_host(host)
 

@@ -310,7 +310,9 @@ class FailpointRuns:
 
     def _create(self, name):
         if self.kind == StepKind.CHECK_PATHS:
-            return create_on_machines(name, add_machines(self.world), version=OLD)
+            # One member: hosts that share the fake engine would repeat their calls.
+            hosts = add_machines(self.world)
+            return create_on_machines(name, hosts, version=OLD, size=1)
         return self.create(name, **self._how(name))
 
     def _change(self, name):
