@@ -13,6 +13,9 @@ class HostCapabilities:
     # Members are containers: they have container settings and labels, and exports and
     # advice use Docker commands.
     containers: bool
+    # Members are systemd units on the host's machine: advice uses systemctl and the
+    # paths of core.hosts.systemd_layout.
+    units: bool
     # etcd comes from an image that the host pulls, not from an installed binary.
     images: bool
     # Each member has its own name and address on a virtual network, listens on etcd's
@@ -28,12 +31,13 @@ class HostCapabilities:
     local: bool
     # A host of this kind is on the panel's machine if its address is empty or a socket.
     socket_is_local: bool
-    # Inspecting a volume shows whether it holds data, without its instance.
+    # Inspecting a volume always shows whether it holds data, and is cheap.
     readable_volumes: bool
 
 
 PROCESS_HOST = HostCapabilities(
     containers=False,
+    units=False,
     images=False,
     networks=False,
     needs_overlay=False,
@@ -45,6 +49,7 @@ PROCESS_HOST = HostCapabilities(
 )
 DOCKER_HOST = HostCapabilities(
     containers=True,
+    units=False,
     images=True,
     networks=True,
     needs_overlay=True,
@@ -56,6 +61,7 @@ DOCKER_HOST = HostCapabilities(
 )
 SYSTEMD_HOST = HostCapabilities(
     containers=False,
+    units=True,
     images=False,
     networks=False,
     needs_overlay=False,
@@ -63,10 +69,11 @@ SYSTEMD_HOST = HostCapabilities(
     resource_limits=False,
     local=False,
     socket_is_local=False,
-    readable_volumes=True,
+    readable_volumes=False,
 )
 MEMORY_HOST = HostCapabilities(
     containers=True,
+    units=False,
     images=True,
     networks=True,
     needs_overlay=False,

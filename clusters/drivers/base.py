@@ -370,6 +370,17 @@ class RestartDriver(Protocol):
         ...
 
 
+@runtime_checkable
+class ListingDriver(Protocol):
+    """A combined listing, on hosts where each call is a costly round trip."""
+
+    def find_objects(
+        self, installation: str
+    ) -> tuple[tuple[ObservedInstance, ...], tuple[ObservedObject, ...]]:
+        """Return the results of `find_all` and `find_volumes`."""
+        ...
+
+
 def networks_of(driver: Driver) -> NetworkDriver:
     """Return the driver's network methods; raise BackendError if it has none."""
     if not isinstance(driver, NetworkDriver):
@@ -393,6 +404,6 @@ def restarts_of(driver: Driver) -> RestartDriver:
 
 def _unsupported() -> BackendError:
     return BackendError(
-        say("A process host has no images and no networks."),
+        say("This kind of host has no images and no networks."),
         code="unsupported_on_host",
     )

@@ -20,6 +20,7 @@ from clusters.core.discovery_config import (
 )
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.hosts.access import HostAccess, SshAccess
 from clusters.core.observed import HostFacts
 from clusters.core.request import StoreCandidate
 from clusters.core.spec import (
@@ -46,7 +47,9 @@ from clusters.drivers.base import Driver, NetworkDriver, networks_of
 from clusters.drivers.docker import DockerDriver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
-from clusters.drivers.process.releases import ReleaseCache
+from clusters.drivers.releases.cache import ReleaseCache
+from clusters.drivers.ssh import SshConnection
+from clusters.drivers.systemd import SystemdDriver
 from clusters.engine.discovery_context import DiscoveryContext
 from clusters.engine.job import Backends
 from clusters.engine.member_access import member_access
@@ -66,6 +69,7 @@ class _DriverKey(NamedTuple):
     address: str
     repository: str
     engine_id: str
+    access: HostAccess
 
 
 def get_lease_duration() -> timedelta:
@@ -80,7 +84,9 @@ def get_thread_count() -> int:
 
 def driver_for(host: Host) -> Driver:
     """Return a host's driver, cached per process: channels do not survive a fork."""
-    key = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
+    key = _DriverKey(
+        host.name, host.address, repository_of(host), host.engine_id, host.access
+    )
     return _driver(os.getpid(), host.kind, key)
 
 
@@ -89,7 +95,7 @@ def repository_of(host: Host) -> str:
 
 
 def get_release_store() -> ReleaseCache:
-    """Return the etcd releases that the panel downloaded for process hosts."""
+    """Return the etcd releases that the panel downloaded."""
     return ReleaseCache(Path(settings.PANEL_HOME), settings.PANEL_ETCD_RELEASES)
 
 
@@ -281,4 +287,10 @@ def _driver(pid: int, kind: str, key: _DriverKey) -> Driver:  # noqa: ARG001 (pi
         case HostKind.DOCKER:
             return DockerDriver(
                 key.address, repository=key.repository, identity=key.engine_id
+            )
+        case HostKind.SYSTEMD:
+            login = key.access if isinstance(key.access, SshAccess) else None
+            ssh = SshConnection(login or SshAccess(address=key.address, private_key=""))
+            return SystemdDriver(
+                ssh, get_release_store(), settings.PANEL_ETCD_DIRS, key.engine_id
             )

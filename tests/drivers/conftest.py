@@ -1,16 +1,20 @@
-"""Fixtures for the driver contract tests: fake, process and Docker hosts."""
+"""Fixtures for the driver contract tests: fake, process, Docker and systemd hosts."""
 
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 
+from clusters.core.hosts.access import SshAccess
 from clusters.core.spec import HostKind
 from clusters.discovery.memory import MemoryResolver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
+from clusters.drivers.releases.cache import ReleaseCache
+from clusters.drivers.ssh import SshConnection
+from clusters.drivers.systemd import SystemdDriver
 from clusters.etcd.fake_connection import FakeConnection
 from tests import dependencies
 from tests.drivers.sites import (
@@ -22,9 +26,19 @@ from tests.drivers.sites import (
     put_by_etcdctl,
 )
 from tests.drivers.world import World
+from tests.machines.machine import Machine
+from tests.machines.private import start_machines
 from tests.offline import REPOSITORY
 
-HOST_IDS = ("memory", "process-3.5", "process-newest", "docker-old", "docker-new")
+HOST_IDS = (
+    "memory",
+    "process-3.5",
+    "process-newest",
+    "docker-old",
+    "docker-new",
+    "systemd-3.5",
+    "systemd-newest",
+)
 NEWEST = "3.7"
 OFFICIAL = "quay.io/coreos/etcd"
 COREDNS = "coredns/coredns:1.15.0"
@@ -38,6 +52,19 @@ def world() -> Iterator[World]:
         yield world
 
 
+@pytest.fixture(scope="session")
+def shared_machine() -> Iterator[Machine]:
+    """Start a machine with systemd, for tests that leave it as they found it."""
+    with start_machines("systemd", 1) as machines:
+        yield machines[0]
+
+
+@pytest.fixture(scope="session")
+def shared_connection(shared_machine: Machine) -> Iterator[SshConnection]:
+    with closing(connect_to(shared_machine)) as ssh:
+        yield ssh
+
+
 @pytest.fixture(params=HOST_IDS)
 def host_setup(request: pytest.FixtureRequest) -> Iterator[HostSetup]:
     kind, _, which = request.param.partition("-")
@@ -48,6 +75,12 @@ def host_setup(request: pytest.FixtureRequest) -> Iterator[HostSetup]:
             case "process":
                 line = NEWEST if which == "newest" else which
                 yield process_host(request.getfixturevalue("tmp_path"), line)
+            case "systemd":
+                line = NEWEST if which == "newest" else which
+                machine = request.getfixturevalue("shared_machine")
+                connect = request.getfixturevalue("shared_connection")
+                home = request.getfixturevalue("tmp_path")
+                yield systemd_host(machine, connect, home, line)
             case _:
                 yield docker_host(which, stack)
 
@@ -89,6 +122,28 @@ def docker_host(which: str, stack: ExitStack) -> HostSetup:
         write=put_by_etcdctl,
         connect=EngineConnection,
     )
+
+
+def connect_to(machine: Machine, user: str = "admin") -> SshConnection:
+    body = machine.host_body(user=user)
+    access = SshAccess(address=body["address"], private_key=body["private_key"])
+    return SshConnection(access)
+
+
+def systemd_host(
+    machine: Machine, ssh: SshConnection, home: Path, line: str
+) -> HostSetup:
+    """Return a machine to which the etcd of this minor version has been uploaded."""
+    binaries = dependencies.etcd_dir(line)
+    host_setup = HostSetup(
+        kind=HostKind.SYSTEMD,
+        version=binaries.name,
+        machine=machine,
+        open=lambda: SystemdDriver(ssh, ReleaseCache(home, ""), [binaries]),
+        write=put,
+    )
+    host_setup.open().pull_image(binaries.name, lambda _: None, lambda: False)
+    return host_setup
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Self
 
-from clusters.drivers.process.releases import archive_suffix
+from clusters.drivers.releases.cache import archive_suffix
 
 SUFFIX = archive_suffix()
 UNLIMITED = 1 << 40

@@ -25,6 +25,7 @@ from clusters.engine.member_access import member_access
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.status import probe
 from tests import dependencies
+from tests.machines.machine import Machine
 from tests.ports import free_ports
 
 FORM_SECONDS = 60.0
@@ -52,6 +53,7 @@ class HostSetup:
     write: Callable[[str], int]
     image: str = ""
     folder: Path | None = None  # process hosts only
+    machine: Machine | None = None  # systemd hosts only
     name_server: str = ""  # image, if the host can run services
     resolver: Callable[[str], Any] = lambda server: Resolver((server,), RESOLVE_SECONDS)
     connect: Callable[..., Connection] = EtcdConnection
@@ -59,6 +61,11 @@ class HostSetup:
     @property
     def in_containers(self) -> bool:
         return self.kind.capabilities.containers
+
+    @property
+    def address(self) -> str:
+        """Return the address on which members listen."""
+        return self.machine.address if self.machine else "127.0.0.1"
 
 
 @dataclass
@@ -102,7 +109,7 @@ class Site:
             image=self.host_setup.image,
             flags=flags,
             labels=self.labels | {f"{LABEL}.member": member.name},
-            bind_address=self.spec.bind_address,
+            bind_address=self.spec.bind_address_of(member),
             client_port=member.client_port,
             peer_port=member.peer_port,
             network=self.spec.network_name if self.host_setup.in_containers else "",
@@ -195,6 +202,7 @@ def build_cluster_spec(host_setup: HostSetup, size: int) -> ClusterSpec:
             host="here",
             client_port=next(ports),
             peer_port=next(ports),
+            published_address=host_setup.address if host_setup.machine else "",
         )
         for number in range(1, size + 1)
     )

@@ -44,7 +44,7 @@ def test_lookups_of_missing_objects_return_nothing(site, member):
         assert driver.find_networks("nobody") == ()
         assert driver.names_on_network("t-nowhere-net") == {}
     ports = [member.client_port, member.peer_port]
-    assert driver.busy_ports("127.0.0.1", ports) == {}
+    assert driver.busy_ports(site.host_setup.address, ports) == {}
 
 
 def test_usable_host_reports_its_engine_and_versions(site):
@@ -154,12 +154,16 @@ def test_member_ports_are_busy_until_it_is_removed(site, member):
     site.make(member)
     site.start(member)
     site.await_service(member)
-    busy = site.driver.busy_ports("127.0.0.1", ports)
+    busy = site.driver.busy_ports(site.host_setup.address, ports)
     assert sorted(busy) == sorted(ports)
     assert all(busy.values()), busy
     site.remove(member)
     assert (
-        until(lambda: site.driver.busy_ports("127.0.0.1", ports), lambda b: not b) == {}
+        until(
+            lambda: site.driver.busy_ports(site.host_setup.address, ports),
+            lambda b: not b,
+        )
+        == {}
     )
 
 
@@ -167,10 +171,12 @@ def test_port_of_a_foreign_process_is_busy(site, request):
     port = free_port()
     if site.host_setup.kind == HostKind.MEMORY:
         request.getfixturevalue("world").take_port(port)
+    elif site.host_setup.machine:
+        port = 22
     else:
         foreign_listener = socket.create_server(("127.0.0.1", port))
         request.addfinalizer(foreign_listener.close)
-    assert port in site.driver.busy_ports("127.0.0.1", [port])
+    assert port in site.driver.busy_ports(site.host_setup.address, [port])
 
 
 def test_exited_member_reports_exit_code_and_log(site, member):

@@ -111,6 +111,8 @@ def test_verification_reports_contents_and_cleans_up(site, member, copied):
     assert site.driver.find_volume(volume) is None
     if site.host_setup.kind == HostKind.PROCESS:
         assert not any(site.host_setup.folder.glob("trial*"))
+    if machine := site.host_setup.machine:
+        assert volume not in machine.run("ls -A /var/lib/etcdpanel; systemctl -a")
 
 
 def test_offline_snapshot_of_one_member_needs_no_quorum(make_site, tmp_path):

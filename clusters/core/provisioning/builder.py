@@ -127,7 +127,7 @@ def available_releases(candidate: HostCandidate) -> set[Version]:
     """
     facts = candidate.facts
     written = (*facts.versions, *facts.pullable) if facts else ()
-    if facts and facts.versions and not candidate.capabilities.images:
+    if facts and facts.versions and candidate.capabilities.local:
         written = facts.versions
     return {version for text in written if (version := known_version(text))}
 

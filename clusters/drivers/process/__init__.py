@@ -41,13 +41,11 @@ from clusters.drivers.base import (
     StopCheck,
     VolumeRestoreSpec,
 )
+from clusters.drivers.launch_record import parse_instance_config
 from clusters.drivers.ports import taken_ports
 from clusters.drivers.process import control, data_directory, restore
-from clusters.drivers.process.binaries import Binary, find_binaries, format_search_path
-from clusters.drivers.process.config import parse_instance_config
 from clusters.drivers.process.folders import FolderStore
 from clusters.drivers.process.logs import last_lines, log_flags, rotate_output
-from clusters.drivers.process.releases import ReleaseCache
 from clusters.drivers.process.relocation import (
     DATA_FOLDER,
     VOLUMES_FOLDER,
@@ -56,6 +54,8 @@ from clusters.drivers.process.relocation import (
     relocate_flags,
 )
 from clusters.drivers.process.volumes import inspect_volume
+from clusters.drivers.releases.binaries import Binary, find_binaries, format_search_path
+from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.restore_support import (
     DATABASE_PATH,
     FORCE_NEW_CLUSTER,

@@ -22,7 +22,7 @@ from clusters.drivers.base import (
 )
 from clusters.drivers.ports import free_port
 from clusters.drivers.process import control
-from clusters.drivers.process.binaries import Binary
+from clusters.drivers.releases.binaries import Binary
 from clusters.drivers.restore_support import (
     DATABASE_PATH,
     ETCDUTL_NAME,

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedInstance, ObservedObject
-from clusters.drivers.base import Driver, NetworkDriver
+from clusters.drivers.base import Driver, ListingDriver, NetworkDriver
 
 _MAX_AHEAD_SECONDS = 15.0
 
@@ -24,8 +24,11 @@ class Listing:
 def list_host(driver: Driver, installation: str) -> Listing | None:
     """Return the host's listing, or None if the host does not provide it."""
     try:
-        instances = driver.find_all(installation)
-        volumes = driver.find_volumes(installation)
+        if isinstance(driver, ListingDriver):
+            instances, volumes = driver.find_objects(installation)
+        else:
+            instances = driver.find_all(installation)
+            volumes = driver.find_volumes(installation)
         networks: tuple[ObservedObject, ...] = ()
         if isinstance(driver, NetworkDriver):
             networks = driver.find_networks(installation)

@@ -9,7 +9,7 @@ import tarfile
 import pytest
 
 from clusters.core.health.diagnosis import explain_log
-from clusters.drivers.docker.architecture import parse_elf_architecture
+from clusters.drivers.elf import parse_elf_architecture
 from tests.drivers.docker_world import docker_world
 
 pytestmark = pytest.mark.sampled(one_of=["world"])

@@ -10,7 +10,7 @@ import threading
 import pytest
 
 from clusters.drivers.process import ProcessDriver
-from clusters.drivers.process.releases import ReleaseCache
+from clusters.drivers.releases.cache import ReleaseCache
 from tests import dependencies
 from tests.drivers.mirror import Mirror, build_etcd_archive
 from tests.ports import free_port

@@ -14,10 +14,12 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.releases import MINOR_RELEASES, Version
-from clusters.drivers.process import ProcessDriver, download, release_archive
-from clusters.drivers.process import releases as module
-from clusters.drivers.process.release_archive import ArchiveError, unpack
-from clusters.drivers.process.releases import UNUSED_SECONDS, ReleaseCache
+from clusters.drivers.process import ProcessDriver
+from clusters.drivers.releases import archive as release_archive
+from clusters.drivers.releases import cache as module
+from clusters.drivers.releases import download
+from clusters.drivers.releases.archive import ArchiveError, unpack
+from clusters.drivers.releases.cache import UNUSED_SECONDS, ReleaseCache
 from etcdpanel.home import ROOT
 from tests import dependencies
 from tests.drivers.mirror import (
@@ -109,7 +111,7 @@ FETCH_SCRIPT = """
 import sys
 from pathlib import Path
 from clusters.core.etcd.releases import Version
-from clusters.drivers.process.releases import ReleaseCache
+from clusters.drivers.releases.cache import ReleaseCache
 home, url, version = sys.argv[1:]
 told = lambda numbers: print(numbers, flush=True)
 ReleaseCache(Path(home), url).fetch(Version.parse(version), told, lambda: False)

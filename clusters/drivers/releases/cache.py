@@ -1,20 +1,22 @@
 """Cache of downloaded etcd releases: `releases/3.6.17/etcd` in the panel's home.
 
-All members on this machine share them. A release is installed by one atomic rename, so
-concurrent or interrupted downloads are harmless. A release unused for a day is removed.
+All members on this machine share them. Releases for other platforms, which the panel
+uploads to machines, are in `releases/linux-arm64/3.6.17/`. A release is installed by
+one atomic rename, so concurrent or interrupted downloads are harmless. A release unused
+for a day is removed.
 """
 
+import copy
 import hashlib
 import os
-import platform
 import re
 import secrets
 import shutil
-import sys
 import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import Self
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.releases import MINOR_RELEASES, Version
@@ -22,14 +24,15 @@ from clusters.core.text import quote, say
 from clusters.disk import read_json, translate_os_errors
 from clusters.drivers import fence
 from clusters.drivers.base import ProgressCallback, StopCheck
-from clusters.drivers.process.binaries import get_binary_version
-from clusters.drivers.process.download import (
+from clusters.drivers.releases.archive import ArchiveError, unpack
+from clusters.drivers.releases.binaries import get_binary_version, read_architecture
+from clusters.drivers.releases.download import (
     STALL_SECONDS,
     Chunk,
     RemoteFileNotFoundError,
     stream_download,
 )
-from clusters.drivers.process.release_archive import ArchiveError, unpack
+from clusters.drivers.releases.platforms import Platform, local_platform
 
 UNUSED_SECONDS = 24 * 3600
 _CHECKSUM_FILE = "SHA256SUMS"
@@ -38,16 +41,6 @@ _MAX_CHECKSUM_FILE_BYTES = 1024**2
 _MAX_ARCHIVE_BYTES = 200 * 1024**2
 # Minimum interval between calls of `progress`.
 _TICK_SECONDS = 0.5
-_SYSTEMS = {"linux": ("linux", "tar.gz"), "darwin": ("darwin", "zip")}
-# Architecture names as used in etcd's release archives.
-_ARCHITECTURES = {
-    "x86_64": "amd64",
-    "amd64": "amd64",
-    "aarch64": "arm64",
-    "arm64": "arm64",
-    "ppc64le": "ppc64le",
-    "s390x": "s390x",
-}
 _CHECK_ADDRESS_ADVICE = say(
     "Check the address in ETCDPANEL_ETCD_RELEASES, then try again."
 )
@@ -63,6 +56,28 @@ class ReleaseCache:
         self._hosts = home.absolute() / "hosts"
         self._address = address
         self._stall_seconds = stall_seconds
+        self._foreign: Platform | None = None
+
+    @property
+    def platform(self) -> Platform:
+        return self._foreign or local_platform()
+
+    @property
+    def address(self) -> str:
+        return self._address
+
+    @property
+    def folder(self) -> Path:
+        return self._folder
+
+    def for_platform(self, platform: Platform) -> Self:
+        """Return the cache of another machine's platform, which may be this one."""
+        if platform == self.platform:
+            return self
+        other = copy.copy(self)
+        other._folder = self._folder / str(platform)  # noqa: SLF001 (the same class)
+        other._foreign = platform  # noqa: SLF001
+        return other
 
     def folders(self) -> tuple[Path, ...]:
         """Return the release folders; each holds an etcd unless it was damaged."""
@@ -73,12 +88,25 @@ class ReleaseCache:
 
         Empty if downloads are disabled or this platform has no archives.
         """
-        if not self._address or archive_suffix() is None:
+        if not self._address or self.platform.archive_suffix is None:
             return ()
         return tuple(
             str(MINOR_RELEASES[line].newest)
             for line in sorted(MINOR_RELEASES, reverse=True)
         )
+
+    def is_published(self, version: Version, stop: StopCheck) -> bool:
+        """Return whether the server lists the release for this platform.
+
+        Raises BackendError if the server cannot be reached.
+        """
+        name = f"etcd-v{version}-{self.platform.archive_suffix}"
+        try:
+            return bool(self._get_published_checksum(version, name, stop))
+        except BackendError as error:
+            if error.code in {"release_not_found", "release_wrong_platform"}:
+                return False
+            raise
 
     def mark_used(self, version: Version) -> None:
         """Mark a release as used, so that it is kept for another day."""
@@ -91,9 +119,9 @@ class ReleaseCache:
         """Download and install a release. Return early once `stop()` is true."""
         if not self._address:
             raise _downloads_disabled_error(version)
-        suffix = archive_suffix()
+        suffix = self.platform.archive_suffix
         if suffix is None:
-            raise _no_archive_error(version)
+            raise _no_archive_error(version, self.platform)
         archive_folder = f"etcd-v{version}-{suffix.partition('.')[0]}"
         name = f"etcd-v{version}-{suffix}"
         with translate_os_errors(self._folder), self._staging_folder() as staging:
@@ -106,8 +134,11 @@ class ReleaseCache:
                 raise _checksum_mismatch_error(self._url(version, name))
             self._unpack(archive, archive_folder, staging)
             archive.unlink()
-            if get_binary_version(staging / "etcd") != version:
-                raise _not_runnable_error(version, self._url(version, name))
+            if not self._is_intact(staging, version):
+                url = self._url(version, name)
+                if self._foreign:
+                    raise _no_archive_error(version, self._foreign)
+                raise _not_runnable_error(version, url)
             self._install(staging, version)
 
     def remove_unused(self) -> None:
@@ -118,6 +149,16 @@ class ReleaseCache:
                 folder = self._folder / name
                 if _is_stale(folder) and not self._is_in_use(name):
                     self._remove(folder)
+            for folder in self._folder.glob("linux-*"):
+                platform = Platform(*folder.name.split("-", 1))
+                if platform != self.platform:
+                    self.for_platform(platform).remove_unused()
+
+    def _is_intact(self, folder: Path, version: Version) -> bool:
+        """Run the folder's etcd or, for another platform, read its header."""
+        if self._foreign:
+            return read_architecture(folder / "etcd") == self._foreign.architecture
+        return get_binary_version(folder / "etcd") == version
 
     def _remove(self, folder: Path) -> None:
         """Rename first and check again: the release may just have been requested."""
@@ -131,7 +172,7 @@ class ReleaseCache:
     def _is_in_use(self, name: str) -> bool:
         """Return whether any member uses the release; unreadable metadata counts."""
         metadata_files = self._hosts.glob("*/instances/*/launch.json")
-        return any(
+        return not self._foreign and any(
             read_json(metadata_file).get("version", name) == name
             for metadata_file in metadata_files
         )
@@ -162,7 +203,7 @@ class ReleaseCache:
         found = re.search(line, text, re.MULTILINE)
         if found is None and not stop():
             raise (
-                _no_archive_error(version)
+                _no_archive_error(version, self.platform)
                 if f"etcd-v{version}" in text
                 else _invalid_checksums_error(url)
             )
@@ -185,7 +226,7 @@ class ReleaseCache:
                     file.write(content)
                     digest.update(content)
         except RemoteFileNotFoundError as error:
-            raise _no_archive_error(version) from error
+            raise _no_archive_error(version, self.platform) from error
         return digest.hexdigest()
 
     def _unpack(self, archive: Path, archive_folder: str, staging: Path) -> None:
@@ -209,7 +250,7 @@ class ReleaseCache:
         try:
             staging.rename(target)
         except OSError:
-            if get_binary_version(target / "etcd") != version:
+            if not self._is_intact(target, version):
                 target.rename(self._temporary_path())
                 staging.rename(target)
 
@@ -238,10 +279,8 @@ def _is_stale(folder: Path) -> bool:
 
 
 def archive_suffix() -> str | None:
-    """Return the archive name suffix for this platform; None if unsupported."""
-    system = _SYSTEMS.get(sys.platform)
-    processor = _ARCHITECTURES.get(platform.machine().lower())
-    return f"{system[0]}-{processor}.{system[1]}" if system and processor else None
+    """Return the archive name suffix for this machine; None if unsupported."""
+    return local_platform().archive_suffix
 
 
 def _with_progress(
@@ -280,13 +319,13 @@ def _no_release_error(version: Version, address: str) -> BackendError:
     )
 
 
-def _no_archive_error(version: Version) -> BackendError:
+def _no_archive_error(version: Version, platform: Platform) -> BackendError:
     return BackendError(
         say(
             "etcd {version} is not available for {system} on {processor}.",
             version=str(version),
-            system=platform.system(),
-            processor=platform.machine(),
+            system=platform.system.capitalize(),
+            processor=platform.architecture,
         ),
         code="release_wrong_platform",
         advice=say("Choose another version, or build and install this one yourself."),

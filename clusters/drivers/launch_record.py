@@ -1,4 +1,4 @@
-"""Reading a member's settings from its `launch.json`."""
+"""Reading a member's settings from the JSON record of its process or unit."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from clusters.core.etcd.releases import Version
+from clusters.drivers.elf import HEADER_BYTES, parse_elf_architecture
 
 _TIMEOUT_SECONDS = 5.0
 _BANNER = "etcd Version:"
@@ -70,6 +71,15 @@ def _is_native_executable(path: Path) -> bool:
             return file.read(2) != b"#!" and os.access(path, os.X_OK)
     except OSError:
         return False
+
+
+def read_architecture(path: Path) -> str:
+    """Return the architecture of a Linux program, or "" for any other file."""
+    try:
+        with path.open("rb") as file:
+            return parse_elf_architecture(file.read(HEADER_BYTES))
+    except OSError:
+        return ""
 
 
 def get_binary_version(path: Path) -> Version | None:

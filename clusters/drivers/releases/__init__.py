@@ -1,0 +1,1 @@
+"""etcd binaries on the panel's machine, for process and systemd hosts."""

@@ -1,0 +1,78 @@
+"""The shell code that precedes every script on a machine.
+
+A timeout ends the wait for a command, not the command. A change therefore takes the
+`lock` of its object and passes a `fence`, which rejects it if it has expired, if a
+change that was issued later has already run, or if the panel has stopped listening.
+Times are the machine's uptime in hundredths of a second, so no wall clock is involved.
+"""
+
+from clusters.core.hosts import systemd_layout as layout
+
+# Reports go to descriptor 3. `undo` is the script's cleanup, however it ends.
+PRELUDE = rf"""
+set -eu
+umask 022
+export LC_ALL=C TZ=UTC SYSTEMD_PAGER= PATH="$PATH:/usr/sbin:/usr/bin:/sbin:/bin"
+cd /
+units={layout.UNITS_DIR} instances={layout.INSTANCES_DIR} prefix={layout.UNIT_PREFIX}
+volumes={layout.VOLUMES_DIR} releases={layout.RELEASES_DIR} user={layout.USER}
+locks=/run/etcdpanel undo=: boot=
+trap 'finish $?' EXIT
+trap 'exit 143' HUP INT TERM PIPE
+
+report() {{ printf '\n@%s %s\n' "$1" "${{2-}}" >&3; }}
+report_lines() {{ echo >&3; sed "s/^/@$1 /" >&3; }}
+fail() {{ report failed "$*"; exit 1; }}
+need_root() {{ [ -n "$is_root" ] || fail needs_root; }}
+read_uptime() {{ read -r now _ </proc/uptime; now=${{now%.*}}${{now#*.}}; }}
+finish() {{
+    set +e
+    eval "$undo" >/dev/null 2>&1
+    [ -z "$boot" ] || {{ read_uptime; report clock "$boot $now"; }}
+    exit "$1"
+}}
+
+fence() {{
+    read_uptime
+    [ "$boot" = "$issued_boot" ] || fail late
+    [ "$issued" -le "$now" ] && [ "$now" -lt "$expires" ] || fail late
+    report alive
+}}
+
+# lock NAME [DESCRIPTOR]; the file holds the issue time of the latest change.
+lock() {{
+    [ -d $locks ] || mkdir -p -m 700 $locks
+    eval "exec ${{2-9}}>>\"\$locks/\$1\""
+    flock -w "$lock_seconds" "${{2-9}}" || fail busy "$1"
+    read -r latest <"$locks/$1" || latest=0
+    [ "$issued" -ge "$latest" ] || fail late
+    fence
+    echo "$issued" >"$locks/$1"
+}}
+
+# unit_using VOLUME_FOLDER
+unit_using() {{ grep -slxF "ReadWritePaths=$1/data" $units/$prefix*.service || :; }}
+
+# write FILE TEXT
+write() {{ printf %s "$2" | cat >"$1"; }}
+
+# receive FILE: store the upload. An interrupted one ends like a complete one.
+receive() {{
+    cat >"$1"
+    [ "$(sha256sum <"$1")" = "$checksum  -" ] || fail incomplete
+}}
+
+send() {{ gzip -1 <"$1"; }}
+
+# need_space FOLDER BYTES: never fill a disk on which members may be running.
+need_space() {{
+    free=$(($(stat -f -c '%a * %S' "$1")))
+    [ "$free" -ge "$2" ] || fail no_space "$1" "$free" "$2"
+}}
+
+[ -d /run/systemd/system ] || fail no_systemd
+read -r boot </proc/sys/kernel/random/boot_id
+machine=
+[ ! -r /etc/machine-id ] || read -r machine </etc/machine-id || :
+[ -z "$identity" ] || [ "$identity" = "$machine" ] || fail engine_changed
+"""

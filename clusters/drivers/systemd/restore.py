@@ -1,0 +1,323 @@
+"""Restores, test restores and offline snapshots on a machine.
+
+Each is one script that removes its temporary folder and unit when it ends, also after
+the panel has gone. The temporary unit has no network: a member in it listens on Unix
+sockets in a folder that only the members' user can enter.
+"""
+
+import json
+import shlex
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from clusters.core.errors import BackendError
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.health.diagnosis import LINES_TO_READ
+from clusters.core.hosts.systemd_layout import program_path
+from clusters.core.text import quote, say
+from clusters.disk import translate_os_errors
+from clusters.drivers.base import (
+    STOP_SECONDS,
+    WAL_DIR,
+    OfflineSnapshotSpec,
+    ProgressCallback,
+    RestoredState,
+    StopCheck,
+    VolumeRestoreSpec,
+)
+from clusters.drivers.restore_support import (
+    DATABASE_PATH,
+    ETCDUTL_NAME,
+    FAST_ELECTION,
+    FORCE_NEW_CLUSTER,
+    NO_QUOTA,
+    STANDALONE_FLAGS,
+    START_SECONDS,
+    explain_snapshot_credentials,
+    restore_stopped_error,
+    verification_failed_error,
+    wal_errors,
+)
+from clusters.drivers.ssh import CommandCanceled
+from clusters.drivers.systemd import volumes
+from clusters.drivers.systemd.names import check_name
+from clusters.drivers.systemd.releases import MachineReleases, upload_of
+from clusters.drivers.systemd.shell import (
+    Output,
+    RemoteShell,
+    Script,
+    Transfer,
+    Values,
+)
+from clusters.drivers.systemd.unit_file import HARDENING
+from clusters.etcd import wal
+from clusters.etcd.auth_errors import is_auth_required, translate_auth_error
+
+_TIMEOUT_SECONDS = 3600.0
+# etcd preallocates two WAL segments of 64 MB.
+_WAL_BYTES = 128 * 1024**2
+_CLIENT_URL = "unix://client:0"
+_PROPERTIES = shlex.join(
+    f"--property={value}"
+    for value in (
+        *HARDENING,
+        "RestrictAddressFamilies=AF_UNIX",
+        f"RuntimeMaxSec={_TIMEOUT_SECONDS:.0f}",
+        f"TimeoutStopSec={STOP_SECONDS}",
+    )
+)
+_MEMBER_FLAGS = shlex.join(
+    (
+        *STANDALONE_FLAGS,
+        "--initial-cluster-state=existing",
+        "--data-dir=data",
+        f"--listen-client-urls={_CLIENT_URL}",
+        f"--advertise-client-urls={_CLIENT_URL}",
+        "--listen-peer-urls=unix://peer:0",
+        "--logger=zap",
+        NO_QUOTA,
+        *FAST_ELECTION,
+    )
+)
+
+_FUNCTIONS = f"""{volumes.WORKSPACE}
+run=$work/run
+open_run() {{
+    open_work
+    need_space $volumes $(($1 + {_WAL_BYTES}))
+    install -d -o $user -g $user -m 700 "$run"
+}}
+# confined UNIT [OPTION...] COMMAND...
+confined() {{
+    unit=$1
+    shift
+    rm -f "$work/log"
+    (umask 077; : >"$work/log")
+    systemd-run -q --collect "--unit=$unit" {_PROPERTIES} \
+        "--property=WorkingDirectory=$run" "--property=ReadWritePaths=$run" \
+        "--property=StandardOutput=file:$work/log" "$@"
+}}
+fail_with_log() {{ tail -n {LINES_TO_READ} "$work/log" | report_lines log; fail "$1"; }}
+restore() {{
+    open_run $((2 * size))
+    receive "$run/snapshot.db"
+    confined "$temporary" --wait "$etcdutl" snapshot restore snapshot.db \
+        --data-dir=data "$@" || fail_with_log restore_failed
+    rm "$run/snapshot.db"
+}}
+# etcd serves clients only after it has applied its WAL and elected itself.
+start_member() {{
+    while [ -e "/run/systemd/transient/$temporary" ]; do fence; sleep 0.05; done
+    confined "$temporary" "$etcd" {_MEMBER_FLAGS} "$@"
+    read_uptime
+    deadline=$((${{now#0}} + {START_SECONDS * 100:.0f}))
+    until grep -q 'ready to serve client requests' "$work/log"; do
+        fence
+        [ "$now" -lt $deadline ] && systemctl -q is-active "$temporary" || return 1
+        sleep 0.05
+    done
+}}
+"""
+
+_RESTORE = Script(
+    "restore",
+    _FUNCTIONS
+    + volumes.LOCK
+    + """
+need_free_name
+restore "$@"
+mkdir "$work/volume"
+mv -T "$run/data" "$work/volume/data"
+find "$work/volume/data" -exec sync {} +
+publish "$work/volume"
+""",
+)
+
+# Alarms in the snapshot would block the test write. Before 3.5.10, etcd hashes a
+# compacted latest revision only if given revision 0.
+_VERIFY = Script(
+    "test-restore",
+    _FUNCTIONS
+    + volumes.LOCK
+    + f"""
+restore "$@"
+start_member || fail_with_log verification_failed
+cd "$run"
+ask() {{
+    key=$1
+    shift
+    answer=$("$etcdctl" --endpoints={_CLIENT_URL} --command-timeout=60s "$@" 2>&1) ||
+        key=${{key}}_error
+    printf '%s\\n' "$answer" | tail -n 1 | report_lines "$key"
+    [ "$key" = "${{key%_error}}" ]
+}}
+if ! ask anonymous get etcdpanel --keys-only --limit=1 && [ -n "$login" ]; then
+    export ETCDCTL_USER="$login" ETCDCTL_PASSWORD="$password"
+fi
+ask disarm alarm disarm || :
+ask write lease grant 1 || exit 0
+ask count get '' --from-key --keys-only --limit=1 "--rev=$revision" -w json || exit 0
+case $answer in *'"revision":'"$revision"[,}}]*) revision=0; esac
+ask hash endpoint hashkv "--rev=$revision" -w json || :
+""",
+)
+
+_NEWEST_SEGMENT = f"""
+data=$volumes/$volume/data segment=
+for file in "$data"/{WAL_DIR}/????????????????-????????????????.wal; do
+    [ ! -f "$file" ] || segment=$file
+done
+describe_segment() {{ stat -c '%n %s %y' "$segment"; }}
+"""
+_READ_WAL = Script(
+    "read-wal",
+    _NEWEST_SEGMENT
+    + """
+[ -n "$segment" ] || exit 0
+report name "${segment##*/}"
+report state "$(describe_segment)"
+send "$segment"
+""",
+)
+
+# The upload is the newest WAL segment with all its entries marked as committed. A
+# graceful stop flushes the database.
+_READ_DATABASE = Script(
+    "offline-snapshot",
+    _FUNCTIONS
+    + volumes.LOCK
+    + _NEWEST_SEGMENT
+    + f"""
+[ -n "$segment" ] || fail data_changed
+open_run $(($(du -s -k "$data/member" | cut -f 1) * 1024))
+mkdir -m 700 "$work/data"
+cp -R "$data/member" "$work/data/"
+rm -f "$work/data/{WAL_DIR}/"*.tmp "$work/data/{WAL_DIR}/${{segment##*/}}"
+receive "$work/data/{WAL_DIR}/${{segment##*/}}"
+[ "$(describe_segment)" = "$state" ] || fail data_changed
+chown -R -h $user: "$work/data"
+mv -T "$work/data" "$run/data"
+start_member {FORCE_NEW_CLUSTER} || fail_with_log copy_failed
+systemctl stop "$temporary"
+send "$run/data/{DATABASE_PATH}"
+""",
+)
+
+
+class Restorer:
+    """The snapshot methods of the systemd driver."""
+
+    def __init__(self, shell: RemoteShell, releases: MachineReleases) -> None:
+        self._shell = shell
+        self._releases = releases
+
+    def restore_volume(
+        self, request: VolumeRestoreSpec, progress: ProgressCallback, stop: StopCheck
+    ) -> None:
+        values = self._restore_values(request, stop)
+        self._run(_RESTORE, values, upload_of(request.snapshot, progress, stop))
+
+    def try_snapshot(
+        self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
+    ) -> RestoredState:
+        self._releases.ensure(request.version, stop=stop)
+        login = request.login
+        values: Values = {
+            **self._restore_values(request, stop),
+            "etcd": program_path(request.version),
+            "etcdctl": self._releases.provide_tool("etcdctl", request.version, stop),
+            "revision": revision,
+            "login": login.user if login else "",
+            "password": login.password if login else "",
+        }
+        transfer = Transfer(upload=request.snapshot, stop=stop)
+        with explain_snapshot_credentials():
+            return _parse_state(self._run(_VERIFY, values, transfer), login)
+
+    def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
+        with self._newest_segment(request.volume, None) as (output, segment):
+            if not output.one("name"):
+                return None
+            with segment.open("rb") as file:
+                return wal.last_position(output.one("name"), file)
+
+    def download_database(
+        self, request: OfflineSnapshotSpec, target: Path, stop: StopCheck
+    ) -> None:
+        """Apply the WAL in a copy of the volume and download the database."""
+        self._releases.ensure(request.version, stop=stop)
+        with self._newest_segment(request.volume, stop) as (output, segment):
+            if not output.one("name"):
+                raise wal.DamagedLogError
+            with segment.open("r+b") as file:
+                wal.commit_all(output.one("name"), file)
+            values = {
+                "volume": request.volume,
+                "etcd": program_path(request.version),
+                "state": output.one("state"),
+            }
+            transfer = Transfer(upload=segment, download=target, stop=stop)
+            self._run(_READ_DATABASE, values, transfer)
+
+    @contextmanager
+    def _newest_segment(
+        self, volume: str, stop: StopCheck | None
+    ) -> Iterator[tuple[Output, Path]]:
+        """Download the newest WAL segment; the output has its `name` if one exists."""
+        with (
+            translate_os_errors(Path(tempfile.gettempdir())),
+            tempfile.TemporaryDirectory(prefix="etcdpanel-wal-") as folder,
+            wal_errors(),
+        ):
+            segment = Path(folder) / "segment"
+            transfer = Transfer(download=segment, stop=stop)
+            output = self._run(_READ_WAL, {"volume": check_name(volume)}, transfer)
+            yield output, segment
+
+    def _restore_values(self, request: VolumeRestoreSpec, stop: StopCheck) -> Values:
+        return {
+            "volume": check_name(request.volume),
+            "labels": volumes.format_labels(request.labels),
+            "etcdutl": self._releases.provide_tool(ETCDUTL_NAME, request.version, stop),
+            # systemd expands variables in the arguments of a transient unit too.
+            "flags": [flag.replace("$", "$$") for flag in request.flags],
+        }
+
+    def _run(self, script: Script, values: Values, transfer: Transfer) -> Output:
+        try:
+            return self._shell.run(
+                script, values, timeout=_TIMEOUT_SECONDS, transfer=transfer
+            )
+        except CommandCanceled as error:
+            raise restore_stopped_error() from error
+
+
+def _parse_state(output: Output, login: EtcdLogin | None) -> RestoredState:
+    failures = [output.one(f"{key}_error") for key in ("write", "count", "hash")]
+    for failure in failures:
+        if auth_error := translate_auth_error(failure, login):
+            raise auth_error
+    if not output.all("write"):
+        raise verification_failed_error()
+    counted = _parse_json(output.one("count"), failures)
+    hashed = _parse_json(output.one("hash"), failures)[0]["HashKV"]
+    return RestoredState(
+        revision=counted["header"]["revision"],
+        keys=counted.get("count", 0),
+        hash_kv=hashed.get("hash", 0),
+        compact_revision=max(hashed.get("compact_revision", 0), 0),
+        authentication=is_auth_required(output.one("anonymous_error")),
+    )
+
+
+def _parse_json(answer: str, failures: Sequence[str]) -> Any:
+    try:
+        return json.loads(answer)
+    except ValueError as error:
+        why = quote(next(filter(None, (*failures, answer)), "-"), 300)
+        raise BackendError(
+            say("etcdctl failed: {why}", why=why), code="snapshot_unreadable"
+        ) from error

@@ -1,0 +1,108 @@
+"""Creating and removing volumes: folders with `labels.json` and the member's `data`.
+
+A volume is built in a temporary folder and renamed, so one that exists is complete.
+"""
+
+import json
+from collections.abc import Mapping
+
+from clusters.drivers.systemd.names import check_name
+from clusters.drivers.systemd.shell import RemoteShell, Script
+
+_REMOVE_SECONDS = 300.0
+
+# `$work` is the volume's temporary folder and `$temporary` the unit that may run in it.
+# Both are removed when the script ends, and first if a killed script left them.
+WORKSPACE = """
+folder=$volumes/$volume work=$volumes/.tmp-$volume
+temporary=etcdpanel_tmp-$volume.service
+remove_work() {
+    [ -e "$work" ] || return 0
+    if [ -e "/run/systemd/transient/$temporary" ]; then
+        systemctl kill -s KILL "$temporary" 2>/dev/null || :
+        systemctl stop "$temporary" 2>/dev/null || :
+    fi
+    rm -rf --one-file-system "$work"
+}
+create_user() {
+    id -u $user >/dev/null 2>&1 || (
+        flock 7
+        id -u $user >/dev/null 2>&1 ||
+            useradd -r -U -M -d /nonexistent -s /usr/sbin/nologin $user
+    ) 7>>$locks/user
+}
+open_work() {
+    remove_work
+    create_user
+    undo=remove_work
+    mkdir -p "$work"
+}
+need_free_name() {
+    [ ! -e "$folder" ] && [ ! -L "$folder" ] || fail name_taken "$folder"
+}
+# publish FOLDER: make a folder that holds `data` the volume.
+publish() {
+    write "$1/labels.json" "$labels"
+    sync "$1" "$1/labels.json"
+    fence
+    mv -T "$1" "$folder"
+    sync $volumes
+}
+"""
+LOCK = 'lock "volume.$volume"\n'
+
+_CREATE = Script(
+    "create-volume",
+    WORKSPACE
+    + LOCK
+    + """
+need_free_name
+open_work
+install -d -o $user -g $user -m 700 "$work/data"
+publish "$work"
+""",
+)
+
+_REMOVE = Script(
+    "remove-volume",
+    WORKSPACE
+    + LOCK
+    + """
+gone=$volumes/.gone-$volume
+remove_work
+rm -rf --one-file-system "$gone"
+[ -e "$folder" ] || [ -L "$folder" ] || exit 0
+[ ! -L "$folder" ] && [ -f "$folder/labels.json" ] || fail foreign_object "$folder"
+unit=$(unit_using "$folder")
+[ -z "$unit" ] || fail volume_in_use "$volume" "${unit##*/}"
+fence
+mv -T "$folder" "$gone"
+rm -rf --one-file-system "$gone"
+""",
+)
+
+_FREE_BYTES = Script(
+    "free-space",
+    """
+cd "$volumes/$volume" 2>/dev/null || exit 0
+[ ! -d data ] || report free $(($(stat -f -c '%a * %S' data)))
+""",
+    root=False,
+)
+
+
+def create(shell: RemoteShell, name: str, labels: Mapping[str, str]) -> None:
+    shell.run(_CREATE, {"volume": check_name(name), "labels": format_labels(labels)})
+
+
+def remove(shell: RemoteShell, name: str) -> None:
+    shell.run(_REMOVE, {"volume": check_name(name)}, timeout=_REMOVE_SECONDS)
+
+
+def free_bytes(shell: RemoteShell, name: str) -> int | None:
+    free = shell.run(_FREE_BYTES, {"volume": check_name(name)}).one("free")
+    return int(free) if free else None
+
+
+def format_labels(labels: Mapping[str, str]) -> str:
+    return json.dumps(dict(labels)) + "\n"
