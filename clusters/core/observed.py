@@ -10,6 +10,9 @@ from clusters.core.text import NOTHING, Text
 
 # The error for a port that accepts connections but never answers.
 NO_ANSWER = "deadline exceeded"
+# The probe did not get through the SSH connection, so it says nothing about the member.
+NO_TUNNEL = "no SSH connection"
+NO_FORWARDING = "SSH forwarding is disabled"
 # The error for a member without a quorum.
 NO_LEADER = "no leader"
 

@@ -42,7 +42,7 @@ class V2Store:
     A token's path is the path of its URL, such as /v2/keys/_etcd/registry/TOKEN.
     """
 
-    def __init__(self, base_url: str, timeout: float = 5.0) -> None:
+    def __init__(self, base_url: str, timeout: float = 5.0, tunnel: str = "") -> None:
         address = parse_url(base_url)
         if address is None:
             raise BackendError(
@@ -51,7 +51,7 @@ class V2Store:
                 advice=say("Use the form http://HOST:PORT."),
             )
         self._url = address.origin
-        self._http = HttpClient(timeout, self._unreachable_error)
+        self._http = HttpClient(timeout, self._unreachable_error, tunnel)
 
     def close(self) -> None:
         self._http.close()

@@ -37,11 +37,12 @@ class V3Store:
         endpoints: tuple[str, ...],
         access: StoreAccess = ANONYMOUS_ACCESS,
         timeout: float = 5.0,
+        tunnel: str = "",
     ) -> None:
         self._url = ", ".join(endpoints)
         self._timeout = timeout
         self._client = KeyClient(
-            _parse_endpoints(endpoints), _validate_access(access), timeout
+            _parse_endpoints(endpoints), _validate_access(access), timeout, tunnel
         )
 
     def close(self) -> None:

@@ -4,6 +4,7 @@ from clusters.core.discovery_config import DiscoveryConfig
 from clusters.core.network.urls import origin_of, parse_url
 from clusters.core.request import StoreCandidate
 from clusters.drivers.base import NetworkDriver
+from clusters.drivers.ssh import SshConnection
 
 
 def resolve_store_url(candidate: StoreCandidate, driver: NetworkDriver | None) -> str:
@@ -30,3 +31,16 @@ def resolve_unregistered_store_url(
         return origin_of(discovery_config.url)
     found = driver.address_of(network, url.host)
     return f"{url.scheme}://{found}:{url.port}" if found else url.origin
+
+
+def container_tunnel(
+    discovery_config: DiscoveryConfig, resolved: str, ssh: SshConnection | None
+) -> str:
+    """Return the socket that leads to an unregistered store on an SSH host, or "".
+
+    Only the engine's machine reaches the address of a container.
+    """
+    given, url = parse_url(discovery_config.url), parse_url(resolved)
+    if ssh is None or given is None or url is None or url.host == given.host:
+        return ""
+    return str(ssh.forward((url.host, url.port)))

@@ -20,7 +20,7 @@ from clusters.core.discovery_config import (
 )
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.credentials import EtcdLogin
-from clusters.core.hosts.access import HostAccess, SshAccess
+from clusters.core.hosts.access import SshAccess
 from clusters.core.observed import HostFacts
 from clusters.core.request import StoreCandidate
 from clusters.core.spec import (
@@ -43,7 +43,7 @@ from clusters.discovery.static import StaticDiscovery
 from clusters.discovery.token_bootstrap import RegistryDiscovery
 from clusters.discovery.v2 import V2Store
 from clusters.discovery.v3 import V3Store
-from clusters.drivers.base import Driver, NetworkDriver, networks_of
+from clusters.drivers.base import Driver, networks_of
 from clusters.drivers.docker import DockerDriver
 from clusters.drivers.memory import MemoryDriver
 from clusters.drivers.process import ProcessDriver
@@ -51,10 +51,15 @@ from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import SystemdDriver
 from clusters.engine.discovery_context import DiscoveryContext
+from clusters.engine.host_clients import HostClients, Transport, has_credentials
 from clusters.engine.job import Backends
 from clusters.engine.member_access import member_access
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
-from clusters.engine.store_urls import resolve_store_url, resolve_unregistered_store_url
+from clusters.engine.store_urls import (
+    container_tunnel,
+    resolve_store_url,
+    resolve_unregistered_store_url,
+)
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.fake_connection import FakeConnection
@@ -69,7 +74,9 @@ class _DriverKey(NamedTuple):
     address: str
     repository: str
     engine_id: str
-    access: HostAccess
+
+
+_clients = HostClients()
 
 
 def get_lease_duration() -> timedelta:
@@ -84,10 +91,24 @@ def get_thread_count() -> int:
 
 def driver_for(host: Host) -> Driver:
     """Return a host's driver, cached per process: channels do not survive a fork."""
-    key = _DriverKey(
-        host.name, host.address, repository_of(host), host.engine_id, host.access
-    )
-    return _driver(os.getpid(), host.kind, key)
+    key = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
+    if not has_credentials(host):
+        return _driver(os.getpid(), host.kind, key)
+    build = functools.partial(_build_driver, host.kind, key)
+    return _clients.get(host).get_driver(key, build)
+
+
+def ssh_for(host: Host) -> SshConnection | None:
+    """Return the SSH connection of a host that stores an SSH login."""
+    if not has_credentials(host):
+        return None
+    transport = _clients.get(host).transport
+    return transport if isinstance(transport, SshConnection) else None
+
+
+def close_idle_connections() -> None:
+    """Disconnect from hosts that were not used lately, such as removed ones."""
+    _clients.close_idle()
 
 
 def repository_of(host: Host) -> str:
@@ -112,7 +133,7 @@ def build_backends(spec: ClusterSpec) -> Backends:
     found = {host.name: host for host in hosts}
     drivers = {name: driver_for(host) for name, host in found.items()}
     login = _get_credentials(spec.name)
-    context = _build_discovery_context(spec, drivers)
+    context = _build_discovery_context(spec, found)
     return Backends(
         drivers=drivers,
         etcd=lambda spec: connection_for(spec, found, Credentials(login=login)),
@@ -137,7 +158,8 @@ def connection_for(
 
     def access(name: str) -> MemberAccess:
         member = spec.member(name)
-        return member_access(spec, member, driver_for(hosts[member.host]), credentials)
+        host = hosts[member.host]
+        return member_access(spec, member, driver_for(host), credentials, ssh_for(host))
 
     def socket_of(name: str) -> str:
         return hosts[spec.member(name).host].address or settings.PANEL_MEMORY_SOCKET
@@ -162,11 +184,11 @@ def _get_credentials(cluster_name: str) -> EtcdLogin | None:
 def registry_of(store: Store) -> WritableRegistry:
     """Return the panel's client for a discovery store."""
     candidate = store.to_offer()
-    return _store(candidate, store.access, fake=candidate.host_kind == HostKind.MEMORY)
+    return _store(store, candidate, fake=candidate.host_kind == HostKind.MEMORY)
 
 
 def _build_discovery_context(
-    spec: ClusterSpec, drivers: Mapping[str, Driver]
+    spec: ClusterSpec, hosts: Mapping[str, Host]
 ) -> DiscoveryContext:
     rows = Store.objects.select_related("cluster")
     store = rows.filter(name=spec.ticket.store).first() if spec.ticket.store else None
@@ -175,18 +197,17 @@ def _build_discovery_context(
     # the store is opened.
     access = store.access if store and not store.lost_key else ANONYMOUS_ACCESS
     fake = spec.host_kind == HostKind.MEMORY
-    first = drivers.get(spec.hosts[0])
-    driver = networks_of(first) if first and spec.capabilities.networks else None
+    first = hosts.get(spec.hosts[0]) if spec.capabilities.networks else None
 
     def open_store(discovery_config: DiscoveryConfig) -> WritableRegistry:
         if store is not None and candidate is not None:
-            return _store(candidate, store.access, fake=fake)
+            return _store(store, candidate, fake=fake)
         if fake:
             return MemoryRegistry(settings.PANEL_MEMORY_SOCKET)
-        return _v2(
-            os.getpid(),
-            resolve_unregistered_store_url(discovery_config, spec.network, driver),
-        )
+        driver = networks_of(driver_for(first)) if first else None
+        url = resolve_unregistered_store_url(discovery_config, spec.network, driver)
+        ssh = ssh_for(first) if first else None
+        return _v2(os.getpid(), url, container_tunnel(discovery_config, url, ssh))
 
     return DiscoveryContext(
         store=open_store,
@@ -212,23 +233,30 @@ def _discovery(
     return SrvDiscovery() if is_srv else StaticDiscovery()
 
 
-def _driver_of(candidate: StoreCandidate) -> NetworkDriver | None:
-    """Return the driver of a managed store in a container, to resolve its name."""
-    if candidate.host_kind is None or not candidate.host_kind.capabilities.networks:
-        return None
-    host = Host.objects.filter(name=candidate.host).first()
-    return networks_of(driver_for(host)) if host else None
-
-
-def _store(
-    candidate: StoreCandidate, access: StoreAccess, *, fake: bool
-) -> WritableRegistry:
+def _store(store: Store, candidate: StoreCandidate, *, fake: bool) -> WritableRegistry:
+    access = store.access
     if fake:
         return MemoryRegistry(settings.PANEL_MEMORY_SOCKET)
-    address = resolve_store_url(candidate, _driver_of(candidate))
+    address, tunnel = _locate_store(store, candidate)
     if candidate.protocol == StoreProtocol.V3:
-        return _v3(os.getpid(), tuple(address.split(",")), access)
-    return _v2(os.getpid(), address)
+        return _v3(os.getpid(), tuple(address.split(",")), access, tunnel)
+    return _v2(os.getpid(), address, tunnel)
+
+
+def _locate_store(store: Store, candidate: StoreCandidate) -> tuple[str, str]:
+    """Return a store's URL for this process, and the socket of its tunnel, if any."""
+    host = Host.objects.filter(name=candidate.host).first() if candidate.host else None
+    if host is None or store.cluster is None:
+        return candidate.panel_url, ""
+    if ssh := ssh_for(host):
+        spec = store.cluster.to_spec()
+        access = member_access(
+            spec, spec.members[0], driver_for(host), Credentials(), ssh
+        )
+        tunnel = access.client.tunnel
+        return candidate.panel_url, tunnel.socket if tunnel else ""
+    driver = networks_of(driver_for(host)) if candidate.is_on_network else None
+    return resolve_store_url(candidate, driver), ""
 
 
 # Opened once per process: members register within milliseconds, and the wait for them
@@ -236,13 +264,13 @@ def _store(
 
 
 @functools.lru_cache(maxsize=64)
-def _v2(pid: int, address: str) -> V2Store:  # noqa: ARG001 (pid: as for drivers)
-    return V2Store(address)
+def _v2(pid: int, address: str, tunnel: str) -> V2Store:  # noqa: ARG001 (pid: as for drivers)
+    return V2Store(address, tunnel=tunnel)
 
 
 @functools.lru_cache(maxsize=64)
-def _v3(pid: int, endpoints: tuple[str, ...], access: StoreAccess) -> V3Store:  # noqa: ARG001
-    return V3Store(endpoints, access)
+def _v3(pid: int, urls: tuple[str, ...], access: StoreAccess, tunnel: str) -> V3Store:  # noqa: ARG001
+    return V3Store(urls, access, tunnel=tunnel)
 
 
 @functools.lru_cache(maxsize=64)
@@ -276,6 +304,10 @@ def _facts(hosts: Iterable[Host]) -> dict[str, HostFacts]:
 
 @functools.lru_cache(maxsize=256)
 def _driver(pid: int, kind: str, key: _DriverKey) -> Driver:  # noqa: ARG001 (pid: after a fork, a driver of its own)
+    return _build_driver(kind, key, None)
+
+
+def _build_driver(kind: str, key: _DriverKey, transport: Transport | None) -> Driver:
     match HostKind(kind):
         case HostKind.MEMORY:
             return MemoryDriver(key.address or settings.PANEL_MEMORY_SOCKET)
@@ -286,11 +318,16 @@ def _driver(pid: int, kind: str, key: _DriverKey) -> Driver:  # noqa: ARG001 (pi
             )
         case HostKind.DOCKER:
             return DockerDriver(
-                key.address, repository=key.repository, identity=key.engine_id
+                key.address,
+                repository=key.repository,
+                identity=key.engine_id,
+                transport=transport,
             )
         case HostKind.SYSTEMD:
-            login = key.access if isinstance(key.access, SshAccess) else None
-            ssh = SshConnection(login or SshAccess(address=key.address, private_key=""))
+            if not isinstance(transport, SshConnection):  # its calls name the problem
+                transport = SshConnection(
+                    SshAccess(address=key.address, private_key="")
+                )
             return SystemdDriver(
-                ssh, get_release_store(), settings.PANEL_ETCD_DIRS, key.engine_id
+                transport, get_release_store(), settings.PANEL_ETCD_DIRS, key.engine_id
             )

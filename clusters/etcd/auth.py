@@ -25,6 +25,7 @@ from clusters.etcd.auth_errors import (
 )
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.etcd.deadline import seconds_left
+from clusters.etcd.dialing import display_address
 
 _MAX_TOKENS = 1000
 # A busy member takes a second to authenticate; without a quorum it never responds.
@@ -185,7 +186,7 @@ def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendErro
         grpc.StatusCode.UNAVAILABLE,
         grpc.StatusCode.DEADLINE_EXCEEDED,
     }:
-        text = say("{name} does not answer.", name=endpoint)
+        text = say("{name} does not answer.", name=display_address(endpoint))
         return Unavailable(text, code="member_down")
     text = say("etcd refused: {why}", why=quote(message))
     return BackendError(text, code="login_failed")

@@ -4,9 +4,14 @@ gRPC can neither use the system's CAs nor skip verification, so both are emulate
 explicit certificates.
 """
 
+import os
 import socket
 import ssl
+import tempfile
 from pathlib import Path
+
+from clusters.core.etcd.access import Trust
+from clusters.etcd.dialing import display_address, open_socket
 
 # Common locations of the CA bundle, in case OpenSSL reports none.
 _CA_BUNDLES = (
@@ -24,6 +29,33 @@ def system_roots() -> str:
         if path.is_file():
             return path.read_text(errors="replace")
     return ""
+
+
+def build_ssl_context(trust: Trust) -> ssl.SSLContext:
+    """Return a client context that trusts only `trust.roots`, if there are any."""
+    context = ssl.create_default_context(cadata=trust.roots or None)
+    # Accept what gRPC accepts. Python 3.13 requires extensions that many CAs omit.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    if trust.cert:
+        _load_client_certificate(context, f"{trust.cert}\n{trust.key}")
+    return context
+
+
+def _load_client_certificate(context: ssl.SSLContext, pem: str) -> None:
+    """Load a certificate and its key, which the ssl module reads only from a file.
+
+    On Linux the file is in memory; elsewhere it is a temporary one with mode 0600.
+    """
+    if hasattr(os, "memfd_create") and Path("/proc/self/fd").is_dir():
+        with os.fdopen(os.memfd_create("key"), "w") as memory:
+            memory.write(pem)
+            memory.flush()
+            context.load_cert_chain(f"/proc/self/fd/{memory.fileno()}", password="")
+        return
+    with tempfile.NamedTemporaryFile("w") as file:
+        file.write(pem)
+        file.flush()
+        context.load_cert_chain(file.name, password="")
 
 
 def fetch_server_identity(host: str, port: int, seconds: float) -> tuple[str, str]:
@@ -54,8 +86,8 @@ def _fetch_certificate(
     host: str, port: int, seconds: float, context: ssl.SSLContext
 ) -> str:
     with (
-        socket.create_connection((host, port), timeout=seconds) as sock,
-        context.wrap_socket(sock, server_hostname=host) as tls_sock,
+        open_socket(host, port, seconds) as sock,
+        context.wrap_socket(sock, server_hostname=display_address(host)) as tls_sock,
     ):
         return ssl.DER_cert_to_PEM_cert(tls_sock.getpeercert(binary_form=True) or b"")
 

@@ -13,6 +13,7 @@ import os
 import sys
 from types import SimpleNamespace
 from typing import Any
+from urllib.parse import quote
 
 # Silence gRPC's logging to stderr; everything relevant is raised as an error.
 os.environ.setdefault("GRPC_VERBOSITY", "NONE")
@@ -25,6 +26,7 @@ sys.modules.setdefault("etcd3.etcdrpc", etcdrpc)
 import etcd3  # noqa: E402
 
 from clusters.core.etcd.access import Trust  # noqa: E402
+from clusters.etcd.dialing import display_address, is_tunnel  # noqa: E402
 
 __all__ = ["etcd3", "etcdrpc", "grpc", "open_client"]
 
@@ -60,11 +62,10 @@ def open_client(
 
     Without `tls_config` it uses plain HTTP/2.
     """
-    options: list[tuple[str, Any]] = list(_CHANNEL_OPTIONS)
+    options = _build_options(f"{host}:{port}", trust)
+    host = _grpc_target(host)
     if trust is None:
         return _Client(host=host, port=port, timeout=timeout, grpc_options=options)
-    if trust.name:
-        options.append(("grpc.ssl_target_name_override", trust.name))
     return _Client(
         host=host,
         port=port,
@@ -78,14 +79,25 @@ def open_client(
 
 def open_channel(address: str, tls_config: Trust | None) -> Any:
     """Return a channel to HOST:PORT with the options of `open_client`."""
+    target, options = _grpc_target(address), _build_options(address, tls_config)
     if tls_config is None:
-        return grpc.insecure_channel(address, _CHANNEL_OPTIONS)
+        return grpc.insecure_channel(target, options)
     texts = (tls_config.roots, tls_config.key, tls_config.cert)
     credentials = grpc.ssl_channel_credentials(*(t.encode() or None for t in texts))
-    name = (
-        [("grpc.ssl_target_name_override", tls_config.name)] if tls_config.name else []
-    )
-    return grpc.secure_channel(address, credentials, [*_CHANNEL_OPTIONS, *name])
+    return grpc.secure_channel(target, credentials, options)
+
+
+def _grpc_target(address: str) -> str:
+    return f"unix:{quote(address, safe='/:')}" if is_tunnel(address) else address
+
+
+def _build_options(address: str, trust: Trust | None) -> list[tuple[str, Any]]:
+    options: list[tuple[str, Any]] = list(_CHANNEL_OPTIONS)
+    if trust is not None and trust.name:
+        options.append(("grpc.ssl_target_name_override", trust.name))
+    elif is_tunnel(address):
+        options.append(("grpc.default_authority", display_address(address)))
+    return options
 
 
 def is_connected(channel: Any) -> bool:

@@ -4,13 +4,16 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from http import HTTPStatus
 
-from clusters.core.etcd.access import Endpoint, MemberAccess, Trust
+from clusters.core.errors import BackendError
+from clusters.core.etcd.access import Endpoint, MemberAccess, Trust, Tunnel
 from clusters.core.etcd.credentials import EtcdLogin
-from clusters.core.observed import MemberReport
+from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, MemberReport
 from clusters.etcd import peers
 from clusters.etcd.certificates import system_roots
 from clusters.etcd.channels import ChannelPool
+from clusters.etcd.http import http_get
 from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
 from clusters.etcd.membership import EtcdMembership, Membership
 from clusters.etcd.snapshots import EtcdSnapshots, Snapshots
@@ -19,6 +22,8 @@ from clusters.etcd.unauthenticated import query_peer_port
 
 _LOGIN_SECONDS = 5.0
 _PEER_SECONDS = 0.5
+_TUNNEL_SECONDS = 0.5
+_ROUTE_SECONDS = 10.0
 
 
 class Connection(ABC):
@@ -39,6 +44,19 @@ class Connection(ABC):
             reports = threads.map(lambda member: self.probe(member, timeout), members)
             return dict(zip(members, reports, strict=True))
 
+    def check_route(self, member: str) -> None:
+        """Raise BackendError if the member needs a tunnel that its host refuses.
+
+        The member need not exist yet.
+        """
+        if (tunnel := self.access(member).client.tunnel) is None:
+            return
+        try:
+            tunnel.check(_ROUTE_SECONDS)
+        except BackendError as error:
+            if error.code != "forward_failed":
+                raise
+
     @abstractmethod
     def probe(self, member: str, timeout: float) -> MemberReport:
         """Return the member's status and member list; never raise."""
@@ -50,6 +68,10 @@ class Connection(ABC):
     @abstractmethod
     def await_peer_answer(self, member: str, seconds: float) -> bool:
         """Return whether the member's peer port responds in time; never raise."""
+
+    @abstractmethod
+    def metrics(self, member: str, seconds: float) -> str:
+        """Return the member's Prometheus metrics, or "" on any failure."""
 
     @abstractmethod
     def try_login(self, member: str, login: EtcdLogin) -> None:
@@ -84,6 +106,10 @@ class EtcdConnection(Connection):
         access = self.access(member)
         address, login, trust = _client_arguments(access)
         report = self._probe(address, timeout, login, trust)
+        if access.client.tunnel is not None:
+            report = replace(report, endpoint=access.client.address)
+            if not report.reachable:
+                return _with_tunnel_failure(report, access.client.tunnel)
         if report.wants_login and not report.cluster_id:
             return _with_member_list(report, access)
         return report
@@ -95,8 +121,16 @@ class EtcdConnection(Connection):
     def await_peer_answer(self, member: str, seconds: float) -> bool:
         access = self.access(member)
         return access.peer is not None and peers.await_peer_answer(
-            access.peer.address, seconds, _trust(access, access.peer)
+            access.peer.dial_address, seconds, _trust(access, access.peer)
         )
+
+    def metrics(self, member: str, seconds: float) -> str:
+        address, _, trust = _client_arguments(self.access(member))
+        try:
+            response = http_get(address, "/metrics", seconds, trust)
+        except (OSError, ValueError):
+            return ""
+        return response.text if response.status == HTTPStatus.OK else ""
 
     def try_login(self, member: str, login: EtcdLogin) -> None:
         from clusters.etcd.auth import try_login
@@ -118,7 +152,7 @@ def _client_arguments(
     access: MemberAccess,
 ) -> tuple[str, EtcdLogin | None, Trust | None]:
     client = access.client
-    return client.address, access.credentials.login, _trust(access, client)
+    return client.dial_address, access.credentials.login, _trust(access, client)
 
 
 def _trust(access: MemberAccess, endpoint: Endpoint) -> Trust | None:
@@ -126,7 +160,23 @@ def _trust(access: MemberAccess, endpoint: Endpoint) -> Trust | None:
     if endpoint.scheme == "http":
         return None
     trust = access.credentials.trust or Trust(roots="")
+    if endpoint.tunnel is not None and not trust.name:
+        trust = replace(trust, name=endpoint.host)
     return trust if trust.roots else replace(trust, roots=system_roots())
+
+
+def _with_tunnel_failure(report: MemberReport, tunnel: Tunnel) -> MemberReport:
+    """Replace the error of a failed probe if the probe never reached the member."""
+    try:
+        tunnel.check(_TUNNEL_SECONDS)
+    except BackendError as error:
+        if error.code != "forward_failed":
+            is_disabled = error.code == "forwarding_disabled"
+            return replace(report, error=NO_FORWARDING if is_disabled else NO_TUNNEL)
+        is_refused = "refused" in str(error).lower()
+        failure = "connection refused" if is_refused else "unavailable"
+        return replace(report, error=failure)
+    return report
 
 
 def _with_member_list(report: MemberReport, access: MemberAccess) -> MemberReport:
@@ -134,7 +184,9 @@ def _with_member_list(report: MemberReport, access: MemberAccess) -> MemberRepor
     if access.peer is None:
         return report
     trust = _trust(access, access.peer)
-    cluster_id, members = query_peer_port(access.peer.address, _PEER_SECONDS, trust)
+    cluster_id, members = query_peer_port(
+        access.peer.dial_address, _PEER_SECONDS, trust
+    )
     if report.member_id not in {listed.id for listed in members}:
         return report  # the peer port belongs to another cluster
     return replace(report, cluster_id=cluster_id, members=members)

@@ -60,6 +60,10 @@ class FakeConnection(Connection):
         """Return True: fake members have no peer traffic to wait for."""
         return True
 
+    def metrics(self, member: str, seconds: float) -> str:  # noqa: ARG002
+        """Return "": fake members have no metrics."""
+        return ""
+
     def try_login(self, member: str, login: EtcdLogin) -> None:
         socket_path, address = self._target(member)
         call_fake(socket_path, "member_login", login.user, login.password, address)

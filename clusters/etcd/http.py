@@ -11,7 +11,6 @@ import json
 import math
 import socket
 import ssl
-import tempfile
 import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
@@ -31,7 +30,9 @@ from clusters.core.etcd.access import Trust
 from clusters.core.exception_chain import iter_causes
 from clusters.core.network.urls import address_problem
 from clusters.core.text import Text, quote, say
+from clusters.etcd.certificates import build_ssl_context
 from clusters.etcd.deadline import seconds_left
+from clusters.etcd.dialing import display_address, is_tunnel, open_tunnel
 
 CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 64 * 1024
@@ -126,9 +127,10 @@ def http_get(
 def _member_connection(
     endpoint: str, seconds: float, trust: Trust | None
 ) -> "_DeadlineConnection":
-    host, _, port = endpoint.rpartition(":")
+    host, _, port = display_address(endpoint).rpartition(":")
+    tunnel = endpoint if is_tunnel(endpoint) else ""
     if trust is None:
-        connection = _DeadlineConnection(host, int(port), timeout=seconds)
+        connection = _DeadlineConnection(host, int(port), timeout=seconds, via=tunnel)
     else:
         connection = _DeadlineTlsConnection(
             host,
@@ -136,6 +138,7 @@ def _member_connection(
             timeout=seconds,
             ssl_context=_get_ssl_context(trust),
             server_hostname=trust.name or None,
+            via=tunnel,
         )
     # A member is dialed at whichever address of its host it was bound to.
     connection.checks_address = False
@@ -146,9 +149,12 @@ class HttpClient:
     """HTTP client for one service.
 
     `unreachable` takes a reason and returns the error to raise if there is no response.
+    With `tunnel`, plain HTTP requests go to that Unix socket.
     """
 
-    def __init__(self, timeout: float, unreachable: UnreachableErrorFactory) -> None:
+    def __init__(
+        self, timeout: float, unreachable: UnreachableErrorFactory, tunnel: str = ""
+    ) -> None:
         self._timeout = timeout
         self._unreachable = unreachable
         self._session = requests.Session()
@@ -158,7 +164,7 @@ class HttpClient:
         )
         self._session.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
         for scheme in ("http://", "https://"):
-            self._session.mount(scheme, _Adapter())
+            self._session.mount(scheme, _Adapter(tunnel))
 
     def get(self, url: str) -> PlainResponse:
         return self._request("GET", url)
@@ -287,7 +293,17 @@ class _DeadlineConnection(urllib3.connection.HTTPConnection):
 
     checks_address = True
 
+    def __init__(self, *args: Any, via: str = "", **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self._via = via
+
     def _new_conn(self) -> socket.socket:
+        if self._via:
+            tunnel = _DeadlineSocket(
+                fileno=open_tunnel(self._via, self.timeout).detach()
+            )
+            tunnel.settimeout(self.timeout)
+            return tunnel
         raw = super()._new_conn()
         seconds, peer_address = raw.gettimeout(), str(raw.getpeername()[0])
         deadline_socket = _DeadlineSocket(fileno=raw.detach())
@@ -329,28 +345,19 @@ def _get_ssl_context(trust: Trust | None = None) -> ssl.SSLContext:
 
     It is created on first use and cached: loading CAs takes longer than most requests.
     """
-    roots = trust.roots if trust else ""
-    context = ssl.create_default_context(cadata=roots or None)
+    context = build_ssl_context(trust) if trust else ssl.create_default_context()
     context.sslsocket_class = _DeadlineTlsSocket
-    if trust is None:
-        return context
-    # Accept what gRPC accepts. Python 3.13 requires extensions that many CAs omit.
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    if trust.cert:
-        # The ssl module loads keys only from files. This one has mode 0600.
-        with tempfile.NamedTemporaryFile("w") as file:
-            file.write(f"{trust.cert}\n{trust.key}")
-            file.flush()
-            context.load_cert_chain(file.name, password="")
     return context
 
 
 class _Adapter(requests.adapters.HTTPAdapter):
     """Transport adapter that never retries."""
 
-    def __init__(self) -> None:
+    def __init__(self, tunnel: str) -> None:
+        self._tunnel = tunnel
         super().__init__(max_retries=0, pool_maxsize=_MAX_CONNECTIONS)
 
     def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
         super().init_poolmanager(*args, **kwargs)
-        self.poolmanager.pool_classes_by_scheme = {"http": _Pool, "https": _TlsPool}
+        plain: Any = functools.partial(_Pool, via=self._tunnel)
+        self.poolmanager.pool_classes_by_scheme = {"http": plain, "https": _TlsPool}

@@ -38,12 +38,17 @@ class KeyClient:
     """A client for one etcd cluster.
 
     Each RPC callback receives an `etcd3` client, whose stubs need `metadata` and
-    `timeout` on every call.
+    `timeout` on every call. `tunnel` is a socket that leads to the only endpoint.
     """
 
     def __init__(
-        self, endpoints: tuple[Address, ...], access: StoreAccess, timeout: float
+        self,
+        endpoints: tuple[Address, ...],
+        access: StoreAccess,
+        timeout: float,
+        tunnel: str = "",
     ) -> None:
+        self._tunnel = tunnel
         self._endpoints = list(endpoints)
         self._access = access
         self._timeout = timeout
@@ -110,7 +115,9 @@ class KeyClient:
         from clusters.etcd.compat import open_client
 
         tls_config = self._tls_config(endpoint) if endpoint.scheme == "https" else None
-        client = open_client(endpoint.host, endpoint.port, self._timeout, tls_config)
+        dialed = self._tunnel or f"{endpoint.host}:{endpoint.port}"
+        host, _, port = dialed.rpartition(":")
+        client = open_client(host, int(port), self._timeout, tls_config)
         try:
             self._authenticate(client)
         except BaseException:

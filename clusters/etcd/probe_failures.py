@@ -5,6 +5,7 @@ from typing import Any
 
 from clusters.core.observed import PortHolder
 from clusters.etcd.certificates import speaks_tls
+from clusters.etcd.dialing import is_tunnel
 
 _CONNECT_SECONDS = 0.3
 _NOT_HTTP2 = "Failed parsing HTTP/2"
@@ -13,8 +14,11 @@ _NOT_HTTP2 = "Failed parsing HTTP/2"
 def accepts_connections(host: str, port: int) -> bool:
     """Return whether a TCP connection succeeds, to detect a dropping firewall.
 
-    A hostname is assumed reachable because resolving it again could be slow.
+    A hostname is assumed reachable because resolving it again could be slow, and a
+    tunnel because it accepts every connection.
     """
+    if is_tunnel(host):
+        return True
     try:
         socket.getaddrinfo(host, port, flags=socket.AI_NUMERICHOST)
     except OSError:

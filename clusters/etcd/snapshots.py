@@ -12,6 +12,7 @@ from clusters.core.etcd.access import Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import quote, say
 from clusters.etcd.auth_errors import translate_auth_error
+from clusters.etcd.dialing import display_address
 from clusters.etcd.snapshot_stream import SNAPSHOT_METHOD, extract_blob
 from clusters.etcd.status import serializable_read
 
@@ -138,7 +139,7 @@ class EtcdSnapshots:
         message = str(error.details() or error.code().name.lower())
         if auth_error := translate_auth_error(message, self._login):
             return auth_error
-        name = self._endpoint
+        name = display_address(self._endpoint)
         if error.code().name == "CANCELLED":
             text = say("{name} stopped sending data.", name=name)
             return Unavailable(text, code="member_silent")

@@ -86,6 +86,8 @@ _CODES = frozenset(
         gettext_noop("deadline exceeded"),
         gettext_noop("unavailable"),
         gettext_noop("no leader"),
+        gettext_noop("no SSH connection"),
+        gettext_noop("SSH forwarding is disabled"),
         # Units
         gettext_noop("bytes"),
         # Findings of a check

@@ -1,9 +1,22 @@
 """Endpoints and credentials for connecting to etcd members."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Literal
 
 from clusters.core.etcd.credentials import EtcdLogin
+
+
+@dataclass(frozen=True, slots=True)
+class Tunnel:
+    """A local Unix socket, named HOST:PORT, that leads to that port of another machine.
+
+    The socket accepts every client. `check(seconds)` raises BackendError unless the
+    port does too.
+    """
+
+    socket: str
+    check: Callable[[float], None] = field(compare=False, repr=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -13,11 +26,17 @@ class Endpoint:
     scheme: Literal["http", "https"] = "http"
     host: str
     port: int
+    tunnel: Tunnel | None = None
 
     @property
     def address(self) -> str:
         """Return HOST:PORT."""
         return f"{self.host}:{self.port}"
+
+    @property
+    def dial_address(self) -> str:
+        """Return the socket of the tunnel if there is one, otherwise HOST:PORT."""
+        return self.tunnel.socket if self.tunnel else self.address
 
     @property
     def url(self) -> str:

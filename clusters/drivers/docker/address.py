@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from clusters.core.etcd.access import Trust
 from clusters.core.network import engine_address
 from clusters.core.network.engine_address import UNIX, engine_url, is_local_url
 from clusters.core.text import Value, say
@@ -31,12 +32,15 @@ class EngineAddress:
     """The address of a Docker engine.
 
     `certificates` is the folder with the TLS files. `context` is the name of the Docker
-    context that supplied the address.
+    context that supplied the address. A host with stored credentials has `trust` for
+    TLS, or a `tunnel`: the local socket to which SSH forwards the engine's.
     """
 
     url: str
     certificates: Path | None = None
     context: str = ""
+    trust: Trust | None = None
+    tunnel: Path | None = None
 
     @property
     def socket(self) -> Path | None:
@@ -46,7 +50,8 @@ class EngineAddress:
 
     @property
     def over_ssh(self) -> bool:
-        return urlsplit(self.url).scheme == "ssh"
+        """Whether the SDK opens an SSH connection of its own."""
+        return self.tunnel is None and urlsplit(self.url).scheme == "ssh"
 
     @property
     def display_url(self) -> Value:

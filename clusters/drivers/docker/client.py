@@ -14,6 +14,7 @@ import requests
 from clusters.core.etcd.images import split_reference
 from clusters.drivers.docker import tls
 from clusters.drivers.docker.address import EngineAddress
+from clusters.drivers.docker.stored_tls import TrustAdapter
 from clusters.drivers.docker.transport import UnixAdapter
 
 CONNECT_SECONDS = 3
@@ -28,17 +29,20 @@ class Client(docker.APIClient):
     """A client for one API version whose calls all time out."""
 
     def __init__(self, engine: EngineAddress, api: str, answer_seconds: float) -> None:
-        folder = engine.certificates
+        folder, socket = engine.certificates, engine.tunnel or engine.socket
+        secure = TrustAdapter(engine.trust, _POOL_SIZE) if engine.trust else None
         super().__init__(
             # The adapter mounted below connects to the actual socket path.
-            base_url="unix://" if engine.socket else engine.url,
+            base_url="unix://" if socket else engine.url,
             version=api,
             timeout=round(answer_seconds) or 1,
-            tls=tls.build_tls_config(folder) if folder else False,
+            tls=tls.build_tls_config(folder) if folder else secure is not None,
             max_pool_size=_POOL_SIZE,
         )
-        if engine.socket is not None:
-            path = f"http+unix://{engine.socket}"
+        if secure is not None:
+            self.mount("https://", secure)
+        if socket is not None:
+            path = f"http+unix://{socket}"
             adapter = UnixAdapter(path, CONNECT_SECONDS, max_pool_size=_POOL_SIZE)
             self.mount("http+docker://", adapter)
         # Otherwise a proxy or CA bundle from the environment (REQUESTS_CA_BUNDLE) would

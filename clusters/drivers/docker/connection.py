@@ -14,7 +14,9 @@ from typing import Any
 import docker.errors
 import urllib3.exceptions
 
-from clusters.core.errors import BackendError
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.access import Trust
+from clusters.core.network.engine_address import engine_url
 from clusters.core.text import quote, say
 from clusters.drivers.docker.address import EngineAddress, find_engine
 from clusters.drivers.docker.api_errors import get_error_message, translate_api_error
@@ -33,6 +35,8 @@ from clusters.drivers.docker.connection_errors import (
     tls_required_error,
     translate_connection_error,
 )
+from clusters.drivers.docker.over_ssh import ForwardedEngine
+from clusters.drivers.ssh import SshConnection
 
 # An engine is assumed not to be replaced within this many seconds.
 _VERIFY_INTERVAL = 2.0
@@ -63,6 +67,8 @@ class Connection:
 
     After a timeout the engine is pinged before the next call. If the ping times out
     too, calls fail immediately for a while, so that callers do not each wait in turn.
+
+    With a `transport`, the worker's Docker, SSH and TLS configuration is not used.
     """
 
     def __init__(
@@ -71,7 +77,12 @@ class Connection:
         certificates: Path | None,
         answer_seconds: float,
         identity: str = "",
+        transport: SshConnection | Trust | None = None,
     ) -> None:
+        self._trust = transport if isinstance(transport, Trust) else None
+        self.forwarded = (
+            ForwardedEngine(transport) if isinstance(transport, SshConnection) else None
+        )
         self._address = address
         self._certificates = certificates
         self._answer_seconds = answer_seconds
@@ -81,6 +92,11 @@ class Connection:
         self._verified_at = _NEVER
         self._failure: tuple[float, BackendError] | None = None
         self._timed_out = False
+
+    @property
+    def is_remote(self) -> bool:
+        """Whether the host has stored credentials, which only remote engines need."""
+        return self._trust is not None or self.forwarded is not None
 
     @contextmanager
     def use_client(self) -> Iterator[Client]:
@@ -93,7 +109,8 @@ class Connection:
         except _CLIENT_ERRORS as error:
             self._verified_at = _NEVER
             self._timed_out = self._timed_out or is_timeout(error)
-            raise translate_connection_error(error, connected.engine) from error
+            failure = translate_connection_error(error, connected.engine)
+            raise self._diagnose(failure) from error
         except Exception as error:
             if not _is_ssh_error(error):
                 raise
@@ -110,7 +127,7 @@ class Connection:
             if self._failure is not None and self._failure[0] > called_at:
                 raise self._failure[1]
             try:
-                connected = self._current()
+                connected = self._current_or_diagnose()
             except BackendError as error:
                 self._timed_out = is_timeout(error)
                 backoff = _BACKOFF_SECONDS if self._timed_out else 0.0
@@ -127,21 +144,44 @@ class Connection:
             raise engine_changed_error(engine)
         self._verified_at = time.monotonic()
 
-    def _current(self) -> ConnectedEngine:
+    def _current_or_diagnose(self) -> ConnectedEngine:
+        tunnel = self.forwarded.open() if self.forwarded else None
+        try:
+            return self._current(tunnel)
+        except Unavailable as error:
+            if (cause := self._diagnose(error)) is error:
+                raise
+            raise cause from error
+
+    def _diagnose(self, error: Unavailable) -> BackendError:
+        """Return the reason for a failure: a forwarded socket only disconnects."""
+        if self.forwarded is None or error.code != "docker_not_answering":
+            return error
+        return self.forwarded.diagnose() or error
+
+    def _current(self, tunnel: Path | None) -> ConnectedEngine:
         if self._connected is None or self._connected.pid != os.getpid():
-            return self._reconnect()
+            return self._reconnect(tunnel)
+        if self._connected.engine.tunnel != tunnel:
+            self._connected.client.close()
+            return self._reconnect(tunnel)
         if self._timed_out:
             _ping(self._connected)
         if self._identity and time.monotonic() - self._verified_at > _VERIFY_INTERVAL:
             info = _get_info(self._connected)
             if info is None:
                 self._connected.client.close()
-                return self._reconnect()
+                return self._reconnect(tunnel)
             self.check_identity(info, self._connected.engine)
         return self._connected
 
-    def _reconnect(self) -> ConnectedEngine:
-        engine = find_engine(self._address, self._certificates, os.environ)
+    def _reconnect(self, tunnel: Path | None) -> ConnectedEngine:
+        if tunnel is not None:
+            engine = EngineAddress(url=self._address, tunnel=tunnel)
+        elif self._trust is not None:
+            engine = EngineAddress(url=engine_url(self._address), trust=self._trust)
+        else:
+            engine = find_engine(self._address, self._certificates, os.environ)
         self._connected, info = _connect(
             engine, self._answer_seconds, ping_first=self._timed_out
         )

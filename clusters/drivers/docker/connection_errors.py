@@ -8,7 +8,7 @@ import ssl
 from clusters.core.errors import Unavailable
 from clusters.core.exception_chain import iter_causes
 from clusters.core.text import Text, quote, say
-from clusters.drivers.docker import tls
+from clusters.drivers.docker import stored_tls, tls
 from clusters.drivers.docker.address import EngineAddress
 
 _START_ADVICE = say("Start Docker, for example with: sudo systemctl start docker")
@@ -18,12 +18,19 @@ def translate_connection_error(
     error: BaseException, address: EngineAddress
 ) -> Unavailable:
     """Return the Unavailable error that matches the underlying OS or TLS error."""
+    known = stored_tls.translate_error(error, address.url) if address.trust else None
+    return known or _translate_cause(error, address)
+
+
+def _translate_cause(error: BaseException, address: EngineAddress) -> Unavailable:
     causes = tuple(iter_causes(error))
     for cause in causes:
         if _lacks_client_certificate(cause, address):
             return _client_certificate_error(address)
-        if isinstance(cause, ssl.SSLError):
+        if isinstance(cause, ssl.SSLError) and address.trust is None:
             return _tls_error(cause, address)
+        if isinstance(cause, ssl.SSLError) or address.tunnel is not None:
+            continue  # its errno says nothing about the engine's socket
         if isinstance(cause, OSError) and cause.errno in _ERRORS_BY_ERRNO:
             return _ERRORS_BY_ERRNO[cause.errno](address)
     if is_timeout(error):

@@ -6,6 +6,7 @@ from pathlib import Path
 import docker.errors
 
 from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.access import Trust
 from clusters.core.health.lost_data import REPLACE_ADVICE
 from clusters.core.hosts.container import DATA_DIR
 from clusters.core.text import say
@@ -19,6 +20,7 @@ from clusters.drivers.docker.path_probe import PathProbeMixin
 from clusters.drivers.docker.pull import ImagePull
 from clusters.drivers.docker.restore import RestoreMixin, remove_temporary_containers
 from clusters.drivers.docker.services import ServiceMixin
+from clusters.drivers.ssh import SshConnection
 
 DEFAULT_REPOSITORY = "quay.io/coreos/etcd"
 STALL_SECONDS = 60.0
@@ -31,11 +33,12 @@ class DockerDriver(NetworkMixin, PathProbeMixin, ServiceMixin, RestoreMixin):
     """A Docker engine: members are containers on a network, with data in volumes.
 
     An empty `address` selects the engine that the Docker CLI would use. An empty
-    `identity` accepts any engine at that address. One instance serves all threads of a
-    process and connects on first use.
+    `identity` accepts any engine at that address. `transport` is the SSH connection or
+    the TLS settings of a host with stored credentials. One instance serves all threads
+    of a process and connects on first use.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 (keywords with defaults)
         self,
         address: str = "",
         *,
@@ -44,9 +47,10 @@ class DockerDriver(NetworkMixin, PathProbeMixin, ServiceMixin, RestoreMixin):
         stall_seconds: float = STALL_SECONDS,
         answer_seconds: float = ANSWER_SECONDS,
         identity: str = "",
+        transport: SshConnection | Trust | None = None,
     ) -> None:
         self._stall_seconds = stall_seconds
-        engine = Connection(address, certificates, answer_seconds, identity)
+        engine = Connection(address, certificates, answer_seconds, identity, transport)
         super().__init__(engine, repository)
 
     def close(self) -> None:

@@ -3,9 +3,11 @@
 import os
 import time
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from datetime import datetime
 from itertools import chain
 from typing import Any
+from urllib.parse import urlsplit
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
@@ -13,18 +15,31 @@ from clusters.core.etcd.releases import MINOR_RELEASES, Version, known_version
 from clusters.core.observed import HostFacts
 from clusters.core.text import say
 from clusters.disk import free_disk_space
+from clusters.drivers.addresses import is_external, local_address, resolve
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.parsing import list_tags, normalize_repository
 from clusters.drivers.docker.registry_cache import RegistryCache
 
 # Some mirrors claim to have every tag.
 _MAX_PATCHES_AHEAD = 30
+# The engine reports the kernel's name; etcd releases and images use Go's.
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 def collect_facts(
     connection: Connection, repository: str, pullable: RegistryCache
 ) -> HostFacts:
     """Return the host's facts; an error is reported in them, not raised."""
+    facts = _collect_engine_facts(connection, repository, pullable)
+    if connection.forwarded is None:
+        return facts
+    keys = connection.forwarded.ssh.fingerprints
+    return replace(facts, host_key=keys.host_key, jump_host_key=keys.jump_host_key)
+
+
+def _collect_engine_facts(
+    connection: Connection, repository: str, pullable: RegistryCache
+) -> HostFacts:
     try:
         with connection.use_client() as client:
             started_at = time.time()
@@ -33,15 +48,15 @@ def collect_facts(
             connection.check_identity(engine, connection.connect().engine)
             _require_linux(engine)
             tags = list_tags(client.images(name=normalize_repository(repository)))
+        address = _detect_address(connection, engine)
+        free, size = _disk_usage(connection, engine)
     except BackendError as error:
         return HostFacts(
             usable=False, code=error.code, reason=error.text, cure=error.advice
         )
     present = _local_versions(tags, repository)
     version = str(engine.get("ServerVersion", "?")).partition("+")[0]
-    free, size = (
-        _disk_usage(engine) if _shares_disk(connection, engine) else (None, None)
-    )
+    machine = str(engine.get("Architecture") or "")
     return HostFacts(
         usable=True,
         engine=f"Docker Engine {version}, API {client.api_version}",
@@ -52,18 +67,32 @@ def collect_facts(
         disk_size=size,
         clock_ahead=_clock_ahead(engine, started_at, finished_at),
         processors=int(engine.get("NCPU") or 0) or None,
+        address=address,
+        architecture=_ARCHITECTURES.get(machine, machine),
     )
 
 
 def free_bytes(connection: Connection, volume: str) -> int | None:
-    """Return the free space for a local engine's volume; the API does not report it."""
+    """Return the free space for a volume, if known; the API does not report it."""
     with connection.use_client() as client:
         engine = client.info()
         if not _shares_disk(connection, engine):
-            return None
+            return _disk_usage(connection, engine)[0]
         path = client.inspect_volume(volume)["Mountpoint"]
     free = free_disk_space(path)  # usually only root can access a volume
-    return _disk_usage(engine)[0] if free is None else free
+    return _disk_usage(connection, engine)[0] if free is None else free
+
+
+def _detect_address(connection: Connection, engine: Mapping[str, Any]) -> str:
+    """Return the address at which other machines probably reach the engine's."""
+    if connection.forwarded is not None:
+        return connection.forwarded.ssh.detect_address()
+    connected = connection.connect()
+    if connected.is_local:
+        return local_address()
+    host = urlsplit(connected.engine.url).hostname
+    in_swarm = str((engine.get("Swarm") or {}).get("NodeAddr") or "")
+    return next(filter(is_external, (*(resolve(host) if host else ()), in_swarm)), "")
 
 
 def _clock_ahead(
@@ -158,8 +187,14 @@ def _shares_disk(connection: Connection, engine: Mapping[str, Any]) -> bool:
     return connection.connect().is_local and not is_desktop
 
 
-def _disk_usage(engine: Mapping[str, Any]) -> tuple[int | None, int | None]:
-    """Return the free and total bytes of the engine's disk."""
+def _disk_usage(
+    connection: Connection, engine: Mapping[str, Any]
+) -> tuple[int | None, int | None]:
+    """Return the free and total bytes of the engine's disk, if the panel sees it."""
+    if connection.forwarded is not None:
+        return connection.forwarded.disk_usage(str(engine.get("DockerRootDir", "")))
+    if not _shares_disk(connection, engine):
+        return None, None
     try:
         disk = os.statvfs(str(engine["DockerRootDir"]))
     except (KeyError, OSError):  # not reported, or not accessible

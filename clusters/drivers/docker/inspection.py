@@ -42,7 +42,9 @@ class DockerInspector:
         self._engine = engine
         self._repository = repository
         self._pullable = RegistryCache(engine)
-        self._own_ids = panel_container.detect_container_ids()
+        self._own_ids = (
+            () if engine.is_remote else panel_container.detect_container_ids()
+        )
         self._in_container: bool | None = None
 
     def facts(self) -> HostFacts:

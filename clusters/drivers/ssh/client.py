@@ -1,6 +1,7 @@
 """The asynchronous side of a connection. Importing this module loads asyncssh."""
 
 import asyncio
+import logging
 import os
 from collections.abc import Coroutine
 from concurrent.futures import Future
@@ -13,6 +14,9 @@ from clusters.drivers.ssh.loop import get_loop
 from clusters.drivers.ssh.values import Command, CommandResult, Server
 
 _T = TypeVar("_T")
+
+# Below this level asyncssh logs every channel, and every script with its arguments.
+logging.getLogger("asyncssh").setLevel(logging.WARNING)
 
 
 class Client:
@@ -29,6 +33,9 @@ class Client:
 
     def start(self, command: Command) -> Future[CommandResult]:
         return self.submit(run_command(self.dialer, command))
+
+    def renew_login(self) -> None:
+        self._loop.call_soon_threadsafe(self.dialer.renew)
 
     def close(self) -> None:
         """Release everything without waiting; do nothing in a forked child."""

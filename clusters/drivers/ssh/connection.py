@@ -1,18 +1,18 @@
 """A blocking SSH connection to one host."""
 
 import io
-import ipaddress
 import os
 import time
 import weakref
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, wait
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, TypeVar
 
 from clusters.core.errors import BackendError
 from clusters.core.hosts.access import SshAccess
+from clusters.drivers.addresses import is_external, resolve
 from clusters.drivers.ssh import errors
 from clusters.drivers.ssh.values import (
     Command,
@@ -75,11 +75,14 @@ class SshConnection:
         client = self._clients.get(os.getpid())
         return client.dialer.fingerprints if client else Fingerprints()
 
-    def connect(self) -> None:
-        """Log in, unless the connection is open."""
+    def connect(self, seconds: float | None = None) -> None:
+        """Log in, unless the connection is open.
+
+        With `seconds`, stop waiting once the attempt is that old; it continues.
+        """
         client = self._get_client()
         if not client.dialer.is_connected:
-            self._wait(client.submit(client.dialer.get_link()))
+            self._wait(client.submit(client.dialer.get_link(seconds)))
 
     def run(  # noqa: PLR0913 (keywords with defaults)
         self,
@@ -123,8 +126,8 @@ class SshConnection:
         """Return a local Unix socket that leads to a port or socket of the host.
 
         This does not connect. The socket keeps working across reconnects, until
-        `close`. If the target cannot be reached, the socket's client is disconnected
-        and `forward_failure` has the reason.
+        `close`. If the target cannot be reached, the socket's client is disconnected;
+        `check_forward` gives the reason. The socket of a port is named HOST:PORT.
         """
         client = self._get_client()
         path = client.forwards.paths.get(target)
@@ -132,20 +135,16 @@ class SshConnection:
             return path
         return self._wait(client.submit(client.forwards.listen(target)))
 
-    def forward_failure(self, target: Target) -> BackendError | None:
-        """Return why the last client of a forward was not connected, if it was not."""
-        return self._get_client().forwards.failures.get(target)
-
-    def check_forward(self, target: Target) -> None:
+    def check_forward(self, target: Target, seconds: float | None = None) -> None:
         """Raise BackendError unless the host connects the panel to the target."""
         client = self._get_client()
-        self._wait(client.submit(client.forwards.check(target)))
+        self._wait(client.submit(client.forwards.check(target, seconds)))
 
     def detect_address(self) -> str:
         """Return the IPv4 address at which other machines probably reach the host.
 
-        This is the address that accepted the SSH connection, so never one behind which
-        a NAT hides the machine. If that is loopback or IPv6, it is the address of the
+        This is the machine's own address that accepted the SSH connection, not that of
+        a NAT in front of it. If that is loopback or IPv6, it is the address of the
         default route. Returns "" if there is none.
         """
         try:
@@ -154,12 +153,15 @@ class SshConnection:
             if error.code != "ssh_failed":
                 raise
             # A login that may only forward.
-            candidates = [self.host]
-        for candidate in candidates:
-            with suppress(ValueError):
-                if not ipaddress.IPv4Address(candidate).is_loopback:
-                    return candidate
-        return ""
+            candidates = list(resolve(self.host))
+        return next(filter(is_external, candidates), "")
+
+    def renew_login(self) -> None:
+        """Log in again at the next call, unless the last login was just now.
+
+        A change to sshd's configuration or the user's groups needs a new login.
+        """
+        self._get_client().renew_login()
 
     def close(self) -> None:
         """Remove the forwards, and disconnect once running commands have finished.

@@ -30,7 +30,7 @@ _Writer = asyncssh.SSHWriter[bytes]
 
 
 class Forwards:
-    """The forwards of one host. `failures` has each target's last error, if any."""
+    """The forwards of one host."""
 
     def __init__(self, dialer: Dialer) -> None:
         self._dialer = dialer
@@ -38,7 +38,6 @@ class Forwards:
         self._listeners: dict[Target, asyncio.Server] = {}
         self._lock = asyncio.Lock()
         self.paths: dict[Target, Path] = {}
-        self.failures: dict[Target, BackendError] = {}
 
     async def listen(self, target: Target) -> Path:
         """Return the target's socket, creating it if it is new or was deleted."""
@@ -46,8 +45,7 @@ class Forwards:
             if self._folder is not None and not self._folder.path.is_dir():
                 self.close()
             self._folder = self._folder or SocketFolder()
-            name = hashlib.sha256(format_target(target).encode()).hexdigest()[:16]
-            path = self._folder.path / name
+            path = self._folder.path / _socket_name(target)
             if not path.is_socket():
                 if old := self._listeners.get(target):
                     old.close()
@@ -56,9 +54,13 @@ class Forwards:
             self.paths[target] = path
             return path
 
-    async def check(self, target: Target) -> None:
+    async def check(self, target: Target, seconds: float | None) -> None:
         """Open and close a channel; raise BackendError if it cannot be opened."""
-        _link, _reader, writer = await self._open(target)
+        try:
+            async with asyncio.timeout(seconds):
+                _link, _reader, writer = await self._open(target)
+        except TimeoutError as error:
+            raise errors.timeout_error(self._dialer.server) from error
         writer.close()
 
     def close(self) -> None:
@@ -85,11 +87,9 @@ class Forwards:
     ) -> None:
         try:
             link, remote_reader, remote_writer = await self._open(target)
-        except BackendError as error:
-            self.failures[target] = error
+        except BackendError:
             writer.close()
             return
-        self.failures.pop(target, None)
         with link.in_use():
             sending = spawn(_send(reader, remote_writer))
             closing = spawn(remote_writer.wait_closed())
@@ -114,17 +114,28 @@ class Forwards:
                     streams = await asyncio.wait_for(
                         asyncio.shield(opening), OPEN_SECONDS
                     )
+            except asyncio.CancelledError:
+                opening.add_done_callback(_close_late_channel)
+                raise
             except TimeoutError as error:
                 opening.add_done_callback(_close_late_channel)
                 raise errors.timeout_error(server) from error
             except _STREAM_ERRORS as error:
                 if is_prohibited(error):
+                    # A corrected sshd_config applies only to a new login.
+                    self._dialer.renew()
                     raise errors.forwarding_disabled_error(server) from error
                 if not link.is_closed:
                     raise errors.forward_error(server, target, str(error)) from error
             else:
                 return link, *streams
         raise errors.connection_lost_error(server)
+
+
+def _socket_name(target: Target) -> str:
+    if isinstance(target, str):
+        return hashlib.sha256(target.encode()).hexdigest()[:16]
+    return format_target(target)
 
 
 async def _open_channel(link: Link, target: Target) -> tuple[_Reader, _Writer]:

@@ -86,6 +86,7 @@ class Dialer:
         self._jump = Login(jump, private_key) if jump else None
         self._link: Link | None = None
         self._attempt: asyncio.Task[Link] | None = None
+        self._attempt_at = 0.0
         self._failure: tuple[float, BackendError] | None = None
 
     @property
@@ -97,26 +98,39 @@ class Dialer:
     def is_connected(self) -> bool:
         return self._link is not None and self._link.is_usable
 
-    async def get_link(self) -> Link:
-        """Return a usable link, connecting if needed; raise BackendError otherwise."""
+    async def get_link(self, seconds: float | None = None) -> Link:
+        """Return a usable link, connecting if needed; raise BackendError otherwise.
+
+        With `seconds`, give up once the attempt, which continues, is that old.
+        """
         if self._link is not None and self._link.is_usable:
             return self._link
         if self._failure is not None and time.monotonic() < self._failure[0]:
             raise _copy(self._failure[1])
         if self._attempt is None or self._attempt.done():
-            self._attempt = spawn(self._connect())
-        return await asyncio.shield(self._attempt)
+            self._attempt, self._attempt_at = spawn(self._connect()), time.monotonic()
+        attempt = self._attempt
+        if seconds is not None:
+            seconds -= time.monotonic() - self._attempt_at
+        await asyncio.wait([attempt], timeout=seconds)
+        if not attempt.done():
+            raise errors.timeout_error(self.server)
+        return attempt.result()
+
+    def renew(self) -> None:
+        """Have the next call log in again, unless the link is new."""
+        if time.monotonic() - self._attempt_at > REJECTION_BACKOFF_SECONDS:
+            self.close()
 
     def close(self) -> None:
         if self._link is not None:
             self._link.retire()
 
     async def _connect(self) -> Link:
-        started = time.monotonic()
         try:
             self._link = Link(await self._log_in())
         except BackendError as error:
-            if time.monotonic() - started > _SLOW_SECONDS:
+            if time.monotonic() - self._attempt_at > _SLOW_SECONDS:
                 self._fail_for(TIMEOUT_BACKOFF_SECONDS, error)
             elif not isinstance(error, Unavailable):
                 self._fail_for(REJECTION_BACKOFF_SECONDS, error)

@@ -229,5 +229,6 @@ class Monitor:
             if baseline.is_expired:
                 self._baselines.pop(cluster_id, None)
         self.channels.close_idle()
+        wiring.close_idle_connections()
         StateTransition.delete_expired()
         self._general_pool.submit("releases", wiring.get_release_store().remove_unused)

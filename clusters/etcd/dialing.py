@@ -1,0 +1,34 @@
+"""Addresses that lead to a member directly or through a tunnel.
+
+Every HOST:PORT in this package may also be FOLDER/HOST:PORT, the path of a Unix socket
+that leads there (`Tunnel`). As in libpq, a host that begins with a slash is a path.
+"""
+
+import socket
+
+
+def is_tunnel(address: str) -> bool:
+    return address.startswith("/")
+
+
+def display_address(address: str) -> str:
+    """Return the address without the folder of its tunnel."""
+    return address.rpartition("/")[2]
+
+
+def open_socket(host: str, port: int, seconds: float | None) -> socket.socket:
+    """Connect over TCP, or to the socket of a tunnel."""
+    if is_tunnel(host):
+        return open_tunnel(f"{host}:{port}", seconds)
+    return socket.create_connection((host, port), timeout=seconds)
+
+
+def open_tunnel(path: str, seconds: float | None) -> socket.socket:
+    opened = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+    try:
+        opened.settimeout(seconds)
+        opened.connect(path)
+    except OSError:
+        opened.close()
+        raise
+    return opened
