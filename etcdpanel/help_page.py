@@ -40,7 +40,7 @@ SUBJECTS = {
         *("snapshot", "snapshots", "destination", "destinations", "restore", "recover")
     },
     _("Hosts and operations"): {
-        *("hosts", "operation", "operations", "reconcile", "roll")
+        *("host", "hosts", "ssh", "operation", "operations", "reconcile", "roll")
     },
     _("Members"): {"member", "members", "leader", "resize"},
     _("Maintenance"): {

@@ -12,7 +12,12 @@ from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import Problem, SpecError
 from clusters.core.hosts.addresses import get_server
 from clusters.core.hosts.fields import SECRET_FIELDS, parse_kind, trim
-from clusters.core.hosts.settings import HostSettings, build_settings, change_settings
+from clusters.core.hosts.settings import (
+    HostSettings,
+    build_settings,
+    change_settings,
+    derive_name,
+)
 from clusters.core.names import is_dns_label
 from clusters.core.provisioning.validation import (
     dns_label_message,
@@ -33,15 +38,19 @@ def authorize_host_changes(actor: Actor) -> None:
 
 @sensitive_variables()
 def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
-    """Save a host with the given HOST_FIELDS, and have a worker check it at once."""
+    """Save a host with the given HOST_FIELDS, and have a worker check it at once.
+
+    An empty name is derived from the address.
+    """
     authorize_host_changes(actor)
     host = Host(name=trim(name))
-    problems = list(_name_problems(host.name))
     try:
         settings = build_settings(parse_kind(kind), given)
     except SpecError as error:
-        raise SpecError([*problems, *error.problems]) from error
-    if problems:
+        name_problems = _name_problems(host.name) if host.name else ()
+        raise SpecError([*name_problems, *error.problems]) from error
+    host.name = host.name or derive_name(settings)
+    if problems := list(_name_problems(host.name)):
         raise SpecError(problems)
     host.kind = settings.kind.value
     host.encrypted_credentials = encrypt_fields(settings.secrets)

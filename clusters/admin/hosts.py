@@ -12,6 +12,8 @@ from django.db.models import Count, QuerySet
 from django.db.models.deletion import ProtectedError
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.template.defaultfilters import filesizeformat
+from django.urls import reverse
+from django.utils.html import format_html
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
@@ -20,6 +22,7 @@ from clusters.admin.action_helpers import apply_to_each, get_actor
 from clusters.admin.links import list_link, row_link
 from clusters.admin.readonly import StatusFilter, format_stored_text
 from clusters.core.errors import BackendError
+from clusters.core.hosts.access import Authentication
 from clusters.core.names import is_dns_label
 from clusters.core.network.engine_address import (
     TLS_VARIABLES,
@@ -30,14 +33,15 @@ from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.spec import HostKind
 from clusters.models import Host, Member
 from clusters.queries.codes import translate_code
+from clusters.queries.hosts.usage import find_removal_conflict
 from clusters.queries.texts import translate
 
 
 class HostForm(forms.ModelForm):
-    """Form for a Docker host. The local process host always exists."""
+    """Form for a Docker host that uses the worker's own Docker configuration."""
 
     class Meta:
-        """The kind is not a field, because only Docker hosts can be added."""
+        """The kind is not a field, because only Docker hosts can be added here."""
 
         model = Host
         fields: ClassVar[list[str]] = ["name", "address", "image_repository"]
@@ -46,8 +50,14 @@ class HostForm(forms.ModelForm):
         super().__init__(*args, **kwargs)
         if self.instance.pk is None:
             # Only the built-in Docker host may have its address auto-detected.
-            self.fields["address"].help_text = gettext(
-                "unix:///PATH, tcp://HOST:PORT or ssh://USER@HOST, as for DOCKER_HOST."
+            self.fields["address"].help_text = format_html(
+                '{} <a href="{}">{}</a>',
+                gettext(
+                    "unix:///PATH, tcp://HOST:PORT or ssh://USER@HOST, as for "
+                    "DOCKER_HOST."
+                ),
+                reverse("add_host"),
+                gettext("Add an SSH machine, or an engine with its own credentials"),
             )
 
     def clean_name(self) -> str:
@@ -95,6 +105,7 @@ class HostAdmin(admin.ModelAdmin):
     fields = ("name", "address", "image_repository")
     display_fields = (
         "kind",
+        "page",
         "members_here",
         "last_seen",
         "engine",
@@ -106,8 +117,10 @@ class HostAdmin(admin.ModelAdmin):
     def get_fields(self, request: HttpRequest, obj: Host | None = None) -> Any:
         if obj is None:
             return self.fields
-        is_engine = obj.kind == HostKind.DOCKER
-        return (*(self.fields if is_engine else ("name",)), *self.display_fields)
+        # The host's page checks a new address against the stored credentials.
+        is_plain = obj.authentication == Authentication.ENVIRONMENT
+        is_editable = obj.kind == HostKind.DOCKER and is_plain
+        return (*(self.fields if is_editable else ("name",)), *self.display_fields)
 
     def get_readonly_fields(
         self, request: HttpRequest, obj: Host | None = None
@@ -124,7 +137,8 @@ class HostAdmin(admin.ModelAdmin):
     ) -> None:
         if not change:
             obj.kind = HostKind.DOCKER
-        super().save_model(request, obj, form, change)
+        # A host check may have pinned an ID since the row was read.
+        obj.save(update_fields=form.changed_data if change else None)
 
     def render_change_form(
         self, request: HttpRequest, context: dict[str, Any], *args: Any, **kwargs: Any
@@ -148,11 +162,16 @@ class HostAdmin(admin.ModelAdmin):
     def get_deleted_objects(
         self, objs: Iterable[Any], request: HttpRequest
     ) -> tuple[list[str], dict[str, int], set[str], list[str]]:
-        """Let observations be deleted with the host, but treat members as protected."""
+        """Let observations be deleted with the host, but protect members and data."""
         hosts = list(objs)
         members = Member.objects.filter(host__in=hosts).select_related("cluster")
         protected = [
             str(row_link(m, f"{m.host} / {m.cluster} / {m.name}")) for m in members
+        ]
+        protected += [
+            str(_page_link("remove_host", host, translate(conflict.text)))
+            for host in hosts
+            if not members and (conflict := find_removal_conflict(host))
         ]
         can_delete = self.has_delete_permission(request)
         perms_needed = set() if can_delete else {str(self.opts.verbose_name)}
@@ -205,6 +224,10 @@ class HostAdmin(admin.ModelAdmin):
         message = gettext("%(count)s members") % {"count": self.member_count(host)}
         return list_link(Member, message, host__id__exact=host.pk)
 
+    @admin.display(description=_("settings"))
+    def page(self, host: Host) -> str:
+        return _page_link("host", host, gettext("Open the host's page"))
+
     @admin.display(description=_("last seen"))
     def last_seen(self, host: Host) -> str:
         observation = getattr(host, "observation", None)
@@ -233,6 +256,11 @@ class HostAdmin(admin.ModelAdmin):
     def disk(self, host: Host) -> str:
         free = _facts(host).get("disk_free")
         return "-" if free is None else filesizeformat(free)
+
+
+def _page_link(url_name: str, host: Host, label: str) -> str:
+    url = reverse(url_name, args=[host.name])
+    return format_html('<a href="{}">{}</a>', url, label)
 
 
 def _facts(host: Host) -> dict[str, Any]:

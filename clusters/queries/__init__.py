@@ -53,6 +53,7 @@ from clusters.queries.discovery.tokens import (
     token_list,
     token_row,
 )
+from clusters.queries.hosts.detail import HostPage, host_page
 from clusters.queries.hosts.status import (
     HostView,
     host_list,
@@ -98,6 +99,7 @@ __all__ = [
     "EventLine",
     "Failures",
     "GridCell",
+    "HostPage",
     "HostView",
     "Judgement",
     "LoginView",
@@ -150,6 +152,7 @@ __all__ = [
     "events_after",
     "free_name",
     "host_list",
+    "host_page",
     "host_view",
     "hosts_of",
     "is_on_one_machine",

@@ -104,8 +104,16 @@ CHECK: Mapping[str, StateStyle] = {
 HOST: Mapping[str, StateStyle] = {
     "process": StateStyle(_("processes"), "idle", "process"),
     "docker": StateStyle(_("Docker engine"), "idle", "docker"),
-    "systemd": StateStyle(_("systemd over SSH"), "idle", "rows"),
+    "systemd": StateStyle(_("systemd over SSH"), "idle", "systemd"),
     "memory": StateStyle(_("simulated"), "idle", "memory"),
+}
+
+AUTHENTICATION: Mapping[str, StateStyle] = {
+    "panel_key": StateStyle(_("the panel's key"), "idle", "key"),
+    "own_key": StateStyle(_("a key of its own"), "idle", "key"),
+    "tls": StateStyle(_("TLS certificates"), "idle", "key"),
+    "none": StateStyle(_("none"), "idle", "key"),
+    "environment": StateStyle(_("the worker's own configuration"), "idle", "key"),
 }
 
 ORPHAN: Mapping[str, StateStyle] = {
@@ -175,6 +183,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "from_snapshot": _("that writes since the snapshot are lost"),
     "upgrade_with_auth": _("an upgrade that etcd does not support"),
     "login_untested": _("untested credentials"),
+    "machine_unverified": _("an address that may lead to another machine"),
+    "host_has_data": _("that the retained data is given up"),
     "image_release_untold": _("an image whose tag does not name its version"),
 }
 

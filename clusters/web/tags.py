@@ -31,7 +31,7 @@ _MINUTE, _HOUR, _DAY = 60, 3600, 86400
 # Navigation entries by the first segment of a page's path.
 _NAV_SECTIONS = {
     **dict.fromkeys(("", "clusters"), "clusters"),
-    "hosts": "hosts",
+    **dict.fromkeys(("hosts", "add-host"), "hosts"),
     **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
     "operations": "activity",
     **dict.fromkeys(("users", "stores", "tokens"), "settings"),

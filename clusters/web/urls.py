@@ -3,7 +3,7 @@
 from django.urls import path
 
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
-from clusters.web import exports, hosts, operations
+from clusters.web import exports, operations
 from clusters.web.accounts import account, preferences, users
 from clusters.web.backups import (
     destinations,
@@ -16,6 +16,8 @@ from clusters.web.backups import (
 from clusters.web.clusters import adoption, credentials, detail, overview, tabs
 from clusters.web.compose import import_cluster
 from clusters.web.discovery import create_store, stores, tokens
+from clusters.web.hosts import changes as host_changes
+from clusters.web.hosts import pages as hosts
 from clusters.web.members import changes
 from clusters.web.old_paths import old_paths
 from clusters.web.provisioning import create_cluster
@@ -38,6 +40,14 @@ urlpatterns = [
     ),
     path("users/<int:user_id>/delete/", users.delete, name="user_delete"),
     path("hosts/", hosts.host_list, name="hosts"),
+    # Not below hosts/, where any word can be the name of a host.
+    path("add-host/", host_changes.add, name="add_host"),
+    path("hosts/<slug:name>/", hosts.show, name="host"),
+    path("hosts/<slug:name>/edit/", host_changes.edit, name="edit_host"),
+    path("hosts/<slug:name>/remove/", host_changes.remove, name="remove_host"),
+    path("hosts/<slug:name>/check/", hosts.check, name="check_host"),
+    path("hosts/<slug:name>/accept-key/", hosts.accept_key, name="accept_host_key"),
+    path("hosts/<slug:name>/undrain/", hosts.undrain, name="undrain_host"),
     path("clusters/new/", create_cluster.create, name="cluster_create"),
     path("clusters/new/preview/", create_cluster.preview, name="cluster_preview"),
     path("clusters/new/check/", create_cluster.start_check, name="check_start"),

@@ -3,7 +3,9 @@
 import pytest
 from django.urls import reverse
 
-from clusters.models import Host, Observation
+from clusters import actions
+from clusters.models import Cluster, Host, Observation
+from tests import builders
 from tests.admin.conftest import change_url, delete_url
 
 ADD = reverse("admin:clusters_host_add")
@@ -173,3 +175,23 @@ def test_list_action_accepts_a_changed_engine(root):
     root.act(LIST, "accept_engine", host)
     host.refresh_from_db()
     assert host.engine_id == ""
+
+
+def test_host_with_credentials_is_edited_on_its_own_page(root):
+    host = actions.add_host(
+        builders.make_actor(root.user), "rack", "docker", address="a@127.0.0.5"
+    )
+
+    assert 'href="/add-host/"' in root.get(ADD).html
+    assert 'href="/hosts/rack/"' in root.get(change_url(host)).html
+    root.post(change_url(host), address="ssh://a@127.0.0.6")
+    assert Host.objects.get(pk=host.pk).address == "ssh://a@127.0.0.5"
+
+
+def test_a_host_with_retained_data_is_not_deleted(root, idle, hosts):
+    idle()
+    old = {"member": "etcd4", "host": hosts[1].name, "volume": "a-etcd4-data"}
+    Cluster.objects.update(old_data=[old])
+
+    assert "a-etcd4-data" in root.post(delete_url(hosts[1]), post="yes").text
+    assert Host.objects.filter(pk=hosts[1].pk).exists()

@@ -30,6 +30,7 @@ from clusters.queries.discovery import modes as mode_views
 from clusters.queries.discovery import stores as store_views
 from clusters.queries.discovery import tokens as token_views
 from clusters.queries.health import recommended_actions
+from clusters.queries.hosts import detail as host_details
 from clusters.queries.hosts import status as host_views
 from clusters.queries.members import rows as member_views
 from clusters.queries.operations import progress as operation_views
@@ -82,6 +83,8 @@ def test_every_url_is_in_the_schema():
         (plans.CheckAnswer, check_views.CheckView, ()),
         (plans.CheckLineAnswer, check_views.CheckLine, ()),
         (hosts.HostAnswer, host_views.HostView, ()),
+        (hosts.HostDetailAnswer, host_details.HostPage, ("settings",)),
+        (hosts.HostMemberAnswer, host_details.HostMember, ()),
         (discovery.StoreRowAnswer, store_views.StoreRow, ()),
         (discovery.StoreAnswer, store_views.StorePage, ()),
         (discovery.TokenAnswer, token_views.TokenRow, ()),

@@ -146,6 +146,13 @@ MATRIX = {
     "clusters/<slug:name>/recover/": FORM,
     # Hosts and operations
     "hosts/": READ,
+    "add-host/": USERS,
+    "hosts/<slug:name>/": READ,
+    "hosts/<slug:name>/edit/": USERS,
+    "hosts/<slug:name>/remove/": USERS,
+    "hosts/<slug:name>/check/": {"post": VIEWER},
+    "hosts/<slug:name>/accept-key/": {"post": ADMIN},
+    "hosts/<slug:name>/undrain/": {"post": ADMIN},
     "hosts/<slug:name>/accept-engine/": POST,
     "operations/": READ,
     "operations/<uuid:operation_id>/": READ,

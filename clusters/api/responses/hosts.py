@@ -72,6 +72,41 @@ class HostAnswer(Answer):
     )
 
 
+class HostMemberAnswer(Answer):
+    """A member on a host."""
+
+    cluster = CharField()
+    name = CharField()
+    status = CharField()
+    is_leader = BooleanField()
+    client_port = IntegerField()
+    peer_port = IntegerField()
+
+
+class RetainedDataAnswer(Answer):
+    """A volume of a former member, or from before a restore."""
+
+    cluster = CharField()
+    member = CharField()
+    volume = CharField()
+
+
+class HostWarningAnswer(Answer):
+    """A problem that leaves the host usable."""
+
+    code = CharField()
+    what = CharField()
+    do = CharField(help_text="Recommended action.")
+
+
+class HostDetailAnswer(HostAnswer):
+    """A host with its members and warnings."""
+
+    member_list = HostMemberAnswer(many=True, help_text="The first 200 members.")
+    retained_data = RetainedDataAnswer(many=True)
+    warnings = HostWarningAnswer(many=True)
+
+
 class SshKeyAnswer(Answer):
     """The panel's own SSH key."""
 

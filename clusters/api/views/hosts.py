@@ -13,7 +13,7 @@ from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.hosts import HostBody, HostChangeBody, HostDeleteQuery
 from clusters.api.responses.base import serialize, serialize_many
-from clusters.api.responses.hosts import HostAnswer, SshKeyAnswer
+from clusters.api.responses.hosts import HostAnswer, HostDetailAnswer, SshKeyAnswer
 from clusters.api.schema import page_serializer
 from clusters.api.throttles import CheckThrottle
 
@@ -37,7 +37,9 @@ class Hosts(ApiView):
         description="Admins only. A worker checks the host at once; poll it until "
         "`usable` is no longer null.",
         request=HostBody,
-        responses={201: OpenApiResponse(HostAnswer, "Added; a worker checks it.")},
+        responses={
+            201: OpenApiResponse(HostDetailAnswer, "Added; a worker checks it.")
+        },
     )
     def post(self, request: Request) -> Response:
         actions.authorize_host_changes(self.get_actor())
@@ -46,7 +48,7 @@ class Hosts(ApiView):
         body.is_valid(raise_exception=True)
         host = actions.add_host(self.get_actor(), **body.validated_data)
         return Response(
-            serialize(HostAnswer, queries.host_view(host.name)),
+            serialize(HostDetailAnswer, queries.host_page(host.name)),
             status.HTTP_201_CREATED,
             headers={"Location": reverse("api:host", args=[host.name])},
         )
@@ -58,11 +60,11 @@ class HostDetail(ApiView):
     @extend_schema(
         operation_id="show_host",
         summary="Show a host and the result of its last check",
-        responses=HostAnswer,
+        responses=HostDetailAnswer,
     )
     def get(self, request: Request, name: str) -> Response:
         parse_query(request, NoQuery)
-        return Response(serialize(HostAnswer, queries.host_view(name)))
+        return Response(serialize(HostDetailAnswer, queries.host_page(name)))
 
     @extend_schema(
         operation_id="change_host",
@@ -71,7 +73,7 @@ class HostDetail(ApiView):
         "the host's own credentials again. If the connection changes, `usable` is "
         "null until the next check.",
         request=HostChangeBody,
-        responses=HostAnswer,
+        responses=HostDetailAnswer,
     )
     def patch(self, request: Request, name: str) -> Response:
         actions.authorize_host_changes(self.get_actor())
@@ -79,7 +81,7 @@ class HostDetail(ApiView):
         body = HostChangeBody(data=request.data)
         body.is_valid(raise_exception=True)
         actions.change_host(self.get_actor(), name, **body.validated_data)
-        return Response(serialize(HostAnswer, queries.host_view(name)))
+        return Response(serialize(HostDetailAnswer, queries.host_page(name)))
 
     @extend_schema(
         operation_id="remove_host",

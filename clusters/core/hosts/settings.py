@@ -1,5 +1,6 @@
 """The settings of a host, and the rules for changing them."""
 
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -63,6 +64,26 @@ def get_field_names(kind: HostKind, transport: Transport) -> tuple[str, ...]:
     credentials = {Transport.SSH: SSH_FIELDS, Transport.TCP: TLS_FIELDS}
     images = ("image_repository",) if kind.capabilities.images else ()
     return ("address", *_COMMON_FIELDS, *credentials.get(transport, ()), *images)
+
+
+def guess_kind(given: Mapping[str, str]) -> HostKind:
+    """Return the kind of host that the given fields suggest."""
+    address = trim(given.get("address", "")).lower()
+    if given.get("worker") and not address:
+        return HostKind.PROCESS
+    is_engine = address.startswith(("/", "unix:", "tcp:", "http:", "https:")) or any(
+        given.get(name) for name in (*TLS_FIELDS, "image_repository")
+    )
+    return HostKind.DOCKER if is_engine else HostKind.SYSTEMD
+
+
+def derive_name(settings: HostSettings) -> str:
+    """Return a name for a host that was given none, such as db1 or host-10-0-0-5."""
+    name = settings.server.host if settings.server else settings.worker
+    if re.match(r"[^.:]*[a-z][^.:]*(\.|$)", name):  # not an IP address
+        name = name.partition(".")[0]
+    name = re.sub(r"[^a-z0-9]+", "-", name).strip("-")
+    return (name if name[:1].isalpha() else f"host-{name}")[:40].rstrip("-")
 
 
 def build_settings(kind: HostKind, given: Mapping[str, str]) -> HostSettings:

@@ -23,7 +23,10 @@ class Command(PanelCommand):
             self.print_json([asdict(host) for host in hosts])
             return ExitCode.DONE
         if not hosts:
-            self.print_line(_("There are no hosts yet. Add one in the admin site."))
+            self.print_line(
+                _("There are no hosts yet. Add one with: %s")
+                % self.command_line("add_host")
+            )
             return ExitCode.DONE
         self.print_table(host_table(hosts))
         for host in hosts:

@@ -8,7 +8,9 @@ from django.db.models import Func, IntegerField, OuterRef, QuerySet, Subquery
 
 from clusters.core.capabilities import HostCapabilities
 from clusters.core.errors import NotFoundError
+from clusters.core.hosts.addresses import Transport
 from clusters.core.names import is_dns_label
+from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
 from clusters.core.provisioning.builder import default_version
 from clusters.core.quantities import DISK_NEEDED
@@ -20,6 +22,8 @@ from clusters.queries.texts import translate
 
 # A disk is low below this free fraction, or without space for this many members.
 _LOW_DISK_FRACTION, _MIN_MEMBER_CAPACITY = 0.1, 3
+# In seconds; etcd logs a warning if members differ by more.
+_MAX_CLOCK_OFFSET = 1.0
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -78,6 +82,23 @@ class HostView:
         return HostKind(self.kind).capabilities
 
     @property
+    def is_remote(self) -> bool:
+        """Return whether the panel connects to another machine."""
+        is_on_network = Transport.of(self.address) != Transport.LOCAL
+        return is_on_network and (
+            bool(self.jump_host) or not is_local_url(self.address)
+        )
+
+    @property
+    def clock_offset(self) -> str:
+        """Return the lead over the panel's clock in seconds, or "" if unknown."""
+        return "" if self.clock_ahead is None else f"{self.clock_ahead:+z.2f}"
+
+    @property
+    def is_clock_off(self) -> bool:
+        return abs(self.clock_ahead or 0) > _MAX_CLOCK_OFFSET
+
+    @property
     def room(self) -> int | None:
         return None if self.disk_free is None else self.disk_free // DISK_NEEDED
 
@@ -105,7 +126,12 @@ def host_list() -> tuple[HostView, ...]:
 
 def host_view(name: str) -> HostView:
     """Return one host, or raise NotFoundError."""
-    return _view(find_host(name, _with_counts()))
+    return _view(host_row(name))
+
+
+def host_row(name: str) -> Host:
+    """Return one host with its last observation and its member count."""
+    return find_host(name, _with_counts())
 
 
 def find_host(name: str, rows: QuerySet[Host] | None = None) -> Host:

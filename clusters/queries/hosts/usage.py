@@ -7,6 +7,7 @@ from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Operation
 from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.hosts.status import find_host
 
 HOST_HAS_DATA = "host_has_data"
 _MAX_NAMES = 5
@@ -31,6 +32,11 @@ def get_retained_data(host: Host) -> tuple[RetainedData, ...]:
         for old in old_data
         if old["host"] == host.name
     )
+
+
+def preview_host_removal(name: str) -> ConflictError | None:
+    """Return the error that removing the host would raise, if any."""
+    return find_removal_conflict(find_host(name))
 
 
 def find_removal_conflict(

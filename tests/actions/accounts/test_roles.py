@@ -21,7 +21,7 @@ ROOT = Path(actions.__file__).parents[1]
 # Read-only actions, and one's own API tokens, which have only their user's rights.
 VIEWER_ACTIONS = {
     *("look_at_place", "look_at_store"),
-    *("check_destination", "check_store"),
+    *("check_destination", "check_host", "check_store"),
     *("new_api_token", "revoke_api_token", "start_check"),
 }
 # Command line only: anyone with shell access may do everything.

@@ -1,0 +1,45 @@
+"""Add a host from the command line."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import actions
+from clusters.actions import Actor
+from clusters.core.hosts.fields import HOST_FIELDS
+from clusters.core.hosts.settings import guess_kind
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.hosts import add_host_options, parse_host_options, report_check
+from clusters.models.operation import Via
+from clusters.queries.texts import translate
+
+
+class Command(PanelCommand):
+    """Waits for a worker to check it, so that a rejected key is reported at once."""
+
+    help = gettext_noop("Add a machine or a Docker engine as a host.")
+    examples = (
+        "db1 admin@10.0.0.11 --zone rack-1",
+        "db2 admin@10.0.0.12 --kind docker --private-key-file id_ed25519",
+        "db3 10.0.0.13 --ca-file ca.pem --certificate-file cert.pem --key-file key.pem",
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the host"))
+        parser.add_argument(
+            "address", nargs="?", help=translate(HOST_FIELDS["address"].help)
+        )
+        parser.add_argument(
+            "--kind",
+            help=_("systemd (or ssh), docker or process; default: from the address"),
+        )
+        add_host_options(parser, with_address=False)
+
+    def run(self, args: Namespace) -> ExitCode:
+        given = parse_host_options(args)
+        actor = Actor(user=None, via=Via.COMMAND)
+        kind = args.kind or guess_kind(given)
+        host = actions.add_host(actor, args.name, kind, **given)
+        return report_check(self, args, host.name)

@@ -1,0 +1,71 @@
+"""Change a host from the command line."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import actions, queries
+from clusters.actions import Actor
+from clusters.core.errors import Problem, SpecError
+from clusters.core.text import say
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.destinations import wait_until
+from clusters.management.hosts import (
+    CHECK_TIMEOUT_SECONDS,
+    add_host_options,
+    parse_host_options,
+    print_host,
+    report_check,
+)
+from clusters.management.prompts import add_accept
+from clusters.models.operation import Via
+
+
+class Command(PanelCommand):
+    """Changes only what is given; an empty value resets a setting."""
+
+    help = gettext_noop("Change the address, credentials or zone of a host.")
+    examples = (
+        "db1 --zone rack-2 --advertise-address 10.0.1.11",
+        "db1 --host-key SHA256:…",
+        "db1 --undrain",
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the host"))
+        add_host_options(parser, with_address=True)
+        for option, help_text in (
+            ("--panel-key", _("log in with the panel's key from now on")),
+            ("--undrain", _("let a drained host get new members again")),
+            ("--accept-engine", _("accept a different engine or machine")),
+        ):
+            parser.add_argument(option, action="store_true", help=help_text)
+        add_accept(parser)
+
+    def run(self, args: Namespace) -> ExitCode:
+        given = parse_host_options(args)
+        if args.panel_key:
+            given.setdefault("private_key", "")
+        if not (given or args.undrain or args.accept_engine):
+            text = say("Give at least one option to change.")
+            raise SpecError([Problem(field="name", code="nothing_changed", text=text)])
+        actor = Actor(user=None, via=Via.COMMAND)
+        is_drained = False if args.undrain else None
+        actions.change_host(
+            actor, args.name, is_drained=is_drained, accept=args.accept, **given
+        )
+        if args.accept_engine:
+            actions.accept_engine(actor, args.name)
+            wait_until(
+                lambda: (
+                    args.no_wait
+                    or queries.host_view(args.name).code != "engine_changed"
+                ),
+                CHECK_TIMEOUT_SECONDS,
+            )
+        elif queries.host_view(args.name).usable is not None:  # the same connection
+            print_host(self, args, queries.host_page(args.name))
+            return ExitCode.DONE
+        return report_check(self, args, args.name)
