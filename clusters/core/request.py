@@ -114,7 +114,8 @@ class HostCandidate:
     Hosts with the same `machine` share their ports; it is empty for the panel's own.
     Other machines reach it at `address`, which is empty if unknown. A host that
     `is_drained` gets no new members. `is_loopback_reachable` is false if the panel can
-    neither dial ports on the machine's loopback interface nor tunnel to them.
+    neither dial ports on the machine's loopback interface nor tunnel to them, as it
+    does on a host that `uses_ssh`. `worker` names the worker that has a process host.
     """
 
     name: str
@@ -127,6 +128,8 @@ class HostCandidate:
     zone: str = ""
     is_drained: bool = False
     is_loopback_reachable: bool = True
+    uses_ssh: bool = False
+    worker: str = ""
 
     @property
     def capabilities(self) -> HostCapabilities:
@@ -179,6 +182,8 @@ class StoreCandidate:
 
     A managed store has a host, a network and a published address and port; an external
     one has a `member_url`. The panel reaches either at `panel_url`.
+    `host_address` and `worker` are those of a managed store's host, if it has them,
+    and `is_remote` means that this host is not the panel's machine.
     """
 
     name: str
@@ -191,6 +196,9 @@ class StoreCandidate:
     bind_address: str = LOOPBACK
     client_port: int = 0
     is_ready: bool = True
+    is_remote: bool = False
+    host_address: str = ""
+    worker: str = ""
 
     @property
     def is_managed(self) -> bool:

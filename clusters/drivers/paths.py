@@ -12,6 +12,8 @@ from clusters.core.network.paths import Blockage
 
 # Long enough for two retransmissions of a lost SYN.
 DIAL_SECONDS = 4
+# The last is the error for a packet that the sender's own firewall drops.
+_NO_ROUTE = ("no route to host", "is unreachable", "not permitted")
 
 Blocked = Mapping[Endpoint, Blockage]
 
@@ -67,7 +69,7 @@ def classify_dial_error(message: str) -> Blockage:
     lowered = message.lower()
     if "connection refused" in lowered:
         return Blockage.REFUSED
-    if "no route to host" in lowered or "is unreachable" in lowered:
+    if any(words in lowered for words in _NO_ROUTE):
         return Blockage.NO_ROUTE
     return Blockage.TIMEOUT
 

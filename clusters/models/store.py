@@ -111,7 +111,7 @@ class Store(models.Model):
             host=member.host,
             host_kind=HostKind(spec.host_kind),
             network=spec.network_name if spec.capabilities.networks else "",
-            bind_address=spec.bind_address,
+            bind_address=spec.bind_address_of(member),
             client_port=member.client_port,
             is_ready=is_ready,
         )

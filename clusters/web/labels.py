@@ -173,6 +173,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "size_even": _("an even number of members"),
     "release_corrupting": _("a version that can corrupt data"),
     "published_beyond_loopback": _("ports that other machines can reach"),
+    "loopback_unreachable": _("that I forward the ports myself"),
     "no_tls": _("traffic between machines without TLS"),
     "clock_differs": _("a wrong clock"),
     "member_not_lost": _("a member whose data is not lost"),

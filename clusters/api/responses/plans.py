@@ -30,6 +30,21 @@ class PlannedMemberAnswer(Answer):
     peer_port = IntegerField()
     role = CharField(help_text="voter or proxy.")
     address = CharField(help_text="Fixed address, as in the DNS zone; otherwise empty.")
+    published_address = CharField(
+        help_text="The address of its machine if the member advertises it; else empty."
+    )
+    zone = CharField(help_text="The zone of its host, if any.")
+
+
+class PlannedLossAnswer(Answer):
+    """The effect of losing one host or zone of the planned cluster."""
+
+    kind = CharField(help_text="host or zone.")
+    name = CharField()
+    members = ListField(child=CharField(), help_text="The voters on or in it.")
+    remaining = IntegerField(help_text="Voters that would still serve.")
+    keeps_quorum = BooleanField()
+    text = CharField()
 
 
 class PlannedStepAnswer(Answer):
@@ -71,6 +86,10 @@ class PlanAnswer(Answer):
     zone_lines = ListField(
         child=CharField(), help_text="Records that the DNS zone must contain (dns_srv)."
     )
+    reachability = CharField(
+        help_text="Who can connect to a cluster on other machines; otherwise empty."
+    )
+    host_losses = PlannedLossAnswer(many=True)
 
 
 class ReserveAnswer(Answer):

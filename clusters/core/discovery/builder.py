@@ -16,6 +16,7 @@ from clusters.core.discovery_config import (
     StoreProtocol,
 )
 from clusters.core.errors import Problem, SpecError
+from clusters.core.hosts.publishing import is_published_request, spans_machines
 from clusters.core.network.subnets import allocate_addresses, free_subnet
 from clusters.core.network.urls import is_loopback, origin_of, parse_url
 from clusters.core.request import (
@@ -79,17 +80,23 @@ def discovery_url_path(url: str) -> str:
 
 
 def select_store(
-    request: ClusterRequest, protocol: StoreProtocol, resources: DiscoveryResources
+    request: ClusterRequest,
+    protocol: StoreProtocol,
+    resources: DiscoveryResources,
+    chosen: Sequence[HostCandidate] = (),
 ) -> StoreCandidate | None:
     """Return the store that the request names, or else the best matching one.
 
-    A store on the same host is preferred, because members can always reach it.
+    Stores that members on the `chosen` hosts can reach come first, and among them one
+    on the same host.
     """
     named = request.discovery.store
     if named:
         return resources.stores.get(named)
     fitting = [s for s in resources.stores.values() if s.protocol == protocol]
     fitting.sort(key=lambda s: (s.host not in request.hosts, not s.is_ready, s.name))
+    if chosen:
+        fitting.sort(key=lambda s: not store_url_for_members(s, request, chosen))
     return next(iter(fitting), None)
 
 
@@ -131,6 +138,8 @@ def attach_host(
     """Return the host on which the store must join the members' network, or ""."""
     if store is None or not store.is_on_network:
         return ""
+    if not request.network and spans_machines(chosen):
+        return ""  # its name would resolve on one engine only
     is_same_host = any(candidate.name == store.host for candidate in chosen)
     return "" if not is_same_host or shares_network(store, request) else store.host
 
@@ -138,21 +147,29 @@ def attach_host(
 def _published_url(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> str:
     """Return the URL of the store's published port, or "" if it is unreachable.
 
-    Local processes reach any port, containers only those published beyond loopback.
+    Only members outside containers, all on the store's machine, reach its loopback.
     """
-    if chosen[0].capabilities.local:
-        dial = LOOPBACK if store.bind_address == ANY_ADDRESS else store.bind_address
-        return f"http://{dial}:{store.client_port}"
-    if store.bind_address in {LOOPBACK, ANY_ADDRESS}:
+    address = store.bind_address
+    if address == ANY_ADDRESS:
+        address = LOOPBACK if _shares_loopback(store, chosen) else store.host_address
+    if not address or (is_loopback(address) and not _shares_loopback(store, chosen)):
         return ""
-    return f"http://{store.bind_address}:{store.client_port}"
+    return f"http://{address}:{store.client_port}"
+
+
+def _shares_loopback(store: StoreCandidate, chosen: Sequence[HostCandidate]) -> bool:
+    if not chosen[0].capabilities.local:
+        is_same_host = all(host.name == store.host for host in chosen)
+        return is_same_host and not chosen[0].capabilities.networks
+    return not store.is_remote and store.worker == chosen[0].worker
 
 
 def _origins(store: StoreCandidate) -> set[str]:
     found = {store.panel_url, store.member_url}
     if store.is_managed:
         found.add(f"http://{store.name}:{CLIENT_PORT}")
-        found.add(f"http://{store.bind_address}:{store.client_port}")
+        for address in filter(None, (store.bind_address, store.host_address)):
+            found.add(f"http://{address}:{store.client_port}")
     return {origin_of(url) for url in found if url}
 
 
@@ -165,7 +182,7 @@ def _v2_config(
     store = (
         find_store_by_url(custom_url, resources)
         if custom_url
-        else select_store(request, StoreProtocol.V2, resources)
+        else select_store(request, StoreProtocol.V2, resources, chosen)
     )
     attach_on = attach_host(store, request, chosen)
     name = store.name if store else ""
@@ -189,7 +206,7 @@ def _v3_config(
     chosen: Sequence[HostCandidate],
     resources: DiscoveryResources,
 ) -> DiscoveryConfig:
-    store = select_store(request, StoreProtocol.V3, resources)
+    store = select_store(request, StoreProtocol.V3, resources, chosen)
     endpoint = store_url_for_members(store, request, chosen) if store else ""
     return DiscoveryConfig(
         store=store.name if store else "",
@@ -206,7 +223,10 @@ def dns_kind(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> DnsKin
     if requested.dns:
         return DnsKind(requested.dns)
     by_panel = chosen[0].capabilities.networks and not (
-        requested.name_servers or request.network or len(chosen) > 1
+        requested.name_servers
+        or request.network
+        or len(chosen) > 1
+        or is_published_request(request, chosen)
     )
     return DnsKind.MANAGED if by_panel else DnsKind.EXTERNAL
 
@@ -238,9 +258,12 @@ def _subnet(
 ) -> str:
     """Return the subnet for the cluster's own network.
 
-    The zone refers to the containers' addresses, so these must be fixed.
+    The zone refers to the containers' addresses, so these must be fixed, unless it
+    refers to their machines.
     """
     if not chosen[0].capabilities.networks or request.network:
+        return ""
+    if is_published_request(request, chosen):
         return ""
     if request.discovery.subnet:
         return request.discovery.subnet

@@ -10,6 +10,7 @@ from clusters.core.discovery.dns import (
 )
 from clusters.core.discovery_config import DnsKind
 from clusters.core.errors import Problem
+from clusters.core.hosts.publishing import is_published_request
 from clusters.core.network.subnets import address_problems, subnet_problem
 from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import say
@@ -52,7 +53,8 @@ def _name_server_problems(
             yield Problem(
                 field="discovery.name_servers", code="name_server_invalid", text=error
             )
-    if servers and not chosen[0].capabilities.networks:
+    # On a systemd host they tell the panel where to check the machines' zone.
+    if servers and chosen[0].capabilities.local:
         text = say(
             "Processes use the name servers of their machine. Other ones cannot be set."
         )
@@ -65,6 +67,15 @@ def _managed_problems(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     if dns_kind(request, chosen) != DnsKind.MANAGED:
+        return
+    if is_published_request(request, chosen):
+        text = say(
+            "The panel's own name server runs on the cluster's network on one engine, "
+            "so members that use their machines' addresses cannot rely on it. Choose "
+            "an external zone and add the records that the plan lists, or use the mode "
+            "static."
+        )
+        yield Problem(field="discovery.dns", code="dns_managed_elsewhere", text=text)
         return
     if not chosen[0].capabilities.networks:
         text = say(
@@ -84,15 +95,18 @@ def _address_problems(
     request: ClusterRequest, chosen: Sequence[HostCandidate]
 ) -> Iterator[Problem]:
     discovery = request.discovery
-    if not chosen[0].capabilities.networks:
-        for name in ("subnet", "addresses"):
-            if getattr(discovery, name):
-                text = say("Processes use the bind address. Leave this empty.")
-                yield Problem(
-                    field=f"discovery.{name}", code="addresses_on_processes", text=text
-                )
+    if is_published_request(request, chosen):
+        code = "addresses_on_machines"
+        text = say("The zone has the addresses of the machines. Leave this empty.")
+    elif not chosen[0].capabilities.networks:
+        code = "addresses_on_processes"
+        text = say("Processes use the bind address. Leave this empty.")
+    else:
+        yield from _container_problems(request)
         return
-    yield from _container_problems(request)
+    for name in ("subnet", "addresses"):
+        if getattr(discovery, name):
+            yield Problem(field=f"discovery.{name}", code=code, text=text)
 
 
 def _container_problems(request: ClusterRequest) -> Iterator[Problem]:

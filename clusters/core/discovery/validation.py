@@ -18,6 +18,7 @@ from clusters.core.discovery_config import StoreProtocol
 from clusters.core.errors import Problem
 from clusters.core.etcd.releases import Version
 from clusters.core.etcd.topology import BLOCK_MEMBERS, MAX_SIZE
+from clusters.core.hosts.publishing import spans_machines
 from clusters.core.network.urls import (
     is_loopback,
     origin_of,
@@ -25,7 +26,12 @@ from clusters.core.network.urls import (
     same_origin,
     url_problem,
 )
-from clusters.core.request import ClusterRequest, DiscoveryResources, HostCandidate
+from clusters.core.request import (
+    ClusterRequest,
+    DiscoveryResources,
+    HostCandidate,
+    StoreCandidate,
+)
 from clusters.core.spec import BootstrapMode
 from clusters.core.text import Text, say
 
@@ -129,7 +135,7 @@ def _store_problems(
         yield _problem("discovery.token", "ticket_invalid", text)
     if discovery.url:
         return
-    store = select_store(request, protocol, resources)
+    store = select_store(request, protocol, resources, chosen)
     if store is None:
         yield _problem("discovery.store", *_no_store(discovery.store, protocol))
         return
@@ -145,7 +151,7 @@ def _store_problems(
         yield _problem(
             "discovery.store",
             "store_out_of_reach",
-            _unreachable_store_message(store.name),
+            _unreachable_store_message(store, request, chosen),
         )
 
 
@@ -161,11 +167,23 @@ def _no_store(named: str, protocol: StoreProtocol) -> tuple[str, Text]:
     return "store_missing", text
 
 
-def _unreachable_store_message(name: str) -> Text:
+def _unreachable_store_message(
+    store: StoreCandidate, request: ClusterRequest, chosen: Sequence[HostCandidate]
+) -> Text:
+    if chosen[0].capabilities.networks and (
+        request.network or not spans_machines(chosen)
+    ):
+        return say(
+            "Members in containers cannot reach the store {name}: it listens only on "
+            "127.0.0.1 of its machine. Choose a store on the same engine.",
+            name=store.name,
+        )
     return say(
-        "Members in containers cannot reach the store {name}: it listens only on "
-        "127.0.0.1 of its machine. Choose a store on the same engine.",
-        name=name,
+        "Members on {hosts} cannot reach the store {name}: it has no address beyond "
+        "127.0.0.1 of its machine. Use a store whose bind address every machine "
+        "reaches, or the mode static.",
+        hosts=", ".join(dict.fromkeys(host.name for host in chosen)),
+        name=store.name,
     )
 
 
@@ -187,11 +205,16 @@ def _url_problems(
     address = parse_url(discovery.url)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
         yield _problem(
-            "discovery.url", "discovery_url_loopback", _container_loopback_message()
+            "discovery.url", "discovery_url_loopback", _loopback_message(chosen)
         )
 
 
-def _container_loopback_message() -> Text:
+def _loopback_message(chosen: Sequence[HostCandidate]) -> Text:
+    if not chosen[0].capabilities.networks or spans_machines(chosen):
+        return say(
+            "On each machine, 127.0.0.1 is that machine itself. Use an address that "
+            "the members and the panel all reach."
+        )
     return say(
         "In a container, 127.0.0.1 is the container itself. Use an address that the "
         "members can reach, such as the name of the store's container."
@@ -226,7 +249,7 @@ def _public_problems(
     address = parse_url(service)
     if address and is_loopback(address.host) and not chosen[0].capabilities.local:
         yield _problem(
-            "discovery.service", "service_loopback", _container_loopback_message()
+            "discovery.service", "service_loopback", _loopback_message(chosen)
         )
     yield from _url_problems(request, chosen)
     own = parse_url(discovery.url) if discovery.url else None

@@ -78,7 +78,9 @@ def network_aliases(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
 
     The member's DNS zone name is included because peers look it up on every reconnect,
     so a formed cluster survives without its name server. That name is not used as the
-    hostname, which Linux limits to 64 characters.
+    hostname, which Linux limits to 64 characters. For a published member it must
+    resolve to the machine instead, where the advertised ports are.
     """
-    names = (member.name, spec.host_name(member), *member.aliases)
+    peer_name = (spec.host_name(member),) if spec.peers_by_name(member) else ()
+    names = (member.name, *peer_name, *member.aliases)
     return tuple(dict.fromkeys(names))

@@ -36,7 +36,7 @@ def choose_default_host(candidates: Iterable[HostCandidate]) -> str:
 def no_host_problems(candidates: Mapping[str, HostCandidate]) -> Iterator[Problem]:
     """Yield the problems that explain why there is no default host."""
     if not candidates:
-        text = say("There are no hosts yet. Add one in the admin site.")
+        text = say("There are no hosts yet. Add one on the Hosts page.")
         yield Problem(field="hosts", code="host_missing", text=text)
         return
     text = say("No host is usable, so none was chosen.")

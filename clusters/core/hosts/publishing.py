@@ -19,6 +19,8 @@ def spans_machines(hosts: Iterable[HostCandidate]) -> bool:
     unique = {host.name: host for host in hosts}.values()
     addresses = {host.address for host in unique if host.address}
     capabilities = capabilities_of(unique)
+    if capabilities.local:
+        return False
     if capabilities.networks and not capabilities.needs_overlay:
         # One network covers these hosts, unless they were given addresses.
         return len(unique) > 1 and bool(addresses)

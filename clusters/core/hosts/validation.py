@@ -1,9 +1,10 @@
 """Validation problems for the hosts and bind address chosen for members."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from clusters.core.errors import Problem
 from clusters.core.request import HostCandidate
+from clusters.core.spec import HostKind
 from clusters.core.text import say
 
 PUBLISHED_BEYOND_LOOPBACK = "published_beyond_loopback"
@@ -18,10 +19,16 @@ def unknown_host_problem(name: str, candidates: Mapping[str, HostCandidate]) -> 
     return Problem(field="hosts", code="host_unknown", text=text)
 
 
-def mixed_hosts_problem() -> Problem:
+def mixed_hosts_problem(kinds: Collection[HostKind] = ()) -> Problem:
     text = say(
         "A cluster cannot combine processes and containers. Choose hosts of one kind."
     )
+    if HostKind.SYSTEMD in kinds:
+        text = say(
+            "A cluster cannot combine hosts of the kinds {kinds}. Choose hosts of one "
+            "kind.",
+            kinds=", ".join(sorted(kinds)),
+        )
     return Problem(field="hosts", code="hosts_mixed", text=text)
 
 
@@ -51,6 +58,20 @@ def drained_host_problems(
             host=candidate.name,
         )
         yield Problem(field=field, code="host_drained", text=text)
+
+
+def worker_problems(hosts: Iterable[HostCandidate]) -> Iterator[Problem]:
+    """Yield a problem if process hosts belong to different workers."""
+    workers = {host.name: host.worker for host in hosts if host.capabilities.local}
+    if len(set(workers.values())) > 1:
+        text = say(
+            "The process hosts {hosts} belong to different workers ({workers}), and a "
+            "cluster is run by one worker. Use one of them, or add the machines as SSH "
+            "hosts.",
+            hosts=", ".join(workers),
+            workers=", ".join(worker or "-" for worker in workers.values()),
+        )
+        yield Problem(field="hosts", code="hosts_of_different_workers", text=text)
 
 
 def exposed_address_problem(address: str, field: str) -> Problem:

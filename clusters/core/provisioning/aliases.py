@@ -5,7 +5,8 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from clusters.core.errors import Problem
 from clusters.core.names import default_member_names, instance_name
-from clusters.core.request import ClusterRequest, HostCandidate
+from clusters.core.provisioning.placement import no_network_message
+from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
 from clusters.core.text import Text, say
 
 FIELD = "member_aliases"
@@ -34,13 +35,11 @@ def alias_problems(
     """Yield problems for aliases that are invalid or name another member."""
     if not request.member_aliases:
         return
-    if any(
-        not candidates[h].capabilities.networks
-        for h in request.hosts
-        if h in candidates
-    ):
-        text = say("Processes on this machine have no network of their own.")
-        yield _problem("aliases_on_processes", text)
+    capabilities = capabilities_of(
+        candidates[host] for host in request.hosts if host in candidates
+    )
+    if not capabilities.networks:
+        yield _problem("aliases_on_processes", no_network_message(capabilities))
     count = request.size + request.extra_members
     members = request.member_names or default_member_names(max(0, min(count, 99)))
     for member, aliases in request.member_aliases.items():

@@ -81,7 +81,10 @@ def with_field_defaults(
 _BIND_ADDRESS = RequestField(
     name="bind_address",
     label=say("Bind address"),
-    help=say("Address that ports listen on. 127.0.0.1 (default): this machine only."),
+    help=say(
+        "Address that ports listen on. Default: 127.0.0.1, the host itself only; "
+        "across machines, the address of each."
+    ),
     fallback=LOOPBACK,
     metavar="IP",
 )
@@ -149,8 +152,8 @@ CLUSTER_FIELDS = _table(
         name="hosts",
         label=say("Where it runs"),
         help=say(
-            "Hosts over which members are spread in turn. Default: the first usable "
-            "one, containers before processes."
+            "Hosts over which members are spread evenly, zones first. Default: the "
+            "first usable one, containers before processes."
         ),
         kind=FieldKind.TEXTS,
         argument="--host",

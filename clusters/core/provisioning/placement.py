@@ -23,6 +23,7 @@ from clusters.core.hosts.validation import (
     mixed_hosts_problem,
     unknown_host_problem,
     unusable_host_problems,
+    worker_problems,
 )
 from clusters.core.request import ClusterRequest, HostCandidate, capabilities_of
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK
@@ -57,6 +58,13 @@ def member_hosts(
     return spread_members(count, unique_hosts(request), candidates)
 
 
+def no_network_message(capabilities: HostCapabilities) -> Text:
+    """Explain that members outside containers have no network settings."""
+    if capabilities.local:
+        return say("Processes on this machine have no network of their own.")
+    return say("Members on a systemd host have no network of their own.")
+
+
 def is_object_name(name: str) -> bool:
     """Return whether Docker accepts the name for a network or volume."""
     return _OBJECT.fullmatch(name) is not None
@@ -81,7 +89,8 @@ def _host_problems(
     yield from _usable_problems(chosen)
     kinds = {candidate.kind for candidate in chosen}
     if len(kinds) > 1:
-        yield mixed_hosts_problem()
+        yield mixed_hosts_problem(kinds)
+    yield from worker_problems(chosen)
     yield from _process_problems(request, capabilities_of(chosen))
     yield from _network_problems(request, chosen)
 
@@ -111,13 +120,18 @@ def _process_problems(
     request: ClusterRequest, capabilities: HostCapabilities
 ) -> Iterator[Problem]:
     if request.network and not capabilities.networks:
-        text = say("Processes on this machine have no network of their own.")
+        text = no_network_message(capabilities)
         yield _problem("network", "network_on_processes", text)
     if request.image and not capabilities.images:
         text = say(
             "Processes on this machine run an installed etcd, not an image. Choose a "
             "version instead."
         )
+        if not capabilities.local:
+            text = say(
+                "Members on a systemd host run an etcd release, not an image. Choose a "
+                "version instead."
+            )
         yield _problem("image", "image_on_processes", text)
 
 

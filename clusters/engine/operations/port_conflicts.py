@@ -1,5 +1,6 @@
 """Before a plan is frozen, replace ports that another program has taken."""
 
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from django.db import IntegrityError
@@ -12,6 +13,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.engine.job import Backends
 from clusters.engine.operations.journal import Journal
+from clusters.engine.preflight.ports import find_busy_ports
 from clusters.models import Cluster, Host, PortLease
 from clusters.models.event import LogLine
 
@@ -60,7 +62,7 @@ def _find_free_pair(
     taken = get_ports_of_other_clusters(member.host, cluster)
     taken |= {p for m in spec.members for p in (m.client_port, m.peer_port)}
     for _ in range(_MAX_ATTEMPTS):
-        busy = driver.busy_ports(spec.bind_address, pair)
+        busy = driver.busy_ports(spec.bind_address_of(member), pair)
         if not busy:
             return pair
         taken |= set(pair)
@@ -93,13 +95,13 @@ def _move_to_free_ports(
 
 
 def _find_busy_ports(spec: ClusterSpec, backends: Backends) -> dict[str, set[int]]:
-    found = {}
-    for host in spec.hosts:
-        ports = [p for m in spec.on(host) for p in (m.client_port, m.peer_port)]
-        busy = backends.drivers[host].busy_ports(spec.bind_address, ports)
-        if busy:
-            found[host] = set(busy)
-    return found
+    with ThreadPoolExecutor(max_workers=len(spec.hosts)) as threads:
+        found = threads.map(
+            lambda host: find_busy_ports(spec, spec.on(host), backends.drivers[host]),
+            spec.hosts,
+        )
+        pairs = zip(spec.hosts, found, strict=True)
+        return {host: set(busy) for host, busy in pairs if busy}
 
 
 def get_ports_of_other_clusters(host: str, cluster: Cluster) -> set[int]:

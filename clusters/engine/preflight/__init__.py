@@ -9,7 +9,7 @@ from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.names import LABEL
-from clusters.core.observed import ObservedHost, ObservedObject, RunState
+from clusters.core.observed import ObservedHost, ObservedObject
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.drivers.base import Driver, networks_of
@@ -21,6 +21,7 @@ from clusters.engine.preflight.host_state import (
     check_leftover_instances,
     check_leftover_volumes,
 )
+from clusters.engine.preflight.ports import check_member_addresses, check_ports
 from clusters.engine.preflight.versions import check_version
 
 
@@ -37,6 +38,7 @@ def check_host(spec: ClusterSpec, host: str, backends: Backends) -> Iterator[Fin
         yield from _check_resources(spec, observed_host, backends, spec.on(host))
         if spec.capabilities.networks:
             yield from _check_network(spec, observed_host, driver)
+        yield from check_member_addresses(spec, observed_host)
         yield from check_clock(host, backends)
     except BackendError as error:
         yield _block(host, error.code, error.text, error.advice)
@@ -75,7 +77,7 @@ def _check_resources(
     backends: Backends,
     members: Sequence[MemberSpec],
 ) -> Iterator[Finding]:
-    yield from _check_ports(spec, observed_host, backends, members)
+    yield from check_ports(spec, observed_host, backends, members)
     if spec.capabilities.images:
         yield from _check_image(spec, observed_host, backends)
     else:
@@ -136,48 +138,6 @@ def _name_conflict(host: str, kind: Text, observed: ObservedObject) -> Finding:
             "it."
         ),
     )
-
-
-def _check_ports(
-    spec: ClusterSpec,
-    observed_host: ObservedHost,
-    backends: Backends,
-    members: Sequence[MemberSpec],
-) -> Iterator[Finding]:
-    host = observed_host.name
-    driver, ports = backends.drivers[host], []
-    for member in members:
-        observed = observed_host.instances.get(spec.instance(member))
-        is_owned = observed is not None and observed.belongs_to(
-            backends.installation, spec.name
-        )
-        if not (is_owned and observed and observed.state == RunState.RUNNING):
-            ports += [member.client_port, member.peer_port]
-    busy = driver.busy_ports(spec.bind_address, ports)
-    for port, holder in sorted(busy.items()):
-        yield _block(
-            host,
-            "port_in_use",
-            say(
-                "Port {port} on {host} is in use: {who}.",
-                port=port,
-                host=host,
-                who=holder or say("another program"),
-            ),
-            say("Choose other ports in the advanced settings, or stop that program."),
-        )
-    if ports and not busy:
-        yield _pass(
-            host,
-            "ports_free",
-            say(
-                "Ports {first}-{last} ({count}) are free on {host}.",
-                count=len(ports),
-                first=min(ports),
-                last=max(ports),
-                host=host,
-            ),
-        )
 
 
 def _check_image(

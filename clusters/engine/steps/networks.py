@@ -3,6 +3,8 @@
 from contextlib import suppress
 
 from clusters.core.errors import BackendError
+from clusters.core.network.paths import covering_subnet
+from clusters.core.network.subnets import free_subnet
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
@@ -14,7 +16,11 @@ _RELEASED = "released"
 
 
 class CreateNetwork(StepHandler):
-    """Create the cluster's own network."""
+    """Create the cluster's own network.
+
+    Docker avoids only the subnets of its own machine. If it picks one that covers
+    another member's machine, the network is created again with a subnet that does not.
+    """
 
     def observe(self, job: Job) -> ObservedObject | None:
         return job.networks.find_network(job.step.target)
@@ -24,10 +30,28 @@ class CreateNetwork(StepHandler):
             return None
         if not job.owns(observed):
             return name_conflict_failure(NETWORK, observed)
+        if _covers_a_machine(job):
+            return None
         return Done(message=say("network {name}", name=observed.name))
 
     def apply(self, job: Job, observed: ObservedObject | None) -> None:
-        job.networks.create_network(job.step.target, job.labels, job.spec.ticket.subnet)
+        subnet = job.spec.ticket.subnet
+        if observed is not None:
+            taken = (*job.networks.subnets(), *_machine_addresses(job))
+            subnet = free_subnet(taken, job.spec.name) or ""
+            job.networks.remove_network(observed.id)
+        job.networks.create_network(job.step.target, job.labels, subnet)
+
+
+def _machine_addresses(job: Job) -> list[str]:
+    members = job.spec.as_published().members
+    return [member.published_address for member in members if member.published_address]
+
+
+def _covers_a_machine(job: Job) -> bool:
+    addresses = _machine_addresses(job)
+    subnet = job.networks.network_subnet(job.step.target) if addresses else ""
+    return bool(covering_subnet([subnet], addresses))
 
 
 class RemoveNetwork(StepHandler):

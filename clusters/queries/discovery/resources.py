@@ -1,11 +1,15 @@
 """The discovery stores, public service and subnets that a new cluster can use."""
 
+from dataclasses import replace
+
 from django.conf import settings  # noqa: TID251 (an address that is shown, not dialled)
 
 from clusters.core.operations.kinds import select_kinds
-from clusters.core.request import DiscoveryResources
+from clusters.core.request import DiscoveryResources, StoreCandidate
+from clusters.core.spec import ANY_ADDRESS
 from clusters.models import Cluster, Operation, Store
 from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.hosts.candidates import build_host_candidates, machine_key
 
 
 def public_service() -> str:
@@ -23,7 +27,21 @@ def discovery_resources() -> DiscoveryResources:
     rows = stores.prefetch_related("cluster__members__host")
     configs = Cluster.objects.exclude(ticket={}).values_list("ticket", flat=True)
     return DiscoveryResources(
-        stores={store.name: store.to_offer() for store in rows},
+        stores={store.name: _candidate(store) for store in rows},
         public_service=public_service(),
         subnets=tuple(sorted({t["subnet"] for t in configs if t.get("subnet")})),
+    )
+
+
+def _candidate(store: Store) -> StoreCandidate:
+    candidate = store.to_offer()
+    if store.cluster is None:
+        return candidate
+    host = store.cluster.members.all()[0].host
+    address = ""
+    if candidate.bind_address == ANY_ADDRESS:  # any other bind address says enough
+        address = build_host_candidates([host])[host.name].address
+    is_remote = bool(machine_key(host))
+    return replace(
+        candidate, is_remote=is_remote, host_address=address, worker=host.worker
     )

@@ -9,6 +9,7 @@ from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.images import full_reference, image_version
 from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.hosts.default_host import with_default_host
+from clusters.core.hosts.failure_domains import domain_losses
 from clusters.core.observed import (
     HostFacts,
     ObservedCluster,
@@ -24,6 +25,7 @@ from clusters.core.provisioning.builder import (
     default_version,
 )
 from clusters.core.provisioning.ports import can_reallocate_ports
+from clusters.core.provisioning.reachability import describe_reachability
 from clusters.core.provisioning.validation import request_problems, version_problems
 from clusters.core.request import ClusterRequest, DiscoveryResources, HostCandidate
 from clusters.core.spec import ClusterSpec
@@ -49,6 +51,8 @@ class PlannedMember:
     peer_port: int
     role: str
     address: str
+    published_address: str = ""
+    zone: str = ""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -59,6 +63,18 @@ class PlannedStep:
     target: str
     host: str
     cause: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PlannedLoss:
+    """The loss of one host or zone, after which `remaining` voters would serve."""
+
+    kind: str
+    name: str
+    members: tuple[str, ...]
+    remaining: int
+    keeps_quorum: bool
+    text: str
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -84,6 +100,13 @@ class PlanPreview:
     meeting_place: str
     discovery_url: str
     zone_lines: tuple[str, ...]
+    reachability: str = ""
+    host_losses: tuple[PlannedLoss, ...] = ()
+
+    @property
+    def shown_losses(self) -> tuple[PlannedLoss, ...]:
+        """Return the losses to display: none for one host on the panel's machine."""
+        return self.host_losses if self.reachability or self.spec.hosts[1:] else ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -144,7 +167,7 @@ def _build_preview(
         cluster_id=as_hex_or_empty(spec.predicted_cluster_id()),
         quorum=quorum(spec.size),
         failures_survived=failures_survived(spec.size),
-        members=_members(spec),
+        members=_members(spec, candidates),
         steps=tuple(map(planned_step, steps)),
         text=format_plan(steps),
         marks=release_advisories(spec.version),
@@ -154,6 +177,8 @@ def _build_preview(
         meeting_place=get_discovery_target(spec),
         discovery_url=spec.ticket.url,
         zone_lines=zone_lines(build_zone(spec)) if spec.ticket.domain else (),
+        reachability=translate(describe_reachability(spec, candidates)),
+        host_losses=_losses(spec, candidates),
     )
 
 
@@ -193,7 +218,9 @@ def _draft_spec(
     return spec
 
 
-def _members(spec: ClusterSpec) -> tuple[PlannedMember, ...]:
+def _members(
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
+) -> tuple[PlannedMember, ...]:
     return tuple(
         PlannedMember(
             name=member.name,
@@ -206,8 +233,27 @@ def _members(spec: ClusterSpec) -> tuple[PlannedMember, ...]:
             peer_port=member.peer_port,
             role=member.role,
             address=member.address,
+            published_address=member.published_address,
+            zone=candidates[member.host].zone,
         )
         for member in spec.members
+    )
+
+
+def _losses(
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
+) -> tuple[PlannedLoss, ...]:
+    zones = {host: candidates[host].zone for host in spec.hosts}
+    return tuple(
+        PlannedLoss(
+            kind=loss.kind.value,
+            name=loss.name,
+            members=loss.members,
+            remaining=loss.remaining,
+            keeps_quorum=loss.keeps_quorum,
+            text=translate(loss.text),
+        )
+        for loss in domain_losses(spec, zones)
     )
 
 

@@ -1,5 +1,6 @@
 """The create cluster page, with its live plan preview and preflight checks."""
 
+from dataclasses import replace
 from typing import Any
 from urllib.parse import urlencode
 from uuid import UUID, uuid4
@@ -20,6 +21,13 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.etcd.topology import MAX_SIZE, SIZES
+from clusters.core.hosts.publishing import (
+    NO_TLS,
+    host_address_problems,
+    no_tls_problem,
+    spans_machines,
+)
+from clusters.core.hosts.validation import PUBLISHED_BEYOND_LOOPBACK
 from clusters.core.request import ClusterRequest, StoreRequest
 from clusters.queries import CheckView
 from clusters.queries.provisioning.names import free_store_name
@@ -125,12 +133,7 @@ def _handle_create_store(request: HttpRequest) -> HttpResponse:
 
 def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedirect:
     """Create a store for the chosen mode; the redirect carries the form's values."""
-    store_request = StoreRequest(
-        name=free_store_name(),
-        protocol=proposal.meeting.card.protocol,
-        host=next(iter(proposal.chosen), ""),
-        network=text_param(request.POST, "network", 200),
-    )
+    store_request = _store_request(proposal, text_param(request.POST, "network", 200))
     key = f"{text_param(request.POST, 'key')}-{store_request.protocol}"
     try:
         operation_id = str(
@@ -142,6 +145,31 @@ def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedir
     values = non_empty_values(request.POST, proposal.form.fields)
     query = urlencode({**values, "making": operation_id}, doseq=True)
     return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
+
+
+def _store_request(proposal: Proposal, network: str) -> StoreRequest:
+    """Return a store on the first host, on its address if other machines need it.
+
+    Accepting `no_tls` for the cluster also covers its store.
+    """
+    chosen = [
+        proposal.candidates[n] for n in proposal.chosen if n in proposal.candidates
+    ]
+    store = StoreRequest(
+        name=free_store_name(),
+        protocol=proposal.meeting.card.protocol,
+        host=next(iter(proposal.chosen), ""),
+        network=network,
+        accept=(NO_TLS,) if NO_TLS in proposal.accepted else (),
+    )
+    if network or not spans_machines(chosen):
+        return store
+    problems = tuple(host_address_problems(chosen[:1]))
+    if problems or not store.accept:
+        raise SpecError(problems or [no_tls_problem([chosen[0].address])])
+    return replace(
+        store, bind_address=chosen[0].address, accept=(PUBLISHED_BEYOND_LOOPBACK,)
+    )
 
 
 def _handle_create(request: HttpRequest) -> HttpResponse:

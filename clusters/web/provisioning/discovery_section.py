@@ -10,8 +10,8 @@ from clusters import queries
 from clusters.core.discovery.builder import dns_kind
 from clusters.core.errors import NotFoundError
 from clusters.core.request import ClusterRequest, HostCandidate
-from clusters.core.spec import BootstrapMode, HostKind
-from clusters.queries import HostView, ModeCard, OperationProgress, StoreRow
+from clusters.core.spec import BootstrapMode
+from clusters.queries import ModeCard, OperationProgress, StoreRow
 from clusters.web.parameters import text_param
 from clusters.web.provisioning.discovery_fields import parse_mode
 
@@ -49,7 +49,7 @@ class DiscoverySection:
 
 
 def build_discovery_section(
-    request: ClusterRequest, data: QueryDict, chosen: Sequence[HostView]
+    request: ClusterRequest, data: QueryDict, chosen: Sequence[HostCandidate]
 ) -> DiscoverySection:
     mode = parse_mode(request.bootstrap)
     return DiscoverySection(
@@ -62,12 +62,11 @@ def build_discovery_section(
     )
 
 
-def _dns_kind(request: ClusterRequest, chosen: Sequence[HostView]) -> str:
+def _dns_kind(request: ClusterRequest, chosen: Sequence[HostCandidate]) -> str:
     """Return who manages the DNS zone: as requested, or the panel's default."""
     if request.discovery.dns or not chosen:
         return request.discovery.dns
-    hosts = [HostCandidate(name=h.name, kind=HostKind(h.kind)) for h in chosen]
-    return dns_kind(request, hosts).value
+    return dns_kind(request, chosen).value
 
 
 def _store_operation(operation_id: str) -> OperationProgress | None:

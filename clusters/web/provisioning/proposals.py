@@ -1,5 +1,6 @@
 """Evaluate the create form: its problems and the plan that it would produce."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from uuid import UUID
 
@@ -7,6 +8,7 @@ from django.http import QueryDict
 from django.utils.translation import gettext
 
 from clusters import queries
+from clusters.core.request import HostCandidate
 from clusters.core.spec import BootstrapMode
 from clusters.queries import CheckView, PlanPreview
 from clusters.queries.hosts.candidates import default_host
@@ -36,11 +38,29 @@ class Proposal(BaseProposal):
     chosen: tuple[str, ...]
     versions: VersionChoices
     meeting: DiscoverySection
+    candidates: Mapping[str, HostCandidate]
+
+    @property
+    def remote_hosts(self) -> frozenset[str]:
+        return frozenset(name for name, host in self.candidates.items() if host.machine)
+
+    @property
+    def host_sets(self) -> list[tuple[str, list[str]]]:
+        """Return, by kind, the machines over which a cluster could be spread."""
+        by_kind: dict[str, list[str]] = {}
+        for host in self.hosts:
+            is_remote = host.name in self.remote_hosts and host.advertise_address
+            if is_remote and host.usable and not host.is_drained:
+                by_kind.setdefault(host.kind, []).append(host.name)
+        return [(kind, names) for kind, names in by_kind.items() if names[1:]]
 
     @property
     def is_store_missing(self) -> bool:
-        """Return whether the mode needs a store and none exists or is being created."""
-        return "store_missing" in self.problems and not self.meeting.is_waiting
+        """Return whether the mode needs a store, and none fits or is being created."""
+        is_named = bool(self.form.data.get("discovery.store"))
+        none_fits = "store_out_of_reach" in self.problems and not is_named
+        is_missing = none_fits or "store_missing" in self.problems
+        return is_missing and not self.meeting.is_waiting
 
     @property
     def size(self) -> int:
@@ -109,7 +129,10 @@ def evaluate_form(data: QueryDict) -> Proposal:
         hosts=environment.hosts,
         chosen=chosen,
         versions=build_version_choices(chosen_hosts, request),
-        meeting=build_discovery_section(request, data, chosen_hosts),
+        meeting=build_discovery_section(
+            request, data, [environment.offers[host.name] for host in chosen_hosts]
+        ),
+        candidates=environment.offers,
     )
     proposal.evaluate(request, environment)
     proposal.check = _find_check(proposal.plan, text_param(data, "check"))

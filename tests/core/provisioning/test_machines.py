@@ -10,6 +10,7 @@ from clusters.core.hosts.default_host import choose_default_host
 from clusters.core.hosts.failure_domains import domain_losses
 from clusters.core.hosts.publishing import new_member_address
 from clusters.core.hosts.spread import choose_host, spread_members
+from clusters.core.provisioning.reachability import describe_reachability
 from clusters.core.provisioning.validation import request_problems
 from clusters.core.spec import HostKind
 from tests.builders import host_candidate, host_candidates, machine, request, spec
@@ -28,7 +29,7 @@ def codes(*hosts, **overrides):
     return [f"{p.field}: {p.code}" for p in problems(*hosts, **overrides)]
 
 
-@pytest.mark.parametrize("kind", list(HostKind))
+@pytest.mark.parametrize("kind", [HostKind.DOCKER, HostKind.SYSTEMD, HostKind.MEMORY])
 def test_each_member_advertises_its_machine(kind):
     made = spec(*(machine(n, kind) for n in (1, 2, 3)), accept=ACCEPT)
     assert [made.peer_url(member) for member in made.members] == [
@@ -164,3 +165,16 @@ def test_losses_of_hosts_and_zones_say_whether_writes_continue():
 def test_losses_count_only_members_that_serve():
     losses = domain_losses(spec(*THREE, accept=ACCEPT), {}, serving={"etcd1", "etcd2"})
     assert [loss.keeps_quorum for loss in losses] == [False, False, True]
+
+
+def test_process_hosts_of_different_workers_cannot_share_a_cluster():
+    hosts = machine(1, HostKind.PROCESS), machine(2, HostKind.PROCESS, worker="w2")
+    assert codes(*hosts) == ["hosts: hosts_of_different_workers"]
+
+
+def test_a_plan_says_who_reaches_a_cluster_on_the_loopback_of_an_ssh_host():
+    host = machine(1, HostKind.SYSTEMD, uses_ssh=True)
+    text = str(describe_reachability(spec(host), {"m1": host}))
+    assert "127.0.0.1 of m1: only programs on that machine can connect" in text
+    assert text.endswith("set the bind address to 10.0.0.1.")
+    assert not describe_reachability(spec(), host_candidates())

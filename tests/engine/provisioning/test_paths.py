@@ -7,9 +7,10 @@ import pytest
 
 from clusters import actions
 from clusters.core.plan import StepKind
+from clusters.drivers.memory import MemoryDriver
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch
-from clusters.models import Cluster, PortLease
+from clusters.models import Cluster, Host, PortLease
 from tests.engine.conftest import ACTOR
 from tests.engine.failpoint_runs import run_in_child, wait_for_status
 from tests.engine.machines import add_machines, create_on_machines, socket_of
@@ -111,3 +112,27 @@ def test_a_create_that_fails_later_is_rolled_back_everywhere(world, machines, fi
     world.refuse("start_instance", "a-etcd2")
     assert finish(create_on_machines("a", machines)).state == "failed"
     assert world.things() == NOTHING
+
+
+def test_a_new_network_that_covers_a_machine_gets_another_subnet(
+    world, machines, finish
+):
+    Host.objects.filter(name="m1").update(advertise_address="172.18.0.9")
+    assert finish(create_on_machines("a", machines, size=1)).state == "succeeded"
+    assert MemoryDriver(world.socket).network_subnet("a-net").startswith("10.213.")
+
+
+def test_busy_ports_are_looked_up_on_each_members_address(
+    world, machines, finish, monkeypatch
+):
+    asked, busy_ports = set(), MemoryDriver.busy_ports
+
+    def record(driver, address, ports):
+        asked.add((address, *ports))
+        return busy_ports(driver, address, ports)
+
+    monkeypatch.setattr(MemoryDriver, "busy_ports", record)
+    world.take_port(23792)
+    assert finish(create_on_machines("a", machines)).state == "succeeded"
+    assert {("10.0.0.1", 23791, 23801), ("10.0.0.2", 23812, 23822)} <= asked
+    assert not any(address == "127.0.0.1" for address, *_ in asked)

@@ -192,7 +192,7 @@ def build_zone(spec: ClusterSpec) -> Zone:
 
 
 def _zone_member(spec: ClusterSpec, member: MemberSpec) -> ZoneMember:
-    if spec.capabilities.networks:
+    if spec.peers_by_name(member):
         address, client, peer = member.address, CLIENT_PORT, PEER_PORT
     else:
         address = spec.address_of(member)

@@ -118,6 +118,23 @@ function wasTyped() {
   return [...form.elements].some((field) => "defaultValue" in field && field.value !== field.defaultValue);
 }
 
+const hostBoxes = () => form.querySelectorAll("#host-choice input[name=hosts]");
+
+// A cluster's hosts are of one kind, so ticking one clears those of other kinds.
+function keepOneKind({ target }) {
+  if (!target.matches("#host-choice input[name=hosts]:checked")) return;
+  for (const box of hostBoxes()) box.checked &&= box.dataset.kind === target.dataset.kind;
+}
+
+function selectHosts({ target }) {
+  const names = target.closest("[data-hosts]")?.dataset.hosts.split(" ");
+  if (!names) return;
+  for (const box of hostBoxes()) box.checked = names.includes(box.value);
+  typed();
+}
+
+form.addEventListener("input", keepOneKind);
+form.addEventListener("click", selectHosts);
 form.addEventListener("input", typed);
 form.addEventListener("submit", send);
 followLinks();

@@ -1,0 +1,117 @@
+"""Check that the members' ports are free on their addresses, and within reach."""
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from clusters.core.findings import Finding, FindingLevel
+from clusters.core.network.engine_address import is_local_url
+from clusters.core.network.urls import is_loopback
+from clusters.core.observed import ObservedHost, RunState
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import say
+from clusters.drivers.base import Driver
+from clusters.engine.job import Backends
+from clusters.models import Host
+
+
+def find_busy_ports(
+    spec: ClusterSpec, members: Iterable[MemberSpec], driver: Driver
+) -> dict[int, str]:
+    """Map the members' ports that cannot be bound on their host to their owners."""
+    by_address: dict[str, list[int]] = {}
+    for member in members:
+        ports = by_address.setdefault(spec.bind_address_of(member), [])
+        ports += [member.client_port, member.peer_port]
+    return {
+        port: owner
+        for address, ports in by_address.items()
+        for port, owner in driver.busy_ports(address, ports).items()
+    }
+
+
+def check_ports(
+    spec: ClusterSpec,
+    observed_host: ObservedHost,
+    backends: Backends,
+    members: Sequence[MemberSpec],
+) -> Iterator[Finding]:
+    """Check the ports of those of the host's `members` that do not run yet."""
+    host = observed_host.name
+    waiting = [
+        member
+        for member in members
+        if (observed := observed_host.instances.get(spec.instance(member))) is None
+        or not observed.belongs_to(backends.installation, spec.name)
+        or observed.state != RunState.RUNNING
+    ]
+    busy = find_busy_ports(spec, waiting, backends.drivers[host])
+    for port, holder in sorted(busy.items()):
+        yield Finding(
+            code="port_in_use",
+            level=FindingLevel.BLOCK,
+            text=say(
+                "Port {port} on {host} is in use: {who}.",
+                port=port,
+                host=host,
+                who=holder or say("another program"),
+            ),
+            advice=say(
+                "Choose other ports in the advanced settings, or stop that program."
+            ),
+            host=host,
+        )
+    if waiting and not busy:
+        ports = [port for m in waiting for port in (m.client_port, m.peer_port)]
+        text = say(
+            "Ports {first}-{last} ({count}) are free on {host}.",
+            count=len(ports),
+            first=min(ports),
+            last=max(ports),
+            host=host,
+        )
+        yield Finding(code="ports_free", level=FindingLevel.PASS, text=text, host=host)
+
+
+def check_member_addresses(
+    spec: ClusterSpec, observed_host: ObservedHost
+) -> Iterator[Finding]:
+    """List the published members' addresses, or warn of a loopback out of reach."""
+    host = observed_host.name
+    for member in spec.on(host):
+        if member.published_address:
+            text = say(
+                "{member} will listen on {client} and {peer} of {host}. The paths to "
+                "these ports are checked when the create starts.",
+                member=member.name,
+                client=spec.endpoint(member),
+                peer=spec.peer_endpoint(member),
+                host=host,
+            )
+            yield Finding(
+                code="member_address",
+                level=FindingLevel.PASS,
+                text=text,
+                host=host,
+                data={"member": member.name, "address": member.published_address},
+            )
+    dials_loopback = not spec.is_published and is_loopback(spec.dial_address)
+    if dials_loopback and not observed_host.panel_inside and _is_remote_tcp(host):
+        yield Finding(
+            code="loopback_unreachable",
+            level=FindingLevel.WARN,
+            text=say(
+                "The panel connects to {host} over TCP, so it cannot reach members at "
+                "{address} of that machine, unless you forward their ports.",
+                host=host,
+                address=spec.dial_address,
+            ),
+            advice=say(
+                "Set the bind address to an address of that machine, or add the engine "
+                "over SSH."
+            ),
+            host=host,
+        )
+
+
+def _is_remote_tcp(host: str) -> bool:
+    rows = Host.objects.filter(name=host, address__istartswith="tcp://")
+    return not all(map(is_local_url, rows.values_list("address", flat=True)))
