@@ -53,6 +53,7 @@ from clusters.actions.hosts import (
     authorize_host_changes,
     change_host,
     check_host,
+    replace_panel_key,
 )
 from clusters.actions.members.adoption import adopt_members
 from clusters.actions.members.changes import change_members, replace_member
@@ -122,6 +123,7 @@ __all__ = [
     "remove_host",
     "remove_place",
     "replace_member",
+    "replace_panel_key",
     "restore_as_new",
     "restore_in_place",
     "resume_operation",

@@ -10,6 +10,7 @@ from django.views.decorators.debug import sensitive_variables
 from clusters.actions.enqueue import enqueue_host_checks
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import Problem, SpecError
+from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.addresses import get_server
 from clusters.core.hosts.fields import SECRET_FIELDS, parse_kind, trim
 from clusters.core.hosts.settings import (
@@ -28,6 +29,7 @@ from clusters.models import Host, Installation, Observation
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 from clusters.queries.hosts.status import find_host
 
+KEY_IN_USE = "key_in_use"
 MACHINE_UNVERIFIED = "machine_unverified"
 
 
@@ -119,6 +121,25 @@ def accept_engine(actor: Actor, name: str) -> None:
     authorize(actor)
     Host.objects.filter(pk=find_host(name).pk).update(engine_id="")
     transaction.on_commit(enqueue_host_checks)
+
+
+def replace_panel_key(actor: Actor, *, accept: Sequence[str] = ()) -> str:
+    """Generate a new SSH key for the panel, and return its public key."""
+    authorize_host_changes(actor)
+    with transaction.atomic():
+        _lock_hosts()
+        hosts = Host.objects.filter(authentication=Authentication.PANEL_KEY)
+        if hosts and KEY_IN_USE not in accept:
+            text = say(
+                "The panel cannot log in to {names} until you authorize the new key "
+                "there. Their members keep running.",
+                names=", ".join(host.name for host in hosts),
+            )
+            problem = Problem(field="key", code=KEY_IN_USE, text=text, can_accept=True)
+            raise SpecError([problem])
+        Installation.objects.update(ssh_key="")
+        transaction.on_commit(enqueue_host_checks)
+        return Installation.ssh_public_key()
 
 
 def _lock_hosts() -> None:

@@ -31,6 +31,7 @@ ACTION_NAMES = (
     "change_host",
     "check_host",
     "remove_host",
+    "replace_panel_key",
     "add_place",
     "add_destination",
     "adopt_members",

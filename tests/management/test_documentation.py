@@ -86,6 +86,7 @@ def test_command_list_is_complete():
         "remove_member",
         "remove_place",
         "replace_member",
+        "replace_ssh_key",
         "resize_cluster",
         "restart_cluster",
         "restart_member",

@@ -138,3 +138,15 @@ def test_only_a_host_without_members_is_removed(manage):
     cluster.delete()
     assert manage("remove_host", "m1").out == "Removed m1 from the panel.\n"
     assert manage("show_host", "m1").code == ExitCode.BAD_INPUT
+
+
+def test_panel_key_that_is_lost_and_in_use_is_replaced_once_accepted(manage, settings):
+    manage(*ADD, "--no-wait")
+    old = manage("show_ssh_key").out
+    settings.SECRET_KEY = "another one"
+
+    assert "cannot log in to m1" in manage("replace_ssh_key").err
+    assert manage("show_ssh_key").out == old
+    new = manage("replace_ssh_key", "--accept", "key_in_use").out
+    assert new != old
+    assert new.startswith(public_line_of(Host.objects.get().access.private_key))
