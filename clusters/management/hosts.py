@@ -153,7 +153,7 @@ def _list_problems(command: PanelCommand, host: HostPage) -> Iterator[str]:
             accept = command.command_line("change_host", host.name, option, fingerprint)
             yield _("To compare, run this on the machine:") + f"\n  {SHOW_FINGERPRINTS}"
             yield _("If it matches, accept the new key:") + f"\n  {accept}"
-    if host.code == "engine_changed":
+    if host.can_accept_engine:
         accept = command.command_line("change_host", host.name, "--accept-engine")
         yield _("To accept it:") + f"\n  {accept}"
     for warning in host.warnings:

@@ -154,8 +154,8 @@ HOST_FIELDS: Mapping[str, HostField] = {
     "worker": HostField(
         label=say("Worker"),
         help=say(
-            "The ETCDPANEL_WORKER_NAME of the workers on its machine. Default: any "
-            "worker."
+            "The ETCDPANEL_WORKER_NAME of the workers on its machine. Default: the "
+            "first worker that checks it."
         ),
         max_length=63,
         parse=_parse_worker,

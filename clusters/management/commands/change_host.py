@@ -60,8 +60,7 @@ class Command(PanelCommand):
             actions.accept_engine(actor, args.name)
             wait_until(
                 lambda: (
-                    args.no_wait
-                    or queries.host_view(args.name).code != "engine_changed"
+                    args.no_wait or not queries.host_view(args.name).can_accept_engine
                 ),
                 CHECK_TIMEOUT_SECONDS,
             )

@@ -82,6 +82,12 @@ class HostView:
         return HostKind(self.kind).capabilities
 
     @property
+    def can_accept_engine(self) -> bool:
+        """Return whether the host waits for the engine or machine that it knows."""
+        is_absent = self.code == "worker_absent" and self.members > 0
+        return is_absent or self.code == "engine_changed"
+
+    @property
     def is_remote(self) -> bool:
         """Return whether the panel connects to another machine."""
         is_on_network = Transport.of(self.address) != Transport.LOCAL
