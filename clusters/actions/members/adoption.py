@@ -75,6 +75,7 @@ def _save_member(cluster: Cluster, member: MemberSpec, ordinal: int) -> Member:
         "ordinal": ordinal,
         "host": Host.objects.get(name=member.host),
         "address": member.address or None,
+        "published_address": member.published_address or None,
     }
     if not member.is_stopped:
         values |= {"stopped_at": None, "stopped_by": ""}

@@ -29,6 +29,12 @@ class InstanceConfig:
     labels: Mapping[str, str] = field(default_factory=dict)
 
     @property
+    def peer_url(self) -> str:
+        """Return the URL that the member advertises to its peers; "" for a proxy."""
+        values = dict(flag.partition("=")[::2] for flag in self.flags)
+        return values.get("--initial-advertise-peer-urls", "")
+
+    @property
     def options(self) -> dict[str, str | int | bool]:
         """Return the etcd options among the flags."""
         values = dict(flag.partition("=")[::2] for flag in self.flags)

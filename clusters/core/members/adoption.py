@@ -12,6 +12,7 @@ from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.images import full_reference, image_version
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts.instance_config import InstanceConfig
+from clusters.core.network.urls import is_loopback, parse_url
 from clusters.core.observed import (
     ListedMember,
     MemberReport,
@@ -20,10 +21,18 @@ from clusters.core.observed import (
 )
 from clusters.core.plan.definition import with_computed_size
 from clusters.core.plan.replace import next_volume
-from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
+from clusters.core.spec import (
+    ANY_ADDRESS,
+    BootstrapMode,
+    ClusterSpec,
+    MemberSpec,
+    OldData,
+    Role,
+)
 
 # Days for which unused volumes are retained after an adoption.
 UNUSED_VOLUME_DAYS = 7
+_IPV4 = re.compile(r"\d+(\.\d+){3}")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -102,6 +111,33 @@ def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec
     return replace(result, old_data=_unused_volumes(spec, result, found))
 
 
+def _published_address(
+    spec: ClusterSpec, member: FoundMember, found: FoundResources
+) -> str:
+    """Return the address of its machine that a member advertises, or "" if none."""
+    address = _advertised_address(spec, member)
+    if spec.capabilities.networks or spec.is_published:
+        return address
+    # Processes also advertise a bind address that all of them share.
+    all_addresses = {_advertised_address(spec, m) for m in found.members.values()}
+    is_shared = all_addresses == {member.config.bind_address}
+    return "" if is_shared else address
+
+
+def _advertised_address(spec: ClusterSpec, member: FoundMember) -> str:
+    config = member.config
+    url = parse_url(config.peer_url)
+    if url is None or url.port != config.peer_port:
+        return ""  # a container's own port
+    if _IPV4.fullmatch(url.host):
+        return "" if is_loopback(url.host) else url.host
+    if spec.bootstrap != BootstrapMode.DNS_SRV or not spec.is_published:
+        return ""
+    if config.bind_address != ANY_ADDRESS:
+        return config.bind_address
+    return next((other.published_address for other in spec.on(member.host)), "")
+
+
 def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
     """Apply the settings of the unrecorded members.
 
@@ -115,6 +151,7 @@ def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
     expected = full_reference(spec.image, found.repositories[newest.host], version)
     is_same_image = not config.images or expected in config.images
     is_same_network = config.network in {"", spec.network_name}
+    is_own_address = config.bind_address == _published_address(spec, newest, found)
     options = {
         name: spec.options[name] if str(spec.options.get(name)) == value else value
         for name, value in config.options.items()
@@ -124,7 +161,7 @@ def _with_settings(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
         version=version,
         image=spec.image if is_same_image else config.images[0],
         options=options,
-        bind_address=config.bind_address,
+        bind_address=spec.bind_address if is_own_address else config.bind_address,
         network=spec.network if is_same_network else config.network,
         memory=config.memory,
         cpus=config.cpus,
@@ -142,7 +179,10 @@ def _members(spec: ClusterSpec, found: FoundResources) -> Iterator[MemberSpec]:
     defined = {member.name: member for member in spec.members}
     for name in dict.fromkeys([*defined, *sorted(found.members)]):
         if name in found.members:
-            member = _from_instance(spec, defined.get(name), found.members[name])
+            member = replace(
+                _from_instance(spec, defined.get(name), found.members[name]),
+                published_address=_published_address(spec, found.members[name], found),
+            )
         elif has_left(spec, defined[name], found):
             continue
         else:
@@ -200,6 +240,10 @@ def _with_identity(
     if listed is None:
         return member
     member = replace(member, etcd_id=as_hex(listed.id))
+    url = parse_url(listed.peer_urls[0]) if listed.peer_urls else None
+    if url and member.published_address and _IPV4.fullmatch(url.host):
+        # It may have moved, and have no instance that shows its address.
+        member = replace(member, published_address=url.host)
     if not listed.is_learner:
         return replace(member, role=Role.VOTER, counts=True)
     peers = ",".join(f"{m.name or member.name}={m.peer_urls[0]}" for m in found.listed)

@@ -136,7 +136,8 @@ def _member_differences(
 
 
 def _location(member: MemberSpec) -> str:
-    return f"{member.host}:{member.client_port}/{member.peer_port}"
+    address = f" ({member.published_address})" if member.published_address else ""
+    return f"{member.host}:{member.client_port}/{member.peer_port}{address}"
 
 
 def _settings(spec: ClusterSpec) -> dict[str, str]:
