@@ -98,19 +98,22 @@ def delete_cluster(
     confirm: str,
     generation: int | None = None,
     snapshot: bool = False,
+    skip_unreachable: bool = False,
 ) -> Operation:
     """Delete a cluster and all its data. `confirm` must be its name.
 
     With `snapshot`, a final one is taken first; if that fails, nothing is removed. A
     running create is canceled instead, since its rollback removes the same objects. An
-    automatic repair is preempted.
+    automatic repair is preempted. With `skip_unreachable`, members and data on hosts
+    that cannot be reached are left there.
     """
     authorize(actor)
     if confirm != name:
         text = say("Type {name} to confirm: its data will be deleted.", name=name[:60])
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
     snapshot_option = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
-    request = {"name": name, **snapshot_option}
+    skip_option = {"skip_unreachable": True} if skip_unreachable else {}
+    request = {"name": name, **snapshot_option, **skip_option}
     return run_idempotent(
         actor,
         OperationKind.DELETE,

@@ -160,6 +160,11 @@ class DeleteQuery(StrictSerializer):
         help_text="Take a final snapshot, which is kept. If the snapshot cannot be "
         "taken, the operation is rejected and nothing is deleted.",
     )
+    skip_unreachable = serializers.BooleanField(
+        default=False,
+        help_text="Do not wait for unreachable hosts. Their members and data are left "
+        "there.",
+    )
 
 
 class ClusterListQuery(PageQuery):

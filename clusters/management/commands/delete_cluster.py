@@ -34,6 +34,11 @@ class Command(OperationStartCommand):
             action="store_true",
             help=_("take a final snapshot first"),
         )
+        parser.add_argument(
+            "--skip-unreachable",
+            action="store_true",
+            help=_("do not wait for unreachable hosts; their data is left there"),
+        )
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
@@ -48,6 +53,7 @@ class Command(OperationStartCommand):
             confirm=confirm,
             generation=removal.generation,
             snapshot=args.snapshot,
+            skip_unreachable=args.skip_unreachable,
         )
         if operation.rules.rolls_back:  # its rollback removes the same things
             self.expected_states = (
@@ -72,3 +78,8 @@ def _removal_lines(removal: RemovalView) -> Iterator[str]:
         }
     if removal.network:
         yield _("network %s") % removal.network
+    if removal.unreachable:
+        message = _(
+            "Cannot reach %s. The delete waits, unless you add --skip-unreachable."
+        )
+        yield message % ", ".join(removal.unreachable)

@@ -91,11 +91,16 @@ def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:
         yield Problem(field="snapshot", code="snapshot_newer", text=text)
 
 
-def unreachable_host_problems(cluster: Cluster) -> Iterator[Problem]:
-    """Require all hosts to be reachable, since every member gets new data."""
+def unreachable_hosts(cluster: Cluster) -> tuple[str, ...]:
+    """Return the hosts of the cluster's members that failed their last check."""
     rows = Host.objects.filter(members__cluster=cluster, observation__isnull=False)
     unreachable = rows.exclude(observation__status="usable").order_by("name").distinct()
-    if names := ", ".join(unreachable.values_list("name", flat=True)):
+    return tuple(unreachable.values_list("name", flat=True))
+
+
+def unreachable_host_problems(cluster: Cluster) -> Iterator[Problem]:
+    """Require all hosts to be reachable, since every member gets new data."""
+    if names := ", ".join(unreachable_hosts(cluster)):
         text = say(
             "Cannot reach {hosts}, where members need this data. Try again when the "
             "host is reachable, or restore a snapshot as a new cluster.",

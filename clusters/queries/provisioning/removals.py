@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.models import Cluster
+from clusters.queries.backups.restore_validation import unreachable_hosts
 from clusters.queries.operations.progress import OperationRow, operation_list
 
 
@@ -30,6 +31,7 @@ class RemovalView:
     network: str
     kept_network: str
     running: OperationRow | None
+    unreachable: tuple[str, ...] = ()
 
 
 def preview_removal(name: str) -> RemovalView:
@@ -60,4 +62,5 @@ def preview_removal(name: str) -> RemovalView:
         else "",
         kept_network="" if spec.owns_network else spec.network,
         running=next((row for row in newest if not row.is_over), None),
+        unreachable=unreachable_hosts(cluster),
     )

@@ -122,6 +122,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
             confirm=cleaned.get("confirm", ""),
             generation=cleaned.get("generation"),
             snapshot=cleaned.get("snapshot", False),
+            skip_unreachable="skip_unreachable" in request.POST,
         )
     except SpecError as error:
         form.add_error("confirm", str(error_context(error)["what"]))
