@@ -85,8 +85,9 @@ def _resubmit(
     if cluster is None:
         return _retry_without_cluster(actor, kind, old)
     if kind == OperationKind.REPLACE:
-        accept = old.request["accept"]
-        return replace_member(actor, cluster.name, old.request["member"], accept=accept)
+        accept, host = old.request["accept"], old.request.get("host", "")
+        member = old.request["member"]
+        return replace_member(actor, cluster.name, member, host=host, accept=accept)
     if "joining" in old.request:
         return change_members(
             actor,
@@ -100,7 +101,11 @@ def _resubmit(
     if kind == OperationKind.DELETE:
         wanted = snapshot and bool(old.request.get("copies_first"))
         return delete_cluster(
-            actor, cluster.name, confirm=cluster.name, snapshot=wanted
+            actor,
+            cluster.name,
+            confirm=cluster.name,
+            snapshot=wanted,
+            skip_unreachable="skip_unreachable" in old.request,
         )
     return _repeat(actor, kind, old, cluster)
 

@@ -132,6 +132,11 @@ class HostCandidate:
     worker: str = ""
 
     @property
+    def is_usable(self) -> bool:
+        """Return False if the host failed its last check."""
+        return self.facts is None or self.facts.usable
+
+    @property
     def capabilities(self) -> HostCapabilities:
         return HostKind(self.kind).capabilities
 

@@ -210,10 +210,7 @@ def change_lines(preview: MemberChange | Replacement) -> Iterator[str]:
     if isinstance(preview, MemberChange) and preview.way:
         rows = ((each.version, each.reason, each.back) for each in preview.way)
         yield from format_table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])
-    if isinstance(preview, MemberChange):
-        yield from (
-            f"{each.name}: {each.old} -> {each.new}" for each in preview.settings
-        )
+    yield from (f"{each.name}: {each.old} -> {each.new}" for each in preview.settings)
     for problem in preview.problems:
         yield f"{problem.code}: {translate(problem.text)}"
     if preview.text:

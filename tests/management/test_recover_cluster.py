@@ -4,7 +4,7 @@ import pytest
 
 from clusters.engine import sweep
 from clusters.etcd.fake_client import call_fake
-from clusters.models import Host, Member
+from clusters.models import Host, Member, Operation
 from tests.drivers.world import World
 from tests.engine.backups.test_restore import lose_members, write_keys
 
@@ -32,11 +32,23 @@ def test_recovery_moves_to_another_host_once_accepted(away, manage):
     done = manage("recover_cluster", "a", "--confirm", "a", "--wait", *accept)
     assert (done.code, done.err) == (0, "")
     assert "a is serving again." in done.out
-    assert "The snapshot of " in done.out
+    assert "All members now serve the snapshot of " in done.out
     assert (
         "world is unreachable. Its old members will be stopped when it returns."
         in done.out
     )
+
+
+def test_dry_run_prints_the_plan_and_changes_nothing(away, manage):
+    shown = manage("recover_cluster", "a", "--dry-run")
+    assert (shown.code, shown.err) == (0, "")
+    assert "world is unreachable: etcd1 moves to other." in shown.out
+    assert "The old members on world may still form a quorum" in shown.out
+    assert "from_snapshot: " in shown.out
+    refused = manage("recover_cluster", "a", "--dry-run", "--json", "--hosts", "no")
+    assert refused.code == 2
+    assert refused.json()["problems"][-1]["code"] == "host_unknown"
+    assert not Operation.objects.filter(kind="recover").exists()
 
 
 def test_unknown_host_is_rejected(away, manage):

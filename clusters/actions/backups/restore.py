@@ -177,9 +177,14 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
         found = preview_recovery(cluster.name, hosts)
         if errors := unaccepted_problems(found.problems, accept):
             raise SpecError(errors)
-        if shown not in {"", found.fingerprint}:
+        if shown and not found.is_as_shown(shown, has_chosen_hosts=bool(hosts)):
+            text = say("The remaining data of {name} has changed.", name=name)
+            if found.is_as_shown(shown, has_chosen_hosts=True):
+                text = say(
+                    "Other hosts would now take the members of {name}.", name=name
+                )
             raise ConflictError(
-                say("The remaining data of {name} has changed.", name=name),
+                text,
                 code="source_changed",
                 advice=say(
                     "Review the data that the recovery would now use, then confirm "

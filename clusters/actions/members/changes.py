@@ -33,21 +33,25 @@ from clusters.queries.members.replace import preview_replacement
 _MAX_ATTEMPTS = 3
 
 
-def replace_member(
+def replace_member(  # noqa: PLR0913 (public signature; the rest are keywords)
     actor: Actor,
     name: str,
     member: str,
     *,
+    host: str = "",
     accept: Collection[str] = (),
     generation: int | None = None,
     previewed: str = "",
 ) -> Operation:
     """Replace a member with a new one that copies its data from the others.
 
+    Without `host`, it stays on its host unless that is unusable or drained.
     Raises SpecError with any problems. List a warning's code in `accept` to allow it.
     """
     authorize(actor)
     request = {"name": name, "member": member, "accept": sorted(accept)}
+    if host:  # omitted if empty, so old hashes still match
+        request["host"] = host
     submit = partial(_replace, actor, request, generation, previewed)
     return run_idempotent(actor, OperationKind.REPLACE, request, submit)
 
@@ -59,7 +63,9 @@ def _replace(
     cluster = find_cluster(request["name"])
     require_generation(cluster, generation)
     require_current_definition(cluster, OperationKind.REPLACE)
-    found = preview_replacement(cluster.name, request["member"])
+    found = preview_replacement(
+        cluster.name, request["member"], request.get("host", "")
+    )
     _require_previewed_plan(found.fingerprint, previewed)
     if errors := unaccepted_problems(found.problems, request["accept"]):
         raise SpecError(errors)
@@ -68,11 +74,7 @@ def _replace(
         operation = start_preempting(
             actor, OperationKind.REPLACE, cluster, request, running
         )
-        operation.request = {
-            **request,
-            "member": found.member,
-            "continue": found.continues,
-        }
+        operation.request = {**request, **found.request}
         operation.save(update_fields=["request"])
     return operation
 

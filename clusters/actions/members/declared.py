@@ -29,6 +29,10 @@ class ActionCall:
     options: OptionChanges = field(default_factory=dict)
     container: ContainerChanges = field(default_factory=dict)
 
+    @property
+    def _host(self) -> str:
+        return str(self.values.get("host", ""))
+
     def change_request(self) -> ChangeRequest:
         attributes = {
             each.attribute or each.name: each.convert(self.values[each.name])
@@ -45,7 +49,7 @@ class ActionCall:
     def preview(self) -> ActionPlan:
         """Return the plan with its validation errors and warnings; change nothing."""
         if self.action.kind == OperationKind.REPLACE:
-            return preview_replacement(self.cluster, self.member)
+            return preview_replacement(self.cluster, self.member, self._host)
         return member_change(self.cluster, self.change_request())
 
     def authorize(self, actor: Actor) -> None:
@@ -55,6 +59,8 @@ class ActionCall:
         """Start the operation. `checks` are `accept`, `generation` and `previewed`."""
         self.authorize(actor)
         if self.action.kind == OperationKind.REPLACE:
-            return replace_member(actor, self.cluster, self.member, **checks)
+            return replace_member(
+                actor, self.cluster, self.member, host=self._host, **checks
+            )
         request = self.change_request()
         return change_members(actor, self.cluster, request, confirm=confirm, **checks)

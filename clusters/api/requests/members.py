@@ -26,8 +26,8 @@ _GENERATION = (
 _BODIES: dict[str, type[StrictSerializer]] = {}
 
 
-class ReplaceBody(StrictSerializer):
-    """How to replace a member."""
+class _CheckedBody(StrictSerializer):
+    """The checks of an action."""
 
     accept = StringListField(
         default=(), help_text="Codes of warnings to accept, such as member_not_lost."
@@ -35,7 +35,18 @@ class ReplaceBody(StrictSerializer):
     generation = StrictIntegerField(required=False, min_value=0, help_text=_GENERATION)
 
 
-class ActBody(ReplaceBody):
+class ReplaceBody(_CheckedBody):
+    """How to replace a member."""
+
+    host = StrictCharField(
+        default="",
+        allow_blank=True,
+        help_text="Host of the new member. Default: the same host, or another one if "
+        "that is unreachable or drained.",
+    )
+
+
+class ActBody(_CheckedBody):
     """The confirmation of an action."""
 
     accept = StringListField(

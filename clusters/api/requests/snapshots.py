@@ -135,7 +135,7 @@ class UndoBody(StrictSerializer):
 
 
 class RecoverBody(UndoBody):
-    """Recovery options."""
+    """Recovery options. A dry run needs no `confirm`."""
 
     accept = StringListField(
         default=(),
@@ -146,6 +146,13 @@ class RecoverBody(UndoBody):
         default=(),
         help_text="New hosts for members whose host is unreachable. Default: the hosts "
         "with the fewest members of the cluster.",
+    )
+    shown = StrictCharField(
+        default="",
+        allow_blank=True,
+        max_length=1000,
+        help_text="The `fingerprint` of a dry run. The request is refused if the "
+        "recovery would now use other data or hosts.",
     )
 
 

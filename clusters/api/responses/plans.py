@@ -117,7 +117,12 @@ class ReplacementAnswer(Answer):
 
     cluster = CharField()
     member = CharField()
-    host = CharField()
+    host = CharField(help_text="The host of the new member.")
+    old_host = CharField()
+    endpoint = CharField(
+        help_text="Of the new member. Its port changes if it turns out to be in use."
+    )
+    old_endpoint = CharField()
     generation = IntegerField()
     is_lost = BooleanField()
     continues = BooleanField(help_text="The request continues an earlier attempt.")

@@ -14,8 +14,10 @@ from rest_framework.response import Response
 from clusters import actions, queries
 from clusters.actions.backups.snapshots import SnapshotFile
 from clusters.api.base import ApiView, page_response, parse_query
+from clusters.api.errors import group_by_field
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.destinations import SnapshotDeleteQuery
+from clusters.api.requests.members import DryRunQuery
 from clusters.api.requests.snapshots import (
     RecoverBody,
     RestoreBody,
@@ -25,6 +27,7 @@ from clusters.api.requests.snapshots import (
     UndoBody,
 )
 from clusters.api.responses.base import serialize, serialize_many
+from clusters.api.responses.recovery import RecoveryAnswer, RecoveryDryRunAnswer
 from clusters.api.responses.snapshots import ScheduleAnswer, SnapshotAnswer
 from clusters.api.schema import page_serializer
 from clusters.api.views.changes import (
@@ -238,14 +241,21 @@ class Recover(ClusterApiView):
         summary="Recover a cluster that has permanently lost its quorum",
         description="Saves the data of the surviving members, then recreates all "
         "members from it.",
-        parameters=[IDEMPOTENCY_KEY],
+        parameters=[DryRunQuery, IDEMPOTENCY_KEY],
         request=RecoverBody,
-        responses={202: ACCEPTED},
+        responses={
+            202: ACCEPTED,
+            200: OpenApiResponse(RecoveryDryRunAnswer, "The plan of a dry run."),
+        },
     )
     def post(self, request: Request, name: str) -> Response:
-        parse_query(request, NoQuery)
-        body = RecoverBody(data=request.data)
+        is_dry_run = parse_query(request, DryRunQuery)["dry_run"]
+        body = RecoverBody(data=request.data, partial=is_dry_run)
         body.is_valid(raise_exception=True)
+        if is_dry_run:
+            found = queries.preview_recovery(name, body.validated_data.get("hosts", ()))
+            errors = group_by_field(found.problems)
+            return Response({**serialize(RecoveryAnswer, found), "errors": errors})
         actor = self.get_actor(idempotency_key(request))
         return accepted_response(
             actions.recover_cluster(actor, name, **body.validated_data)

@@ -56,3 +56,23 @@ def describe_stale_survivor(member: str, since: str, *, is_stopped: bool) -> Tex
         member=member,
         when=since,
     )
+
+
+def describe_superseded_risk(hosts: str, *, is_majority: bool, is_paused: bool) -> Text:
+    """Describe what the members on unreachable hosts can do after a recovery."""
+    risk = say(
+        "The old members on {hosts} may still be running, or start again. They cannot "
+        "form a quorum, but they can serve stale reads.",
+        hosts=hosts,
+    )
+    if is_majority:
+        risk = say(
+            "The old members on {hosts} may still form a quorum, now or when they "
+            "return, and accept writes that the recovered cluster never gets. If you "
+            "can, turn these machines off or block their clients first.",
+            hosts=hosts,
+        )
+    end = say("The panel disables them when it next reaches their hosts.")
+    if is_paused:
+        end = say("The panel does not disable them while automatic repair is paused.")
+    return say("{first} {then}", first=risk, then=end)

@@ -203,17 +203,29 @@ CLUSTER_ACTIONS = (
         url_name="member_replace",
         body_name="ReplaceBody",
         label=say("Replace…"),
-        summary=say("Replace a member whose data is lost."),
+        summary=say("Replace a member whose data or host is lost."),
         details=say(
-            "The new member has the same name, host and ports, and copies the data "
-            "from the others, which need a quorum."
+            "The new member has the same name, and copies the data from the others, "
+            "which need a quorum."
         ),
-        examples=("shop etcd2 --wait", "shop etcd2 --dry-run"),
+        examples=("shop etcd2 --wait", "shop etcd2 --host m4 --dry-run"),
+        arguments=(
+            Argument(
+                name="host",
+                label=say("Host of the new member"),
+                help=say(
+                    "Host of the new member. Default: the same host, or another one if "
+                    "that is unreachable or drained."
+                ),
+                metavar="NAME",
+                attribute="hosts",
+                convert=lambda host: (host,) if host else (),
+            ),
+        ),
         page=PageText(
             title=say("Replace {name}?"),
             description=say(
-                "A new member of the same name starts on the same host, with the same "
-                "ports, and copies the data from the other members."
+                "A new member of the same name copies the data from the other members."
             ),
             button=say("Replace {name}"),
             icon="again",

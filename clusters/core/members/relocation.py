@@ -3,11 +3,14 @@
 Nothing can be read from the old host, so a member keeps only its name.
 """
 
-from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from clusters.core.errors import Problem
+from clusters.core.hosts.publishing import spans_machines
+from clusters.core.hosts.spread import choose_host
 from clusters.core.members.allocation import allocate_members
+from clusters.core.members.eligibility import address_problems
 from clusters.core.plan.definition import with_member
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, MemberSpec
@@ -42,9 +45,26 @@ class Relocation:
         )
 
     @property
+    def is_published(self) -> bool:
+        """Return whether the members will advertise the addresses of their machines.
+
+        A cluster from one machine does if the user chooses several for it.
+        """
+        chosen = (self.candidates[h] for h in self.hosts if h in self.candidates)
+        can_spread = self.spec.owns_network and not self.remaining_hosts
+        return self.spec.is_published or (can_spread and spans_machines(chosen))
+
+    @property
     def shares_bridge(self) -> bool:
         """Return whether the members' network is limited to a single engine."""
-        return self.spec.capabilities.networks and self.spec.owns_network
+        has_bridge = self.spec.capabilities.networks and self.spec.owns_network
+        return has_bridge and not self.is_published
+
+    @property
+    def needs_one_host(self) -> bool:
+        """Return whether the members reach one another only on a single host."""
+        has_overlay = self.spec.capabilities.networks and not self.spec.owns_network
+        return not (self.is_published or has_overlay)
 
     @property
     def usable(self) -> tuple[str, ...]:
@@ -56,37 +76,48 @@ class Relocation:
             and name not in self.unreachable
             and candidate.facts is not None
             and candidate.facts.usable
+            and not candidate.is_drained
         )
 
     @property
     def eligible_hosts(self) -> tuple[str, ...]:
         """Return the hosts that the panel chooses from automatically."""
-        if self.shares_bridge:
+        if self.needs_one_host:
             is_free = not self.remaining_hosts
             return tuple(h for h in self.usable if is_free or h in self.remaining_hosts)
-        if self.spec.capabilities.networks:
-            known = self.remaining_hosts.union(self.connected)
-            return tuple(h for h in self.usable if h in known)
-        return self.usable
+        known = self.remaining_hosts.union(self.connected)
+        return tuple(
+            host
+            for host in self.usable
+            if (self.spec.owns_network or host in known)
+            and not any(self.address_problems(host))
+        )
+
+    def address_problems(self, host: str) -> Iterator[Problem]:
+        """Check that the other members could dial a member on this host."""
+        if self.is_published:
+            others = self.remaining_hosts.union(self.hosts)
+            yield from address_problems(self.candidates[host], others, self.candidates)
 
 
 def relocate_members(relocation: Relocation) -> ClusterSpec:
     """Return the definition with the members moved to their new hosts.
 
-    They go to the chosen hosts round-robin, or else to those with the fewest members. A
-    member keeps its ports if they are free: clients find it sooner, and the old member
-    cannot take them if it returns on the same machine.
+    They go to the chosen hosts round-robin, or else to the zones and hosts with the
+    fewest members.
     """
     spec, candidates = relocation.spec, dict(relocation.candidates)
-    load = Counter(m.host for m in spec.peers if m.host in relocation.remaining_hosts)
+    occupied = [m.host for m in spec.peers if m.host in relocation.remaining_hosts]
     for number, member in enumerate(relocation.moving_members):
-        host = _choose_host(relocation, number, load)
-        load[host] += 1
-        moved = _move_member(spec, member, host, candidates)
+        host = _choose_host(relocation, number, occupied)
+        occupied.append(host)
+        moved = place_member(spec, member, host, candidates)
         spec = with_member(spec, moved)
         pair = moved.client_port, moved.peer_port
         leased = {**candidates[host].leased, **dict.fromkeys(pair, spec.name)}
         candidates[host] = replace(candidates[host], leased=leased)
+    if relocation.is_published:
+        return _with_published_addresses(spec, candidates)
     return replace(
         spec, bind_address=relocated_bind_address(relocation, spec) or spec.bind_address
     )
@@ -105,46 +136,69 @@ def relocated_bind_address(relocation: Relocation, target: ClusterSpec) -> str |
     return bound if bound in known else now.pop() or LOOPBACK
 
 
-def _choose_host(relocation: Relocation, number: int, load: Counter[str]) -> str:
+def _with_published_addresses(
+    spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
+) -> ClusterSpec:
+    """Publish all members, including those that an unfinished spread had left out."""
+    members = tuple(
+        replace(m, published_address=m.published_address or candidates[m.host].address)
+        for m in spec.members
+    )
+    # Any other bind address belongs to the machine that is gone.
+    bind_address = ANY_ADDRESS if spec.bind_address == ANY_ADDRESS else LOOPBACK
+    return replace(spec, members=members, bind_address=bind_address)
+
+
+def _choose_host(relocation: Relocation, number: int, occupied: Sequence[str]) -> str:
     if relocation.hosts:
         return relocation.hosts[number % len(relocation.hosts)]
-    if relocation.shares_bridge and load:
-        return next(iter(load))
+    if relocation.needs_one_host and occupied:
+        return occupied[0]
 
-    def rank(host: str) -> tuple[int, bool, str]:
-        """Prefer hosts with few members, then those that need no pull."""
+    def needs_pull(host: str) -> bool:
         facts = relocation.candidates[host].facts
-        return load[host], not (facts and facts.versions), host
+        return not (facts and facts.versions)
 
-    return min(relocation.eligible_hosts, key=rank)
+    eligible = sorted(relocation.eligible_hosts, key=needs_pull)
+    return choose_host(eligible, occupied, relocation.candidates)
 
 
-def _move_member(
+def place_member(
     spec: ClusterSpec,
     member: MemberSpec,
     host: str,
     candidates: Mapping[str, HostCandidate],
 ) -> MemberSpec:
+    """Return the member with its location on another host.
+
+    It keeps its ports if they are free: clients find it sooner, and the old member
+    cannot take them if it returns on the same machine.
+    """
     found = allocate_members(spec, 1, candidates, hosts=(host,), name=member.name)[0]
     moved = replace(
         member,
         host=host,
         # An address on the cluster's own network is still free on another engine.
         address=member.address if spec.owns_network else found.address,
+        published_address=found.published_address,
     )
-    if _ports_are_free(spec, member, candidates[host]):
+    if _ports_are_free(spec, moved, candidates):
         return moved
     return replace(moved, client_port=found.client_port, peer_port=found.peer_port)
 
 
 def _ports_are_free(
-    spec: ClusterSpec, member: MemberSpec, candidate: HostCandidate
+    spec: ClusterSpec, member: MemberSpec, candidates: Mapping[str, HostCandidate]
 ) -> bool:
     """Return whether the member's ports are unallocated on the host's machine."""
+    candidate = candidates[member.host]
     others = {
         port for port, cluster in candidate.leased.items() if cluster != spec.name
     }
     for other in spec.members:
-        if other.name != member.name:
+        is_apart = (
+            spec.is_published and candidates[other.host].machine != candidate.machine
+        )
+        if other.name != member.name and not is_apart:
             others |= {other.client_port, other.peer_port}
     return others.isdisjoint((member.client_port, member.peer_port))

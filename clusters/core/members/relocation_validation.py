@@ -4,7 +4,9 @@ from collections.abc import Iterator
 from ipaddress import IPv4Address
 
 from clusters.core.errors import Problem
+from clusters.core.hosts.publishing import no_tls_problem
 from clusters.core.hosts.validation import (
+    drained_host_problems,
     exposed_address_problem,
     mixed_hosts_problem,
     unknown_host_problem,
@@ -89,12 +91,17 @@ def _single_host_problems(relocation: Relocation, host: str) -> Iterator[Problem
     elif candidate.kind != relocation.spec.host_kind:
         yield mixed_hosts_problem()
     else:
-        yield from unusable_host_problems(candidate)
+        found = (*unusable_host_problems(candidate), *drained_host_problems(candidate))
+        yield from found or relocation.address_problems(host)
 
 
 def _address_problems(relocation: Relocation) -> Iterator[Problem]:
-    """Check that all members can share one bind address."""
+    """Warn of newly published ports, or check that all members share an address."""
     target = relocate_members(relocation)
+    if relocation.is_published:
+        if not relocation.spec.is_published:
+            yield no_tls_problem(member.published_address for member in target.members)
+        return
     address = relocated_bind_address(relocation, target)
     if address is None:
         text = say(
@@ -134,8 +141,8 @@ def _no_host_message(relocation: Relocation) -> Text:
             network=relocation.spec.network,
         )
     return say(
-        "Cannot reach {hosts}, and there is no other host for the members. Add one in "
-        "the admin site.",
+        "Cannot reach {hosts}, and there is no other host for the members. Add one on "
+        "the Hosts page.",
         hosts=_unreachable_hosts(relocation),
     )
 

@@ -14,7 +14,12 @@ FIELD = "member"
 
 
 def replace_problems(
-    spec: ClusterSpec, member: MemberSpec, serving: Collection[str], *, is_lost: bool
+    spec: ClusterSpec,
+    member: MemberSpec,
+    serving: Collection[str],
+    *,
+    is_lost: bool,
+    is_host_usable: bool = True,
 ) -> Iterator[Problem]:
     """Yield the problems with a replacement; `serving` names the serving members."""
     if member.role == Role.PROXY:
@@ -50,12 +55,23 @@ def replace_problems(
             ),
         )
     if not is_lost:
-        text = say(
+        text = _not_lost_message(member, is_host_usable=is_host_usable)
+        yield _problem("member_not_lost", text, can_accept=True)
+
+
+def _not_lost_message(member: MemberSpec, *, is_host_usable: bool) -> Text:
+    if is_host_usable:
+        return say(
             "{name} has not lost its data. The panel would set that data aside and "
             "copy it again from the other members.",
             name=member.name,
         )
-        yield _problem("member_not_lost", text, can_accept=True)
+    return say(
+        "{host} is unreachable, but {name} may still have its data, and would catch up "
+        "if the host returned. Once replaced, it cannot rejoin.",
+        host=member.host,
+        name=member.name,
+    )
 
 
 def _no_quorum_message(others: Collection[MemberSpec], down: Collection[str]) -> Text:

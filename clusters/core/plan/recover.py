@@ -11,12 +11,24 @@ from clusters.core.backups.manifest import OWN_SNAPSHOT
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_phases
+from clusters.core.plan.paths import path_check_steps
 from clusters.core.plan.restore import collect_old_data, restore_phases, with_restore
-from clusters.core.spec import ClusterSpec
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 
 # The member fields that change when a member moves to another host.
-LOCATION_FIELDS = ("host", "client_port", "peer_port", "address")
+LOCATION_FIELDS = ("host", "client_port", "peer_port", "address", "published_address")
+
+
+def get_changed_locations(
+    before: ClusterSpec, after: ClusterSpec
+) -> dict[str, dict[str, Any]]:
+    """Return the `places` of a request: the new location of each member that moves."""
+    return {
+        member.name: {name: getattr(member, name) for name in LOCATION_FIELDS}
+        for member in after.members
+        if member != before.member(member.name)
+    }
 
 
 def with_recovery(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
@@ -41,14 +53,20 @@ def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         Step(kind=StepKind.CHECK_HOST, target=host, host=host, cause=cause)
         for host in _new_hosts(spec)
     ]
-    return in_phases((checks, *restore_phases(spec, observed)))
+    pulls, *restore = restore_phases(spec, observed)
+    moved = [m for m in spec.peers if not _ran_there(spec, m)]
+    return in_phases((checks, pulls, path_check_steps(spec, moved), *restore))
 
 
 def _new_hosts(spec: ClusterSpec) -> tuple[str, ...]:
     """Return the hosts whose members all moved there."""
-    previous = {(old.member, old.host) for old in spec.old_data}
     return tuple(
         host
         for host in spec.hosts
-        if all((member.name, host) not in previous for member in spec.on(host))
+        if not any(_ran_there(spec, member) for member in spec.on(host))
     )
+
+
+def _ran_there(spec: ClusterSpec, member: MemberSpec) -> bool:
+    """Return whether the member has old data on its planned host."""
+    return any((d.member, d.host) == (member.name, member.host) for d in spec.old_data)

@@ -13,8 +13,10 @@ from typing import Any
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind, member_step
 from clusters.core.plan.definition import with_member
+from clusters.core.plan.hosts import host_release_steps, network_setup_steps
 from clusters.core.plan.join import image_steps, join_steps
 from clusters.core.plan.order import in_sequence
+from clusters.core.plan.paths import path_check_steps
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 from clusters.core.text import say
 
@@ -24,11 +26,13 @@ _NUMBERED = re.compile(r"(.*-data)-(\d+)")
 def with_replacement(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:
     """Return the definition with the member named in `request` replaced.
 
-    An unfinished earlier attempt is continued if `request` says so or if the new member
-    has not joined yet.
+    The new member gets its location from the request's `places`, if that has one.
+    Otherwise an unfinished earlier attempt is continued if `request` says so or if the
+    new member has not joined yet.
     """
     old = spec.member(request["member"])
-    if old.waits_to_join or request.get("continue"):
+    location = request.get("places", {}).get(old.name, {})
+    if not location and (old.waits_to_join or request.get("continue")):
         return spec
     volume = spec.volume(old)
     new = replace(
@@ -37,9 +41,22 @@ def with_replacement(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSp
         etcd_id="",
         initial_cluster="",
         volume=next_volume(volume),
+        **location,
     )
     old_data = OldData(member=old.name, host=old.host, volume=volume)
-    return replace(with_member(spec, new), old_data=(*spec.old_data, old_data))
+    # A learner that never started has no name, and its peer URL is about to change.
+    is_unnamed = location and old.role == Role.LEARNER and old.etcd_id
+    return replace(
+        with_member(spec, new),
+        old_data=(*spec.old_data, old_data),
+        strangers=(old.etcd_id,) if is_unnamed else (),
+    )
+
+
+def get_former_host(spec: ClusterSpec, member: MemberSpec) -> str:
+    """Return the host that a planned replacement leaves; "" if it stays on its host."""
+    planned = (d.host for d in spec.old_data if d.member == member.name and not d.since)
+    return next((host for host in planned if host != member.host), "")
 
 
 def plan_replace(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -65,6 +82,9 @@ def _checked_replacement_steps(
 ) -> Iterator[Step]:
     cause = say("the other members must keep a quorum")
     yield member_step(member, StepKind.CHECK_MEMBER, cause)
+    for identity in spec.strangers:
+        cause = say("left by an earlier attempt")
+        yield Step(kind=StepKind.REMOVE_UNKNOWN_MEMBER, target=identity, cause=cause)
     yield from replacement_steps(spec, member, observed)
 
 
@@ -72,11 +92,18 @@ def replacement_steps(
     spec: ClusterSpec, member: MemberSpec, observed: ObservedCluster
 ) -> Iterator[Step]:
     """Yield steps that remove what is left of the old member and add the new one."""
+    former = get_former_host(spec, member)
+    left = [replace(member, host=former)] if former else []
     yield from image_steps(spec, member.host, observed)
+    yield from path_check_steps(spec, [member] if former else [])
     if member.waits_to_join:
-        yield member_step(
-            member, StepKind.REMOVE_MEMBER, say("a new member replaces it")
-        )
+        # The new host may have an instance of that name too, from an earlier member.
+        for each in (*left, member):
+            cause = say("a new member replaces it")
+            yield member_step(each, StepKind.REMOVE_MEMBER, cause)
         cause = say("etcd adds a member only after the old one has left")
         yield member_step(member, StepKind.LEAVE_CLUSTER, cause)
+    # Not earlier: a delete finds the network only once the definition has the host.
+    yield from network_setup_steps(spec, [member], observed)
     yield from join_steps(spec, member)
+    yield from host_release_steps(spec, left, observed)

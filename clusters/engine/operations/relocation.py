@@ -1,4 +1,4 @@
-"""Allocate ports for members that move off an unreachable host.
+"""Allocate ports for members that a recovery or replacement moves to another host.
 
 They hold ports on both the old and the new host until it is known where they serve.
 """
@@ -51,11 +51,12 @@ def _allocate_member_ports(
         port
         for other in spec.members
         if other.name != member.name
+        and spec.address_of(other) == spec.address_of(member)
         for port in (other.client_port, other.peer_port)
     }
     for _ in range(_MAX_ATTEMPTS):
         is_free = taken.isdisjoint(pair)
-        if is_free and not driver.busy_ports(spec.bind_address, pair):
+        if is_free and not driver.busy_ports(spec.bind_address_of(member), pair):
             moved = replace(member, client_port=pair[0], peer_port=pair[1])
             if _lease_ports(row, moved):
                 return with_member(spec, moved)

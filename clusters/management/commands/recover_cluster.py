@@ -1,7 +1,8 @@
 """Recover a cluster that has lost most of its members, from the command line."""
 
 from argparse import Namespace
-from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -13,15 +14,18 @@ from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
+from clusters.management.tables import format_table
 from clusters.models.operation import Via
-from clusters.queries import OperationProgress
+from clusters.queries import OperationProgress, RecoveryView
+from clusters.queries.backups.recovery_preview import SurvivorView
+from clusters.queries.texts import translate
 
 
 class Command(OperationStartCommand):
     """Saves the surviving data before it changes anything."""
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
-    examples = ("shop --wait", "shop --hosts rack2 --wait")
+    examples = ("shop --dry-run", "shop --wait", "shop --hosts rack2 --wait")
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -42,14 +46,22 @@ class Command(OperationStartCommand):
             metavar="CODE",
             help=_("can_return, if members that still have data will not return"),
         )
+        parser.add_argument(
+            "--dry-run",
+            action="store_true",
+            help=_("print the plan and change nothing"),
+        )
         add_keep_revision(parser)
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         actor = Actor(user=None, via=Via.COMMAND)
         hosts = [name for part in args.hosts for name in part.split(",") if name]
+        found = queries.preview_recovery(args.name, hosts)
+        if args.dry_run:
+            return self._print_dry_run(args, found)
         if not args.json:
-            self._print_preview(args.name, hosts)
+            self._print_preview(found)
         question = _("Type %s to recreate all of its members: ")
         confirm = read_confirmation(self, args, args.name, question)
         operation = with_accepted_warnings(
@@ -61,15 +73,28 @@ class Command(OperationStartCommand):
                 confirm=confirm,
                 accept=codes,
                 hosts=hosts,
+                shown=found.fingerprint if args.confirm is None else "",
                 raise_revision=not args.keep_revision,
             ),
             _("Do it anyway? [y/N] "),
         )
         return self.report_operation(args, operation)
 
-    def _print_preview(self, name: str, hosts: Sequence[str]) -> None:
+    def _print_dry_run(self, args: Namespace, found: RecoveryView) -> ExitCode:
+        if args.json:
+            self.print_json(_as_json(found))
+        else:
+            headings = (_("MEMBER"), _("HOST"), _("DATA"), _("ENDPOINT"))
+            for line in format_table([headings, *map(_member_row, found.members)]):
+                self.print_line(line)
+            self._print_preview(found)
+            for problem in found.problems:
+                self.print_line(f"{problem.code}: {translate(problem.text)}")
+        is_rejected = any(not problem.can_accept for problem in found.problems)
+        return ExitCode.BAD_INPUT if is_rejected else ExitCode.DONE
+
+    def _print_preview(self, found: RecoveryView) -> None:
         """Print the members that move to another host, and the writes at risk."""
-        found = queries.preview_recovery(name, hosts)
         for member in found.members:
             if member.goes_to:
                 params = {
@@ -85,7 +110,8 @@ class Command(OperationStartCommand):
                 _("All members will then run on one machine: %s.") % found.lone_host
             )
         if all(problem.can_accept for problem in found.problems):
-            self.print_line(found.lost)
+            for line in filter(None, (found.lost, found.risk)):
+                self.print_line(line)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s is serving again.") % progress.cluster)
@@ -99,3 +125,24 @@ class Command(OperationStartCommand):
                 "%s is unreachable. Its old members will be stopped when it returns."
             )
             self.print_line(message % host)
+
+
+def _member_row(member: SurvivorView) -> tuple[str, ...]:
+    data = _("unreachable") if member.has_data else _("missing")
+    if member.answers:
+        data = _("intact, revision %(revision)s") % {"revision": member.revision}
+    elif member.is_left:
+        data = _("intact")
+    elif member.is_damaged:
+        data = _("damaged")
+    return member.name, member.host, data, member.endpoint
+
+
+def _as_json(found: RecoveryView) -> dict[str, Any]:
+    """Serialize the preview without its internal fields."""
+    problems = [
+        {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
+        for p in found.problems
+    ]
+    data = {**asdict(found), "problems": problems}
+    return {k: value for k, value in data.items() if k not in {"request", "places"}}

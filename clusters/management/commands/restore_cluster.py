@@ -71,13 +71,17 @@ class Command(OperationStartCommand):
         found = find_snapshot(args.snapshot)
         settings = parse_restore_settings(args)
         if args.new_name:
-            operation = actions.restore_as_new(
-                actor,
-                found,
-                args.new_name,
-                hosts=args.host,
-                accept=args.accept,
-                settings=replace(settings, raise_revision=not args.keep_revision),
+            operation = with_accepted_warnings(
+                self,
+                args,
+                lambda codes: actions.restore_as_new(
+                    actor,
+                    found,
+                    args.new_name,
+                    hosts=args.host,
+                    accept=codes,
+                    settings=replace(settings, raise_revision=not args.keep_revision),
+                ),
             )
             return self.report_operation(args, operation)
         settings.refuse_in_place()

@@ -6,15 +6,19 @@ from datetime import datetime
 from typing import Any
 from urllib.parse import urlsplit
 
-from clusters.core.backups.recovery_messages import describe_stale_survivor
+from clusters.core.backups.recovery_messages import (
+    describe_stale_survivor,
+    describe_superseded_risk,
+)
 from clusters.core.errors import Problem
 from clusters.core.etcd.topology import quorum
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.hosts.access import Authentication
 from clusters.core.members.relocation import Relocation, relocate_members
 from clusters.core.network.engine_address import is_local_url
-from clusters.core.plan.recover import LOCATION_FIELDS
-from clusters.core.spec import ClusterSpec, Role
+from clusters.core.plan.recover import get_changed_locations
+from clusters.core.spec import ANY_ADDRESS, LOOPBACK, ClusterSpec, Role
 from clusters.models import Host, Member, Snapshot
 from clusters.queries.backups.recovery_reports import describe_lost_writes
 from clusters.queries.backups.recovery_validation import (
@@ -33,7 +37,7 @@ class SurvivorView:
     """One member of a cluster without a quorum, and the state of its data.
 
     `answers` means that it still runs, in which case its `revision` is known. `goes_to`
-    is its new host if its own is unreachable.
+    is its new host if its own is unreachable, and `endpoint` its address afterwards.
     """
 
     name: str
@@ -45,6 +49,7 @@ class SurvivorView:
     revision: int = 0
     goes_to: str = ""
     is_damaged: bool = False
+    endpoint: str = ""
 
     @property
     def is_left(self) -> bool:
@@ -59,7 +64,8 @@ class RecoveryView:
     `can_return` means that enough members have data to lose nothing once they run
     again. `lost` describes what may be missing. `snapshot` is the source if no member
     has data. `lone_host` is set if members from several hosts would end up on one.
-    `places` are the hosts to choose from.
+    `places` are the hosts to choose from. `risk` describes what the members on
+    unreachable hosts can do until the panel disables them.
     """
 
     cluster: str
@@ -70,14 +76,23 @@ class RecoveryView:
     lost: str = ""
     snapshot: SnapshotRow | None = None
     lone_host: str = ""
+    risk: str = ""
     places: tuple[str, ...] = ()
     request: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def fingerprint(self) -> str:
-        """Return a value that changes when the recovery would use other data."""
+        """Return a value that changes with the recovery's data and new hosts."""
         survivors = ",".join(member.name for member in self.left)
-        return self.snapshot.id if self.snapshot else survivors
+        source = self.snapshot.id if self.snapshot else survivors
+        hosts = ",".join(member.goes_to for member in self.members if member.goes_to)
+        return f"{source}@{hosts}" if hosts else source
+
+    def is_as_shown(self, shown: str, *, has_chosen_hosts: bool) -> bool:
+        """Compare with the fingerprint that a user saw, who may then choose hosts."""
+        if has_chosen_hosts:
+            return shown.partition("@")[0] == self.fingerprint.partition("@")[0]
+        return shown == self.fingerprint
 
     @property
     def has_quorum(self) -> bool:
@@ -101,7 +116,7 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
     spec = cluster.to_spec()
     rows = cluster.members.select_related("host__observation", "observation")
     voters = [row for row in rows if row.role != Role.PROXY and row.counts]
-    relocation = _relocation(spec, voters, hosts)
+    relocation = _relocation(spec, [r for r in rows if r.role != Role.PROXY], hosts)
     members = tuple(_survivor(row) for row in voters)
     needed = quorum(len(members))
     with_data = [m for m in members if m.has_data and m.is_host_usable]
@@ -130,9 +145,22 @@ def preview_recovery(name: str, hosts: Sequence[str] = ()) -> RecoveryView:
         or describe_lost_writes(reached, known_revision),
         snapshot=snapshot_row(snapshot.pk) if snapshot else None,
         lone_host=_single_host(spec, target),
+        risk=_describe_risk(members, is_paused=cluster.hands_off),
         places=relocation.usable if relocation.moving_members else (),
         request=_build_request(relocation, target, members, reached, snapshot),
     )
+
+
+def _describe_risk(members: Collection[SurvivorView], *, is_paused: bool) -> str:
+    hosts = [member.host for member in members if not member.is_host_usable]
+    if not hosts:
+        return ""
+    risk = describe_superseded_risk(
+        ", ".join(dict.fromkeys(hosts)),
+        is_majority=len(hosts) >= quorum(len(members)),
+        is_paused=is_paused,
+    )
+    return translate(risk)
 
 
 def _describe_downtime(voters: Collection[Member]) -> str:
@@ -157,27 +185,33 @@ def _down_since(row: Member) -> datetime | None:
 
 
 def _relocation(
-    spec: ClusterSpec, voters: Collection[Member], hosts: Sequence[str]
+    spec: ClusterSpec, peers: Collection[Member], hosts: Sequence[str]
 ) -> Relocation:
     same_network = Member.objects.filter(cluster__network=spec.network or None)
     rows = Host.objects.all()
     return Relocation(
         spec=spec,
         unreachable=frozenset(
-            row.host.name for row in voters if not _is_usable(row.host)
+            row.host.name for row in peers if not _is_usable(row.host)
         ),
         candidates=host_candidates(),
         hosts=tuple(hosts),
         connected=frozenset(same_network.values_list("host__name", flat=True)),
-        machines={host.name: _machine(host) for host in rows},
+        machines={host.name: _machine(host, spec) for host in rows},
     )
 
 
-def _machine(host: Host) -> str:
-    """Return the host's address or name, or "" for the panel's own machine."""
+def _machine(host: Host, spec: ClusterSpec) -> str:
+    """Return the host's address or name; "" if members there can stay on loopback.
+
+    They can on the panel's own machine, and where it has an SSH connection.
+    """
     if "://" not in host.address or is_local_url(host.address):
         return ""
-    return urlsplit(host.address).hostname or ""
+    has_ssh = host.authentication in {Authentication.PANEL_KEY, Authentication.OWN_KEY}
+    if has_ssh and spec.bind_address in {LOOPBACK, ANY_ADDRESS}:
+        return ""
+    return host.advertise_address or urlsplit(host.address).hostname or ""
 
 
 def _survivor(row: Member) -> SurvivorView:
@@ -203,8 +237,9 @@ def _is_usable(host: Host) -> bool:
 
 
 def _with_new_host(member: SurvivorView, target: ClusterSpec) -> SurvivorView:
-    host = target.member(member.name).host
-    return member if host == member.host else replace(member, goes_to=host)
+    new = target.member(member.name)
+    goes_to = "" if new.host == member.host else new.host
+    return replace(member, goes_to=goes_to, endpoint=target.endpoint(new))
 
 
 def _single_host(current: ClusterSpec, target: ClusterSpec) -> str:
@@ -220,12 +255,7 @@ def _build_request(
     snapshot: Snapshot | None,
 ) -> dict[str, Any]:
     """Build the operation's request, including what its report will need."""
-    moving = {member.name for member in relocation.moving_members}
-    placements = {
-        member.name: {name: getattr(member, name) for name in LOCATION_FIELDS}
-        for member in target.members
-        if member.name in moving
-    }
+    placements = get_changed_locations(relocation.spec, target)
     found: dict[str, Any] = {
         "reached": {"revision": reached.revision, "seen_at": reached.seen_at},
         "gone": [m.name for m in members if not m.has_data and not m.is_damaged],

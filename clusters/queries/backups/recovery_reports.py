@@ -90,7 +90,9 @@ def recovery_report(name: str) -> RecoveryReport | None:
         moved=tuple(
             (name, host, current_hosts[name])
             for name, host in found["places"].items()
-            if name in moved and name in current_hosts
+            if name in moved
+            and name in current_hosts
+            and moved[name].get("host") != host
         ),
         left=_previous_data(cluster, last),
         hands_off=cluster.hands_off,

@@ -116,7 +116,7 @@ def _choose_release(manifest: Manifest, hosts: Sequence[str]) -> str:
 
 
 def _existing_hosts(hosts: Sequence[Any]) -> tuple[str, ...]:
-    """Return the same hosts, or () if any of them no longer exists."""
+    """Return the same hosts, or () if any of them no longer exists or is drained."""
     names = tuple(host for host in hosts if isinstance(host, str))
-    existing = set(Host.objects.filter(name__in=names).values_list("name", flat=True))
-    return names if existing == set(names) else ()
+    rows = Host.objects.filter(name__in=names, is_drained=False)
+    return names if set(rows.values_list("name", flat=True)) == set(names) else ()

@@ -1,15 +1,24 @@
 """Preview the replacement of a member: its plan and validation problems."""
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from django.utils.translation import gettext as _
 
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.health.lost_data import is_lost
+from clusters.core.members.eligibility import get_eligible_hosts
 from clusters.core.members.fault_tolerance import (
     FaultTolerance,
     compute_fault_tolerance,
 )
 from clusters.core.members.replacement import replace_problems
+from clusters.core.members.replacement_host import (
+    choose_replacement_host,
+    locate_replacement,
+    replacement_host_problems,
+)
 from clusters.core.observed import (
     HostFacts,
     ObservedCluster,
@@ -20,12 +29,15 @@ from clusters.core.observed import (
     RunState,
 )
 from clusters.core.plan import format_plan
+from clusters.core.plan.definition import with_member
+from clusters.core.plan.recover import get_changed_locations
 from clusters.core.plan.replace import plan_replace, with_replacement
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation
-from clusters.queries.members.confirmation import plan_fingerprint
+from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.members.confirmation import SettingChange, plan_fingerprint
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
 
@@ -35,7 +47,9 @@ class Replacement:
     """The preview of a member replacement, based on the last health check.
 
     `continues` means that an earlier attempt got stuck after the new member joined.
-    `ledger` is the fault tolerance before, during and after it.
+    `ledger` is the fault tolerance before, during and after it. The new member runs on
+    `host` and serves at `endpoint`; the old one has `old_host` and `old_endpoint`.
+    `places` are the hosts to choose from.
     """
 
     cluster: str
@@ -49,10 +63,27 @@ class Replacement:
     steps: tuple[PlannedStep, ...]
     text: str
     fingerprint: str = ""
+    old_host: str = ""
+    endpoint: str = ""
+    old_endpoint: str = ""
+    places: tuple[str, ...] = ()
+    request: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def settings(self) -> tuple[SettingChange, ...]:
+        """Return the changes to the member's location."""
+        rows = (
+            SettingChange(_("Host"), self.old_host, self.host),
+            SettingChange(_("Endpoint"), self.old_endpoint, self.endpoint),
+        )
+        return tuple(row for row in rows if row.old != row.new)
 
 
-def preview_replacement(name: str, member: str) -> Replacement:
-    """Return the plan and its problems; NotFoundError for unknown names."""
+def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
+    """Return the plan and its problems; NotFoundError for unknown names.
+
+    Without `host`, the member stays on its host unless that is unusable or drained.
+    """
     if cluster := Cluster.objects.filter(name=name).first():
         member = resolve_member_name(cluster.to_spec(), member)
     row = (
@@ -77,27 +108,47 @@ def preview_replacement(name: str, member: str) -> Replacement:
         if observation.facts.get("serves")
     }
     has_lost = member in observations and _has_lost_data(observations[member])
-    continues = spec.member(member).role == Role.LEARNER and not has_lost
-    target = with_replacement(spec, {"member": member, "continue": continues})
-    steps = plan_replace(target, assumed_state(target))
-    tolerance = compute_fault_tolerance(spec, target, serving, steps)
-    result = {"member": member, "continue": continues}
+    old, candidates = spec.member(member), host_candidates()
+    host = host or choose_replacement_host(spec, old, candidates)
+    host_problems = tuple(replacement_host_problems(spec, old, host, candidates))
+    new = old if host_problems else locate_replacement(spec, old, host, candidates)
+    is_unfinished = old.role == Role.LEARNER
+    continues = is_unfinished and not has_lost and new == old
+    request: dict[str, Any] = {"member": member, "continue": continues}
+    if new != old:
+        request["places"] = get_changed_locations(spec, with_member(spec, new))
+    target = with_replacement(spec, request)
+    new_hosts = set(target.hosts) - set(spec.hosts)
+    missing_image = hosts_without_release(spec, new_hosts, candidates)
+    steps = plan_replace(target, assumed_state(target, (), missing_image, new_hosts))
+    tolerance = replace(
+        compute_fault_tolerance(spec, target, serving, steps),
+        now=compute_fault_tolerance(spec, spec, serving, ()).now,  # on the old host
+    )
+    problems = replace_problems(
+        spec,
+        old,
+        serving,
+        is_lost=has_lost or is_unfinished,
+        is_host_usable=candidates[old.host].is_usable,
+    )
     return Replacement(
         cluster=name,
         member=member,
-        host=row.host.name,
+        host=new.host,
         generation=row.cluster.generation,
         is_lost=has_lost,
         continues=continues,
         ledger=tolerance,
-        problems=tuple(
-            replace_problems(
-                spec, spec.member(member), serving, is_lost=has_lost or continues
-            )
-        ),
+        problems=(*(replace(p, field="host") for p in host_problems), *problems),
         steps=tuple(map(planned_step, steps)),
         text=format_plan(steps),
-        fingerprint=plan_fingerprint(row.cluster, tolerance, result),
+        fingerprint=plan_fingerprint(row.cluster, tolerance, request),
+        old_host=old.host,
+        endpoint=spec.endpoint(new),
+        old_endpoint=spec.endpoint(old),
+        places=get_eligible_hosts(spec, candidates),
+        request=request,
     )
 
 

@@ -11,12 +11,15 @@ from clusters import actions, queries
 from clusters.core.backups.restore_settings import RestoreSettings, raised_quota
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.etcd.options import OPTIONS
+from clusters.core.hosts.default_host import with_default_host
 from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.core.reconfiguration.options import QUOTA
+from clusters.core.request import ClusterRequest, HostCandidate
 from clusters.core.text import say
 from clusters.forms import request_fields
 from clusters.models import Operation
 from clusters.queries.backups.restore_request import default_request
+from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.texts import translate
 from clusters.web.option_forms import PREFIX, BaseOptionsForm
 from clusters.web.responses import get_actor
@@ -69,6 +72,7 @@ def submit(request: HttpRequest, snapshot_id: UUID) -> Operation:
         get_actor(request),
         snapshot_id,
         form.cleaned_data["name"],
+        hosts=request.POST.getlist("hosts"),
         accept=request.POST.getlist("accept"),
         settings=form.settings(),
     )
@@ -92,6 +96,7 @@ def form_context(
     context = {
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
+        "hosts": _host_choices(request, default),
     }
     if not _was_sent(request):
         return {**context, "form": RestoreForm(values), "raised_quota": quota}
@@ -103,6 +108,21 @@ def form_context(
     warnings = {problem.code: False for problem in problems if problem.can_accept}
     warnings |= dict.fromkeys(request.POST.getlist("accept"), True)
     return {**context, "form": form, "warnings": list(warnings.items())}
+
+
+def _host_choices(
+    request: HttpRequest, default: ClusterRequest
+) -> list[tuple[HostCandidate, bool]]:
+    """Return the hosts to offer, each with whether it is chosen."""
+    candidates = host_candidates()
+    chosen = with_default_host(default, candidates).hosts
+    if _was_sent(request):
+        chosen = tuple(request.POST.getlist("hosts")) or chosen
+    return [
+        (host, name in chosen)
+        for name, host in sorted(candidates.items())
+        if name in chosen or (host.is_usable and not host.is_drained)
+    ]
 
 
 def _was_sent(request: HttpRequest) -> bool:

@@ -24,7 +24,7 @@ from clusters.core.plan import StepKind
 from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import Text
 from clusters.models.operation import OperationKind
-from clusters.queries import MemberChange
+from clusters.queries import MemberChange, Replacement
 from clusters.queries.texts import translate
 from clusters.web.option_forms import OptionsForm
 from clusters.web.parameters import clean_text, parse_number, text_param
@@ -192,6 +192,9 @@ def _render_change(
     text = next(variants, action.page)
     problems = _unattached_problems(plan, options) if options else plan.problems
     fields = [_field(call, argument, plan) for argument in action.arguments]
+    inputs = [field for field in fields if not field.is_flag]
+    if isinstance(plan, Replacement) and not call.values["host"]:
+        inputs = inputs if set(plan.places) - {plan.old_host} else []
     context = {
         "change": plan,
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
@@ -201,7 +204,7 @@ def _render_change(
         "button": _fill_placeholders(text.button, plan),
         "icon_of_button": text.icon,
         "foot": translate(text.footnote),
-        "inputs": [field for field in fields if not field.is_flag],
+        "inputs": inputs,
         "flags": [field for field in fields if field.is_flag],
         "refusals": [translate(p.text) for p in problems if not p.can_accept],
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],

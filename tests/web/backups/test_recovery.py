@@ -36,6 +36,7 @@ def test_page_shows_lost_members_and_their_new_host(visitor, lost):
     assert page.text.count("unreachable") == 2
     assert "All members will run on docker." in page.text
     assert "Can rack0, rack1 come back with the disk intact?" in page.text
+    assert "may still form a quorum" in page.root.id("superseded-risk").text
 
 
 def test_recovery_requires_the_name_as_confirmation(visitor, lost):

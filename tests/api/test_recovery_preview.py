@@ -1,0 +1,69 @@
+"""Dry runs of a recovery and of a replacement on another host."""
+
+import pytest
+
+from clusters.models import Observation, Operation
+from tests import builders
+
+RECOVER = "/clusters/a/recover/"
+
+
+@pytest.fixture
+def cluster(db):
+    """Create a healthy cluster on the hosts m1 to m3, and the free host m4."""
+    hosts = [builders.host_row(f"m{number}") for number in range(1, 5)]
+    for number, host in enumerate(hosts, 1):
+        host.address, host.advertise_address = f"tcp://m{number}", f"10.0.0.{number}"
+        host.save()
+    row = builders.cluster_row("a", host=hosts[0])
+    for member, host in zip(row.members.all(), hosts, strict=False):
+        member.host, member.published_address = host, host.advertise_address
+        member.save()
+    Observation.keep("healthy", {}, cluster=row)
+    return builders.record_observations(row)
+
+
+@pytest.fixture
+def lost(cluster):
+    first, *others = cluster.members.all()
+    Observation.keep("started", {"serves": False, "id": "1"}, member=first)
+    for member in others:
+        Observation.keep("unreachable", {"serves": False}, member=member)
+        facts = builders.facts(usable=False).as_json()
+        Observation.keep("unusable", facts, host=member.host)
+
+
+def test_a_dry_run_shows_the_recovery_and_changes_nothing(api, lost):
+    plan = api.post(f"{RECOVER}?dry_run=true").json()
+    assert [(m["is_available"], m["new_host"]) for m in plan["members"]] == [
+        (True, ""),
+        (False, "m4"),
+        (False, "m1"),
+    ]
+    assert plan["members"][1]["endpoint"] == "10.0.0.4:20001"
+    assert (plan["unreachable_hosts"], plan["errors"]) == (["m2", "m3"], {})
+    assert "may still form a quorum" in plan["risk"]
+    assert not Operation.objects.exists()
+    assert api.post(RECOVER, {"confirm": "a", "shown": "etcd2"}).status_code == 409
+    body = {"confirm": "a", "shown": plan["fingerprint"]}
+    assert api.post(RECOVER, body).status_code == 202
+
+
+def test_a_dry_run_lists_the_errors_of_a_recovery(api, lost):
+    plan = api.post(f"{RECOVER}?dry_run=true", {"hosts": ["m9"]}).json()
+    assert [error["code"] for error in plan["errors"]["hosts"]] == ["host_unknown"]
+    assert "confirm" in api.post(RECOVER, {}).json()["errors"]
+
+
+def test_a_replacement_takes_a_host(api, cluster):
+    path = "/clusters/a/members/etcd2/replace/"
+    plan = api.post(f"{path}?dry_run=true", {"host": "m4"}).json()
+    assert (plan["old_endpoint"], plan["endpoint"]) == (
+        "10.0.0.2:20001",
+        "10.0.0.4:20001",
+    )
+    refused = api.post(path, {"host": "m9", "accept": ["member_not_lost"]}).json()
+    assert refused["errors"]["host"][0]["code"] == "host_unknown"
+    accepted = api.post(path, {"host": "m4", "accept": ["member_not_lost"]})
+    assert accepted.status_code == 202
+    assert Operation.objects.get().request["places"]["etcd2"]["host"] == "m4"
