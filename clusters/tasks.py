@@ -1,32 +1,52 @@
-"""Celery tasks. Any task message may be delivered twice, or not at all."""
+"""Celery tasks. Any task message may be delivered twice, or not at all.
+
+Senders use the shared queues. A worker that gets work for a process host that it does
+not have forwards the message to the queue of the workers that do.
+"""
 
 import os
 import uuid
 from collections.abc import Callable
+from typing import Any
 
 from billiard.process import current_process
 from celery import shared_task
+from django.db.models import QuerySet
 
-from clusters.engine import credential_tests, shutdown, sweep, wiring
+from clusters.engine import credential_tests, routing, shutdown, sweep, wiring
 from clusters.engine.backups import destination_sync, scheduler, sync_process
 from clusters.engine.discovery import store_monitor, token_requests
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
-from clusters.models import Operation
+from clusters.models import (
+    Check,
+    Cluster,
+    DiscoveryToken,
+    Host,
+    LoginTrial,
+    Operation,
+    Store,
+)
 
 # A health check that no worker took within this many seconds is dropped.
 WATCH_EXPIRES = 10
+# A worker that starts later than this finds its work by polling.
+FORWARD_EXPIRES = 60
 
 
 @shared_task(soft_time_limit=3500, time_limit=3600)
 def run_operation(operation_id: str) -> None:
     """Advance one operation. The time limit allows for a slow image pull."""
-    dispatch.advance_operation(uuid.UUID(operation_id))
+    if not dispatch.advance_operation(uuid.UUID(operation_id)):
+        for row in Operation.claimable().filter(pk=operation_id):
+            _forward(run_operation, operation_id, routing.find_host_of_operation(row))
 
 
 @shared_task
 def run_check(check_id: str) -> None:
-    check_runner.run_check(uuid.UUID(check_id))
+    if not check_runner.run_check(uuid.UUID(check_id)):
+        for row in Check.objects.filter(pk=check_id):
+            _forward(run_check, check_id, routing.find_host_of_spec(row.spec))
 
 
 @shared_task(name="clusters.tasks.sweep")
@@ -36,9 +56,17 @@ def sweep_once() -> None:
 
 
 @shared_task
-def watch_hosts() -> None:
+def watch_hosts(*, forwarded: bool = False) -> None:
     """Check all hosts now; the health monitor does the periodic checks."""
     sweep.record_periodic_task()
+    if forwarded:
+        sweep.check_hosts(only_processes=True)
+        return
+    if _is_delivered(watch_hosts):
+        for queue in {*map(routing.queue_of, routing.foreign_hosts())} - {""}:
+            watch_hosts.apply_async(
+                kwargs={"forwarded": True}, queue=queue, expires=WATCH_EXPIRES
+            )
     sweep.check_hosts()
 
 
@@ -48,16 +76,17 @@ def watch_clusters() -> None:
 
     A worker skips the clusters that a health monitor has claimed.
     """
-    if watch_clusters.request.called_directly or watch_clusters.request.is_eager:
-        sweep.check_clusters()
-    else:
+    if _is_delivered(watch_clusters):
         sweep.check_unclaimed()
+    else:
+        sweep.check_clusters()
     store_monitor.observe_stores()
 
 
 @shared_task
 def watch_cluster(cluster_id: str) -> None:
     """Observe one cluster for a request that waits for the result."""
+    _forward_by_cluster(watch_cluster, cluster_id, Cluster.objects.values_list("pk"))
     sweep.check_without_repair(uuid.UUID(cluster_id))
 
 
@@ -77,7 +106,7 @@ def visit_place(place_id: int) -> None:
     """
     if not wiring.get_snapshot_catalog().is_usable():
         return
-    if visit_place.request.called_directly or visit_place.request.is_eager:
+    if not _is_delivered(visit_place):
         destination_sync.sync_destination(
             place_id, wiring.get_snapshot_catalog(), shutdown.is_stop_requested
         )
@@ -99,19 +128,48 @@ def _maintain_snapshots() -> None:
 
 @shared_task
 def watch_store(store_id: str) -> None:
+    _forward_by_cluster(watch_store, store_id, Store.objects.values_list("cluster"))
     store_monitor.observe_store(int(store_id))
 
 
 @shared_task
 def settle_token(token_id: str) -> None:
     """Create a requested discovery token, or delete the keys of a revoked one."""
+    clusters = DiscoveryToken.objects.values_list("store__cluster")
+    _forward_by_cluster(settle_token, token_id, clusters)
     token_requests.process_token(uuid.UUID(token_id))
 
 
 @shared_task
 def settle_login(trial_id: str) -> None:
     """Test etcd credentials for a request that waits for the result."""
+    clusters = LoginTrial.objects.values_list("cluster")
+    _forward_by_cluster(settle_login, trial_id, clusters)
     credential_tests.run_credential_test(uuid.UUID(trial_id))
+
+
+def get_own_queues() -> tuple[str, ...]:
+    """Return the queues to which other workers forward this machine's work."""
+    return wiring.get_worker_identity().queues
+
+
+def _is_delivered(task: Any) -> bool:
+    """Return whether a worker runs the task for a message, not by a direct call."""
+    return not (task.request.called_directly or task.request.is_eager)
+
+
+def _forward(task: Any, subject: str, host: Host | None) -> None:
+    """Send the task to the workers that have this foreign host, if there is one."""
+    if host is not None and _is_delivered(task) and (queue := routing.queue_of(host)):
+        task.apply_async((subject,), queue=queue, expires=FORWARD_EXPIRES)
+
+
+def _forward_by_cluster(
+    task: Any, subject: str, clusters: QuerySet[Any, tuple[Any]]
+) -> None:
+    """Forward the task if the cluster in the subject's row is on a foreign host."""
+    for (cluster_id,) in clusters.filter(pk=subject):
+        _forward(task, subject, routing.find_host_of_cluster(cluster_id))
 
 
 def enqueue_pending() -> None:
@@ -183,7 +241,7 @@ def reconcile(
 
 def has_work() -> bool:
     """Return whether an operation is waiting for a worker."""
-    return Operation.claimable().exists()
+    return Operation.claimable().exclude(routing.foreign_operations()).exists()
 
 
 # The names that earlier releases exported.

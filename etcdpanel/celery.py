@@ -5,7 +5,7 @@ import os
 from typing import Any
 
 from celery import Celery
-from celery.signals import setup_logging, task_prerun
+from celery.signals import celeryd_after_setup, setup_logging, task_prerun
 
 from etcdpanel import home
 
@@ -21,6 +21,15 @@ app.steps["worker"].add("etcdpanel.monitor:MonitorStep")
 @setup_logging.connect(weak=False)
 def keep_django_logging(**_: Any) -> None:
     """Keep Django's logging configuration, so that all processes share it."""
+
+
+@celeryd_after_setup.connect(weak=False)
+def consume_own_queues(**_: Any) -> None:
+    """Also consume the work that other workers forward to this machine."""
+    from clusters.tasks import get_own_queues  # Django is set up by now
+
+    for queue in get_own_queues():
+        app.amqp.queues.select_add(queue)
 
 
 @task_prerun.connect(weak=False)

@@ -60,6 +60,17 @@ def choice(name: str, *, default: str, choices: tuple[str, ...]) -> str:
     return value
 
 
+def label(name: str) -> str:
+    """Return a short name in lower case, or "" if it is unset."""
+    value = text(name).strip().lower()
+    if value and re.fullmatch(r"[a-z0-9][a-z0-9._-]{0,62}", value) is None:
+        raise_invalid(
+            f"{name} must have at most 63 letters, digits, dots, hyphens and "
+            f"underscores, and begin with a letter or digit, not {value!r}"
+        )
+    return value
+
+
 def names(name: str) -> list[str]:
     """Return a comma-separated list."""
     return [part.strip() for part in text(name).split(",") if part.strip()]

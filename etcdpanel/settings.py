@@ -39,6 +39,7 @@ PANEL_LEASE_SECONDS = env.integer(
 PANEL_BOOTSTRAP_SECONDS = env.integer(
     "ETCDPANEL_BOOTSTRAP_SECONDS", default=60, least=1, maximum=3600
 )
+PANEL_WORKER_NAME = env.label("ETCDPANEL_WORKER_NAME")
 PANEL_WORKER_THREADS = env.integer(
     "ETCDPANEL_WORKER_THREADS", default=8, least=1, maximum=64
 )

@@ -4,13 +4,14 @@ import uuid
 from datetime import timedelta
 
 from django.db import transaction
+from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
-from clusters.engine import wiring
+from clusters.engine import routing, wiring
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.authentication import no_quorum_auth_error
@@ -24,14 +25,14 @@ _MESSAGE_GRACE_PERIOD = timedelta(seconds=1)
 def get_pending_credential_tests() -> list[uuid.UUID]:
     """Return the tests whose message was lost, and delete expired ones."""
     LoginTrial.objects.filter(created_at__lt=Now() - LIFETIME).delete()
-    pending = LoginTrial.objects.filter(state=CredentialTestState.ASKED)
+    pending = _own_tests().filter(state=CredentialTestState.ASKED)
     late = pending.filter(created_at__lt=Now() - _MESSAGE_GRACE_PERIOD)
     return list(late.values_list("pk", flat=True))
 
 
 def run_credential_test(trial_id: uuid.UUID) -> None:
     """Test credentials and store them only if etcd accepts them. Idempotent."""
-    rows = LoginTrial.objects.select_related("cluster")
+    rows = _own_tests().select_related("cluster")
     attempt = rows.filter(pk=trial_id, state=CredentialTestState.ASKED).first()
     if attempt is None:
         return
@@ -50,6 +51,10 @@ def run_credential_test(trial_id: uuid.UUID) -> None:
         if attempt.end(CredentialTestState.KEPT):
             clusters = Cluster.objects.filter(pk=attempt.cluster_id)
             clusters.update(sealed_login=attempt.sealed_login)
+
+
+def _own_tests() -> QuerySet[LoginTrial]:
+    return LoginTrial.objects.exclude(routing.on_foreign_host("cluster"))
 
 
 def _authenticate(spec: ClusterSpec, login: EtcdLogin) -> None:

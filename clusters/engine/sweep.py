@@ -19,19 +19,19 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.plan.discovery import dns_repair_steps
 from clusters.core.plan.lifecycle import joining_members, restartable_members
 from clusters.core.recommendations.action import MAX_REPAIRS
-from clusters.core.spec import ClusterSpec
+from clusters.core.spec import ClusterSpec, HostKind
 from clusters.core.text import Text, say
-from clusters.engine import wiring
+from clusters.engine import routing, wiring
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import automation, claims, full_check, repair_report
 from clusters.engine.health.threads import database_slot
+from clusters.engine.hosts import ownership
 from clusters.engine.hosts.volume_data import has_formed
 from clusters.engine.lease.takeover import release_abandoned_operations
 from clusters.models import (
     Check,
     Cluster,
     DiscoveryToken,
-    Host,
     Installation,
     Observation,
     Operation,
@@ -73,7 +73,8 @@ def enqueue_due_operations(enqueue: Enqueue) -> int:
         return 0
     count = 0
     not_enqueued = Q(rung_at=None) | Q(rung_at__lt=Now() - REENQUEUE_AFTER)
-    waiting = Operation.claimable().filter(not_enqueued).order_by("next_run_at")
+    own = Operation.claimable().exclude(routing.foreign_operations())
+    waiting = own.filter(not_enqueued).order_by("next_run_at")
     for pk in waiting.values_list("pk", flat=True)[:100]:
         owned = Operation.objects.filter(not_enqueued, pk=pk)
         if owned.update(rung_at=Now()):
@@ -87,21 +88,23 @@ def get_pending_checks() -> tuple[uuid.UUID, ...]:
     late = Q(state=CheckState.QUEUED, created_at__lt=Now() - REENQUEUE_AFTER)
     abandoned = Q(state=CheckState.RUNNING, lease_until__lt=Now())
     rows = Check.objects.filter(late | abandoned, expires_at__gt=Now())
-    return tuple(rows.values_list("pk", flat=True)[:20])
+    return tuple(routing.without_foreign_checks(rows)[:20])
 
 
 def get_pending_tokens() -> tuple[uuid.UUID, ...]:
     """Return the requested tokens whose task message was lost."""
     late = Q(state=TokenState.ASKED, created_at__lt=Now() - REENQUEUE_AFTER)
-    return tuple(DiscoveryToken.objects.filter(late).values_list("pk", flat=True)[:20])
+    own = DiscoveryToken.objects.exclude(routing.on_foreign_host("store__cluster"))
+    return tuple(own.filter(late).values_list("pk", flat=True)[:20])
 
 
 def is_overdue() -> bool:
-    """Return whether no worker has checked any host recently."""
-    observations = Observation.objects.filter(host__isnull=False)
+    """Return whether no worker has checked any of this worker's hosts recently."""
+    hosts = routing.own_hosts()
+    observations = Observation.objects.filter(host__in=hosts)
     # A time in the future is from before the database's clock was set back.
     recent = observations.filter(seen_at__range=(Now() - OVERDUE, Now() + OVERDUE))
-    return Host.objects.exists() and not recent.exists()
+    return hosts.exists() and not recent.exists()
 
 
 def record_periodic_task() -> None:
@@ -117,8 +120,10 @@ def are_tasks_stalled() -> bool:
     return Installation.objects.filter(last_task_at__lt=Now() - OVERDUE).exists()
 
 
-def check_hosts() -> None:
-    for host in Host.objects.all():
+def check_hosts(*, only_processes: bool = False) -> None:
+    ownership.review_foreign_hosts()
+    hosts = routing.own_hosts()
+    for host in hosts.filter(kind=HostKind.PROCESS) if only_processes else hosts:
         with isolate_errors(host):
             full_check.observe_host(host)
     wiring.get_release_store().remove_unused()

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from django.conf import settings
+from django.db import connection
 
 from clusters.backups.folder import SnapshotFolder
 from clusters.core.backups.manifest import FOLDER
@@ -18,6 +19,7 @@ from clusters.core.discovery_config import (
     StoreAccess,
     StoreProtocol,
 )
+from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.hosts.access import SshAccess
@@ -50,6 +52,7 @@ from clusters.drivers.process import ProcessDriver
 from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import SystemdDriver
+from clusters.drivers.unusable import make_unusable
 from clusters.engine.discovery_context import DiscoveryContext
 from clusters.engine.host_clients import HostClients, Transport, has_credentials
 from clusters.engine.job import Backends
@@ -59,6 +62,11 @@ from clusters.engine.store_urls import (
     container_tunnel,
     resolve_store_url,
     resolve_unregistered_store_url,
+)
+from clusters.engine.worker_identity import (
+    WorkerIdentity,
+    get_home_id,
+    worker_absent_error,
 )
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
@@ -89,11 +97,34 @@ def get_thread_count() -> int:
     return int(settings.PANEL_WORKER_THREADS)
 
 
+def get_worker_identity() -> WorkerIdentity:
+    """Return what decides which process hosts this process has."""
+    is_shared = connection.vendor != "sqlite"
+    home = get_home_id(Path(settings.PANEL_HOME)) if is_shared else ""
+    return WorkerIdentity(name=settings.PANEL_WORKER_NAME, home=home)
+
+
+def has_member_data(host: Host, clusters: Iterable[Cluster]) -> bool:
+    """Return whether this home has a volume of these clusters on a process host."""
+    driver = _driver(os.getpid(), host.kind, _DriverKey(host.name, "", "", ""))
+    installation, names = Installation.mark(), [cluster.name for cluster in clusters]
+    try:
+        volumes = driver.find_volumes(installation)
+    except BackendError:
+        return False
+    return any(v.belongs_to(installation, name) for v in volumes for name in names)
+
+
 def driver_for(host: Host) -> Driver:
     """Return a host's driver, cached per process: channels do not survive a fork."""
     key = _DriverKey(host.name, host.address, repository_of(host), host.engine_id)
     if not has_credentials(host):
-        return _driver(os.getpid(), host.kind, key)
+        driver = _driver(os.getpid(), host.kind, key)
+        if host.kind == HostKind.PROCESS and get_worker_identity().is_excluded_from(
+            host
+        ):
+            return make_unusable(driver, worker_absent_error(host))
+        return driver
     build = functools.partial(_build_driver, host.kind, key)
     return _clients.get(host).get_driver(key, build)
 

@@ -9,6 +9,7 @@ from django.db.models import Max
 from django.utils import timezone
 
 from clusters.core.text import Text, say
+from clusters.engine import routing
 from clusters.models import Cluster, Event, Operation, Snapshot, SnapshotSchedule
 from clusters.models.event import LogLine
 from clusters.models.operation import (
@@ -44,14 +45,16 @@ def start_due_snapshots() -> int:
 
 def start_due_verification() -> int:
     """Start at most one verification at a time: each briefly runs its own etcd."""
-    if Operation.objects.filter(
-        kind=OperationKind.PROVE, state__in=ACTIVE_STATES
-    ).exists():
+    active = Operation.objects.filter(kind=OperationKind.PROVE, state__in=ACTIVE_STATES)
+    # One on another worker's machine may wait for as long as that worker is absent.
+    if active.exclude(routing.foreign_operations()).exists():
         return 0
     now = timezone.now()
     for row in _schedules():
         newest = _find_snapshot_to_verify(row.cluster, now)
         if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
+            continue
+        if routing.find_host_of_cluster(row.cluster.pk):
             continue
         reason = say("The last test restore was more than a day ago.")
         if _start_operation(

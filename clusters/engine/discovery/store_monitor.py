@@ -3,14 +3,14 @@
 from datetime import timedelta
 from typing import Any
 
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from clusters.core.discovery.builder import discovery_url_path
 from clusters.core.discovery_config import ObservedStore, StoreProtocol
 from clusters.core.errors import BackendError
 from clusters.core.health.issue import IssueCode
-from clusters.engine import wiring
+from clusters.engine import routing, wiring
 from clusters.engine.discovery import token_lifecycle
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health.threads import network_call
@@ -26,9 +26,14 @@ _UNUSABLE_CODES = frozenset(
 )
 
 
+def own_stores() -> QuerySet[Store]:
+    """Return the stores except those on the process host of another worker."""
+    return Store.objects.exclude(routing.on_foreign_host("cluster"))
+
+
 def observe_store(store_id: int) -> None:
     """Check one store and refresh the registrations of its tokens."""
-    store = Store.objects.select_related("cluster").filter(pk=store_id).first()
+    store = own_stores().select_related("cluster").filter(pk=store_id).first()
     if store is None:
         return
     if problem := _get_cluster_problem(store):
@@ -46,7 +51,7 @@ def observe_store(store_id: int) -> None:
 
 
 def observe_stores() -> None:
-    for store in Store.objects.all():
+    for store in own_stores():
         with isolate_errors(store):
             observe_store(store.pk)
 

@@ -8,7 +8,7 @@ from clusters.core.discovery_config import StoreProtocol
 from clusters.core.errors import BackendError
 from clusters.core.network.urls import parse_url
 from clusters.core.spec import ANY_ADDRESS
-from clusters.engine import wiring
+from clusters.engine import routing, wiring
 from clusters.models import DiscoveryToken, Store
 from clusters.models.discovery_token import TokenState
 
@@ -16,7 +16,8 @@ from clusters.models.discovery_token import TokenState
 def process_token(token_id: uuid.UUID) -> None:
     """Create or delete a token's keys according to its state. Idempotent."""
     rows = DiscoveryToken.objects.select_related("store__cluster")
-    token = rows.filter(pk=token_id).first()
+    own = rows.exclude(routing.on_foreign_host("store__cluster"))
+    token = own.filter(pk=token_id).first()
     if token is None or token.store is None:
         return
     if token.state == TokenState.ASKED:

@@ -14,6 +14,7 @@ from django.db.models import F, Q, QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.operations.kinds import select_kinds
+from clusters.engine import routing
 from clusters.models import Cluster, Operation
 from clusters.models.operation import ACTIVE_STATES
 
@@ -39,9 +40,10 @@ def interval_seconds(cluster_count: int) -> float:
 
 
 def monitored_clusters() -> QuerySet[Cluster]:
-    """Return all clusters except those whose operation pauses health checks."""
+    """Return the clusters that this worker can check, unless checks are paused."""
     pausing = Operation.objects.filter(state__in=ACTIVE_STATES, kind__in=_PAUSING)
-    return Cluster.objects.exclude(name__in=pausing.values("cluster_name"))
+    clusters = Cluster.objects.exclude(routing.on_foreign_host("pk"))
+    return clusters.exclude(name__in=pausing.values("cluster_name"))
 
 
 def claim_due(limit: int, interval: float, overdue_by: float = 0.0) -> list[Claim]:

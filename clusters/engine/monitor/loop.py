@@ -15,13 +15,14 @@ from django.db.models import Model, Q, QuerySet
 from django.db.models.functions import Now
 
 from clusters.drivers.base import Driver
-from clusters.engine import sweep, wiring
+from clusters.engine import routing, sweep, wiring
 from clusters.engine.discovery import store_monitor
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import claims, full_check, results
 from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import database_slot, logged_errors
+from clusters.engine.hosts import ownership
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.quick import Baseline, DueCluster
@@ -89,9 +90,12 @@ class Monitor:
         ends = time.monotonic() + TICK_SECONDS
         if self._record_run_if_due("count", _COUNT_SECONDS):
             self._cluster_count = Cluster.objects.count()
+            ownership.review_foreign_hosts()
         if self._record_run_if_due("poll", _POLL_SECONDS - TICK_SECONDS / 2):
-            self._start_due(Host.objects.all(), HOST_SECONDS, self._check_host)
-            self._start_due(Store.objects.all(), STORE_SECONDS, self._check_store)
+            self._start_due(routing.own_hosts(), HOST_SECONDS, self._check_host)
+            self._start_due(
+                store_monitor.own_stores(), STORE_SECONDS, self._check_store
+            )
         self._start_due_clusters()
         self._healthy_pool.wait(max(ends - time.monotonic(), 0))
         self._store_results()

@@ -7,8 +7,9 @@ from django.db import InterfaceError, OperationalError, close_old_connections
 from django.db.models.functions import Now
 
 from clusters.core.plan import PLAN_VERSION
-from clusters.engine import shutdown, wiring
+from clusters.engine import routing, shutdown, wiring
 from clusters.engine.health.outdated_definition import DefinitionGuard, OutdatedError
+from clusters.engine.hosts import ownership
 from clusters.engine.lease import LeaseLostError
 from clusters.engine.lease.liveness import LivenessLock
 from clusters.engine.lease.owner import current_owner, is_alive
@@ -31,10 +32,13 @@ DATABASE_PAUSE = 1.0
 def advance_operation(operation_id: uuid.UUID) -> bool:
     """Run an operation for one slice; False if it is claimed or not due.
 
-    A process that is shutting down leaves the operation to another one.
+    A process that is shutting down, or lacks its process host, leaves the operation to
+    another one.
     """
     operation = Operation.objects.filter(pk=operation_id).first()
     if operation is None or shutdown.is_stop_requested():
+        return False
+    if ownership.is_foreign(lambda: routing.find_host_of_operation(operation)):
         return False
     release_if_abandoned(operation)  # a redelivery may come before the sweep
     with LivenessLock() as liveness:

@@ -9,7 +9,8 @@ from clusters.core.findings import Finding, FindingLevel
 from clusters.core.network.subnets import is_auto_subnet
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, say
-from clusters.engine import wiring
+from clusters.engine import routing, wiring
+from clusters.engine.hosts import ownership
 from clusters.engine.job import Backends
 from clusters.engine.lease.owner import current_owner
 from clusters.engine.preflight import check_host
@@ -22,7 +23,11 @@ def run_check(check_id: uuid.UUID) -> bool:
     """Run one check; False when it no longer exists or another worker runs it."""
     check = Check.objects.filter(pk=check_id).first()
     owner = current_owner()
-    if check is None or not check.claim(owner, wiring.get_lease_duration()):
+    if check is None or ownership.is_foreign(
+        lambda: routing.find_host_of_spec(check.spec)
+    ):
+        return False
+    if not check.claim(owner, wiring.get_lease_duration()):
         return False
     spec = ClusterSpec.from_json(check.spec)
     backends = wiring.build_backends(spec)

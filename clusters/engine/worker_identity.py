@@ -1,0 +1,124 @@
+"""The identity by which a worker recognizes the process hosts that it has."""
+
+import functools
+import logging
+import os
+import platform
+import uuid
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from django.db.models import Q
+
+from clusters.core.errors import Unavailable
+from clusters.core.spec import HostKind
+from clusters.core.text import say
+from clusters.models import Host
+
+log = logging.getLogger(__name__)
+
+HOME_ID_FILE = "home_id"
+WORKER_ABSENT = "worker_absent"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class WorkerIdentity:
+    """A worker's machine name, and the ID of its home.
+
+    The members of a process host live in one home, whose ID is pinned as the host's
+    `engine_id`. `home` is empty on SQLite, where there is only one home.
+    """
+
+    name: str
+    home: str
+
+    @property
+    def queues(self) -> tuple[str, ...]:
+        """Return the queues that only workers with this name or home consume."""
+        return tuple(filter(None, (queue_for(self.name, ""), queue_for("", self.home))))
+
+    @property
+    def may_have(self) -> Q:
+        """Select the process hosts whose `worker` setting admits this worker."""
+        return Q(kind=HostKind.PROCESS, worker__in={"", self.name})
+
+    @property
+    def lacks(self) -> Q:
+        """Select the process hosts that this worker must leave alone."""
+        has = self.may_have & Q(engine_id=self.home) if self.home else self.may_have
+        return Q(kind=HostKind.PROCESS) & ~has
+
+    def is_excluded_from(self, host: Host) -> bool:
+        """Return whether the row names another worker or another home."""
+        return host.kind == HostKind.PROCESS and (
+            host.worker not in {"", self.name}
+            or bool(self.home and host.engine_id not in {"", self.home})
+        )
+
+
+def queue_for(name: str, home: str) -> str:
+    """Return the queue of the named workers, else of those with this home, else ""."""
+    if name:
+        return f"worker.{name}"
+    return f"home.{home}" if home else ""
+
+
+def worker_absent_error(host: Host) -> Unavailable:
+    if not host.worker:
+        text = say(
+            "The worker on the machine of {name} is not running.", name=host.name
+        )
+        start = say("Start it with its previous ETCDPANEL_HOME.")
+    else:
+        text = say(
+            "The worker {worker} on the machine of {name} is not running.",
+            worker=host.worker,
+            name=host.name,
+        )
+        start = say(
+            "Start it with ETCDPANEL_WORKER_NAME={worker} and, if the host has "
+            "members, with its previous ETCDPANEL_HOME.",
+            worker=host.worker,
+        )
+    advice = say(
+        "{start} Operations on this host wait until then. If that folder is gone for "
+        "good, accept the new machine on the host's page; the members then count as "
+        "lost.",
+        start=start,
+    )
+    return Unavailable(text, code=WORKER_ABSENT, advice=advice)
+
+
+@functools.lru_cache(maxsize=16)
+def get_home_id(home: Path) -> str:
+    """Return the home's ID, creating it on first use.
+
+    It moves with the home, so it survives a new hostname, path or container.
+    """
+    path = home / HOME_ID_FILE
+    try:
+        if not path.exists():
+            _create_once(path)
+        if stored := path.read_text().strip():
+            return stored[:64]
+    except OSError as error:
+        log.warning("Could not store the ID of the home: %s", error)
+    return uuid.uuid5(uuid.NAMESPACE_URL, f"{platform.node()}:{home}").hex
+
+
+def _create_once(path: Path) -> None:
+    """Write a new ID. Unlike a rename, a link fails if another process was first."""
+    new_id = uuid.uuid4().hex
+    temporary = path.with_name(f".{path.name}.{new_id}")
+    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    try:
+        temporary.touch(mode=0o600)
+        with temporary.open("w") as file:
+            file.write(new_id)
+            file.flush()
+            os.fsync(file.fileno())
+        with suppress(FileExistsError):
+            os.link(temporary, path)
+    finally:
+        temporary.unlink(missing_ok=True)
