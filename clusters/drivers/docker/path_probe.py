@@ -36,7 +36,7 @@ _DEFAULT_NETWORK = "bridge"
 # etcd logs this once its listeners are open.
 _LISTENING = b"starting an etcd server"
 _START_SECONDS = 20.0
-_POLL_SECONDS = 0.02
+_POLL_SECONDS = 0.05
 # etcd has no time limit, but its heartbeat uses this much CPU time within minutes. The
 # kernel then ends a probe that its worker could not remove.
 _CPU_SECONDS = 3

@@ -32,6 +32,7 @@ from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import instances, listing, volumes
 from clusters.drivers.systemd.errors import ScriptError
 from clusters.drivers.systemd.facts import HostCheck
+from clusters.drivers.systemd.path_probe import PathProbeMixin
 from clusters.drivers.systemd.ports import find_busy_ports
 from clusters.drivers.systemd.releases import MachineReleases
 from clusters.drivers.systemd.restore import Restorer
@@ -41,7 +42,7 @@ from clusters.etcd.wal import Position
 _OWNER_LABEL = f"{LABEL}.installation"
 
 
-class SystemdDriver:
+class SystemdDriver(PathProbeMixin):
     """A Linux machine whose members are systemd units, managed over SSH.
 
     `releases` and `extra_dirs` provide the etcd to upload. An empty `identity` accepts

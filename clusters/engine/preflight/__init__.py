@@ -9,7 +9,7 @@ from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.names import LABEL
-from clusters.core.observed import ObservedHost, ObservedObject
+from clusters.core.observed import HostFacts, ObservedHost, ObservedObject
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
 from clusters.drivers.base import Driver, networks_of
@@ -81,9 +81,9 @@ def _check_resources(
     if spec.capabilities.images:
         yield from _check_image(spec, observed_host, backends)
     else:
-        yield from _check_binary(
-            spec, observed_host.name, backends.drivers[observed_host.name]
-        )
+        yield from _check_binary(spec, observed_host, backends)
+    for member in members[:1]:
+        backends.etcd(spec).check_route(member.name)
     yield from check_disk_space(observed_host.name, backends, len(members))
 
 
@@ -101,11 +101,9 @@ def _check_names(
     spec: ClusterSpec, observed_host: ObservedHost, installation: str
 ) -> Iterator[Finding]:
     host = observed_host.name
+    instance = say("unit") if spec.capabilities.units else say("container")
     found: list[tuple[Text, ObservedObject]] = [
-        *(
-            (say("container"), resource)
-            for resource in observed_host.instances.values()
-        ),
+        *((instance, resource) for resource in observed_host.instances.values()),
         *((say("volume"), resource) for resource in observed_host.volumes.values()),
     ]
     for kind, observed in found:
@@ -234,8 +232,15 @@ def _alias_conflict(host: str, text: Text, advice: Text) -> Finding:
     return _block(host, "alias_taken", text, advice)
 
 
-def _check_binary(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Finding]:
-    facts = driver.facts()
+def _check_binary(
+    spec: ClusterSpec, observed_host: ObservedHost, backends: Backends
+) -> Iterator[Finding]:
+    host = observed_host.name
+    if spec.capabilities.units and observed_host.image is not None:
+        # The inspection has shown that the machine works; spare it a full host check.
+        facts = HostFacts(usable=True, versions=(spec.version,))
+    else:
+        facts = backends.drivers[host].facts()
     if not facts.usable:
         yield _block(host, facts.code, facts.reason, facts.cure)
     elif spec.version in facts.versions:
@@ -264,5 +269,11 @@ def _check_binary(spec: ClusterSpec, host: str, driver: Driver) -> Iterator[Find
                 version=spec.version,
                 versions=", ".join(facts.versions) or "-",
             ),
-            say("Choose an available version, or install the one you want."),
+            say(
+                "Choose an available version. Or unpack this one on the panel's "
+                "machine and add its folder to ETCDPANEL_ETCD_DIRS, or set "
+                "ETCDPANEL_ETCD_RELEASES."
+            )
+            if spec.capabilities.units
+            else say("Choose an available version, or install the one you want."),
         )

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from clusters.core.findings import Finding, FindingLevel
+from clusters.core.hosts import systemd_layout
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedHost, ObservedObject
 from clusters.core.quantities import DISK_NEEDED
@@ -79,7 +80,14 @@ def _leftover_volume_finding(
         host=member.host,
         command=f"docker volume rm {volume}",
     )
-    if not spec.capabilities.containers:
+    if spec.capabilities.units:
+        advice = say(
+            "Choose another cluster name, or remove the data on {host} if it is no "
+            "longer needed: {command}",
+            host=member.host,
+            command=f"sudo rm -r {systemd_layout.volume_dir(volume)}",
+        )
+    elif not spec.capabilities.containers:
         advice = say(
             "Choose another cluster name, or delete the folder {name} from the data "
             "on {host} if it is no longer needed.",

@@ -9,7 +9,7 @@ from django.utils.translation import gettext
 
 from clusters import queries
 from clusters.core.request import HostCandidate
-from clusters.core.spec import BootstrapMode
+from clusters.core.spec import BootstrapMode, HostKind
 from clusters.queries import CheckView, PlanPreview
 from clusters.queries.hosts.candidates import default_host
 from clusters.web.parameters import clean_text, parse_number, text_param
@@ -45,13 +45,13 @@ class Proposal(BaseProposal):
         return frozenset(name for name, host in self.candidates.items() if host.machine)
 
     @property
-    def host_sets(self) -> list[tuple[str, list[str]]]:
+    def host_sets(self) -> list[tuple[HostKind, list[str]]]:
         """Return, by kind, the machines over which a cluster could be spread."""
-        by_kind: dict[str, list[str]] = {}
+        by_kind: dict[HostKind, list[str]] = {}
         for host in self.hosts:
             is_remote = host.name in self.remote_hosts and host.advertise_address
             if is_remote and host.usable and not host.is_drained:
-                by_kind.setdefault(host.kind, []).append(host.name)
+                by_kind.setdefault(HostKind(host.kind), []).append(host.name)
         return [(kind, names) for kind, names in by_kind.items() if names[1:]]
 
     @property
