@@ -42,7 +42,7 @@ SUBJECTS = {
     _("Hosts and operations"): {
         *("host", "hosts", "ssh", "operation", "operations", "reconcile", "roll")
     },
-    _("Members"): {"member", "members", "leader", "resize"},
+    _("Members"): {"member", "members", "leader", "resize", "spread"},
     _("Maintenance"): {
         *("options", "upgrade", "downgrade", "restart"),
         *("space", "compact", "defragment", "alarms"),

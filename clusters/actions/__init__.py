@@ -44,6 +44,7 @@ from clusters.actions.discovery.stores import (
     delete_store,
 )
 from clusters.actions.discovery.tokens import discard_token, new_token
+from clusters.actions.drain import drain_host
 from clusters.actions.health.automation import change_cluster, set_repair_paused
 from clusters.actions.health.cluster_id import accept_cluster_id
 from clusters.actions.host_removal import remove_host
@@ -105,6 +106,7 @@ __all__ = [
     "discard_token",
     "dismiss_failure",
     "dismiss_failures",
+    "drain_host",
     "fetch_snapshot",
     "forget_login",
     "import_cluster",

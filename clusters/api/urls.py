@@ -13,6 +13,7 @@ from clusters.api.views import (
     credentials,
     destinations,
     discovery,
+    drain,
     hosts,
     import_export,
     members,
@@ -133,6 +134,7 @@ _ROUTES = [
     path("hosts/", hosts.Hosts.as_view(), name="hosts"),
     path("hosts/<str:name>/", hosts.HostDetail.as_view(), name="host"),
     path("hosts/<str:name>/check/", hosts.CheckHost.as_view(), name="check_host"),
+    path("hosts/<str:name>/drain/", drain.DrainHost.as_view(), name="drain_host"),
     path("ssh-key/", hosts.SshKey.as_view(), name="ssh_key"),
     path(
         "hosts/<str:name>/accept-engine/",

@@ -100,6 +100,9 @@ class FakeMembership:
     def promote(self, member_id: int) -> None:
         self._call("member_promote", member_id)
 
+    def update_peer_url(self, member_id: int, peer_url: str) -> None:
+        self._call("member_update", member_id, peer_url)
+
     def move_leader(self, member_id: int) -> None:
         self._call("move_leader", member_id)
 

@@ -1,7 +1,7 @@
 """etcd membership calls, sent to one of the cluster's voting members.
 
-There is deliberately no call to change a member's URLs: etcd accepts a malformed URL
-unchecked, and every member that reads it crashes permanently.
+Every peer URL is validated here: etcd accepts a malformed update unchecked, and every
+member that reads it crashes permanently.
 """
 
 import re
@@ -49,6 +49,10 @@ class Membership(Protocol):
     def add_learner(self, peer_url: str) -> None: ...
 
     def promote(self, member_id: int) -> None: ...
+
+    def update_peer_url(self, member_id: int, peer_url: str) -> None:
+        """Change a voter's peer URL. Older releases would also promote a learner."""
+        ...
 
     def move_leader(self, member_id: int) -> None:
         """Transfer leadership. The endpoint must be the leader.
@@ -108,6 +112,15 @@ class EtcdMembership:
         self._call(
             lambda rpc, client: client.clusterstub.MemberPromote(
                 rpc.MemberPromoteRequest(ID=member_id), timeout=CALL_SECONDS
+            )
+        )
+
+    def update_peer_url(self, member_id: int, peer_url: str) -> None:
+        check_peer_url(peer_url)
+        self._call(
+            lambda rpc, client: client.clusterstub.MemberUpdate(
+                rpc.MemberUpdateRequest(ID=member_id, peerURLs=[peer_url]),
+                timeout=CALL_SECONDS,
             )
         )
 

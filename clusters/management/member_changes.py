@@ -176,7 +176,7 @@ def show_change(
     command: PanelCommand, args: Namespace, preview: MemberChange | Replacement
 ) -> ExitCode:
     if args.json:
-        command.print_json(_as_json(preview))
+        command.print_json(change_json(preview))
     else:
         for line in change_lines(preview):
             command.print_line(line)
@@ -184,9 +184,11 @@ def show_change(
     return ExitCode.BAD_INPUT if is_rejected else ExitCode.DONE
 
 
-def _as_json(preview: MemberChange | Replacement) -> dict[str, Any]:
+def change_json(preview: MemberChange | Replacement) -> dict[str, Any]:
     """Serialize the preview without its internal fields."""
     internal = {"newcomers", "request", "places", "fingerprint"}
+    if isinstance(preview, MemberChange) and preview.kind != OperationKind.MOVE:
+        internal |= {"moves", "endpoints"}
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
         for p in preview.problems
@@ -195,7 +197,9 @@ def _as_json(preview: MemberChange | Replacement) -> dict[str, Any]:
     return {key: value for key, value in data.items() if key not in internal}
 
 
-def change_lines(preview: MemberChange | Replacement) -> Iterator[str]:
+def change_lines(
+    preview: MemberChange | Replacement, *, with_problems: bool = True
+) -> Iterator[str]:
     """Yield the fault tolerance table, the validation problems and the steps."""
     tolerance = preview.ledger
     headings = ("", _("VOTERS"), _("NEEDED"), _("SURVIVES"), _("ON ONE HOST"))
@@ -211,10 +215,22 @@ def change_lines(preview: MemberChange | Replacement) -> Iterator[str]:
         rows = ((each.version, each.reason, each.back) for each in preview.way)
         yield from format_table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])
     yield from (f"{each.name}: {each.old} -> {each.new}" for each in preview.settings)
-    for problem in preview.problems:
+    if isinstance(preview, MemberChange):
+        yield from move_lines(preview)
+    for problem in preview.problems if with_problems else ():
         yield f"{problem.code}: {translate(problem.text)}"
     if preview.text:
         yield preview.text
+
+
+def move_lines(preview: MemberChange) -> Iterator[str]:
+    """Yield the members that move, and the endpoints that clients lose and gain."""
+    for move in preview.moves:
+        yield f"{move.member} ({move.source}) -> {move.successor} ({move.host})"
+    if preview.endpoints.lost:
+        yield _("Clients lose: %s") % ", ".join(preview.endpoints.lost)
+    if preview.endpoints.gained:
+        yield _("Clients gain: %s") % ", ".join(preview.endpoints.gained)
 
 
 def _tolerance_row(when: str, state: QuorumState) -> tuple[str, ...]:

@@ -51,6 +51,7 @@ class OperationKind(models.TextChoices):
     ADD = "add", _("add a member")
     REMOVE = "remove", _("remove a member")
     RESIZE = "resize", _("resize")
+    MOVE = "move", _("move members")
     ALIGN = "align", _("sync members")
     LEAD = "lead", _("move the leader")
     STOP = "stop", _("stop a member")

@@ -13,6 +13,7 @@ _CODES = frozenset(
         gettext_noop("add"),
         gettext_noop("remove"),
         gettext_noop("resize"),
+        gettext_noop("move"),
         gettext_noop("align"),
         gettext_noop("lead"),
         gettext_noop("stop"),

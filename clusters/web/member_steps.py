@@ -11,6 +11,7 @@ from clusters.queries.provisioning.previews import PlannedStep
 
 # The first entry whose step kinds all occur describes the member's change.
 _SUMMARIES = (
+    ({StepKind.UPDATE_PEER_URL}, _("Change the address of {name}")),
     ({StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}, _("Replace {name}")),
     ({StepKind.JOIN_CLUSTER}, _("Add {name}")),
     ({StepKind.LEAVE_CLUSTER}, _("Remove {name}")),

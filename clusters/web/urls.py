@@ -17,6 +17,7 @@ from clusters.web.clusters import adoption, credentials, detail, overview, tabs
 from clusters.web.compose import import_cluster
 from clusters.web.discovery import create_store, stores, tokens
 from clusters.web.hosts import changes as host_changes
+from clusters.web.hosts import drain
 from clusters.web.hosts import pages as hosts
 from clusters.web.members import changes
 from clusters.web.old_paths import old_paths
@@ -47,6 +48,7 @@ urlpatterns = [
     path("hosts/<slug:name>/remove/", host_changes.remove, name="remove_host"),
     path("hosts/<slug:name>/check/", hosts.check, name="check_host"),
     path("hosts/<slug:name>/accept-key/", hosts.accept_key, name="accept_host_key"),
+    path("hosts/<slug:name>/drain/", drain.drain, name="host_drain"),
     path("hosts/<slug:name>/undrain/", hosts.undrain, name="undrain_host"),
     path("clusters/new/", create_cluster.create, name="cluster_create"),
     path("clusters/new/preview/", create_cluster.preview, name="cluster_preview"),

@@ -36,6 +36,7 @@ from clusters.models import (
 from clusters.queries import ChangeRequest
 from tests.engine.conftest import ACTOR
 from tests.engine.machines import add_machines, create_on_machines
+from tests.engine.move_helpers import add_targets, request_move, run_through_pauses
 
 REGISTRY_STEPS = {
     StepKind.CHECK_DISCOVERY,
@@ -82,6 +83,10 @@ CHANGE_BY_STEP = {
     StepKind.PREPARE_DOWNGRADE: "downgrade",
     StepKind.STOP_MEMBER: "stop",
     StepKind.MOVE_LEADER: "lead",
+    StepKind.AWAIT_CLIENTS: "move",
+    StepKind.COMMIT_ADDRESS: "move",
+    StepKind.UPDATE_PEER_URL: "move",
+    StepKind.COMMIT_MOVE: "move",
 }
 # These leave snapshot files on disk, which the state cache does not restore.
 CHANGES_WITH_FILES = {
@@ -112,6 +117,9 @@ READ_ONLY_STEPS = {
     StepKind.COMMIT_OPTIONS,
     StepKind.COMMIT_VERSION,
     StepKind.COMMIT_DATA,
+    StepKind.AWAIT_CLIENTS,
+    StepKind.COMMIT_ADDRESS,
+    StepKind.COMMIT_MOVE,
     StepKind.AWAIT_DNS,
     StepKind.AWAIT_REGISTRATION,
     StepKind.AWAIT_PROXY,
@@ -150,6 +158,8 @@ REPEATED_ON_RETRY = {
     *(StepKind.DEFRAGMENT, StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES),
     StepKind.SAVE_RUNNING_DATA,
     StepKind.RESTORE_DATA,
+    # The repair may recreate the member on its former address.
+    StepKind.COMMIT_ADDRESS,
     StepKind.COMMIT_OPTIONS,
     StepKind.COMMIT_VERSION,
     StepKind.COPY_FIRST,
@@ -213,6 +223,9 @@ class FailpointRuns:
     def __init__(self, kind, world, folder, helpers):
         self.kind, self.world, self.folder = kind, world, folder
         self.arrange, self.create, self.create_store, self.finish, self.delete = helpers
+        self.is_move = CHANGE_BY_STEP.get(kind) == "move"
+        if self.is_move:
+            self.finish = run_through_pauses
         self.course = get_scenario_key(kind)
         if self.course not in BASELINES:
             BASELINES[self.course] = self._learn()
@@ -231,8 +244,15 @@ class FailpointRuns:
         with self._record_step_calls() as steps:
             assert self.finish(operation).state == "succeeded"
         done = count_effects(self.world.calls()[before:], name)
-        assert max(done.values(), default=1) == 1
+        assert max((done - self._planned_repeats()).values(), default=1) == 1
         return name, steps, done, self.things_of(name)
+
+    def _planned_repeats(self):
+        """Return the calls that a clean run makes twice.
+
+        A member that moves is removed for its new address, and again when it leaves.
+        """
+        return Counter([("remove_instance", "…-etcd1", "done")] if self.is_move else [])
 
     @contextmanager
     def _record_step_calls(self):
@@ -319,6 +339,9 @@ class FailpointRuns:
         """Request the change, first fixing the leader so that all runs are alike."""
         sweep.check_clusters()
         wanted = CHANGE_BY_STEP[self.kind]
+        if wanted == "move":
+            add_targets(self.world, 1)
+            return self._move(name)
         first = "etcd1" if wanted == "lead" else "etcd3"
         led = actions.change_members(
             ACTOR, name, ChangeRequest(kind="lead", member=first)
@@ -335,6 +358,12 @@ class FailpointRuns:
         if wanted in {"prove", "restore", "undo"}:
             return self._use_snapshot(name, wanted)
         return self._ask(name, wanted)
+
+    def _move(self, name):
+        accept = ["no_tls", "breaks_quorum"]
+        return request_move(
+            "etcd1", name=name, accept=accept, confirm=name, wait_for_clients=True
+        )
 
     def _use_snapshot(self, name, wanted):
         assert self.finish(actions.take_snapshot(ACTOR, name)).state == "succeeded"
@@ -386,6 +415,8 @@ class FailpointRuns:
             return {"version": NEWER, "bootstrap": "dns_srv", "discovery": zone}
         if self.kind == StepKind.PREPARE_DOWNGRADE:
             return {"version": NEWEST}
+        if self.is_move:
+            return {"version": OLD, "size": 1}
         return {"version": OLD}
 
     # Fault injection and recovery
@@ -406,7 +437,7 @@ class FailpointRuns:
     def _kill(self, operation, border):
         def work():
             self._arm(border, "kill")
-            dispatch.advance_operation(operation.pk)
+            self._advance(operation)
 
         status = wait_for_status(run_in_child(work))
         assert os.WIFSIGNALED(status), "the border was not passed"
@@ -417,7 +448,7 @@ class FailpointRuns:
     def _raise(self, operation, border):
         self._arm(border, "raise")
         try:
-            dispatch.advance_operation(operation.pk)
+            self._advance(operation)
         except failpoints.InjectedError:
             pass
         else:
@@ -427,6 +458,11 @@ class FailpointRuns:
         assert_log_complete(operation)
         if operation.kind == "create":
             self._finish(self.delete(operation.cluster_name))
+        elif self.kind == StepKind.COMMIT_ADDRESS:
+            # The member is down, and a move needs all of them.
+            sweep.check_clusters()
+            self._finish(Operation.objects.get(kind="repair"))
+            self._finish(self._move(operation.cluster_name))
         elif (
             operation.cluster is not None and (self.kind, border) not in NO_RETRY_NEEDED
         ):
@@ -448,7 +484,7 @@ class FailpointRuns:
         if connection.vendor == "sqlite":
             with connection.cursor() as cursor:
                 cursor.execute("PRAGMA busy_timeout=20")
-        dispatch.advance_operation(operation.pk)
+        self._advance(operation)
         self._check_passed()
         connection.close()
         self._finish(operation)
@@ -493,7 +529,15 @@ class FailpointRuns:
 
         failpoints.MODES["hang"], a_slice.execute_step = hang_when_still, one_by_one
         self._arm(border, f"hang:{fifo}")
+        self._advance(operation)
+
+    def _advance(self, operation):
+        """Run one slice, and another after each pause that precedes the border."""
         dispatch.advance_operation(operation.pk)
+        paused = Operation.objects.filter(pk=operation.pk, paused_at__isnull=False)
+        while failpoints._ARMED and paused.exists():
+            actions.resume_operation(ACTOR, operation.pk)
+            dispatch.advance_operation(operation.pk)
 
     def _arm(self, border, mode):
         failpoints._ARMED[f"{self.kind}.{border}"] = mode
@@ -542,7 +586,7 @@ class FailpointRuns:
         name = operation.cluster_name
         assert operation.state == "errored"
         done = count_effects(calls, name)
-        often = max(done.values(), default=1)
+        often = max((done - self._planned_repeats()).values(), default=1)
         assert often == 1 or (often == 2 and self.kind in REPEATED_ON_RETRY), done
         is_there = operation.kind not in {"create", "delete"}
         assert self.things_of(name) == (self.things if is_there else [])

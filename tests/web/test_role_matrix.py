@@ -113,6 +113,8 @@ MATRIX = {
     "clusters/<slug:name>/replace-after/": POST,
     "clusters/<slug:name>/free-space-days/": POST,
     "clusters/<slug:name>/resize/": PREVIEW,
+    "clusters/<slug:name>/spread/": PREVIEW,
+    "clusters/<slug:name>/members/<str:member>/move/": PREVIEW,
     "clusters/<slug:name>/sync-members/": PREVIEW,
     **{
         f"clusters/<slug:name>/{action}/": PREVIEW
@@ -154,6 +156,7 @@ MATRIX = {
     "hosts/<slug:name>/accept-key/": {"post": ADMIN},
     "hosts/<slug:name>/undrain/": {"post": ADMIN},
     "hosts/<slug:name>/accept-engine/": POST,
+    "hosts/<slug:name>/drain/": {"get": VIEWER, "post": ADMIN},
     "operations/": READ,
     "operations/<uuid:operation_id>/": READ,
     **{
@@ -195,6 +198,8 @@ MATRIX = {
         f"api/v1/clusters/<str:name>/members/<str:member>/{action}/": POST
         for action in ("replace", "lead", "stop", "start", "restart")
     },
+    "api/v1/clusters/<str:name>/members/<str:member>/move/": POST,
+    "api/v1/clusters/<str:name>/spread/": POST,
     "api/v1/clusters/<str:name>/align/": POST,
     **{f"api/v1/clusters/<str:name>/{action}/": POST for action in ROLLING_ACTIONS},
     "api/v1/clusters/<str:name>/options/": {
@@ -251,6 +256,7 @@ MATRIX = {
     "api/v1/hosts/": {"get": VIEWER, "post": ADMIN},
     "api/v1/hosts/<str:name>/": {"get": VIEWER, "patch": ADMIN, "delete": ADMIN},
     "api/v1/hosts/<str:name>/check/": {"post": VIEWER},
+    "api/v1/hosts/<str:name>/drain/": {"post": ADMIN},
     "api/v1/ssh-key/": READ,
     "api/v1/hosts/<str:name>/accept-engine/": POST,
     "api/v1/discovery/modes/": READ,

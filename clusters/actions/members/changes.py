@@ -66,7 +66,7 @@ def _replace(
     found = preview_replacement(
         cluster.name, request["member"], request.get("host", "")
     )
-    _require_previewed_plan(found.fingerprint, previewed)
+    require_previewed_plan(found.fingerprint, previewed)
     if errors := unaccepted_problems(found.problems, request["accept"]):
         raise SpecError(errors)
     running = get_active_operation(cluster.name)
@@ -96,6 +96,23 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     saw; any other plan raises ConflictError.
     """
     authorize(actor)
+    request = serialize_change_request(name, change_request, accept)
+    submit = partial(
+        _change,
+        actor,
+        change_request,
+        request,
+        confirm=confirm,
+        generation=generation,
+        previewed=previewed,
+    )
+    return run_idempotent(actor, change_request.kind, request, submit)
+
+
+def serialize_change_request(
+    name: str, change_request: ChangeRequest, accept: Collection[str]
+) -> dict[str, Any]:
+    """Return the request as an operation stores it."""
     request: dict[str, Any] = {
         "name": name,
         "member": change_request.member,
@@ -117,16 +134,11 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
         request["pause_on_failure"] = True
     if change_request.no_snapshot:
         request["no_snapshot"] = True
-    submit = partial(
-        _change,
-        actor,
-        change_request,
-        request,
-        confirm=confirm,
-        generation=generation,
-        previewed=previewed,
-    )
-    return run_idempotent(actor, change_request.kind, request, submit)
+    if change_request.source:
+        request["source"] = change_request.source
+    if change_request.wait_for_clients:
+        request["wait_for_clients"] = True
+    return request
 
 
 def get_change_request(operation: Operation) -> ChangeRequest:
@@ -145,6 +157,8 @@ def get_change_request(operation: Operation) -> ChangeRequest:
         image=request.get("image", ""),
         pause_on_failure=request.get("pause_on_failure", False),
         no_snapshot=request.get("no_snapshot", False),
+        source=request.get("source", ""),
+        wait_for_clients=request.get("wait_for_clients", False),
     )
 
 
@@ -165,21 +179,22 @@ def _change(
         found = member_change(cluster.name, change_request)
         if errors := unaccepted_problems(found.problems, request["accept"]):
             raise SpecError(errors)
-        _require_previewed_plan(found.fingerprint, previewed)
+        require_previewed_plan(found.fingerprint, previewed)
         # A member that was given by its ID may be confirmed by that ID.
         is_same = found.word == found.member and confirm == change_request.member
         _require_confirmation(found, found.word if is_same else confirm)
         try:
             with transaction.atomic():
-                return _start(actor, cluster, found, request)
+                return start_change(actor, cluster, found, request)
         except IntegrityError:  # a port was taken concurrently
             continue
     raise concurrent_change_error(request["name"])
 
 
-def _start(
+def start_change(
     actor: Actor, cluster: Cluster, found: MemberChange, request: dict[str, Any]
 ) -> Operation:
+    """Start a validated change and save its new members. Call it in a transaction."""
     running = get_active_operation(cluster.name)
     operation = start_preempting(
         actor, OperationKind(found.kind), cluster, request, running
@@ -198,7 +213,8 @@ def _start(
     return operation
 
 
-def _require_previewed_plan(fingerprint: str, previewed: str) -> None:
+def require_previewed_plan(fingerprint: str, previewed: str) -> None:
+    """Raise ConflictError if the user confirmed another plan."""
     if previewed and previewed != fingerprint:
         raise ConflictError(
             say("Nothing was changed: the plan differs from the one you were shown."),
@@ -231,6 +247,7 @@ def _save_new_members(cluster: Cluster, new_members: Collection[MemberSpec]) -> 
             role=planned.role,
             address=planned.address or None,
             published_address=planned.published_address or None,
+            aliases=list(planned.aliases),
             volume=planned.volume,
             counts=False,
         )

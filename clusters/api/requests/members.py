@@ -17,6 +17,7 @@ from clusters.api.fields import (
 from clusters.api.requests.base import MAX_INTEGER
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.members.declaration import ClusterAction
+from clusters.core.members.move_arguments import DRAIN_HOSTS, WAIT_FOR_CLIENTS
 from clusters.models.operation import OperationKind
 
 _GENERATION = (
@@ -115,6 +116,18 @@ def action_body(action: ClusterAction) -> type[StrictSerializer]:
         fields |= body_fields({each.name: each}, **options)
     bases = (ActBody, SettingsBody) if action.edits_settings else (ActBody,)
     return _BODIES.setdefault(name, type(name, bases, fields))
+
+
+class DrainBody(StrictSerializer):
+    """The hosts to move the members to."""
+
+    accept = StringListField(
+        default=(), help_text="Codes of warnings to accept, such as no_tls."
+    )
+
+    def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
+        arguments = {each.name: each for each in (DRAIN_HOSTS, WAIT_FOR_CLIENTS)}
+        return body_fields(arguments) | super().get_fields()
 
 
 class DryRunQuery(StrictSerializer):

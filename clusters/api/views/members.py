@@ -19,8 +19,9 @@ from clusters.api.requests.members import (
     action_body,
     pop_container_settings,
 )
-from clusters.api.responses.base import serialize, serialize_many
+from clusters.api.responses.base import Answer, serialize, serialize_many
 from clusters.api.responses.clusters import MemberAnswer
+from clusters.api.responses.moves import JudgedMoveAnswer, MoveAnswer
 from clusters.api.responses.plans import (
     JudgedMemberChangeAnswer,
     JudgedReplacementAnswer,
@@ -37,6 +38,12 @@ from clusters.api.views.changes import (
 )
 from clusters.core.members.declaration import ClusterAction
 from clusters.models.operation import OperationKind
+
+# The plan's serializer, and the schema of a dry run, for kinds that have their own.
+_PLAN_ANSWERS: dict[str, tuple[type[Answer], type[Answer]]] = {
+    OperationKind.REPLACE: (ReplacementAnswer, JudgedReplacementAnswer),
+    OperationKind.MOVE: (MoveAnswer, JudgedMoveAnswer),
+}
 
 
 class Members(ClusterApiView):
@@ -71,10 +78,8 @@ def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
 def _handler(action: ClusterAction) -> Any:
     """Return the view method that previews or submits the action."""
     has_body = action.method == "post"
-    plan_answer, dry_run_answer = (
-        (ReplacementAnswer, JudgedReplacementAnswer)
-        if action.kind == OperationKind.REPLACE
-        else (MemberChangeAnswer, JudgedMemberChangeAnswer)
+    plan_answer, dry_run_answer = _PLAN_ANSWERS.get(
+        action.kind, (MemberChangeAnswer, JudgedMemberChangeAnswer)
     )
 
     @extend_schema(

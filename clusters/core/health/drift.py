@@ -43,7 +43,8 @@ def describe_drift(
             known=as_hex(known_id),
         )
         return (*_host_drift(spec, observed), message)
-    listed = _describe_membership_drift(find_membership_drift(spec, checked, known_id))
+    found = find_membership_drift(spec, checked, known_id)
+    listed = _describe_membership_drift(spec, found)
     versions = _version_drift(spec, checked.reports, next_version)
     return (*_host_drift(spec, observed), *listed, *versions)
 
@@ -79,10 +80,11 @@ def _container_drift(
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MembershipDrift:
-    """Members that were added or removed manually."""
+    """Members that were added or removed manually, or have another peer URL."""
 
     unknown: tuple[ListedMember, ...] = ()
     missing: tuple[str, ...] = ()
+    misaddressed: tuple[str, ...] = ()
 
 
 def find_membership_drift(
@@ -91,25 +93,38 @@ def find_membership_drift(
     """Compare etcd's member list with the definition.
 
     IDs in a restored cluster cannot be predicted, so its members are matched by peer
-    URL.
+    URL, unless their ID is stored: a spread changes the URL.
     """
     reports = [r for r in checked.reports.values() if r.serves and r.members]
     if checked.found_id or not reports:
         return MembershipDrift()
     by_id = known_id == spec.predicted_cluster_id()
+    urls = {as_hex(member.id): member.peer_urls for member in reports[0].members}
+    misaddressed = {
+        member.name: urls[member.etcd_id]
+        for member in spec.peers
+        if member.etcd_id in urls and urls[member.etcd_id] != (spec.peer_url(member),)
+    }
     planned = {
         _planned_key(spec, member, by_id=by_id): member.name
         for member in spec.peers
-        if not member.waits_to_join
+        if not member.waits_to_join and member.name not in misaddressed
     }
-    listed = {_listed_key(member, by_id=by_id): member for member in reports[0].members}
+    listed = {
+        _listed_key(member, by_id=by_id): member
+        for member in reports[0].members
+        if member.peer_urls not in misaddressed.values()
+    }
     return MembershipDrift(
         unknown=tuple(m for key, m in listed.items() if key not in planned),
         missing=tuple(name for key, name in planned.items() if key not in listed),
+        misaddressed=tuple(misaddressed),
     )
 
 
-def _describe_membership_drift(found: MembershipDrift) -> Iterator[Text]:
+def _describe_membership_drift(
+    spec: ClusterSpec, found: MembershipDrift
+) -> Iterator[Text]:
     for member in found.unknown:
         yield say(
             "remove {name} ({id}) from etcd's member list: it is not in the cluster's "
@@ -119,6 +134,12 @@ def _describe_membership_drift(found: MembershipDrift) -> Iterator[Text]:
         )
     for name in found.missing:
         yield say("add {name}: it is missing from etcd's member list.", name=name)
+    for name in found.misaddressed:
+        yield say(
+            "update the peer URL of {name}: etcd's member list does not have {url}.",
+            name=name,
+            url=spec.peer_url(spec.member(name)),
+        )
 
 
 def _planned_key(spec: ClusterSpec, member: MemberSpec, *, by_id: bool) -> MemberKey:

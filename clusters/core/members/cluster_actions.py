@@ -9,10 +9,12 @@ from dataclasses import replace
 from operator import not_
 
 from clusters.core.members.declaration import Argument, ClusterAction, PageText
+from clusters.core.members.move_arguments import WAIT_FOR_CLIENTS, parse_host_names
 from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import say
 
 _DATA_KEPT = say("Any remaining data is kept for a day.")
+_MOVED_DATA_KEPT = say("The data of a member that has moved is kept for a day.")
 _SNAPSHOT = Argument(
     name="snapshot",
     kind=FieldKind.FLAG,
@@ -129,6 +131,84 @@ CLUSTER_ACTIONS = (
             ),
             button=say("Add the member"),
             icon="plus",
+        ),
+    ),
+    ClusterAction(
+        command="spread_cluster",
+        kind="move",
+        path="spread/",
+        url_name="cluster_spread",
+        body_name="SpreadBody",
+        may_need_confirm=True,
+        label=say("Spread…"),
+        summary=say("Spread the members of a cluster over several hosts."),
+        details=say(
+            "Members on one machine first get its address, one at a time. A dry run "
+            "lists the endpoints that clients lose and gain."
+        ),
+        examples=(
+            "shop --hosts m1,m2,m3 --dry-run",
+            "shop --hosts m1,m2,m3 --accept no_tls --wait",
+        ),
+        arguments=(
+            Argument(
+                name="hosts",
+                kind=FieldKind.TEXTS,
+                label=say("Hosts afterwards"),
+                help=say(
+                    "Hosts to spread the members over. Default: the best ones by zone "
+                    "and load."
+                ),
+                metavar="NAME",
+                convert=parse_host_names,
+            ),
+            WAIT_FOR_CLIENTS,
+        ),
+        page=PageText(
+            title=say("Spread {name} over several hosts"),
+            description=say(
+                "Members move one at a time until the hosts have equal shares. The "
+                "cluster keeps serving."
+            ),
+            button=say("Spread the members"),
+            icon="rows",
+            footnote=_MOVED_DATA_KEPT,
+        ),
+    ),
+    ClusterAction(
+        command="move_member",
+        kind="move",
+        path="members/<str:member>/move/",
+        url_name="member_move",
+        body_name="MoveBody",
+        may_need_confirm=True,
+        label=say("Move to another host…"),
+        summary=say("Move a member to another host."),
+        details=say(
+            "A new member with a new name joins there and votes before the old one "
+            "leaves."
+        ),
+        examples=("shop etcd2 --host m4 --wait", "shop etcd2 --dry-run"),
+        arguments=(
+            Argument(
+                name="host",
+                label=say("New host"),
+                help=say("Host to move it to. Default: the best one by zone and load."),
+                metavar="NAME",
+                attribute="hosts",
+                convert=lambda host: (host,) if host else (),
+            ),
+            WAIT_FOR_CLIENTS,
+        ),
+        page=PageText(
+            title=say("Move {name} to another host"),
+            description=say(
+                "A new member with a new name joins there and votes before the old one "
+                "leaves."
+            ),
+            button=say("Move {name}"),
+            icon="leave",
+            footnote=_MOVED_DATA_KEPT,
         ),
     ),
     ClusterAction(

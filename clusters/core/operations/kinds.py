@@ -26,6 +26,12 @@ from clusters.core.plan.membership import (
     with_stopped,
     with_target_members,
 )
+from clusters.core.plan.move import (
+    move_rollback_target,
+    plan_move,
+    plan_move_rollback,
+    with_moves,
+)
 from clusters.core.plan.old_data import plan_clean_up, with_old_data_of
 from clusters.core.plan.recover import plan_recovery, with_recovery
 from clusters.core.plan.recreate import (
@@ -100,6 +106,15 @@ _MEMBERSHIP_ROLLBACK = RollbackRules(
     target=membership_rollback_target,
     cancelled_advice=say("New members that had not finished joining were removed."),
     failed_advice=say("Fix the cause, then resize the cluster again."),
+)
+_MOVE_ROLLBACK = RollbackRules(
+    planner=plan_move_rollback,
+    target=move_rollback_target,
+    cancelled_advice=say(
+        "Members that had already moved stay on their new hosts. The other new members "
+        "were removed."
+    ),
+    failed_advice=say("Fix the cause, then try again."),
 )
 _OPTIONS_ROLLBACK = RollbackRules(
     planner=plan_recreate_rollback,
@@ -243,6 +258,19 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the resize"),
         success=say("The cluster has its new size."),
         rollback=_MEMBERSHIP_ROLLBACK,
+        progress_message=say("Members that have joined or left: {done} of {total}."),
+        pauses_health_checks=False,
+    ),
+    "move": OperationRules(
+        planner=plan_move,
+        target=with_moves,
+        deadline_minutes=240,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Move members of {name}", name=name),
+        watch_label=say("Watch the members move"),
+        success=say("The members serve on their new hosts."),
+        has_data=True,
+        rollback=_MOVE_ROLLBACK,
         progress_message=say("Members that have joined or left: {done} of {total}."),
         pauses_health_checks=False,
     ),

@@ -4,8 +4,15 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from clusters.core.etcd.topology import MAX_SIZE
 from clusters.core.plan import Step, StepKind
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
+
+_RETURNS_MEMBER_FIELDS = {
+    StepKind.JOIN_CLUSTER,
+    StepKind.COMMIT_ADDRESS,
+    StepKind.UPDATE_PEER_URL,
+}
 
 
 def with_member(spec: ClusterSpec, member: MemberSpec) -> ClusterSpec:
@@ -15,8 +22,11 @@ def with_member(spec: ClusterSpec, member: MemberSpec) -> ClusterSpec:
 
 
 def with_computed_size(spec: ClusterSpec) -> ClusterSpec:
-    """Return the definition with `size` recomputed from its members."""
-    return replace(spec, size=sum(member.counts for member in spec.peers))
+    """Return the definition with `size` recomputed from its members.
+
+    A move in the largest cluster briefly has one more voter than a definition can hold.
+    """
+    return replace(spec, size=min(sum(m.counts for m in spec.peers), MAX_SIZE))
 
 
 def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> ClusterSpec:
@@ -40,8 +50,10 @@ def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> Clus
 def _member_after_step(
     spec: ClusterSpec, member: MemberSpec, step: Step, result: Mapping[str, Any]
 ) -> MemberSpec:
-    if step.kind == StepKind.JOIN_CLUSTER:
+    if step.kind in _RETURNS_MEMBER_FIELDS:
         return replace(member, **result)
+    if step.kind == StepKind.COMMIT_MOVE:
+        return replace(member, counts=False)
     if step.kind == StepKind.LEAVE_CLUSTER and member.name in spec.named:
         return as_departed(member)
     if step.kind == StepKind.AWAIT_MEMBER and member.role == Role.LEARNER:
@@ -55,8 +67,15 @@ def as_departed(member: MemberSpec) -> MemberSpec:
 
 
 def _without_member(spec: ClusterSpec, member: MemberSpec, volume: str) -> ClusterSpec:
-    """Remove a member, retaining its volume as old data."""
+    """Remove a member, retaining its volume as old data.
+
+    The discovery store was detached long ago; a host without members is not contacted
+    to do so again when the cluster is deleted.
+    """
     old = OldData(member=member.name, host=member.host, volume=volume)
     members = tuple(m for m in spec.members if m.name != member.name)
     old_data = (*spec.old_data, *([old] if volume else []))
-    return with_computed_size(replace(spec, members=members, old_data=old_data))
+    after = with_computed_size(replace(spec, members=members, old_data=old_data))
+    if spec.ticket.attach_on == member.host and not after.on(member.host):
+        return replace(after, ticket=replace(spec.ticket, attach_on=""))
+    return after

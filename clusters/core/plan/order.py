@@ -98,6 +98,10 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.COMMIT_VERSION: (),
     StepKind.UNSET_RESTART_POLICY: (),
     StepKind.REMOVE_UNKNOWN_MEMBER: (),
+    StepKind.AWAIT_CLIENTS: (),
+    StepKind.COMMIT_ADDRESS: (),
+    StepKind.UPDATE_PEER_URL: (),
+    StepKind.COMMIT_MOVE: (),
     StepKind.LEAVE_CLUSTER: (
         (StepKind.CHECK_MEMBER, Scope.EVERY),
         (StepKind.REMOVE_MEMBER, Scope.SAME_TARGET),

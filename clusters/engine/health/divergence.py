@@ -11,6 +11,7 @@ _REPLACES_DATA = (
     OperationKind.RECOVER,
     OperationKind.REMOVE,
     OperationKind.RESIZE,
+    OperationKind.MOVE,
 )
 
 

@@ -34,6 +34,9 @@ _CHANGES_DEFINITION = {
     StepKind.COMMIT_OPTIONS,
     StepKind.COMMIT_VERSION,
     StepKind.COMMIT_DATA,
+    StepKind.COMMIT_ADDRESS,
+    StepKind.UPDATE_PEER_URL,
+    StepKind.COMMIT_MOVE,
     StepKind.FORGET_MEMBER,
     StepKind.REMOVE_OLD_DATA,
 }
@@ -55,6 +58,9 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
     """
     if record.kind == StepKind.FORGET_CLUSTER:
         Cluster.objects.filter(operations=operation).delete()
+    elif record.kind == StepKind.AWAIT_CLIENTS:
+        rows = Operation.objects.filter(pk=operation.pk, pause_actor="")
+        rows.update(pause_actor=operation.actor_name)
     elif record.kind in _CHANGES_DEFINITION and operation.plan is not None:
         _save_definition(operation, record, get_planned_spec(operation))
 
@@ -98,6 +104,8 @@ def _save_definition(
     elif not cluster.etcd_id and before.predicted_cluster_id():
         # The ID derives from the initial members, which may be removed.
         cluster.etcd_id = as_hex(before.predicted_cluster_id())
+    if spec.ticket.attach_on != before.ticket.attach_on:
+        cluster.ticket = cluster.ticket | {"attach_on": spec.ticket.attach_on}
     cluster.size = spec.size
     cluster.options = dict(spec.options)
     cluster.version, cluster.image = spec.version, spec.image
@@ -107,7 +115,7 @@ def _save_definition(
     cluster.save(
         update_fields=[
             *("old_data", "etcd_id", "size", "options", "version", *SETTINGS),
-            *("token", "snapshot", "earlier", "bind_address", "generation"),
+            *("token", "snapshot", "earlier", "bind_address", "ticket", "generation"),
         ]
     )
 

@@ -51,6 +51,7 @@ NON_MUTATING_STEPS = {
     StepKind.SAVE_PREVIOUS_DATA,
     StepKind.SAVE_RUNNING_DATA,
     StepKind.COPY_FIRST,
+    StepKind.AWAIT_CLIENTS,
 }
 
 

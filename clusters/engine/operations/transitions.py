@@ -28,6 +28,7 @@ from clusters.core.plan import PLAN_VERSION, Plan, Step, StepKind
 from clusters.core.plan.lifecycle import plan_create_rollback
 from clusters.core.plan.order import with_dependencies
 from clusters.core.plan.restore_rollback import plan_keep_restored
+from clusters.core.plan.turns import RolloutProgress
 from clusters.core.plan.upgrade import plan_commit_version
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, say
@@ -268,6 +269,8 @@ def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
         changes["advice"] = say(
             "{name} was rolled back to its previous state.", name=name
         ).as_json()
+    elif problem is None:
+        changes |= _describe_client_wait(row, progress)
 
     def reset_steps() -> None:
         row.steps.filter(rollback=True).delete()
@@ -288,6 +291,16 @@ def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:
     return JournalEntry(
         line=log_lines.operation_paused(row, problem), changes=changes, body=reset_steps
     )
+
+
+def _describe_client_wait(row: Operation, progress: RolloutProgress) -> dict[str, Any]:
+    """Return the explanation of a pause that the plan itself requested, if it did."""
+    last = row.steps.filter(seq=progress.done - 1, kind=StepKind.AWAIT_CLIENTS).first()
+    if last is None:
+        return {}
+    reason = say("Waiting for clients: {what}.", what=Text.from_json(last.cause))
+    advice = say("Give the clients these endpoints, then resume the operation.")
+    return {"explanation": reason.as_json(), "advice": advice.as_json()}
 
 
 def _mark_last_step_failed(row: Operation, problem: Failed) -> None:

@@ -25,6 +25,10 @@ class ChangeRequest:
     `keeps` accepts manual changes to the member list instead of reverting them. If a
     member fails to start, all are rolled back, unless `pause_on_failure` leaves the
     decision to a user. `no_snapshot` skips the snapshot before an upgrade or a shrink.
+
+    A move takes `member`, or all members on the host `source`, to `hosts`; with
+    neither, it spreads the members over them. `wait_for_clients` pauses it before each
+    endpoint closes.
     """
 
     kind: OperationKind
@@ -39,6 +43,8 @@ class ChangeRequest:
     image: str = ""
     pause_on_failure: bool = False
     no_snapshot: bool = False
+    source: str = ""
+    wait_for_clients: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -52,6 +58,7 @@ class ChangeContext:
     manual_changes: Mapping[str, Any]
     db_size: int
     has_authentication: bool = False
+    needs_credentials: bool = False
 
     @property
     def member(self) -> MemberSpec:

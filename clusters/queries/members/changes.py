@@ -26,7 +26,9 @@ from clusters.core.members.validation import (
 )
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import Plan, format_plan
+from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.reconfiguration.options import apply_option_changes
+from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
 from clusters.models import Cluster, Observation
 from clusters.models.operation import OperationKind
@@ -44,6 +46,7 @@ from clusters.queries.members.confirmation import (
     setting_changes,
 )
 from clusters.queries.members.lookup import resolve_member_name
+from clusters.queries.members.moves import MemberMove, build_move_request, move_fields
 from clusters.queries.members.replace import assumed_state, hosts_without_release
 from clusters.queries.members.upgrades import ReleaseStepView, release_path
 from clusters.queries.members.validation import (
@@ -79,6 +82,7 @@ class MemberChange:
     members; `newcomers` are not in the definition yet. `runs` is the current release
     and `marks` its advisories; `version` is the target release, and `way` the path to
     it and on to the newest. `fingerprint` identifies the plan that a user confirms.
+    Only a move has `moves` and `endpoints`.
     """
 
     cluster: str
@@ -103,6 +107,8 @@ class MemberChange:
     way: tuple[ReleaseStepView, ...] = ()
     settings: tuple[SettingChange, ...] = ()
     fingerprint: str = ""
+    moves: tuple[MemberMove, ...] = ()
+    endpoints: EndpointChange = field(default_factory=EndpointChange)
 
     @property
     def word(self) -> str:
@@ -112,17 +118,25 @@ class MemberChange:
         return self.member if self.kind == OperationKind.REMOVE else ""
 
 
-def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
-    """Return the plan and its problems; NotFoundError for unknown names."""
+def member_change(
+    name: str,
+    change_request: ChangeRequest,
+    candidates: Mapping[str, HostCandidate] | None = None,
+) -> MemberChange:
+    """Return the plan and its problems; NotFoundError for unknown names.
+
+    `candidates` stand in for the stored hosts when several plans share them.
+    """
     cluster = find_cluster(name)
     spec, observed_members = cluster.to_spec(), _observed_members(cluster)
     if change_request.member:
         change_request = replace(
             change_request, member=resolve_member_name(spec, change_request.member)
         )
-    candidates = host_candidates()
+    candidates = candidates or host_candidates()
     facts = observed_facts(cluster)
     db_size = facts.get("db_size") or 0
+    notes = {note["code"] for note in facts.get("notes", ())}
     context = ChangeContext(
         spec=spec,
         change_request=change_request,
@@ -130,10 +144,8 @@ def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
         candidates=candidates,
         manual_changes=facts.get("by_hand") or {"strangers": [], "missing": []},
         db_size=db_size,
-        has_authentication=any(
-            note["code"] in {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}
-            for note in facts.get("notes", ())
-        ),
+        has_authentication=bool(notes & {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}),
+        needs_credentials=IssueCode.AUTH_ON in notes,
     )
     problems = tuple(VALIDATORS[change_request.kind](context))
     is_planned = all(problem.can_accept for problem in problems)
@@ -156,11 +168,11 @@ def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
     named = tuple(request["members"])
     joining = [m for m in target.peers if not m.counts and m.name not in named]
     result = {
-        **request,
+        **{key: value for key, value in request.items() if key != "wait_for_clients"},
         "members": sorted(named),  # an election changes only their order
         "joining": [(member.name, member.host) for member in joining],
     }
-    return MemberChange(
+    change = MemberChange(
         cluster=name,
         kind=str(change_request.kind),
         member=change_request.member,
@@ -183,6 +195,10 @@ def member_change(name: str, change_request: ChangeRequest) -> MemberChange:
         fingerprint=plan_fingerprint(cluster, tolerance, result),
         **(_release_fields(context) if change_request.kind in _RELEASE_KINDS else {}),
     )
+    if change_request.kind == OperationKind.MOVE:
+        fields = move_fields(context, is_planned=is_planned)
+        return replace(change, leaving=named, **fields)
+    return change
 
 
 def _release_fields(context: ChangeContext) -> dict[str, Any]:
@@ -238,6 +254,9 @@ def _build_request(
     """Return the new members and the request for the operation."""
     if context.change_request.kind == OperationKind.ALIGN:
         return _align_request(context)
+    if context.change_request.kind == OperationKind.MOVE:
+        new, request = build_move_request(context)
+        return new, {**_EMPTY_REQUEST, **request}
     if context.change_request.kind == OperationKind.CONFIGURE:
         settings = with_settings(context.spec, context.change_request.container)
         return (), {

@@ -34,6 +34,7 @@ from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models.operation import OperationKind
 from clusters.queries.members.change_requests import ChangeContext
+from clusters.queries.members.moves import validate_move
 
 
 def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
@@ -195,6 +196,7 @@ VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]]
     OperationKind.ADD: _validate_add,
     OperationKind.REMOVE: _validate_remove,
     OperationKind.RESIZE: _validate_resize,
+    OperationKind.MOVE: validate_move,
     OperationKind.ALIGN: _validate_align,
     OperationKind.LEAD: lambda context: move_leader_problems(
         context.member, context.observed

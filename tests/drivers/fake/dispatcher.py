@@ -182,7 +182,7 @@ class Dispatcher:
         if verb in {"create_instance", "create_service"}:
             return args[0]["name"]
         named = str(args[0])
-        if verb in {"member_remove", "member_promote", "move_leader"}:
+        if verb in {"member_remove", "member_promote", "member_update", "move_leader"}:
             return self._peer_url(args[0])
         if verb == "remove_network":
             found = [n for n in self.engine.networks.values() if n.id == named]

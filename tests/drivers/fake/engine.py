@@ -7,6 +7,7 @@ from typing import Any
 
 from clusters.core.etcd.images import image_version
 from clusters.core.names import LABEL
+from clusters.core.spec import ANY_ADDRESS
 from tests.drivers.fake.discovery import uses_discovery
 from tests.drivers.fake.members import (
     already_bootstrapped,
@@ -92,7 +93,7 @@ class Engine(VersionLayer):
         return volume is not None and volume.data is not None
 
     def busy_ports(self, address: str, ports: list[int]) -> dict[int, str]:
-        held = self.ports | self._published()
+        held = self.ports | self._published(address)
         return {port: held[port] for port in ports if port in held}
 
     def log_tail(self, name: str, lines: int) -> list[str]:
@@ -205,9 +206,8 @@ class Engine(VersionLayer):
         instance = self.wanted(instance_id)
         if instance.state == "running":
             return
-        held = self.ports | self._published()
         for address, port in instance.ports.values():
-            if port in held:
+            if port in self.ports | self._published(address):
                 message = f"{address}:{port}: port is already allocated"
                 raise FakeEngineError("port_in_use", message)
         self.check_address(instance)
@@ -245,7 +245,10 @@ class Engine(VersionLayer):
             self.end(instance, cause["lines"], cause["exit_code"])
             return
         instance.lines.append('{"level":"info","msg":"starting an etcd server"}')
-        instance.is_proxy = parse_flags(instance.flags).get("proxy") == "on"
+        flags, data = parse_flags(instance.flags), self.volumes[instance.volume].data
+        instance.is_proxy = flags.get("proxy") == "on"
+        if data is not None:  # announced at every start, unlike the peer URL
+            data.client_urls = flags.get("advertise-client-urls", "").split(",")
         self.run_discovery()
 
     def write(self, endpoint: str) -> int:
@@ -291,12 +294,14 @@ class Engine(VersionLayer):
             and (data := self.volumes[instance.volume].data) is not None
         ]
 
-    def _published(self) -> dict[int, str]:
+    def _published(self, address: str) -> dict[int, str]:
+        """Return the holder of each port that cannot be bound on the address."""
         return {
             port: f"container {instance.name}"
             for instance in self.instances.values()
             if instance.state == "running"
-            for _, port in instance.ports.values()
+            for bound, port in instance.ports.values()
+            if _overlap(bound, address)
         }
 
     def at(self, endpoint: str) -> Instance | None:
@@ -307,11 +312,17 @@ class Engine(VersionLayer):
     def _listening(self, endpoint: str) -> Instance | None:
         host, _, port = endpoint.rpartition(":")
         for instance in self.instances.values():
-            published = instance.ports.get(CLIENT, ("", 0))[1]
+            bound, published = instance.ports.get(CLIENT, ("", 0))
+            by_port = int(port) == published and _overlap(bound, host)
             by_name = host == instance.name and self.is_inside(instance.network)
-            if instance.state == "running" and (by_name or int(port) == published):
+            if instance.state == "running" and (by_name or by_port):
                 return instance
         return None
+
+
+def _overlap(one: str, other: str) -> bool:
+    """Return whether two addresses share their ports; each is a machine of its own."""
+    return one == other or ANY_ADDRESS in {one, other}
 
 
 def _data_state(data: Data, revision: int = 0) -> dict[str, int]:

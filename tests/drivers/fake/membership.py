@@ -62,6 +62,12 @@ class MembershipLayer(DiscoveryLayer):
         for one in self._all_data(data):
             one.learners.discard(identity)
 
+    def member_update(self, identity: int, url: str, endpoint: str) -> None:
+        data = self._asked(endpoint)
+        name = _name(data, identity)
+        for one in self._all_data(data):
+            one.initial[name] = [url]
+
     def move_leader(self, identity: int, endpoint: str) -> None:
         data = self._asked(endpoint)
         if identity not in {one.member_id for _, one in self.running()}:
@@ -138,6 +144,7 @@ class MembershipLayer(DiscoveryLayer):
                 client_urls=given["advertise-client-urls"].split(","),
                 formed=True,
                 revision=data.revision,
+                users=data.users,
             )
             return None
         return NO_CLUSTER_INFO

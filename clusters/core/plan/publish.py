@@ -1,0 +1,58 @@
+"""Steps that give running members another address, one at a time, keeping their IDs.
+
+A member restarts on the new address before etcd learns its new peer URL, so the URL is
+known to work. Meanwhile it still dials its peers, and a container also keeps its name
+on the cluster's network.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from clusters.core.observed import ObservedCluster
+from clusters.core.plan import Step, StepKind, member_step
+from clusters.core.plan.definition import with_member
+from clusters.core.plan.endpoints import client_wait_steps
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.text import say
+
+
+def publish_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step]:
+    """Yield the remaining steps for each member in `spec.publishes`."""
+    for name, address in spec.publishes:
+        old = spec.member(name)
+        new = replace(old, published_address=address)
+        after = with_member(spec, new)
+        yield from client_wait_steps(spec, after)
+        yield from _member_steps(spec, old, new, observed)
+        spec = after
+
+
+def _member_steps(
+    spec: ClusterSpec, old: MemberSpec, new: MemberSpec, observed: ObservedCluster
+) -> Iterator[Step]:
+    cause = say("switching to {endpoint}", endpoint=spec.endpoint(new))
+    host = observed.hosts.get(old.host)
+    exists = host is not None and spec.instance(old) in host.instances
+    is_recreated = _addresses(spec, old) != _addresses(spec, new)
+    if exists and is_recreated:
+        yield member_step(old, StepKind.HAND_OVER, say("shortens the pause in writes"))
+        yield member_step(old, StepKind.STOP_MEMBER, cause)
+        yield member_step(
+            old, StepKind.REMOVE_MEMBER, say("recreating the member (data is kept)")
+        )
+    if old != new:
+        yield member_step(old, StepKind.COMMIT_ADDRESS, say("the member keeps its ID"))
+    if is_recreated or not exists:
+        yield member_step(old, StepKind.CREATE_MEMBER, cause)
+    yield member_step(old, StepKind.START_MEMBER, cause)
+    yield member_step(old, StepKind.AWAIT_MEMBER, say("the member must serve again"))
+    if spec.capabilities.restarts_members:
+        cause = say("restarts automatically once it serves")
+        yield member_step(old, StepKind.SET_RESTART_POLICY, cause)
+    cause = say("peers reach it at {url}", url=spec.peer_url(new))
+    yield member_step(old, StepKind.UPDATE_PEER_URL, cause)
+
+
+def _addresses(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+    """Return the addresses in the member's launch settings."""
+    return spec.bind_address_of(member), spec.peer_url(member), spec.client_url(member)

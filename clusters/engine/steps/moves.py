@@ -1,0 +1,80 @@
+"""Steps that change a member's address, or hand its place to a successor."""
+
+from clusters.core.etcd.ids import as_hex, as_hex_or_empty
+from clusters.core.observed import ListedMember, MemberReport
+from clusters.core.outcome import Done, NotYet, Outcome
+from clusters.core.text import say
+from clusters.engine.health.cluster_id import is_member_serving
+from clusters.engine.job import Job
+from clusters.engine.probes import PROBE_TIMEOUT
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.membership import (
+    POLL_SECONDS,
+    MembershipState,
+    fetch_membership,
+)
+
+
+class CommitAddress(StepHandler):
+    """Store a member's new address while it has no instance on the former one.
+
+    Its ID is stored too, because it can no longer be derived from the peer URL.
+    """
+
+    def evaluate(self, job: Job, observed: None) -> Outcome | None:
+        result = {
+            "published_address": dict(job.spec.publishes)[job.member.name],
+            "etcd_id": as_hex_or_empty(job.spec.member_id(job.member)),
+        }
+        endpoint = job.spec.endpoint(job.spec.as_published().member(job.member.name))
+        text = say("its endpoint is {endpoint}", endpoint=endpoint)
+        return Done(message=text, result=result)
+
+
+class UpdatePeerUrl(StepHandler):
+    """Set the member's peer URL in etcd; a restarted member does not announce it."""
+
+    def observe(self, job: Job) -> MembershipState:
+        return fetch_membership(job)
+
+    def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
+        name, url = job.member.name, job.spec.peer_url(job.member)
+        entry = _find_running_entry(job, observed)
+        if entry is None:
+            reason = say("{name} does not answer yet", name=name)
+            return NotYet(why=reason, retry_in=POLL_SECONDS)
+        if entry.peer_urls != (url,):
+            return None
+        text = say("peers reach it at {url}", url=url)
+        return Done(message=text, result={"etcd_id": as_hex(entry.id)})
+
+    def apply(self, job: Job, observed: MembershipState) -> None:
+        if (entry := _find_running_entry(job, observed)) is not None:
+            observed.calls.update_peer_url(entry.id, job.spec.peer_url(job.member))
+
+
+def _find_running_entry(job: Job, observed: MembershipState) -> ListedMember | None:
+    """Find the entry by the ID that the member reports; a predicted one may be old."""
+    reported = observed.by_name.get(job.member.name, 0)
+    return next((one for one in observed.members if one.id == reported), None)
+
+
+class AwaitClients(StepHandler):
+    """Request a pause for clients to switch; the journal does so with the result."""
+
+    def evaluate(self, job: Job, observed: None) -> Outcome | None:
+        return Done(message=job.step.cause)
+
+
+class CommitMove(StepHandler):
+    """Let the old member go once its successor serves. No rollback undoes this."""
+
+    def observe(self, job: Job) -> MemberReport:
+        return job.etcd.probe(dict(job.spec.moves)[job.member.name], PROBE_TIMEOUT)
+
+    def evaluate(self, job: Job, observed: MemberReport) -> Outcome | None:
+        name = dict(job.spec.moves)[job.member.name]
+        if is_member_serving(job.spec, job.spec.member(name), observed):
+            return Done(message=say("{name} is serving", name=name))
+        reason = say("{name} is not serving yet", name=name)
+        return NotYet(why=reason, retry_in=POLL_SECONDS)
