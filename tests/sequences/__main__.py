@@ -14,8 +14,7 @@ import pytest
 from etcdpanel.home import ROOT
 from etcdpanel.up.console import say
 from tests.sequences.failures import SequenceError
-from tests.sequences.hosts import HOSTS
-from tests.sequences.runner import Run, execute
+from tests.sequences.runner import HOSTS, Run, execute
 from tests.sequences.table import parse
 
 STEPS = 300

@@ -1,18 +1,22 @@
 """Hosts for the members, with methods to kill, freeze or destroy them."""
 
 import os
+import secrets
 import shutil
 import signal
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Any
 
 import docker.errors
 import psutil
 
 from tests import dependencies
 from tests.freezing import freeze
-from tests.scenarios.panels import engine_client, remove_containers
+from tests.scenarios.panels import engine_client, ports, remove_containers
+from tests.sequences.rest import Rest
 from tests.up.panels import alive, until
 
 LINES = ("3.5", "3.6", "3.7")
@@ -38,6 +42,27 @@ class Processes:
             "ETCDPANEL_ETCD_DIRS": os.pathsep.join(map(str, self.releases.values())),
             "DOCKER_HOST": f"unix://{self._folder}/no-engine",
         }
+
+    @contextmanager
+    def running(self, prefix: str) -> Iterator[None]:
+        """Provide the hosts, then remove the clusters whose names have this prefix."""
+        try:
+            yield
+        finally:
+            self.clean_up(prefix)
+
+    def register(self, rest: Rest) -> None:
+        """Add the hosts that a new panel lacks."""
+
+    def placement(self) -> dict[str, Any]:
+        """Return the fields of a create request that say where the members run."""
+        # A unique loopback address keeps the panel's ports from colliding with others.
+        address = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(255)}.1"
+        return {**ports(), "hosts": [self.name], "bind_address": address}
+
+    def reboot(self, cluster: str) -> None:
+        """End all members at once, as a power cut does."""
+        self.kill(cluster)
 
     def kill(self, instance: str) -> None:
         """Kill one member (CLUSTER-MEMBER) or all members of a cluster (CLUSTER)."""
@@ -149,6 +174,3 @@ class Docker(Processes):
 def _data_dir(command: list[str]) -> str:
     flags = (word.partition("=") for word in command)
     return next((value for name, _, value in flags if name == "--data-dir"), "")
-
-
-HOSTS = {"processes": Processes, "docker": Docker, "packaged": Packaged}

@@ -37,7 +37,7 @@ def reboot(world: "World", operation: str = "") -> None:
     pids = panel.pids().values()
     panel.end()
     until(lambda: not any(map(alive, pids)))
-    world.host.kill(world.name)
+    world.host.reboot(world.name)
     backdate(panel, REPAIRS, hours=1)
     panel.start()
 

@@ -91,10 +91,12 @@ class Rest(PanelClient):
             return Outcome("refused", answer["code"], text)
         if status != 202:
             return Outcome("succeeded")
+        # A drain starts one operation per cluster, and a sequence has one cluster.
+        operation = answer.get("operation") or answer["operations"][0]["id"]
         seen: dict[str, Any] = {}
 
         def is_over() -> bool:
-            seen.update(self.operation(answer["operation"]))
+            seen.update(self.operation(operation))
             if not seen["finished_at"]:
                 on_progress(seen)
             return bool(seen["finished_at"])

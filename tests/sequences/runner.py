@@ -12,12 +12,21 @@ from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, home_of, unique
 from tests.sequences.checks import check, check_at_end
 from tests.sequences.failures import SequenceError
-from tests.sequences.hosts import HOSTS
+from tests.sequences.hosts import Docker, Packaged, Processes
+from tests.sequences.machine_hosts import Engines, Machines
 from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
 from tests.sequences.table import TABLE, choose, parse
 from tests.sequences.world import World
 from tests.up.panels import Panel
+
+HOSTS = {
+    "processes": Processes,
+    "docker": Docker,
+    "packaged": Packaged,
+    "machines": Machines,
+    "engines": Engines,
+}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -86,9 +95,10 @@ def _world(run: Run, folder: Path) -> Iterator[World]:
     panel = Panel(home_of(folder), free_port(), **settings)
     panel.prefix = ("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(run.checkout))
     with ExitStack() as stack:
-        stack.callback(host.clean_up, prefix)
+        stack.enter_context(host.running(prefix))
         stack.callback(panel.end)
         world = World(Rest(panel.start()), host, folder, prefix)
+        host.register(world.rest)
         world.create(run.megabytes)
         stack.enter_context(world.writer.running())
         stack.enter_context(world.watcher.running())

@@ -4,18 +4,20 @@ import random
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
+from tests.sequences.machine_hosts import Machines
 from tests.sequences.notation import Step
 from tests.sequences.snapshots import Snapshot
 from tests.sequences.steps import (
     authentication,
     backups,
     faults,
+    machines,
     members,
     recoveries,
     restores,
     space,
 )
-from tests.sequences.world import World
+from tests.sequences.world import AWAY, World
 
 Condition = Callable[[World], object]
 Arguments = Callable[[World], Sequence[object]]
@@ -23,6 +25,7 @@ Arguments = Callable[[World], Sequence[object]]
 INTERRUPT_RATE = 0.2  # of the interruptible steps
 WORKER = ("kill-worker",)
 ROLLING = (*WORKER, "cancel", "pause")
+RELOCATING = (*ROLLING, "reboot")
 RESTORING = (*WORKER, "cancel", "reboot")
 
 
@@ -37,9 +40,12 @@ class StepDefinition:
     weight: int = 2
     interruptions: tuple[str, ...] = ()
     promises_writes: bool = False  # after success, even if it was full
+    allows_outage: bool = False  # may run while a machine is off or cut off
 
     def choices(self, world: World) -> list[str]:
         """Return the arguments that are possible now; none if a condition is unmet."""
+        if has_outage(world) and not self.allows_outage:
+            return []
         if not all(condition(world) for condition in self.needs):
             return []
         return [str(argument) for argument in self.arguments(world)]
@@ -47,6 +53,14 @@ class StepDefinition:
 
 def all_up(world: World) -> bool:
     return not world.down
+
+
+def on_machines(world: World) -> bool:
+    return isinstance(world.host, Machines)
+
+
+def has_outage(world: World) -> bool:
+    return AWAY in world.down.values()
 
 
 def has_space(world: World) -> bool:
@@ -123,6 +137,25 @@ STEP_DEFINITIONS = (
     StepDefinition(faults.freeze, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.lose, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.heal, "start replace", (lambda w: w.down,), weight=12),
+    StepDefinition(machines.reboot_machine, "", (on_machines, all_up), positions, 3),
+    *(
+        StepDefinition(outage, "", (on_machines, all_up), machines.minority_positions)
+        for outage in (
+            machines.power_off,
+            machines.disconnect,
+            machines.disconnect_panel,
+            machines.partition,
+        )
+    ),
+    StepDefinition(
+        machines.reconnect, "", (has_outage,), weight=12, allows_outage=True
+    ),
+    StepDefinition(
+        machines.move, "move", (on_machines, *HEALTHY), positions, 4, RELOCATING
+    ),
+    StepDefinition(
+        machines.drain, "move", (on_machines, *HEALTHY), positions, 3, RELOCATING
+    ),
     StepDefinition(space.fill, "", HEALTHY, weight=3),
     StepDefinition(space.delete_keys, "", (has_space,)),
     StepDefinition(space.compact, "compact", (all_up,)),
@@ -153,7 +186,11 @@ STEP_DEFINITIONS = (
         3,
     ),
     StepDefinition(
-        backups.snapshot, "snapshot", weight=7, interruptions=(*WORKER, "cancel")
+        backups.snapshot,
+        "snapshot",
+        weight=7,
+        interruptions=(*WORKER, "cancel"),
+        allows_outage=True,
     ),
     StepDefinition(backups.prove, "prove", arguments=OWN),
     StepDefinition(backups.pin, arguments=DELETABLE, weight=1),

@@ -35,3 +35,15 @@ RUNS = {
 def test_a_sequence_keeps_the_guarantees(name, tmp_path):
     acknowledged = execute(RUNS[name], tmp_path, print)
     assert acknowledged > 0
+
+
+@pytest.mark.parametrize(
+    ("host", "sequence"),
+    [
+        ("machines", "power-off:1 snapshot reconnect drain:1 partition:2 reconnect"),
+        ("engines", "reboot-machine:1 disconnect:2 reconnect move:3"),
+    ],
+)
+def test_a_sequence_on_several_machines_keeps_the_guarantees(host, sequence, tmp_path):
+    acknowledged = execute(Run(host=host, sequence=sequence), tmp_path, print)
+    assert acknowledged > 0

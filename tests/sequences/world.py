@@ -2,12 +2,10 @@
 
 import itertools
 import os
-import secrets
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from tests.scenarios.panels import ports
 from tests.sequences.clients import Watcher, Writer
 from tests.sequences.etcd import BULK, WRITES, Connection, Contents, call
 from tests.sequences.failures import GuaranteeError
@@ -21,6 +19,7 @@ from tests.up.panels import until
 
 MB = 1024**2
 HEADROOM = 24 * MB
+AWAY = "away"  # the member's machine is off or cut off
 
 
 class World:
@@ -36,7 +35,8 @@ class World:
         self.outcome = Outcome("succeeded")  # of the step's last operation
         self.version = next(iter(host.releases))
         self.members: dict[str, str] = {}  # endpoints by name
-        self.down: dict[str, str] = {}  # "stopped", "frozen" or "lost", by name
+        self.member_hosts: dict[str, str] = {}
+        self.down: dict[str, str] = {}  # "stopped", "frozen", "lost" or AWAY, by name
         self.quota = self.first_quota = 0
         self.is_full = False
         self.has_authentication = False
@@ -52,17 +52,13 @@ class World:
 
     def create(self, megabytes: int) -> None:
         self.quota = self.first_quota = HEADROOM + megabytes * MB * 5 // 4
-        # A unique loopback address keeps the panel's ports from colliding with others.
-        address = f"127.{1 + secrets.randbelow(254)}.{secrets.randbelow(255)}.1"
         body = {
-            **ports(),
+            **self.host.placement(),
             "name": self.name,
             "size": 3,
             "accept": self.host.warnings,
             "bootstrap": "static",
-            "hosts": [self.host.name],
             "version": self.version,
-            "bind_address": address,
             "options": {"quota_backend_bytes": self.quota},
         }
         self.rest.run("POST", "/clusters/", body).require_success()
@@ -83,6 +79,7 @@ class World:
         self.version = cluster["version"]
         self.quota = int(cluster["options"]["quota_backend_bytes"])
         self.members = {row["name"]: row["endpoint"] for row in cluster["members"]}
+        self.member_hosts = {row["name"]: row["host"] for row in cluster["members"]}
 
     def path(self, rest: str = "") -> str:
         return f"/clusters/{self.name}/{rest}"
