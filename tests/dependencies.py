@@ -176,6 +176,14 @@ def patroni_packages() -> Path:
     return require(found, "no Patroni", _install_command("patroni")).parent
 
 
+def ansible_playbook() -> Path:
+    """Return the ansible-playbook program, a reference for benchmarks."""
+    programs = (_testbed_dir() / "ansible").glob("*/bin/ansible-playbook")
+    return require(
+        max(programs, default=None), "no Ansible", _install_command("ansible")
+    )
+
+
 def clock_library() -> Path:
     """Return the preload library that moves a process's clock forward."""
     return require(

@@ -17,6 +17,7 @@ from tests.bench.figures import (
     docker,
     health,
     idle,
+    machines,
     pages,
     preflight,
     processes,
@@ -46,10 +47,15 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "upgrade": rolling.upgrade,
     "backups": backups.measure,
     "majority": backups.measure_recovery,
+    "machines-ssh": machines.measure_ssh,
+    "machines-ansible": machines.measure_ansible,
+    "machines-engines": machines.measure_engines,
+    "machines-drain": machines.measure_drain,
     "health": health.measure,
     "pages": pages.measure,
     "idle": idle.measure,
 }
+GROUPS = {"machines": [name for name in FIGURES if name.startswith("machines-")]}
 PAIRS = 11
 
 
@@ -77,13 +83,14 @@ def main() -> int:
 def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.bench", description=__doc__)
     named = os.environ.get("FIGURES", "").split()
-    parser.add_argument("figures", nargs="*", help=" ".join(FIGURES))
+    parser.add_argument("figures", nargs="*", help=" ".join([*FIGURES, *GROUPS]))
     parser.add_argument(
         "--pairs", type=int, default=int(os.environ.get("PAIRS") or PAIRS)
     )
     parser.add_argument("--json", type=Path, help="keep every number in this file")
     arguments = parser.parse_args()
-    arguments.figures = arguments.figures or named or list(FIGURES)
+    chosen = arguments.figures or named or list(FIGURES)
+    arguments.figures = [one for name in chosen for one in GROUPS.get(name, [name])]
     if unknown := set(arguments.figures) - set(FIGURES):
         parser.error(f"no such figure: {' '.join(unknown)}")
     return arguments

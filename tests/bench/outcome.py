@@ -11,11 +11,12 @@ class Outcome:
     """One line of the table, and the lines below it.
 
     `median`, `low` and `high` are in the unit of the target: a ratio, milliseconds or
-    mebibytes. For a ratio, `ours` and `theirs` are seconds.
+    mebibytes. For a ratio, `ours` and `theirs` are seconds. A figure without a target
+    is only reported.
     """
 
     figure: str
-    target: float
+    target: float | None
     unit: str
     median: float
     least: float
@@ -30,6 +31,8 @@ class Outcome:
     @property
     def verdict(self) -> str:
         """Return the status: MISSED only if the median's 95% interval misses too."""
+        if self.target is None:
+            return ""
         if self.median <= self.target:
             return MET
         if self.low is not None and self.low <= self.target:
@@ -41,7 +44,7 @@ class Outcome:
 
 
 def of_ratios(
-    figure: str, target: float, found: dict[str, Any], notes: list[str]
+    figure: str, target: float | None, found: dict[str, Any], notes: list[str]
 ) -> Outcome:
     return Outcome(
         figure=figure,
@@ -84,7 +87,7 @@ def _row(found: Outcome) -> tuple[str, ...]:
     shown = [f"{v:.{digits}f} {found.unit}" for v in (found.median, found.least)]
     return (
         found.figure,
-        f"≤ {found.target:g} {found.unit}",
+        "–" if found.target is None else f"≤ {found.target:g} {found.unit}",
         *shown,
         f"{found.most:.{digits}f} {found.unit}",
         _seconds(found.ours),

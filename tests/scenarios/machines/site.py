@@ -2,7 +2,7 @@
 
 import os
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -28,16 +28,21 @@ HOST_SETTINGS = (
 
 
 class Site:
-    """A panel with one host per machine. Every second engine is reached by SSH."""
+    """A panel with one host per machine. Engines not named in `by_ssh` use TLS."""
 
     panel: Panel
     client: PanelClient
 
-    def __init__(self, machines: MachineSet, new_folder: Callable[[], Path]) -> None:
+    def __init__(
+        self,
+        machines: MachineSet,
+        new_folder: Callable[[], Path],
+        by_ssh: Container[str] = ("m2", "m4"),
+    ) -> None:
         self.machines = machines
         self.kind = machines[0].kind
         self.version = dependencies.etcd_dir(DEFAULT_LINE).name
-        self._new_folder = new_folder
+        self._new_folder, self._by_ssh = new_folder, by_ssh
         self._initial: dict[str, tuple[str, dict[str, Any]]] = {}  # key and settings
 
     def start(self, **environment: str) -> None:
@@ -140,13 +145,19 @@ class Site:
     @contextmanager
     def writing(self, name: str) -> Iterator[ContinuousWriter]:
         """Write throughout the block, then assert that no acknowledged key is lost."""
+        with self.running_writer(name) as writer:
+            yield writer
+        assert not find_missing_keys(writer)
+
+    @contextmanager
+    def running_writer(self, name: str) -> Iterator[ContinuousWriter]:
+        """Write from before the block until a write has succeeded after it."""
         writer = ContinuousWriter(self.endpoints(name))
         with self._following_members(name, writer), writer.going_on():
             until(lambda: writer.kept)
             yield writer
             before = len(writer.kept)
             until(lambda: len(writer.kept) > before, tell=lambda: "writes fail")
-        assert not _missing_keys(writer)
 
     def assert_nothing_left(self, name: str = "") -> None:
         """Assert that no machine that is on has anything of this or any cluster."""
@@ -206,7 +217,7 @@ class Site:
         assert status < 300, answer
 
     def _add_initial_host(self, machine: Machine) -> None:
-        by_ssh = self.machines.index(machine) % 2
+        by_ssh = machine.name in self._by_ssh
         host = self.add_host(machine, transport="ssh" if by_ssh else "")
         self._initial[machine.name] = (machine.host_key, _settings(host))
 
@@ -239,7 +250,7 @@ def _settings(host: Any) -> dict[str, Any]:
     return {field: host[field] for field in HOST_SETTINGS}
 
 
-def _missing_keys(writer: ContinuousWriter) -> set[str]:
+def find_missing_keys(writer: ContinuousWriter) -> set[str]:
     """Return the keys that the first member to answer a linearizable read lacks."""
 
     def read() -> tuple[set[str]] | None:
