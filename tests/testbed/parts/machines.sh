@@ -46,7 +46,7 @@ build_image_store() {
 }
 
 down_machines() {
-  [ ! -d "$bed/machines/sets" ] || machines_command down
+  if running engine-old; then machines_command down; fi
 }
 
 machines_command() { # up, down or exists
