@@ -35,7 +35,8 @@ def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
     """Plan restarting the stopped members on their previous data.
 
     They start together, since none can serve alone. Members whose data was already lost
-    stay down.
+    stay down. One whose host vanished during the restore may have been created on the
+    restored volume: it is removed last, and a repair then recreates it.
     """
     stopped = {member.name for member in spec.about}
     found = members_with_instance(spec, observed)
@@ -59,7 +60,15 @@ def plan_restore_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         for m in awaited
     ]
     policies = restart_policy_steps(spec, intact)
-    return in_phases((removals, *start_phases(intact), policies, dropped, waits))
+    restored = {(old.member, old.host) for old in spec.old_data if not old.since}
+    vanished = [
+        member_step(m, StepKind.REMOVE_MEMBER, cause)
+        for m in spec.about
+        if (m.name, m.host) in restored and not observed.hosts[m.host].facts.usable
+    ]
+    return in_phases(
+        (removals, *start_phases(intact), policies, vanished, dropped, waits)
+    )
 
 
 def plan_keep_restored(spec: ClusterSpec) -> Plan:

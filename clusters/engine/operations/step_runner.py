@@ -27,7 +27,7 @@ from clusters.engine.operations.journal import (
     failure_fields,
     load_failure,
 )
-from clusters.engine.operations.timeouts import get_step_timeout
+from clusters.engine.operations.timeouts import get_step_timeout, has_lost_host
 from clusters.engine.steps.health import build_timeout_failure
 from clusters.models import Operation, StepRecord
 from clusters.models.event import LogLine
@@ -304,11 +304,11 @@ class StepRunner:
         if not isinstance(outcome, NotYet) or self.stopping.is_set():
             return outcome
         limit = get_step_timeout(record, self.backends.bootstrap_limit)
-        if self._since_start(record) < limit:
+        waited = self._since_start(record)
+        if waited < limit and not has_lost_host(record, self.spec, waited):
             return outcome
-        return build_timeout_failure(
-            self._job(record), outcome, int(limit.total_seconds())
-        )
+        seconds = int(min(limit, waited).total_seconds())
+        return build_timeout_failure(self._job(record), outcome, seconds)
 
     def _since_start(self, record: StepRecord) -> timedelta:
         now = self.journal.now()

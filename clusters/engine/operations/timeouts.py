@@ -2,9 +2,12 @@
 
 from datetime import timedelta
 
+from django.db.models.functions import Now
+
 from clusters.core.plan import StepKind
+from clusters.core.spec import ClusterSpec
 from clusters.engine.steps.health import WAITS_FOR_QUORUM
-from clusters.models import StepRecord
+from clusters.models import Observation, StepRecord
 
 DEFAULT_STEP_TIMEOUT = timedelta(seconds=90)
 STEP_TIMEOUTS: dict[StepKind, timedelta] = {
@@ -26,6 +29,9 @@ STEP_TIMEOUTS: dict[StepKind, timedelta] = {
 # The wait for registrations times out first: it knows which members are missing.
 REGISTRATION_SHARE = 0.9
 ROLLBACK_STEP_TIMEOUT = timedelta(minutes=10)
+# Long timeouts are for copying data, not for waiting on a machine that is gone.
+LOST_HOST_TIMEOUT = timedelta(minutes=3)
+_NEEDS_ALL_HOSTS = {StepKind.PREPARE_RESTORE, StepKind.TAKE_OFFLINE_SNAPSHOT}
 
 
 def get_step_timeout(record: StepRecord, bootstrap: timedelta) -> timedelta:
@@ -37,3 +43,14 @@ def get_step_timeout(record: StepRecord, bootstrap: timedelta) -> timedelta:
     if record.kind in WAITS_FOR_QUORUM:
         return bootstrap
     return STEP_TIMEOUTS.get(StepKind(record.kind), DEFAULT_STEP_TIMEOUT)
+
+
+def has_lost_host(record: StepRecord, spec: ClusterSpec, waited: timedelta) -> bool:
+    """Return whether the step has waited too long for a host that fails its checks."""
+    if waited < LOST_HOST_TIMEOUT or record.rollback or record.operation.rules.removes:
+        return False
+    hosts = spec.hosts if record.kind in _NEEDS_ALL_HOSTS else (record.host,)
+    checks = Observation.objects.filter(
+        host__name__in=hosts, since__lte=Now() - LOST_HOST_TIMEOUT
+    )
+    return checks.exclude(status="usable").exists()

@@ -69,6 +69,8 @@ class Command(OperationStartCommand):
 def _removal_lines(removal: RemovalView) -> Iterator[str]:
     container = _("%(name)s on %(host)s: container %(instance)s, volume %(data)s")
     process = _("%(name)s on %(host)s: its process and its data folder")
+    if removal.in_units:
+        process = _("%(name)s on %(host)s: its systemd unit and its data folder")
     for member in removal.members:
         yield (container if removal.in_containers else process) % {
             "name": member.name,

@@ -32,6 +32,7 @@ class RemovalView:
     kept_network: str
     running: OperationRow | None
     unreachable: tuple[str, ...] = ()
+    in_units: bool = False
 
 
 def preview_removal(name: str) -> RemovalView:
@@ -63,4 +64,5 @@ def preview_removal(name: str) -> RemovalView:
         kept_network="" if spec.owns_network else spec.network,
         running=next((row for row in newest if not row.is_over), None),
         unreachable=unreachable_hosts(cluster),
+        in_units=spec.capabilities.units,
     )

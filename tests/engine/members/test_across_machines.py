@@ -10,14 +10,16 @@ from clusters import actions, queries
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.request import ClusterRequest
 from clusters.engine import sweep
-from clusters.engine.operations import planning
+from clusters.engine.operations import dispatch, planning, timeouts
 from clusters.engine.steps import lost_hosts
+from clusters.engine.steps.pre_restore_snapshots import SaveOfflineSnapshot
 from clusters.models import Cluster, Host, Observation, Operation, PortLease, Snapshot
 from clusters.queries import ChangeRequest
 from tests.engine.backups.test_restore import get_revision, write_keys
 from tests.engine.conftest import ACTOR
 from tests.engine.health.test_outdated_definition import back_up
 from tests.engine.machines import add_machines, create_on_machines, socket_of
+from tests.up.panels import until
 
 NOT_LOST = ["member_not_lost"]
 
@@ -224,6 +226,39 @@ def test_a_snapshot_is_restored_in_place_and_as_a_new_cluster(spanning, world, f
     assert done.state == "succeeded", done
     assert locations("b") == on_machines(1, 2, 3)
     assert get_revision("b") == snapshot.revision
+
+
+@pytest.mark.guarantee
+def test_a_restore_is_rolled_back_if_a_machine_vanishes_while_all_are_stopped(
+    spanning, world, finish, monkeypatch
+):
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    write_keys(world, "a", 3)
+    revision, link = get_revision("a"), Path(socket_of(world, "m3"))
+    save = SaveOfflineSnapshot.apply
+
+    def save_without_m3(*arguments):
+        link.unlink(missing_ok=True)
+        sweep.check_hosts()
+        save(*arguments)
+
+    monkeypatch.setattr(SaveOfflineSnapshot, "apply", save_without_m3)
+    monkeypatch.setattr(timeouts, "LOST_HOST_TIMEOUT", timedelta(0))
+    operation = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    waiting = operation.steps.filter(rollback=True, target="etcd3", attempts__gt=0)
+
+    def waits_for_m3():
+        dispatch.advance_operation(operation.pk)
+        return waiting.exists()
+
+    until(waits_for_m3)
+    assert sorted(world.things()["instances"]) == ["a-etcd1", "a-etcd2"]
+    link.symlink_to(world.socket)
+    done = finish(operation)
+    assert (done.state, done.code) == ("failed", "step_timed_out")
+    observe()
+    assert finish(Operation.objects.get(kind="repair")).state == "succeeded"
+    assert get_revision("a") == revision
 
 
 @pytest.mark.guarantee
