@@ -23,6 +23,7 @@ from clusters.core.names import (
     store_volume_name,
     volume_name,
 )
+from clusters.core.text import Text, say
 
 
 class HostKind(StrEnum):
@@ -222,6 +223,13 @@ class ClusterSpec:
     @property
     def in_containers(self) -> bool:
         return self.capabilities.containers
+
+    @property
+    def instance_noun(self) -> Text:
+        """Return the word for what runs a member on its host."""
+        if self.capabilities.units:
+            return say("systemd unit")
+        return say("container") if self.in_containers else say("process")
 
     @property
     def hosts(self) -> tuple[str, ...]:

@@ -102,7 +102,8 @@ def default_version(
     """Return the newest compatible release that all hosts have or can download.
 
     Fall back to the newest compatible release known. Process hosts offer only installed
-    releases, so that a first create does not wait for a download.
+    releases, so that a first create does not wait for a download. A systemd host has
+    what the panel can upload, which excludes the packaged etcd.
     """
     offered = [
         available_releases(candidate)

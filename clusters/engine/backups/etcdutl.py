@@ -10,7 +10,7 @@ from clusters.engine.job import Job
 
 
 def ensure_etcdutl(job: Job, host: str) -> str:
-    """Return the image that has etcdutl; empty on a process host (uses its newest)."""
+    """Return the image that has etcdutl; empty on a host without images."""
     spec = job.spec
     minimum = FIRST_WITH_BUMP if spec.raises_revision else FIRST_ETCDUTL
     cluster_version = Version.parse(spec.version)
@@ -20,6 +20,8 @@ def ensure_etcdutl(job: Job, host: str) -> str:
         return job.images.get(host) or ensure_image(job, host, spec.version, spec.image)
     present = map(known_version, job.backends.drivers[host].etcdutl_versions())
     suitable = [version for version in present if version and version >= minimum]
+    if suitable and spec.capabilities.units:
+        return ""  # the driver uploads etcdutl without that version's etcd
     if suitable:
         image = ensure_image(job, host, str(max(suitable)))
     else:

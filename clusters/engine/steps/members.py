@@ -19,7 +19,7 @@ from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import NOTHING, Text, quote, say
 from clusters.drivers.base import LaunchSpec, restarts_of
 from clusters.engine.job import Job
-from clusters.engine.steps.base import CONTAINER, StepHandler, name_conflict_failure
+from clusters.engine.steps.base import StepHandler, name_conflict_failure
 from clusters.engine.steps.lost_hosts import has_departed, is_known_unusable
 
 # After this time the other members start, even if the first one does not answer yet.
@@ -41,7 +41,7 @@ class CreateMember(MemberHandler):
         if observed is None:
             return None
         if not job.owns(observed):
-            return name_conflict_failure(CONTAINER, observed)
+            return name_conflict_failure(job.spec.instance_noun, observed)
         if (
             observed.spec_hash
             == build_launch(job, observed.moved).labels[f"{LABEL}.spec"]
@@ -264,7 +264,11 @@ def missing_instance_failure(
             why=say("{name} was removed outside the panel.", name=job.instance),
             advice=say("Retry the operation to create what is missing."),
         )
-    return None if job.owns(observed) else name_conflict_failure(CONTAINER, observed)
+    return (
+        None
+        if job.owns(observed)
+        else name_conflict_failure(job.spec.instance_noun, observed)
+    )
 
 
 def _empty_volume_failure(job: Job, observed: ObservedInstance | None) -> Failed | None:

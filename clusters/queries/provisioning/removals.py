@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 
 from clusters.core.errors import NotFoundError
+from clusters.core.hosts.systemd_layout import unit_name, volume_dir
+from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.models import Cluster
 from clusters.queries.backups.restore_validation import unreachable_hosts
@@ -48,16 +50,7 @@ def preview_removal(name: str) -> RemovalView:
         name=cluster.name,
         generation=cluster.generation,
         in_containers=spec.in_containers,
-        members=tuple(
-            RemovedMember(
-                name=member.name,
-                host=member.host,
-                instance=spec.instance(member),
-                data=spec.volume(member),
-                ports=(member.client_port, member.peer_port),
-            )
-            for member in spec.members
-        ),
+        members=tuple(_removed_member(spec, member) for member in spec.members),
         network=spec.network_name
         if spec.capabilities.networks and spec.owns_network
         else "",
@@ -65,4 +58,17 @@ def preview_removal(name: str) -> RemovalView:
         running=next((row for row in newest if not row.is_over), None),
         unreachable=unreachable_hosts(cluster),
         in_units=spec.capabilities.units,
+    )
+
+
+def _removed_member(spec: ClusterSpec, member: MemberSpec) -> RemovedMember:
+    instance, data = spec.instance(member), spec.volume(member)
+    if spec.capabilities.units:
+        instance, data = unit_name(instance), volume_dir(data)
+    return RemovedMember(
+        name=member.name,
+        host=member.host,
+        instance=instance,
+        data=data,
+        ports=(member.client_port, member.peer_port),
     )

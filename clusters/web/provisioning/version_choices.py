@@ -54,7 +54,7 @@ def build_version_choices(
         v: tuple(_incompatibilities(request, v)) for v in sorted(known, reverse=True)
     }
     compatible = [v for v, reasons in problems.items() if not reasons]
-    if not all(HostKind(host.kind).capabilities.images for host in chosen):
+    if any(HostKind(host.kind).capabilities.local for host in chosen):
         compatible.sort(key=lambda version: str(version) not in installed)
     return VersionChoices(
         fitting=tuple(_choice(str(version), installed) for version in compatible),

@@ -86,6 +86,14 @@ def test_accepted_warning_does_not_block():
         ([process_host(versions=("3.5.1",))], "3.5.1"),
         ([process_host(versions=("3.5.36",), pullable=("3.7.4",))], "3.5.36"),
         ([process_host(versions=(), pullable=("3.7.4", "3.6.17"))], "3.7.4"),
+        (
+            [
+                host_candidate(
+                    kind=HostKind.SYSTEMD, versions=("3.5.36",), pullable=("3.6.17",)
+                )
+            ],
+            "3.6.17",
+        ),
         ([], str(NEWEST)),
     ],
 )
