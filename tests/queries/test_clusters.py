@@ -273,6 +273,14 @@ def test_a_removal_of_processes_has_no_network(local):
     assert (view.network, view.kept_network, view.in_containers) == ("", "", False)
 
 
+def test_a_removal_of_units_names_them_and_their_folders(db):
+    cluster_row(members=1, host=host_row("m1", "systemd"))
+    view = queries.preview_removal("a")
+    (member,) = view.members
+    assert (view.in_units, member.instance) == (True, "etcdpanel-a-etcd1.service")
+    assert member.data == "/var/lib/etcdpanel/a-etcd1-data"
+
+
 def test_removal_names_the_running_operation(docker):
     cluster_row()
     end(operation_row())

@@ -39,15 +39,14 @@ def translate(error: ScriptError, machine: str) -> BackendError:
     return ScriptError(error.reason, error.detail, error.messages, error.log)
 
 
-def incomplete_transfer_error(machine: str) -> Unavailable:
+def _incomplete(_: ScriptError, machine: str) -> BackendError:
     return Unavailable(
         say(
-            "A file transfer between the panel and {machine} was incomplete, so the "
-            "file was discarded.",
+            "An upload to {machine} was incomplete and was discarded.",
             machine=machine,
         ),
         code="transfer_incomplete",
-        advice=say("Check the network between them, then retry."),
+        advice=say("Check the network, then retry."),
     )
 
 
@@ -121,6 +120,21 @@ def _program_missing(error: ScriptError, machine: str) -> BackendError:
         ),
         code="program_missing",
         advice=say("Install them with the machine's package manager."),
+    )
+
+
+def _folder_private(error: ScriptError, machine: str) -> BackendError:
+    return BackendError(
+        say(
+            "Members need {path} on {machine}, but their user cannot enter it.",
+            path=error.detail,
+            machine=machine,
+        ),
+        code="folder_private",
+        advice=say(
+            "Give it to root with mode 755. If a panel has its home there, move that "
+            "home first."
+        ),
     )
 
 
@@ -250,8 +264,9 @@ _BUILDERS: dict[str, Callable[[ScriptError, str], BackendError]] = {
     "copy_failed": lambda error, _: copy_start_error(error.log),
     "data_changed": _data_changed,
     "engine_changed": _machine_changed,
+    "folder_private": _folder_private,
     "foreign_object": _foreign_object,
-    "incomplete": lambda _, machine: incomplete_transfer_error(machine),
+    "incomplete": _incomplete,
     "instance_missing": lambda error, at: instance_missing_error(error.detail, at),
     "late": _late,
     "name_taken": _name_taken,

@@ -33,6 +33,9 @@ do
         missing="$missing $program"
 done
 [ -z "$missing" ] || fail program_missing $missing
+for path in $instances $volumes $releases; do
+    case $(stat -L -c %a $path 2>/dev/null) in *[0246]) fail folder_private $path; esac
+done
 report machine "$machine"
 systemctl --version | report_lines systemd
 report processors "$(nproc)"

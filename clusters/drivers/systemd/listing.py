@@ -31,6 +31,7 @@ need_systemctl() {{ [ -S /run/dbus/system_bus_socket ] || need_root; }}
 show_units() {{
     need_systemctl
     for unit; do
+        [ ! -e "$units/$unit" ] || [ -r "$units/$unit" ] || need_root
         name=${{unit#"$prefix"}}
         [ ! -e "$instances/${{name%.service}}/started" ] || report started "$unit"
         [ ! -L "$units/multi-user.target.wants/$unit" ] || report enabled "$unit"
@@ -41,12 +42,15 @@ show_units() {{
 }}
 show_volume() {{
     labels=
+    need_access "$1"
+    [ ! -e "$1/labels.json" ] || [ -r "$1/labels.json" ] || need_root
     [ -L "$1" ] || [ ! -f "$1/labels.json" ] || read -r labels <"$1/labels.json" || :
     report volume "${{1##*/}} $labels"
 }}
 """
 
 # The shell expands the pattern, because systemd's own matching misses stopped units.
+# Every volume has a hyphen in its name, unlike a disk's `lost+found`.
 _LIST = Script(
     "list",
     _FUNCTIONS
@@ -58,7 +62,7 @@ for unit in "$prefix"*.service; do
     [ ! -f "$unit" ] || set -- "$@" "$unit"
 done
 [ $# = 0 ] || show_units "$@"
-for folder in $volumes/*; do [ ! -d "$folder" ] || show_volume "$folder"; done
+for folder in $volumes/*-*; do [ ! -d "$folder" ] || show_volume "$folder"; done
 """,
     root=False,
 )
@@ -89,7 +93,7 @@ folder=$volumes/$volume
 if [ ! -e "$folder" ] && [ ! -L "$folder" ]; then
     if [ -e "$volumes/.gone-$volume" ]; then
         need_root
-        rm -rf --one-file-system "$volumes/.gone-$volume"
+        rm -rf --one-file-system "$volumes/.gone-$volume" || :
     fi
     exit 0
 fi

@@ -81,6 +81,6 @@ def _address_error(machine: str, address: str, own: Iterable[str]) -> BackendErr
         code="address_not_here",
         advice=say(
             "Use one of these as the host's advertise address or the cluster's bind "
-            "address. A member cannot listen on an address behind NAT."
+            "address. A member cannot listen on a NAT address."
         ),
     )

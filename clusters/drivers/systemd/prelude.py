@@ -62,8 +62,6 @@ receive() {{
     [ "$(sha256sum <"$1")" = "$checksum  -" ] || fail incomplete
 }}
 
-send() {{ gzip -1 <"$1"; }}
-
 # need_space FOLDER BYTES: never fill a disk on which members may be running.
 need_space() {{
     free=$(($(stat -f -c '%a * %S' "$1")))
@@ -75,4 +73,7 @@ read -r boot </proc/sys/kernel/random/boot_id
 machine=
 [ ! -r /etc/machine-id ] || read -r machine </etc/machine-id || :
 [ -z "$identity" ] || [ "$identity" = "$machine" ] || fail engine_changed
+# To a user who cannot enter a folder, its contents would seem to be missing.
+need_access() {{ [ ! -d "$1" ] || {{ [ -r "$1" ] && [ -x "$1" ]; }} || need_root; }}
+for path in $units $instances $volumes $releases; do need_access $path; done
 """

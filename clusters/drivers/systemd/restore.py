@@ -5,8 +5,10 @@ the panel has gone. The temporary unit has no network: a member in it listens on
 sockets in a folder that only the members' user can enter.
 """
 
+import gzip
 import json
 import shlex
+import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -172,6 +174,7 @@ for file in "$data"/{WAL_DIR}/????????????????-????????????????.wal; do
 done
 describe_segment() {{ stat -c '%n %s %y' "$segment"; }}
 """
+# Most of a segment is preallocated zeros.
 _READ_WAL = Script(
     "read-wal",
     _NEWEST_SEGMENT
@@ -179,7 +182,7 @@ _READ_WAL = Script(
 [ -n "$segment" ] || exit 0
 report name "${segment##*/}"
 report state "$(describe_segment)"
-send "$segment"
+gzip -1 <"$segment"
 """,
 )
 
@@ -202,7 +205,7 @@ chown -R -h $user: "$work/data"
 mv -T "$work/data" "$run/data"
 start_member {FORCE_NEW_CLUSTER} || fail_with_log copy_failed
 systemctl stop "$temporary"
-send "$run/data/{DATABASE_PATH}"
+cat "$run/data/{DATABASE_PATH}"
 """,
 )
 
@@ -272,9 +275,11 @@ class Restorer:
             tempfile.TemporaryDirectory(prefix="etcdpanel-wal-") as folder,
             wal_errors(),
         ):
-            segment = Path(folder) / "segment"
-            transfer = Transfer(download=segment, stop=stop)
+            packed, segment = Path(folder) / "packed", Path(folder) / "segment"
+            transfer = Transfer(download=packed, stop=stop)
             output = self._run(_READ_WAL, {"volume": check_name(volume)}, transfer)
+            with gzip.open(packed) as content, segment.open("wb") as file:
+                shutil.copyfileobj(content, file)
             yield output, segment
 
     def _restore_values(self, request: VolumeRestoreSpec, stop: StopCheck) -> Values:

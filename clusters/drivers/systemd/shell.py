@@ -5,16 +5,12 @@ becomes code, and none appears in a process list or in sudo's log.
 """
 
 import functools
-import gzip
 import hashlib
 import re
 import shlex
-import shutil
-import tempfile
 import time
-import zlib
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
@@ -53,7 +49,7 @@ class Script(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Transfer:
-    """The file that a script can `receive`, and the one to which it can `send`.
+    """The file that a script can `receive`, and the one that stores its output.
 
     `progress` gets the number of bytes uploaded.
     """
@@ -145,16 +141,8 @@ class RemoteShell:
             fence.check()
         if transfer.download is None:
             return self._execute(script, text, timeout, transfer)
-        folder = transfer.download.parent
-        with (
-            translate_os_errors(folder),
-            tempfile.TemporaryDirectory(prefix=".download-", dir=folder) as temporary,
-        ):
-            packed = Path(temporary) / "packed"
-            packing = replace(transfer, download=packed)
-            output = self._execute(script, text, timeout, packing)
-            _unpack(packed, transfer.download, self.ssh.label)
-        return output
+        with translate_os_errors(transfer.download):
+            return self._execute(script, text, timeout, transfer)
 
     def _compose(
         self, script: Script, values: Values, timeout: float, transfer: Transfer
@@ -213,13 +201,3 @@ def _assign(name: str, value: str | int | Sequence[str]) -> str:
 def _checksum(file: Path, modified: int, size: int) -> str:  # noqa: ARG001 (cache keys)
     with file.open("rb") as opened:
         return hashlib.file_digest(opened, "sha256").hexdigest()
-
-
-def _unpack(packed: Path, target: Path, machine: str) -> None:
-    """Write the file that a script sent, if any; gzip verifies its checksum."""
-    target.touch(mode=0o600)
-    try:
-        with gzip.open(packed) as content, target.open("wb") as written:
-            shutil.copyfileobj(content, written)
-    except (EOFError, gzip.BadGzipFile, zlib.error) as error:
-        raise errors.incomplete_transfer_error(machine) from error

@@ -15,6 +15,7 @@ DROP_CONNECTION = """
 pid=$$
 until grep -q '^sshd' /proc/$pid/comm; do pid=$(($(ps -o ppid= -p $pid))); done
 kill -9 $pid
+tail --pid=$pid --sleep-interval=0.05 -f /dev/null
 """
 
 

@@ -61,6 +61,16 @@ def test_old_systemd_and_missing_programs_are_named(machine, open_driver):
     assert "flock" in str(facts.reason)
 
 
+def test_private_data_folder_is_named(machine, open_driver):
+    machine.run("install -d -m 700 /var/lib/etcdpanel")
+    try:
+        facts = open_driver().facts()
+    finally:
+        machine.run("chmod 755 /var/lib/etcdpanel")
+    assert facts.code == "folder_private"
+    assert "/var/lib/etcdpanel" in str(facts.reason)
+
+
 def test_another_machine_at_the_address_is_not_changed(open_driver):
     driver = open_driver(identity="0" * 32)
     assert driver.facts().code == "engine_changed"

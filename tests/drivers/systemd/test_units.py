@@ -90,6 +90,10 @@ def test_data_of_a_stopped_member_is_inspected(site, member, machine):
     site.driver.stop_instance(observe(site).id)
     assert site.driver.find_volume(volume).holds_data is True
     assert site.driver.free_bytes(volume) > 0
+    listed = site.driver.find_objects(INSTALLATION)
+    machine.run(f"chmod go= {volume_dir(volume)} /etc/systemd/system/{unit_of(site)}")
+    assert site.driver.find_objects(INSTALLATION) == listed
+    assert site.driver.find_volume(volume).holds_data is True
     for removed in ("data/member/wal/*", "data/member/wal", "data"):
         machine.run(f"rm -r {volume_dir(volume)}/{removed}")
         found = site.driver.find_volume(volume)
