@@ -66,6 +66,7 @@ class SshReferences:
         settings = {
             "LC_ALL": "C.UTF-8",
             "ANSIBLE_HOME": str(self._folder),
+            "ANSIBLE_SSH_CONTROL_PATH_DIR": str(self._folder),
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
             "ANSIBLE_SSH_ARGS": f"-F {self._folder}/ssh_config {multiplexing}",
