@@ -16,6 +16,7 @@ from clusters.engine.operations.journal import Journal
 from clusters.engine.preflight.ports import find_busy_ports
 from clusters.models import Cluster, Host, PortLease
 from clusters.models.event import LogLine
+from clusters.models.machines import get_hosts_on_machine
 
 _MAX_ATTEMPTS = 20
 
@@ -105,8 +106,9 @@ def _find_busy_ports(spec: ClusterSpec, backends: Backends) -> dict[str, set[int
 
 
 def get_ports_of_other_clusters(host: str, cluster: Cluster) -> set[int]:
-    """Return the ports of a host that are leased to other clusters."""
-    others = PortLease.objects.filter(host__name=host).exclude(member__cluster=cluster)
+    """Return the ports of a host's machine that are leased to other clusters."""
+    leases = PortLease.objects.filter(host__name__in=get_hosts_on_machine(host))
+    others = leases.exclude(member__cluster=cluster)
     return set(others.values_list("port", flat=True))
 
 

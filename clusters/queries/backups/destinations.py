@@ -9,7 +9,7 @@ from django.db.models import Count, Sum
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
 from clusters.models import Host, Place, Snapshot
-from clusters.queries.hosts.candidates import machine_key
+from clusters.models.machines import machine_key
 from clusters.queries.texts import translate_stored
 
 

@@ -5,12 +5,12 @@ from functools import cached_property
 
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.default_host import choose_default_host
-from clusters.core.hosts.machines import HostLocation, group_machines
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
 from clusters.core.request import HostCandidate
 from clusters.core.spec import HostKind
 from clusters.models import Host, PortLease
+from clusters.models.machines import machine_keys
 
 
 def host_candidates() -> dict[str, HostCandidate]:
@@ -58,37 +58,6 @@ class _LeasedPorts(Mapping[int, str]):
 def default_host() -> str:
     """Return the host for a request that names none, or "" if none is usable."""
     return choose_default_host(host_candidates().values())
-
-
-def machine_keys(hosts: Iterable[Host]) -> dict[str, str]:
-    """Return a key by host name, equal for hosts that share a machine and its ports.
-
-    It is "" for this machine: local processes and Docker on a local socket. Load the
-    hosts with their observations.
-    """
-    return group_machines(_locate(host, _detected_address(host)) for host in hosts)
-
-
-def machine_key(host: Host) -> str:
-    """Return a key for one host's machine; `machine_keys` compares several hosts."""
-    return _locate(host, "").key
-
-
-def _locate(host: Host, detected_address: str) -> HostLocation:
-    return HostLocation(
-        name=host.name,
-        kind=HostKind(host.kind),
-        address=host.address,
-        jump_host=host.jump_host,
-        worker=host.worker,
-        engine_id=host.engine_id,
-        machine_address=host.advertise_address or detected_address,
-    )
-
-
-def _detected_address(host: Host) -> str:
-    observation = getattr(host, "observation", None)
-    return str(observation.facts.get("address", "")) if observation else ""
 
 
 def _candidate(host: Host, machine: str, leased: Mapping[int, str]) -> HostCandidate:

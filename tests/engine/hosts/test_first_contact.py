@@ -6,7 +6,8 @@ from clusters import actions, queries
 from clusters.core.observed import HostFacts
 from clusters.engine import wiring
 from clusters.engine.health import host_check
-from clusters.models import Host, Observation
+from clusters.engine.operations.port_conflicts import get_ports_of_other_clusters
+from clusters.models import Host, Observation, PortLease
 from clusters.queries.hosts.candidates import host_candidates
 from tests import builders
 from tests.engine.conftest import ACTOR
@@ -121,13 +122,16 @@ def test_stored_hosts_may_share_an_engine_and_then_share_its_ports(check):
 
 
 def test_engine_and_units_of_one_machine_share_its_ports(check):
-    add(1)
-    add(2)
+    m1, m2 = add(1), add(2)
     actions.add_host(ACTOR, "engine", "docker", address="admin@127.0.0.1")
     check("m1", engine_id="machine", address="127.0.0.1")
-    builders.cluster_row("a", host=Host.objects.get(name="m1"), members=1)
+    builders.cluster_row("a", host=m1, members=1)
 
     hosts = host_candidates()
 
     assert hosts["engine"].machine == hosts["m1"].machine != hosts["m2"].machine
     assert hosts["engine"].leased is hosts["m1"].leased
+    PortLease.objects.create(host=m1, port=4000, member=m1.members.get())
+    other = builders.cluster_row("b", host=m2, members=1)
+    assert 4000 in get_ports_of_other_clusters("engine", other)
+    assert 4000 not in get_ports_of_other_clusters("m2", other)
