@@ -57,7 +57,7 @@ def call_action(name, user):
     action = getattr(actions, name)
     first, *others = inspect.signature(action).parameters.values()
     assert first.name == "asker", f"{name} does not take the actor first"
-    needed = [p for p in others if p.default is p.empty]
+    needed = [p for p in others if p.default is p.empty and p.kind is not p.VAR_KEYWORD]
     positional = [object() for p in needed if p.kind is not p.KEYWORD_ONLY]
     named = {p.name: object() for p in needed if p.kind is p.KEYWORD_ONLY}
     return action(make_actor(user), *positional, **named)
