@@ -124,7 +124,8 @@ def test_cluster_survives_its_leaders_machine_and_is_drained_to_a_fourth(tab, ma
     open_cluster(page)
     expect_state(page, "healthy")
     writer = ContinuousWriter(shown_endpoints(page))
-    row = page.locator("tr[id^=member-]", has_text=from_guide("leader"))
+    role = page.locator("[data-label=Role]", has_text=from_guide("leader"))
+    row = page.locator("tr[id^=member-]", has=role)
     leader = machines.named(row.locator("th .under").inner_text())
 
     with writer.going_on():

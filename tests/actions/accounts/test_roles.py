@@ -33,6 +33,7 @@ HELPERS = {
     "ActionCall",  # `submit` writes; its role check is tested below
     "ActionPlan",
     "Actor",
+    "Drain",
     "MAX_FREE_SPACE_DAYS",
     "AccessLevel",
     "SnapshotFile",
