@@ -29,7 +29,7 @@ def consume_own_queues(**_: Any) -> None:
     from clusters.tasks import get_own_queues  # Django is set up by now
 
     for queue in get_own_queues():
-        app.amqp.queues.select_add(queue)
+        app.amqp.queues.select_add(queue)  # type: ignore[arg-type]  # also takes a name
 
 
 @task_prerun.connect(weak=False)
