@@ -72,11 +72,13 @@ def test_a_docker_network_that_covers_another_machine_is_named(site):
 @pytest.mark.sampled(one_of=["kind"])
 def test_a_failed_create_is_rolled_back_on_every_machine(site):
     name = unique("broken")
-    # No machine can map a database this large, so the members exit.
-    body = site.cluster_body(name, options={"quota_backend_bytes": 2**62})
-    status, answer = site.client.ask("POST", "/clusters/", body)
-    assert status == 202, answer
-    assert site.client.ended(answer["operation"])["state"] == "failed"
+    # Only the panel reaches this name server, so the checks pass and the members exit.
+    with external_zone(site, "127.22.0.53") as fields:
+        body = site.cluster_body(name, site.machines[:2], **fields)
+        status, answer = site.client.ask("POST", "/clusters/", body)
+        assert status == 202, answer
+        done = site.client.ended(answer["operation"])
+    assert done["state"] == "failed", done
     site.assert_nothing_left(name)
 
 
@@ -115,9 +117,9 @@ def public_discovery(site):
 
 
 @contextmanager
-def external_zone(site):
+def external_zone(site, address=""):
     """Serve the records that the plan lists."""
-    address = site.machines.panel_address
+    address = address or site.machines.panel_address
     discovery = {"domain": DOMAIN, "name_servers": [address]}
     fields = {"bootstrap": "dns_srv", "discovery": discovery}
     fields |= {
