@@ -219,3 +219,10 @@ def test_monitoring_a_running_member_does_not_use_sudo(site, member, machine):
     assert site.driver.find_volume(site.spec.volume(member))
     assert site.driver.find_image(site.spec.version)
     assert machine.run(count) == before
+
+
+def test_new_member_costs_one_reload_of_systemd(site, machine):
+    count = "journalctl --sync; journalctl _PID=1 -o cat | grep -c '^Reloading' || true"
+    before = int(machine.run(count))
+    form(site)
+    assert int(machine.run(count)) == before + 1
