@@ -86,7 +86,7 @@ def free_bytes(connection: Connection, volume: str) -> int | None:
 def _detect_address(connection: Connection, engine: Mapping[str, Any]) -> str:
     """Return the address at which other machines probably reach the engine's."""
     if connection.forwarded is not None:
-        return connection.forwarded.ssh.detect_address()
+        return connection.forwarded.detect_address()
     connected = connection.connect()
     if connected.is_local:
         return local_address()

@@ -1,6 +1,8 @@
 """A Docker engine whose socket is forwarded over SSH, and the machine behind it."""
 
+import math
 import shlex
+import time
 from contextlib import suppress
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
@@ -11,6 +13,7 @@ from clusters.core.text import say
 from clusters.drivers.ssh import FORWARD_FAILED, SshConnection, errors
 
 _SCRIPT_SECONDS = 5.0
+_ADDRESS_SECONDS = 60.0
 # sshd gives the same answer whatever keeps it from opening a Unix socket.
 _DIAGNOSIS = """
 if [ ! -S "$socket" ]; then echo missing
@@ -31,6 +34,7 @@ class ForwardedEngine:
         self.ssh = ssh
         path = unquote(urlsplit(ssh.access.address).path)
         self._socket = path if path.strip("/") else DEFAULT_SOCKET
+        self._address, self._detected_at = "", -math.inf
 
     def open(self) -> Path:
         """Log in if needed, and return the local socket that leads to the engine."""
@@ -46,6 +50,17 @@ class ForwardedEngine:
                 return error
             return self._explain_refusal()
         return None
+
+    def detect_address(self) -> str:
+        """Return the machine's address. A slow machine keeps the last one found."""
+        if time.monotonic() - self._detected_at > _ADDRESS_SECONDS:
+            try:
+                self._address = self.ssh.detect_address()
+            except BackendError:
+                if not self._address:
+                    raise
+            self._detected_at = time.monotonic()
+        return self._address
 
     def disk_usage(self, folder: str) -> tuple[int | None, int | None]:
         """Return the free and total bytes of a folder's disk, if the user sees it."""

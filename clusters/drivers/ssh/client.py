@@ -1,6 +1,7 @@
 """The asynchronous side of a connection. Importing this module loads asyncssh."""
 
 import asyncio
+import getpass
 import logging
 import os
 from collections.abc import Coroutine
@@ -17,6 +18,10 @@ _T = TypeVar("_T")
 
 # Below this level asyncssh logs every channel, and every script with its arguments.
 logging.getLogger("asyncssh").setLevel(logging.WARNING)
+try:
+    getpass.getuser()
+except (KeyError, OSError):  # a UID without a name, which asyncssh would reject
+    os.environ["LOGNAME"] = "etcdpanel"
 
 
 class Client:

@@ -133,7 +133,10 @@ class SshConnection:
         path = client.forwards.paths.get(target)
         if path is not None and path.is_socket():
             return path
-        return self._wait(client.submit(client.forwards.listen(target)))
+        try:
+            return self._wait(client.submit(client.forwards.listen(target)))
+        except OSError as error:
+            raise errors.local_socket_error(error) from error
 
     def check_forward(self, target: Target, seconds: float | None = None) -> None:
         """Raise BackendError unless the host connects the panel to the target."""

@@ -238,6 +238,17 @@ def forwarding_disabled_error(server: Server) -> BackendError:
     )
 
 
+def local_socket_error(error: OSError) -> BackendError:
+    return BackendError(
+        say(
+            "The panel cannot create a socket for SSH forwarding: {words}",
+            words=quote(str(error), 200),
+        ),
+        code="ssh_failed",
+        advice=say("Give the worker a writable temporary folder (TMPDIR)."),
+    )
+
+
 def forward_error(server: Server, target: Target, reason: str) -> Unavailable:
     return Unavailable(
         say(

@@ -7,6 +7,7 @@ link that is current at that time. Everything here runs in the event loop's thre
 import asyncio
 import functools
 import hashlib
+import select
 from contextlib import suppress
 from pathlib import Path
 
@@ -91,7 +92,7 @@ class Forwards:
             writer.close()
             return
         with link.in_use():
-            sending = spawn(_send(reader, remote_writer))
+            sending = spawn(_send(reader, writer, remote_writer))
             closing = spawn(remote_writer.wait_closed())
             with suppress(*_STREAM_ERRORS):
                 await _copy(remote_reader, writer)
@@ -149,13 +150,24 @@ def _close_late_channel(opening: asyncio.Task[tuple[_Reader, _Writer]]) -> None:
         opening.result()[1].close()
 
 
-async def _send(reader: asyncio.StreamReader, writer: _Writer) -> None:
-    try:
-        await _copy(reader, writer)
-    except _STREAM_ERRORS:
-        # If the remote end merely stopped reading, its response must still arrive.
-        if reader.exception() is not None:
-            writer.close()
+async def _send(
+    reader: asyncio.StreamReader, client: asyncio.StreamWriter, remote: _Writer
+) -> None:
+    """Copy the client's data, and close the channel if the client is gone.
+
+    A frozen server would never close it. A client that has only stopped sending still
+    gets its response.
+    """
+    with suppress(*_STREAM_ERRORS):
+        await _copy(reader, remote)
+    if client.is_closing() or _has_hung_up(client):
+        remote.close()
+
+
+def _has_hung_up(client: asyncio.StreamWriter) -> bool:
+    poll = select.poll()
+    poll.register(client.get_extra_info("socket"), select.POLLHUP)
+    return bool(poll.poll(0))
 
 
 async def _copy(

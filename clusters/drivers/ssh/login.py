@@ -40,6 +40,16 @@ class _Attempt(asyncssh.SSHClient):
         if not self._deadline.expired():
             self._deadline.reschedule(asyncio.get_running_loop().time() + LOGIN_SECONDS)
 
+    def found_no_key(self, error: Exception) -> bool:
+        """Return whether the server answered but has no key of the requested types."""
+        is_cut_off = isinstance(error, TimeoutError) or not self.has_greeting
+        return self.key is None and not is_cut_off
+
+    @property
+    def has_greeting(self) -> bool:
+        connection = self.connection
+        return bool(connection and connection.get_extra_info("server_version"))
+
     def connection_lost(self, exc: Exception | None) -> None:
         if self.on_lost is not None:
             self.on_lost(exc)
@@ -90,7 +100,7 @@ class Login:
                 rejected[attempt.key.get_algorithm()] = attempt.key.get_fingerprint()
                 remaining.remove(attempt.key.get_algorithm())
             except (asyncssh.Error, OSError) as error:
-                if rejected and attempt.key is None:
+                if rejected and attempt.found_no_key(error):
                     break
                 self._remember(attempt.key)
                 raise self._translate(error, attempt) from error
@@ -141,7 +151,7 @@ class Login:
     def _translate(self, error: Exception, attempt: _Attempt) -> BackendError:
         if attempt.connection is None:
             return self._translate_unconnected(error)
-        if not attempt.connection.get_extra_info("server_version"):
+        if not attempt.has_greeting:
             return errors.not_ssh_error(self.server)
         return self._translate_handshake(error)
 

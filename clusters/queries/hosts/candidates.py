@@ -78,8 +78,13 @@ def _candidate(host: Host, machine: str, leased: Mapping[int, str]) -> HostCandi
         or is_local_url(host.address),
         uses_ssh=host.authentication
         in {Authentication.PANEL_KEY, Authentication.OWN_KEY},
-        worker=host.worker,
+        worker=_identify_worker(host),
     )
+
+
+def _identify_worker(host: Host) -> str:
+    """Return a process host's worker name, else the home to which it is pinned."""
+    return (host.worker or host.engine_id[:8]) if host.kind == HostKind.PROCESS else ""
 
 
 def _facts(host: Host) -> HostFacts | None:

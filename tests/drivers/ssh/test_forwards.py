@@ -1,6 +1,7 @@
 """Forwarded ports, and the folders of their local sockets."""
 
 import shutil
+import socket
 import stat
 import tempfile
 from pathlib import Path
@@ -9,9 +10,11 @@ import pytest
 
 from clusters.drivers.ssh.socket_folder import SocketFolder
 from clusters.etcd.dialing import open_tunnel
+from tests.drivers.sites import until
 from tests.drivers.ssh.failures import code_of
 
 SSHD = ("127.0.0.1", 22)
+PING = b"GET /_ping HTTP/1.0\r\n\r\n"
 
 
 def greeting(path):
@@ -32,6 +35,29 @@ def test_a_forward_is_private_survives_reconnects_and_is_removed(connect, machin
     assert code_of(ssh.check_forward, ("127.0.0.1", 1)) == "forward_failed"
     ssh.close()
     assert not path.parent.exists()
+
+
+def test_a_client_that_gives_up_on_a_frozen_server_leaves_no_channel(connect, machine):
+    ssh = connect()
+    count = "ss -Hxp | grep -c '\"sshd\"'; true"
+    ssh.connect()
+    before = int(machine.run(count))
+    machine.run("systemctl kill --signal=STOP --kill-who=main docker")
+    try:
+        with open_tunnel(str(ssh.forward("/run/docker.sock")), 30) as client:
+            client.sendall(PING)
+            until(lambda: int(machine.run(count)), lambda now: now > before)
+        until(lambda: int(machine.run(count)), lambda now: now <= before)
+    finally:
+        machine.run("systemctl kill --signal=CONT --kill-who=main docker")
+
+
+def test_a_client_that_has_finished_sending_still_gets_its_response(connect):
+    with open_tunnel(str(connect().forward("/run/docker.sock")), 30) as client:
+        client.sendall(PING)
+        client.shutdown(socket.SHUT_WR)
+
+        assert client.recv(4) == b"HTTP"
 
 
 def test_a_forward_returns_after_its_folder_was_cleaned_away(connect):
