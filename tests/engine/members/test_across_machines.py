@@ -99,6 +99,14 @@ def test_a_blocked_path_rejects_a_new_member(spanning, world, change):
     assert (locations(), world.things()) == (on_machines(1, 2, 3), before)
 
 
+def test_a_member_joins_while_another_machine_is_unreachable(spanning, world, change):
+    assert change("resize", size=5, hosts=("m4",)).state == "succeeded"
+    Path(socket_of(world, "m3")).unlink()  # its member keeps running
+    observe()
+    done = change("add", hosts=("m5",), accept=["size_even"])
+    assert done.state == "succeeded", done
+
+
 def test_a_member_on_an_unreachable_host_is_removed(spanning, world, change):
     lose(world, "m3")
     assert change("remove", "etcd3", accept=["size_even"]).state == "succeeded"
