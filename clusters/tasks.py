@@ -18,6 +18,7 @@ from clusters.engine.backups import destination_sync, scheduler, sync_process
 from clusters.engine.discovery import store_monitor, token_requests
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
+from clusters.engine.worker_identity import is_home_queue
 from clusters.models import (
     Check,
     Cluster,
@@ -159,8 +160,15 @@ def _is_delivered(task: Any) -> bool:
 
 
 def _forward(task: Any, subject: str, host: Host | None) -> None:
-    """Send the task to the workers that have this foreign host, if there is one."""
-    if host is not None and _is_delivered(task) and (queue := routing.queue_of(host)):
+    """Send the task to the workers that have this foreign host, if there is one.
+
+    A home's queue is the last stop. Otherwise a worker with only the host's name and
+    one with only its home would pass the message back and forth forever.
+    """
+    if host is None or not _is_delivered(task):
+        return
+    arrived_on = (task.request.delivery_info or {}).get("routing_key") or ""
+    if not is_home_queue(arrived_on) and (queue := routing.queue_of(host)):
         task.apply_async((subject,), queue=queue, expires=FORWARD_EXPIRES)
 
 

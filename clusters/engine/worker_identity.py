@@ -20,6 +20,7 @@ log = logging.getLogger(__name__)
 
 HOME_ID_FILE = "home_id"
 WORKER_ABSENT = "worker_absent"
+_HOME_QUEUE_PREFIX = "home."
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,7 +62,11 @@ def queue_for(name: str, home: str) -> str:
     """Return the queue of the named workers, else of those with this home, else ""."""
     if name:
         return f"worker.{name}"
-    return f"home.{home}" if home else ""
+    return f"{_HOME_QUEUE_PREFIX}{home}" if home else ""
+
+
+def is_home_queue(queue: str) -> bool:
+    return queue.startswith(_HOME_QUEUE_PREFIX)
 
 
 def worker_absent_error(host: Host) -> Unavailable:

@@ -179,6 +179,30 @@ def test_a_named_host_is_only_for_workers_of_that_name(as_worker, monkeypatch):
         assert routing.queue_of(routing.foreign_hosts().get()) == f"home.{named.home}"
 
 
+def test_forwarding_ends_if_no_worker_has_both_name_and_home(
+    operation, as_worker, monkeypatch
+):
+    Host.objects.update(worker="db1")
+    task, sent = tasks.run_operation, []
+    monkeypatch.setattr(task, "apply_async", lambda _, queue, **__: sent.append(queue))
+
+    def deliver(queue):
+        task.push_request(called_directly=False, delivery_info={"routing_key": queue})
+        try:
+            task.run(str(operation.pk))
+        finally:
+            task.pop_request()
+
+    with as_worker("a", "db2") as with_home:
+        deliver("operations")
+    with as_worker("b", "db1"):
+        deliver(sent[-1])
+    with as_worker("a", "db2"):
+        deliver(sent[-1])
+
+    assert sent == ["worker.db1", f"home.{with_home.home}"]
+
+
 def test_a_moved_home_keeps_its_id(tmp_path):
     before = get_home_id(tmp_path / "old")
     (tmp_path / "old").rename(tmp_path / "new")
