@@ -28,6 +28,7 @@ class Client:
     """One process's connection to a host, and its forwards."""
 
     def __init__(self, server: Server, jump: Server | None, private_key: str) -> None:
+        _ensure_local_user_name()
         self._pid = os.getpid()
         self._loop = get_loop()
         self.dialer = Dialer(server, jump, private_key)
@@ -50,3 +51,11 @@ class Client:
         self.forwards.remove_sockets()
         self._loop.call_soon_threadsafe(self.forwards.close)
         self._loop.call_soon_threadsafe(self.dialer.close)
+
+
+def _ensure_local_user_name() -> None:
+    """Name a user that has only an ID, as in a container; asyncssh requires a name."""
+    try:
+        getpass.getuser()
+    except (KeyError, OSError):
+        os.environ["LOGNAME"] = str(os.getuid())

@@ -1,5 +1,7 @@
 """The cache of connections to hosts that store credentials."""
 
+import os
+
 import pytest
 
 from clusters.core.errors import BackendError
@@ -68,6 +70,14 @@ def test_changed_credentials_replace_and_close_the_connection(change):
     assert wiring.driver_for(host) is not driver
     assert wiring.ssh_for(host).access == host.access != ssh.access
     until(socket.exists, lambda exists: not exists)
+
+
+def test_a_worker_whose_user_has_no_name_can_connect(monkeypatch):
+    for variable in ("LOGNAME", "USER", "LNAME", "USERNAME"):
+        monkeypatch.setenv(variable, "")
+    monkeypatch.setattr(os, "getuid", lambda: 1_234_567)
+
+    assert full_check.observe_host(add_host()).code == "ssh_refused"
 
 
 def test_pinning_the_engine_keeps_the_connection():
