@@ -30,7 +30,7 @@ def test_choosing_a_host_updates_the_plan_of_a_replacement(tab, cluster):
 @pytest.mark.parametrize("action", ["recover", "delete"])
 def test_pages_with_unreachable_hosts_fit_a_phone(tab_with, lost, action):
     page = tab_with(**PHONE).open(f"/clusters/a/{action}/")
-    expect(page.locator(".notice").first).to_contain_text("m2, m3")
+    expect(page.locator(".confirm .notice").first).to_contain_text("m2, m3")
     assert page.evaluate(TOO_WIDE) == []
 
 
