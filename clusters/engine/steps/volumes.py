@@ -103,7 +103,12 @@ class RemoveOldData(RemoveVolume):
             leftover = job.driver.find_instance(
                 instance_name(job.spec.name, old.member)
             )
-            if leftover is not None and job.owns(leftover):
+            # If two hosts share an engine, the name may be that of the replacement.
+            if (
+                leftover is not None
+                and job.owns(leftover)
+                and job.driver.instance_config(leftover.id).volume == old.volume
+            ):
                 job.driver.remove_instance(leftover.id)
         if observed is not None and job.owns(observed):
             super().apply(job, observed)

@@ -158,6 +158,16 @@ def test_a_member_is_replaced_on_a_chosen_host(spanning, world, finish):
     assert_settled()
 
 
+def test_a_cleanup_spares_the_replacement_on_a_shared_engine(spanning, world, finish):
+    finish(actions.replace_member(ACTOR, "a", "etcd2", host="m4", accept=NOT_LOST))
+    (old,) = Cluster.objects.get().old_data
+    Cluster.objects.update(old_data=[old | {"since": "2020-01-01T00:00:00+00:00"}])
+    observe()
+    assert finish(Operation.objects.get(kind="clean_up")).state == "succeeded"
+    assert old["volume"] not in world.things()["volumes"]
+    assert "a-etcd2" in world.things()["instances"]
+
+
 @pytest.mark.guarantee
 def test_an_unreachable_member_is_replaced_only_on_request(spanning, world, finish):
     actions.change_cluster(ACTOR, "a", {"replace_after": 1})
