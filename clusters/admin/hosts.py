@@ -173,7 +173,11 @@ class HostAdmin(admin.ModelAdmin):
             for host in hosts
             if not members and (conflict := find_removal_conflict(host))
         ]
-        can_delete = self.has_delete_permission(request)
+        # A host that was added with a login of its own is for admins only.
+        can_delete = self.has_delete_permission(request) and (
+            getattr(request.user, "is_superuser", False)
+            or all(host.authentication == Authentication.ENVIRONMENT for host in hosts)
+        )
         perms_needed = set() if can_delete else {str(self.opts.verbose_name)}
         names = [str(row_link(host)) for host in hosts]
         return (

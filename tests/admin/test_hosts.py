@@ -138,6 +138,16 @@ def test_delete_requires_the_delete_permission(staff, hosts):
     assert sam.post(delete_url(hosts[1]), post="yes").status == 403
 
 
+def test_only_an_admin_deletes_a_host_with_its_own_login(staff, root, hosts):
+    host = Host.objects.create(name="m1", kind="systemd", authentication="panel_key")
+    sam = staff("change_host", "delete_host")
+
+    assert sam.post(delete_url(host), post="yes").status == 403
+    assert sam.act(LIST, "delete_selected", host, post="yes").status == 403
+    assert sam.post(delete_url(hosts[1]), post="yes").redirect_url == LIST
+    assert root.post(delete_url(host), post="yes").redirect_url == LIST
+
+
 def test_member_added_during_delete_gives_an_error_message(
     root, idle, hosts, monkeypatch
 ):
