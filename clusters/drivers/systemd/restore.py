@@ -88,6 +88,10 @@ _MEMBER_FLAGS = shlex.join(
 _FUNCTIONS = f"""{volumes.WORKSPACE}
 run=$work/run
 open_run() {{
+    # The cleanup removes old releases that no unit uses.
+    for used in "${{etcd-}}" "${{etcdutl-}}" "${{etcdctl-}}"; do
+        [ -z "$used" ] || touch -c "${{used%/*}}" || :
+    done
     open_work
     need_space $volumes $(($1 + {_WAL_BYTES}))
     install -d -o $user -g $user -m 700 "$run"
