@@ -138,8 +138,11 @@ def replace_panel_key(actor: Actor, *, accept: Sequence[str] = ()) -> str:
             problem = Problem(field="key", code=KEY_IN_USE, text=text, can_accept=True)
             raise SpecError([problem])
         Installation.objects.update(ssh_key="")
+        public_key = Installation.ssh_public_key()
+        # Workers keep a host's connection and key until the host's row changes.
+        hosts.update(encrypted_credentials=encrypt_fields({"panel_key": public_key}))
         transaction.on_commit(enqueue_host_checks)
-        return Installation.ssh_public_key()
+        return public_key
 
 
 def _lock_hosts() -> None:
@@ -158,7 +161,8 @@ def _name_problems(name: str) -> Iterator[Problem]:
 def _read_secrets(host: Host) -> dict[str, str]:
     """Return the stored secrets; none if they are lost, so they can be replaced."""
     with suppress(DecryptionError):
-        return decrypt_fields(host.encrypted_credentials)
+        stored = decrypt_fields(host.encrypted_credentials)
+        return {name: stored[name] for name in SECRET_FIELDS if name in stored}
     return {}
 
 

@@ -4,7 +4,6 @@ A host's row says whether its entry is current, so a cache hit needs neither a q
 decryption.
 """
 
-import math
 import os
 import threading
 import time
@@ -23,8 +22,6 @@ from clusters.models.encryption import DecryptionError
 
 # Unused for this long, a host has probably been removed.
 IDLE_SECONDS = 600.0
-# The panel's own key is not in the host's row, so its replacement must be polled for.
-DECRYPT_RETRY_SECONDS = 5.0
 
 Transport = SshConnection | Trust
 
@@ -39,7 +36,6 @@ class HostClient:
     settings: Hashable
     transport: Transport
     error: BackendError | None = None
-    expires_at: float = math.inf
     used_at: float = 0.0
     drivers: dict[Hashable, Driver] = field(default_factory=dict)
 
@@ -72,7 +68,7 @@ class HostClients:
         """Return the host's client, replacing one with other credentials."""
         key, now = (os.getpid(), host.name), time.monotonic()
         client = self._clients.get(key)
-        if client and (client.settings != _settings(host) or client.expires_at < now):
+        if client and client.settings != _settings(host):
             self._discard(key)
             client = None
         # Without a lock, which a fork could inherit; a client connects only when used.
@@ -125,7 +121,6 @@ def _build_client(host: Host) -> HostClient:
             settings=_settings(host),
             transport=Trust(roots="") if is_tls else SshConnection(keyless),
             error=_undecryptable_error(host),
-            expires_at=time.monotonic() + DECRYPT_RETRY_SECONDS,
         )
     if access is None:
         raise ValueError(f"{host.name} stores no credentials")

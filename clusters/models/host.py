@@ -49,7 +49,8 @@ class Host(models.Model):
     )
     zone = models.CharField(_("zone"), max_length=63, blank=True, default="")
     authentication = models.CharField(max_length=10, default="", editable=False)
-    # `private_key` for an SSH key of its own; `ca`, `certificate` and `key` for TLS.
+    # `private_key` for an SSH key of its own; `ca`, `certificate` and `key` for TLS;
+    # `panel_key` (the public key) once the panel's key has been replaced.
     encrypted_credentials = models.TextField(default="", editable=False)
     # Pinned fingerprints; see core.hosts.access.SshAccess.
     host_key = models.CharField(max_length=100, default="", editable=False)

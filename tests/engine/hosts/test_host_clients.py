@@ -4,6 +4,7 @@ import os
 
 import pytest
 
+from clusters import actions
 from clusters.core.errors import BackendError
 from clusters.core.hosts.access import Authentication, SshAccess
 from clusters.drivers.base import networks_of
@@ -11,9 +12,10 @@ from clusters.drivers.ssh import SshConnection
 from clusters.engine import member_access, wiring
 from clusters.engine.health import full_check
 from clusters.engine.host_clients import HostClients
-from clusters.models import Host
+from clusters.models import Host, Installation
 from clusters.models.encryption import encrypt_fields
 from tests.drivers.sites import until
+from tests.engine.conftest import ACTOR
 from tests.host_credentials import FINGERPRINT, PRIVATE_KEY, TLS
 from tests.offline import CLOSED
 
@@ -70,6 +72,20 @@ def test_changed_credentials_replace_and_close_the_connection(change):
     assert wiring.driver_for(host) is not driver
     assert wiring.ssh_for(host).access == host.access != ssh.access
     until(socket.exists, lambda exists: not exists)
+
+
+@pytest.mark.parametrize("is_lost", [False, True], ids=["leaked", "lost"])
+def test_a_replaced_panel_key_is_used_at_once(settings, is_lost):
+    Installation.ssh_public_key()
+    if is_lost:
+        settings.SECRET_KEY = "changed"
+    old = wiring.ssh_for(add_host()).access.private_key
+
+    actions.replace_panel_key(ACTOR, accept=["key_in_use"])
+    actions.change_host(ACTOR, "a", zone="east")
+
+    used = wiring.ssh_for(Host.objects.get(name="a")).access.private_key
+    assert used == Installation.ssh_private_key() != old
 
 
 def test_a_worker_whose_user_has_no_name_can_connect(monkeypatch):
