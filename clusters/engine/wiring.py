@@ -355,7 +355,8 @@ def _build_driver(kind: str, key: _DriverKey, transport: Transport | None) -> Dr
                 transport=transport,
             )
         case HostKind.SYSTEMD:
-            if not isinstance(transport, SshConnection):  # its calls name the problem
+            # Without a stored login, every call fails with an error about the key.
+            if not isinstance(transport, SshConnection):
                 transport = SshConnection(
                     SshAccess(address=key.address, private_key="")
                 )

@@ -116,7 +116,7 @@ systemctl stop "$unit"
 )
 
 # No grace period, as on other hosts: etcd has written everything that it acknowledged.
-# The release's time tells the cleanup when it was last used.
+# Touching the release's folder tells the cleanup when it was last used.
 _REMOVE = Script(
     "remove-instance",
     'lock "instance.$name"\n'

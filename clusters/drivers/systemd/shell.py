@@ -135,7 +135,8 @@ class RemoteShell:
     def _attempt(
         self, script: Script, values: Values, timeout: float, transfer: Transfer
     ) -> Output:
-        # Before the lease check, so that a worker frozen after it sends a late command.
+        # Set the issue time before checking the lease: if the worker then freezes, the
+        # machine rejects the command as late.
         text = self._compose(script, values, timeout, transfer)
         if script.root:
             fence.check()

@@ -12,7 +12,7 @@ from clusters.drivers.systemd.shell import RemoteShell, Script
 _REMOVE_SECONDS = 300.0
 
 # `$work` is the volume's temporary folder and `$temporary` the unit that may run in it.
-# Both are removed when the script ends, and first if a killed script left them.
+# A script removes both when it ends, and any that a killed script left when it starts.
 WORKSPACE = """
 folder=$volumes/$volume work=$volumes/.tmp-$volume
 temporary=etcdpanel_tmp-$volume.service
