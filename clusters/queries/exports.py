@@ -1,13 +1,14 @@
 """Export a cluster in formats that run without the panel."""
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from textwrap import wrap
 
 from clusters.core.compose.exporter import compose_up_command, export_compose
 from clusters.core.discovery.dns import build_zone, client_records, zone_lines
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.exports.shell import export_commands
+from clusters.core.exports.standalone import describe_machine
 from clusters.core.exports.systemd import export_units
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
@@ -21,18 +22,28 @@ _DOMAIN = "internal"
 # Comment width, so that comments fit in the file preview.
 _COLUMNS = 84
 
+# Names and texts.
+_Files = tuple[tuple[str, str], ...]
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Export:
     """The named files of an export and their shared media type.
 
-    `keeps_data` is true only if the data is in volumes, which the export reuses.
+    `keeps_data` is true only if the export reuses the members' data. `hosts` maps each
+    file that belongs on one of several machines to its host.
     """
 
     format: str
     media: str
     files: tuple[tuple[str, str], ...]
     keeps_data: bool = True
+    hosts: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def placed_files(self) -> list[tuple[str, str, str]]:
+        """Return the name, text and host of each file."""
+        return [(name, text, self.hosts.get(name, "")) for name, text in self.files]
 
     @property
     def text(self) -> str:
@@ -53,35 +64,41 @@ def export_cluster(name: str, format_name: str) -> Export:
         raise NotFoundError(text, code="no_such_cluster")
     spec = cluster.to_spec()
     media, write = _WRITERS[format_name]
+    candidates = host_candidates()
+    files: list[tuple[str, str]] = []
+    hosts = {}
+    for host in _get_target_hosts(spec, format_name):
+        candidate = candidates.get(host or spec.hosts[0])
+        written = write(spec, candidate.image_repository if candidate else "", host)
+        files += written
+        hosts |= {file: host for file, _ in written if host}
     return Export(
         format=format_name,
         media=media,
-        files=write(spec, _repository(spec)),
-        keeps_data=spec.capabilities.containers,
+        files=tuple(files),
+        keeps_data=spec.capabilities.containers
+        or (spec.capabilities.units and format_name != "compose"),
+        hosts=hosts,
     )
 
 
-def _repository(spec: ClusterSpec) -> str:
-    candidate = host_candidates().get(spec.hosts[0])
-    return candidate.image_repository if candidate else ""
+def _get_target_hosts(spec: ClusterSpec, format_name: str) -> tuple[str, ...]:
+    """Return the hosts that get files of their own, or ("",) for one set of files.
+
+    A Compose file always targets one engine.
+    """
+    is_split = format_name == "compose" or (spec.is_published and format_name != "zone")
+    return spec.hosts if is_split and len(spec.hosts) > 1 else ("",)
 
 
-def _compose(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
-    """Write one file per host, since a Compose file targets one engine."""
-    if len(spec.hosts) == 1:
-        comments = _comments(spec, compose_up_command(spec))
-        text = dump_compose(export_compose(spec, repository=repository), comments)
-        return (("compose.yml", text),)
-    return tuple(
-        (
-            f"compose.{host}.yml",
-            dump_compose(
-                export_compose(spec, repository=repository, host=host),
-                _comments(spec, compose_up_command(spec, f"compose.{host}.yml")),
-            ),
-        )
-        for host in spec.hosts
-    )
+def _compose(spec: ClusterSpec, repository: str, host: str) -> _Files:
+    file = f"compose.{host}.yml" if host else ""
+    comments = _comments(spec, compose_up_command(spec, file))
+    if host:
+        where = say("Run this file on {host}.", host=describe_machine(spec, host))
+        comments = (*comments, translate(where))
+    document = export_compose(spec, repository=repository, host=host)
+    return ((file or "compose.yml", dump_compose(document, comments)),)
 
 
 def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
@@ -107,16 +124,17 @@ def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
     return translate(title), f"  {command}", *wrap(translate(before), _COLUMNS)
 
 
-def _commands(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
-    lines = export_commands(spec, repository=repository)
-    return ((f"{spec.name}.sh", "\n".join(lines) + "\n"),)
+def _commands(spec: ClusterSpec, repository: str, host: str) -> _Files:
+    lines = export_commands(spec, repository=repository, host=host)
+    name = f"{spec.name}.{host}" if host else spec.name
+    return ((f"{name}.sh", "\n".join(lines) + "\n"),)
 
 
-def _systemd(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:
-    return tuple(export_units(spec, repository=repository).items())
+def _systemd(spec: ClusterSpec, repository: str, host: str) -> _Files:
+    return tuple(export_units(spec, repository=repository, host=host).items())
 
 
-def _zone(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:  # noqa: ARG001 (as every writer)
+def _zone(spec: ClusterSpec, _repository: str, _host: str) -> _Files:
     """Write the DNS zone of the cluster's domain.
 
     A cluster without a domain gets only client records, pointing at the addresses and
@@ -146,7 +164,7 @@ def _zone(spec: ClusterSpec, repository: str) -> tuple[tuple[str, str], ...]:  #
     return ((f"{domain}.zone", "\n".join(lines) + "\n"),)
 
 
-_Writer = Callable[[ClusterSpec, str], tuple[tuple[str, str], ...]]
+_Writer = Callable[[ClusterSpec, str, str], _Files]
 _WRITERS: dict[str, tuple[str, _Writer]] = {
     "compose": ("application/yaml", _compose),
     "commands": ("text/x-shellscript", _commands),

@@ -1,15 +1,22 @@
 """Export of a cluster as shell commands that run without the panel."""
 
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from clusters.core.exports.standalone import (
     build_standalone_container,
+    describe_machine,
     network_subnet,
     static_flags,
 )
-from clusters.core.hosts.container import DATA_DIR, Container, ContainerLimits
-from clusters.core.spec import ClusterSpec
+from clusters.core.hosts import systemd_layout as layout
+from clusters.core.hosts.container import (
+    DATA_DIR,
+    OPEN_FILES,
+    Container,
+    ContainerLimits,
+)
+from clusters.core.spec import ClusterSpec, MemberSpec
 
 # Header that explains how to reuse the members' names and data.
 CONTAINER_NOTICE = (
@@ -24,11 +31,47 @@ PROCESS_NOTICE = (
 )
 
 
-def export_commands(spec: ClusterSpec, *, repository: str = "") -> tuple[str, ...]:
-    """Return shell script lines that create only what is missing."""
+def export_commands(
+    spec: ClusterSpec, *, repository: str = "", host: str = ""
+) -> tuple[str, ...]:
+    """Return shell script lines that create only what is missing.
+
+    With a `host`, the script is for its machine alone.
+    """
+    hosts = (host,) if host else spec.hosts
+    heading = (f"# Run this on {describe_machine(spec, host)}.",) if host else ()
     if spec.capabilities.containers:
-        return tuple(_docker_lines(spec, repository))
-    return tuple(_process_lines(spec))
+        return *heading, *_docker_lines(spec, hosts, repository)
+    if spec.capabilities.units:
+        return *heading, *_transient_unit_lines(spec, hosts)
+    return *heading, *_process_lines(spec, hosts)
+
+
+def unit_notice(spec: ClusterSpec, host: str) -> tuple[str, ...]:
+    """Return the header that explains how to take over from the panel's units."""
+    units = " ".join(layout.unit_name(spec.instance(m)) for m in spec.on(host))
+    return (
+        "# It uses the data, user and etcd binary that the panel installed; deleting",
+        "# the cluster in the panel deletes the data. First pause automatic repair,",
+        "# then stop the panel's own units:",
+        f"#   systemctl disable --now {units}",
+    )
+
+
+def unit_properties(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+    """Return the settings that give a unit the data of the panel's member."""
+    data = layout.data_dir(spec.volume(member))
+    return (
+        f"User={layout.USER}",
+        f"StateDirectory={data.removeprefix('/var/lib/')}",
+        "StateDirectoryMode=0700",
+    )
+
+
+def unit_command(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+    """Return the command that runs a member on the data of the panel's unit."""
+    data = layout.data_dir(spec.volume(member))
+    return layout.program_path(spec.version), *static_flags(spec, member, data)
 
 
 def docker_run_args(container: Container) -> tuple[str, ...]:
@@ -79,10 +122,12 @@ def network_create_args(spec: ClusterSpec) -> tuple[str, ...]:
     return ("network", "create", *chosen, spec.network_name)
 
 
-def _docker_lines(spec: ClusterSpec, repository: str) -> Iterator[str]:
+def _docker_lines(
+    spec: ClusterSpec, hosts: Sequence[str], repository: str
+) -> Iterator[str]:
     yield from CONTAINER_NOTICE
-    for host in spec.hosts:
-        if len(spec.hosts) > 1:
+    for host in hosts:
+        if len(hosts) > 1:
             yield f"# on {host}:"
         if create := network_create_args(spec):
             inspect = shlex.join(("docker", "network", "inspect", spec.network_name))
@@ -95,10 +140,27 @@ def _docker_lines(spec: ClusterSpec, repository: str) -> Iterator[str]:
             yield shlex.join((*start, *docker_run_args(container)))
 
 
-def _process_lines(spec: ClusterSpec) -> Iterator[str]:
+def _transient_unit_lines(spec: ClusterSpec, hosts: Sequence[str]) -> Iterator[str]:
+    yield "# Run it as root. The members run until the next reboot."
+    for host in hosts:
+        yield from unit_notice(spec, host)
+        for member in spec.on(host):
+            settings = (*unit_properties(spec, member), f"LimitNOFILE={OPEN_FILES}")
+            # systemd expands variables in the arguments.
+            command = (word.replace("$", "$$") for word in unit_command(spec, member))
+            yield shlex.join(
+                (
+                    *("systemd-run", "--collect", f"--unit={spec.instance(member)}"),
+                    *(f"--property={setting}" for setting in settings),
+                    *command,
+                )
+            )
+
+
+def _process_lines(spec: ClusterSpec, hosts: Sequence[str]) -> Iterator[str]:
     yield f"# etcd {spec.version}; each line in a terminal of its own. Data goes into"
     yield "# folders below the one where it is started."
     yield from PROCESS_NOTICE
-    for member in spec.members:
+    for member in (m for m in spec.members if m.host in hosts):
         flags = static_flags(spec, member, f"{spec.instance(member)}.etcd")
         yield shlex.join(("etcd", *flags))

@@ -76,6 +76,12 @@ def build_standalone_container(
     )
 
 
+def describe_machine(spec: ClusterSpec, host: str) -> str:
+    """Return the host's name, with the address at which its members are published."""
+    address = spec.on(host)[0].published_address
+    return f"{host} ({address})" if address else host
+
+
 def network_subnet(spec: ClusterSpec) -> str:
     """Return the subnet if an external DNS zone has the members' addresses."""
     return spec.ticket.subnet if _has_external_zone(spec) else ""

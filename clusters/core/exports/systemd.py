@@ -7,8 +7,15 @@ from clusters.core.exports.shell import (
     PROCESS_NOTICE,
     docker_run_args,
     network_create_args,
+    unit_command,
+    unit_notice,
+    unit_properties,
 )
-from clusters.core.exports.standalone import build_standalone_container, static_flags
+from clusters.core.exports.standalone import (
+    build_standalone_container,
+    describe_machine,
+    static_flags,
+)
 from clusters.core.hosts.container import ETCD, OPEN_FILES
 from clusters.core.spec import ClusterSpec, MemberSpec
 
@@ -17,11 +24,13 @@ _DOCKER = "/usr/bin/docker"
 _PLAIN = re.compile(r"[A-Za-z0-9_./:=,@+-]+")
 
 
-def export_units(spec: ClusterSpec, *, repository: str = "") -> dict[str, str]:
-    """Return the text of each unit, by file name."""
+def export_units(
+    spec: ClusterSpec, *, repository: str = "", host: str = ""
+) -> dict[str, str]:
+    """Return the text of each unit by file name, limited to `host` if given."""
     return {
         f"{spec.instance(member)}.service": _unit(spec, member, repository)
-        for member in spec.members
+        for member in (spec.on(host) if host else spec.members)
     }
 
 
@@ -37,10 +46,7 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
             _docker_service(spec, member, repository),
         )
     else:
-        notes, after = (
-            (*_requirement_notes(spec), *PROCESS_NOTICE),
-            "network-online.target",
-        )
+        notes, after = _process_notes(spec, member), "network-online.target"
         needs, service = "Wants=network-online.target", _process_service(spec, member)
     lines = (
         *notes,
@@ -80,6 +86,13 @@ def _install_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     command = f"#   systemctl enable --now {' '.join(names)}"
     if spec.size == 1:
         return "# Put it into /etc/systemd/system, then start it:", command
+    if spec.is_published and len(spec.hosts) > 1:
+        machine = describe_machine(spec, member.host)
+        return (
+            f"# Put it into /etc/systemd/system on {machine}, then start it. A member",
+            "# waits until most of those on the other machines run:",
+            f"#   systemctl enable --now --no-block {' '.join(names)}",
+        )
     return (
         "# Put the units of all members into /etc/systemd/system, then start them",
         "# together, for a member waits until most of them run:",
@@ -87,29 +100,37 @@ def _install_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     )
 
 
-def _requirement_notes(spec: ClusterSpec) -> tuple[str, ...]:
+def _process_notes(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
+    if spec.capabilities.units:
+        return unit_notice(spec, member.host)
     return (
         f"# It needs etcd {spec.version} as {ETCD}, and a user etcd:",
         "#   useradd --system --shell /usr/sbin/nologin etcd",
         "#",
+        *PROCESS_NOTICE,
     )
 
 
 def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
-    """Return the service lines for a process, which needs an `etcd` user.
+    """Return the service lines for a member that is not a container.
 
     systemd creates the data folder. etcd reports readiness only with a quorum, which
     may have to wait for the other members, so the start has no timeout.
     """
     folder = spec.instance(member)
-    flags = static_flags(spec, member, f"/var/lib/{folder}")
-    return (
-        "Type=notify",
-        "TimeoutStartSec=0",
+    command = (ETCD, *static_flags(spec, member, f"/var/lib/{folder}"))
+    data: tuple[str, ...] = (
         "User=etcd",
         f"StateDirectory={folder}",
         "StateDirectoryMode=0700",
-        f"ExecStart={format_exec_line(ETCD, *flags)}",
+    )
+    if spec.capabilities.units:
+        command, data = unit_command(spec, member), unit_properties(spec, member)
+    return (
+        "Type=notify",
+        "TimeoutStartSec=0",
+        *data,
+        f"ExecStart={format_exec_line(*command)}",
         f"LimitNOFILE={OPEN_FILES}",
         "NoNewPrivileges=true",
         "ProtectSystem=strict",
