@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from django.db import connection
 from django.db.models import Q
@@ -23,7 +23,13 @@ from clusters.core.spec import ClusterSpec, HostKind
 from clusters.core.text import Text, say
 from clusters.engine import routing, wiring
 from clusters.engine.error_isolation import isolate_errors
-from clusters.engine.health import automation, claims, full_check, repair_report
+from clusters.engine.health import (
+    automation,
+    claims,
+    full_check,
+    repair_report,
+    superseded_data,
+)
 from clusters.engine.health.threads import database_slot
 from clusters.engine.hosts import ownership
 from clusters.engine.hosts.volume_data import has_formed
@@ -32,6 +38,7 @@ from clusters.models import (
     Check,
     Cluster,
     DiscoveryToken,
+    Host,
     Installation,
     Observation,
     Operation,
@@ -45,6 +52,8 @@ from clusters.models.operation import OperationKind
 log = logging.getLogger(__name__)
 
 Enqueue = Callable[[uuid.UUID], object]
+_Row = TypeVar("_Row")
+_Result = TypeVar("_Result")
 
 REENQUEUE_AFTER = timedelta(seconds=2)
 # Three times the interval at which hosts are checked.
@@ -121,13 +130,21 @@ def are_tasks_stalled() -> bool:
 
 
 def check_hosts(*, only_processes: bool = False) -> None:
+    """Check the hosts in parallel, so that one that hangs does not delay the rest."""
     ownership.review_foreign_hosts()
-    hosts = routing.own_hosts()
-    for host in hosts.filter(kind=HostKind.PROCESS) if only_processes else hosts:
+    own = routing.own_hosts()
+    hosts = list(own.filter(kind=HostKind.PROCESS) if only_processes else own)
+    _map_in_threads(_check_host, hosts)
+    for host in hosts:
         with isolate_errors(host):
-            full_check.observe_host(host)
+            superseded_data.read_superseded_data(host)
     wiring.get_release_store().remove_unused()
     StateTransition.delete_expired()
+
+
+def _check_host(host: Host) -> None:
+    with isolate_errors(host):
+        full_check.observe_host(host)
 
 
 def check_clusters() -> int:
@@ -172,15 +189,21 @@ def _check_all(
         checked = check_cluster(cluster_id, may_repair=cluster_id not in requested)
         return checked is not None and checked.has_started_repair
 
-    def check_in_thread(cluster_id: uuid.UUID) -> bool:
+    return sum(_map_in_threads(check, cluster_ids))
+
+
+def _map_in_threads(
+    check: Callable[[_Row], _Result], rows: Sequence[_Row]
+) -> list[_Result]:
+    def check_in_thread(row: _Row) -> _Result:
         with database_slot():
-            return check(cluster_id)
+            return check(row)
 
     # Other threads would not see the rows of an open transaction.
-    if len(cluster_ids) <= 1 or connection.in_atomic_block:
-        return sum(map(check, cluster_ids))
+    if len(rows) <= 1 or connection.in_atomic_block:
+        return list(map(check, rows))
     with ThreadPoolExecutor(CHECK_THREADS) as threads:
-        return sum(threads.map(check_in_thread, cluster_ids))
+        return list(threads.map(check_in_thread, rows))
 
 
 def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:

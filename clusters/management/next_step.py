@@ -27,6 +27,8 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
     action, manual = page.next_act, page.verdict.commands
     if action is not None:
         yield _("Next step: %s") % action.words
+        if action.does and action.offer in {ActionKind.TYPE, ActionKind.MEMBER}:
+            yield action.does  # names the machine
         manual = action.commands or manual
     if action is not None and action.offer in COMMANDS:
         command = COMMANDS[action.offer].format(name=page.name, act=action)
@@ -34,3 +36,7 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
         if manual:
             yield _("With etcdctl:")
     yield from (f"    {line}" for line in manual)
+    if action is not None and action.fallback:
+        yield _("If the host is gone for good:")
+        command = COMMANDS[action.fallback].format(name=page.name, act=action)
+        yield f"    etcdpanel {command}"

@@ -82,7 +82,7 @@ def _member_row(member: MemberRow) -> tuple[str, ...]:
         f"{member.id}?" if member.id_is_predicted else member.id,
         translate_code(member.condition),
         role,
-        member.host,
+        f"{member.host} ({member.zone})" if member.zone else member.host,
         member.endpoint,
         ",".join(member.peer_urls),
         ",".join(member.client_urls),

@@ -17,6 +17,7 @@ from clusters.models.snapshot_schedule import SnapshotSchedule
 from clusters.models.space_sample import SpaceSample
 from clusters.models.step import StepRecord
 from clusters.models.store import Store
+from clusters.models.superseded import SupersededMember
 from clusters.models.transition import StateTransition
 
 __all__ = [
@@ -41,4 +42,5 @@ __all__ = [
     "StateTransition",
     "StepRecord",
     "Store",
+    "SupersededMember",
 ]

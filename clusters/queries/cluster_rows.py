@@ -9,6 +9,7 @@ from django.db.models import Prefetch, QuerySet
 
 from clusters.core.errors import NotFoundError
 from clusters.core.etcd.releases import Version, get_advisories
+from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.spec import HostKind
 from clusters.core.text import say
@@ -29,6 +30,7 @@ from clusters.queries.health.summaries import (
     get_health_summary,
     with_state,
 )
+from clusters.queries.health.superseded import has_superseded_members
 from clusters.queries.texts import translate
 
 PAGE_SIZE = 50
@@ -100,7 +102,11 @@ def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
     rows = Cluster.objects.select_related(
         "observation", "created_by", "snapshot_schedule"
     )
-    rows = rows.annotate(is_fresh=IS_FRESH, **storage_state())
+    rows = rows.annotate(
+        is_fresh=IS_FRESH,
+        has_superseded=has_superseded_members(),
+        **storage_state(),
+    )
     return rows.prefetch_related(Prefetch("members", members))
 
 
@@ -171,8 +177,13 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
 
 def serving_count(cluster: Cluster) -> int | None:
     """Return the number of serving members, or None if unknown or stale."""
-    is_fresh = vars(cluster)["is_fresh"]
-    return observed_facts(cluster).get("serving") if is_fresh else None
+    if (
+        not vars(cluster)["is_fresh"]
+        or cluster.observation.status == ClusterState.UNKNOWN
+    ):
+        return None
+    serving: int | None = observed_facts(cluster).get("serving")
+    return serving
 
 
 def _hosts(cluster: Cluster) -> tuple[str, ...]:

@@ -58,7 +58,8 @@ class VerdictAnswer(Answer):
     code = CharField(
         help_text="The main problem apart from members that are down: corrupt, "
         "definition_outdated, data_removed, data_anew, no_space, other_id, stranger, "
-        "quota_exceeded, quota_near or auth_on; otherwise empty."
+        "partition, quota_exceeded, quota_near, auth_on or host_unreachable; "
+        "otherwise empty."
     )
     commands = ListField(
         child=CharField(), help_text="Commands that fix the problem, in order."
@@ -83,6 +84,10 @@ class NextActAnswer(Answer):
     )
     quota = IntegerField(
         allow_null=True, help_text="With raise_quota: the proposed quota in bytes."
+    )
+    fallback = CharField(
+        help_text="With hosts: replace or recover, if the host is gone for good; "
+        "otherwise empty."
     )
 
 
@@ -113,7 +118,14 @@ class MemberAnswer(Answer):
     role = CharField(help_text="voter, learner or proxy.")
     is_leader = BooleanField()
     host = CharField()
-    endpoint = CharField(help_text="Client address as seen from the host.")
+    zone = CharField(help_text="The host's zone; otherwise empty.")
+    address = CharField(
+        help_text="The address of its machine, if other machines reach the member "
+        "there; otherwise empty."
+    )
+    endpoint = CharField(
+        help_text="Client address. Without an `address`, as seen from the host."
+    )
     peer_urls = ListField(child=CharField())
     client_urls = ListField(child=CharField())
     version = CharField(help_text="Version that the member reports; empty until then.")
@@ -195,6 +207,17 @@ class OldDataAnswer(Answer):
     since = CharField(help_text="When the member was replaced.")
 
 
+class HostLossAnswer(Answer):
+    """The effect of losing one host or zone, given the members that serve now."""
+
+    kind = CharField(help_text="host or zone.")
+    name = CharField()
+    members = ListField(child=CharField(), help_text="The voters on or in it.")
+    remaining = IntegerField(help_text="Voters that would still serve.")
+    keeps_quorum = BooleanField()
+    text = CharField()
+
+
 class OutdatedAnswer(Answer):
     """How the running members differ from an outdated configuration."""
 
@@ -249,6 +272,9 @@ class ClusterAnswer(ClusterRowAnswer):
     failures_survived = IntegerField(
         help_text="How many more members may fail. Computed from the size until the "
         "first check; 0 while the state is unknown."
+    )
+    host_losses = HostLossAnswer(
+        many=True, help_text="Empty while the cluster is not known to have a quorum."
     )
     endpoints = ListField(child=CharField())
     etcdctl = CharField(help_text="An etcdctl command that works on the host.")

@@ -44,6 +44,10 @@ _THREATS: Mapping[IssueCode, tuple[Text, Text]] = {
         say("Another program answers at a member's port"),
         say("Stop that program"),
     ),
+    IssueCode.PARTITION: (
+        say("Some hosts cannot reach each other"),
+        say("Check the network between the hosts"),
+    ),
     IssueCode.QUOTA_EXCEEDED: (say("The database exceeds its quota"), _COMPACT),
     IssueCode.QUOTA_NEAR: (say("The database is nearly full"), _COMPACT),
 }

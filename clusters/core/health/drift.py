@@ -50,26 +50,33 @@ def describe_drift(
 
 
 def _host_drift(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Text]:
-    if not spec.capabilities.containers:
-        return
     for member in spec.members:
         host = observed.hosts.get(member.host)
         instance = host.instances.get(spec.instance(member)) if host else None
         if instance is not None:
-            yield from _container_drift(spec, member, instance)
+            yield from _instance_drift(spec, member, instance)
 
 
-def _container_drift(
+def _instance_drift(
     spec: ClusterSpec, member: MemberSpec, instance: ObservedInstance
 ) -> Iterator[Text]:
-    if instance.restart_policy != RESTART_POLICY:
+    capabilities = spec.capabilities
+    has_policy = instance.restart_policy == RESTART_POLICY
+    if capabilities.units and not has_policy:
+        yield say(
+            "enable the unit of {name} on {host}: systemd does not restart the member "
+            "after a crash or a reboot.",
+            name=member.name,
+            host=member.host,
+        )
+    elif capabilities.restarts_members and not has_policy:
         yield say(
             "set the restart policy of {name}: it is “{policy}”, so the engine does "
             "not restart it.",
             name=member.name,
             policy=instance.restart_policy or "no",
         )
-    if spec.network_name not in instance.networks:
+    if capabilities.networks and spec.network_name not in instance.networks:
         yield say(
             "connect {name}: it is not on the network {network}, which the other "
             "members use.",

@@ -18,6 +18,7 @@ class IssueCode(StrEnum):
     NO_SPACE = "no_space"
     OTHER_ID = "other_id"
     FOREIGN_PROCESS = "stranger"
+    PARTITION = "partition"
     QUOTA_EXCEEDED = "quota_exceeded"
     QUOTA_NEAR = "quota_near"
     AUTH_ON = "auth_on"

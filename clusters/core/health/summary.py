@@ -4,7 +4,6 @@
 alarm or quota blocks writes, and that nothing threatens the data.
 """
 
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import reduce
@@ -17,6 +16,11 @@ from clusters.core.health.lost_data import (
     data_loss_advice,
     is_lost,
 )
+from clusters.core.health.reachability import (
+    HOST_UNREACHABLE,
+    PANEL_CUT_OFF,
+    UNREACHABLE_CAUSES,
+)
 from clusters.core.health.status import (
     FROZEN,
     READ_TIMEOUTS,
@@ -24,7 +28,6 @@ from clusters.core.health.status import (
     MemberStatus,
     describe_fault_tolerance,
 )
-from clusters.core.spec import ClusterSpec
 from clusters.core.text import NOTHING, Text, quote, say, say_count
 
 _SERVING = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
@@ -62,6 +65,12 @@ class MemberHealth:
     is_emptied: bool = False
     is_stopped: bool = False
     cause: str = ""
+    host: str = ""
+
+    @property
+    def may_be_serving(self) -> bool:
+        """Return whether the panel cannot tell that the member is down."""
+        return self.cause in UNREACHABLE_CAUSES
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -97,10 +106,17 @@ def summarize_health(
     issues: Sequence[HealthIssue] = (),
     *,
     restarts: bool = True,
+    is_published: bool = False,
 ) -> HealthSummary:
-    """Summarize a cluster's health. `restarts` is whether automatic repair is on."""
+    """Summarize a cluster's health.
+
+    `restarts` is whether automatic repair is on. The members of a cluster that
+    `is_published` run on machines of their own, from which the panel can be cut off.
+    """
     if not members or all(m.status == MemberStatus.UNKNOWN for m in members):
         return HealthSummary(state=ClusterState.UNKNOWN, what=say("Not checked yet."))
+    if is_published and all(member.may_be_serving for member in members):
+        return _cut_off_summary(members, issues)
     state, what = _quorum_state(members)
     down = [member for member in members if not member.serves]
     why = _describe_down_members(down)
@@ -138,20 +154,26 @@ def summarize_health(
     )
 
 
-def shared_host_note(spec: ClusterSpec) -> Text:
-    """Return a caveat if the quorum depends on a single host."""
-    hosts = Counter(member.host for member in spec.voters if member.counts)
-    size = hosts.total()
-    for host, count in hosts.most_common(1):
-        if count > 1 and size - count < quorum(size):
-            return say(
-                "{count} of {size} members run on the host {host}. If that host fails, "
-                "the cluster loses its quorum.",
-                count=count,
-                size=size,
-                host=host,
-            )
-    return NOTHING
+def _cut_off_summary(
+    members: Sequence[MemberHealth], issues: Sequence[HealthIssue]
+) -> HealthSummary:
+    return HealthSummary(
+        state=ClusterState.UNKNOWN,
+        what=say(
+            "The panel cannot reach {hosts}, so it cannot tell whether the cluster "
+            "serves.",
+            hosts=_format_hosts(members),
+        ),
+        do=_unreachable_advice(members, members),
+        code=HOST_UNREACHABLE,
+        notes=tuple(issues),
+    )
+
+
+def _has_quorum(members: Sequence[MemberHealth]) -> bool:
+    """Return whether a quorum serves, which one linearizable read proves."""
+    possible = sum(member.serves or member.may_be_serving for member in members)
+    return possible >= quorum(len(members)) and any(m.serves for m in members)
 
 
 def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
@@ -159,6 +181,12 @@ def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
     if serving >= quorum(size):
         state = ClusterState.HEALTHY if serving == size else ClusterState.DEGRADED
         return state, describe_fault_tolerance(serving, size)
+    if _has_quorum(members):
+        return ClusterState.DEGRADED, say(
+            "The cluster has a quorum, which includes members that the panel cannot "
+            "reach: reads succeed on {names}.",
+            names=", ".join(member.name for member in members if member.serves),
+        )
     # If no member answers, the quorum is unknown, unless a foreign process has a port.
     if all(
         m.status == MemberStatus.UNREACHABLE and not m.is_port_taken for m in members
@@ -179,6 +207,31 @@ def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
 
 
 def _describe_down_members(down: Sequence[MemberHealth]) -> Text:
+    sentences = [_describe_not_serving([m for m in down if not m.may_be_serving])]
+    if unreachable := [m for m in down if m.cause == HOST_UNREACHABLE]:
+        sentences.append(
+            say(
+                "The panel cannot reach {names} on {hosts}.",
+                names=", ".join(member.name for member in unreachable),
+                hosts=_format_hosts(unreachable),
+            )
+        )
+    if connected := [m for m in down if m.cause == PANEL_CUT_OFF]:
+        sentences.append(
+            say(
+                "The panel cannot reach {names} on {hosts}, but other members can.",
+                names=", ".join(member.name for member in connected),
+                hosts=_format_hosts(connected),
+            )
+        )
+    return reduce(_join_messages, sentences)
+
+
+def _format_hosts(members: Sequence[MemberHealth]) -> str:
+    return ", ".join(dict.fromkeys(member.host for member in members))
+
+
+def _describe_not_serving(down: Sequence[MemberHealth]) -> Text:
     if not down:
         return NOTHING
     named = [say("{name} ({how})", name=m.name, how=_status_label(m)) for m in down]
@@ -231,17 +284,40 @@ def _recovery_advice(
             if restarts
             else say("Automatic repair is paused: start the stopped members yourself.")
         )
-    elif is_out_of_reach and not any(m.serves for m in members):
+    elif unreachable := [member for member in down if member.may_be_serving]:
+        advice = _unreachable_advice(members, unreachable)
+    elif is_out_of_reach and not serving:
         advice = say("Check the hosts first, then the members' last log lines.")
-    needed = quorum(len(members))
-    if serving >= needed or (is_out_of_reach and not serving):
+    if _has_quorum(members) or (is_out_of_reach and not serving):
         return advice
-    writes_stop = say("Writes are blocked until it serves again.")
-    if needed > 1:
-        writes_stop = say(
-            "Writes are blocked until {needed} members serve again.", needed=needed
+    return _join_messages(_describe_blocked_writes(quorum(len(members))), advice)
+
+
+def _describe_blocked_writes(needed: int) -> Text:
+    if needed == 1:
+        return say("Writes are blocked until it serves again.")
+    return say("Writes are blocked until {needed} members serve again.", needed=needed)
+
+
+def _unreachable_advice(
+    members: Sequence[MemberHealth], unreachable: Sequence[MemberHealth]
+) -> Text:
+    hosts = _format_hosts(unreachable)
+    serving = sum(member.serves for member in members)
+    is_connected = all(member.cause == PANEL_CUT_OFF for member in unreachable)
+    if is_connected or (_has_quorum(members) and serving < quorum(len(members))):
+        return say("Check the panel's connection to {hosts}.", hosts=hosts)
+    if _has_quorum(members):
+        return say(
+            "Wait for {hosts} to return: the panel replaces nothing by itself. If a "
+            "host is gone for good, replace its member on another host.",
+            hosts=hosts,
         )
-    return _join_messages(writes_stop, advice)
+    return say(
+        "Check {hosts}: members that are only cut off from the panel may still serve "
+        "clients. Recover the cluster on other hosts only if they are gone for good.",
+        hosts=hosts,
+    )
 
 
 def _diagnosed_advice(down: Sequence[MemberHealth]) -> Text:

@@ -38,7 +38,7 @@ class RecommendedAction:
 
     `words` is a short label, `does` describes the effect and `commands` are the shell
     commands that perform it. `member` is the affected member and `quota` the proposed
-    quota in bytes.
+    quota in bytes. `fallback` is the action to take if the host is gone for good.
     """
 
     offer: ActionKind
@@ -47,6 +47,7 @@ class RecommendedAction:
     commands: tuple[str, ...] = ()
     member: str = ""
     quota: int | None = None
+    fallback: ActionKind | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -23,8 +23,6 @@ from clusters.core.recommendations.members import (
 )
 from clusters.core.text import Text, say
 
-_FINE = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
-
 
 def recommend_action(situation: ClusterSituation) -> RecommendedAction | None:
     """Return the next step, or None if there is nothing to do or nothing is known."""
@@ -41,9 +39,14 @@ def recommend_action(situation: ClusterSituation) -> RecommendedAction | None:
         return RecommendedAction(
             offer=ActionKind.WATCH, words=OPERATIONS[situation.running].watch_label
         )
-    if situation.state in _FINE:
-        return None
-    return _remedy(situation)
+    return _remedy(situation) if needs_action(situation.state, situation.code) else None
+
+
+def needs_action(state: str, code: str) -> bool:
+    """Return whether a cluster is unhealthy, or unknown for a reason in `code`."""
+    return (
+        bool(code) if state == ClusterState.UNKNOWN else state != ClusterState.HEALTHY
+    )
 
 
 def _remedy(situation: ClusterSituation) -> RecommendedAction | None:
@@ -124,6 +127,8 @@ def _only_alarm_remains(situation: ClusterSituation) -> bool:
 
 
 def _command_label(situation: ClusterSituation) -> Text:
+    if situation.code == IssueCode.PARTITION:
+        return say("Check the network between the hosts")
     if _only_alarm_remains(situation):
         return say("Clear the alarm")
     if situation.code == IssueCode.CORRUPT:

@@ -2,8 +2,10 @@
 
 import shlex
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 
 from clusters.core.etcd.access import Endpoint
+from clusters.core.etcd.topology import quorum
 from clusters.core.health.diagnosis import PERMANENT_CAUSES
 from clusters.core.health.lost_data import (
     DATA_UNREADABLE,
@@ -11,7 +13,9 @@ from clusters.core.health.lost_data import (
     choose_data_loss_remedy,
     is_lost,
 )
+from clusters.core.health.reachability import PANEL_CUT_OFF, UNREACHABLE_CAUSES
 from clusters.core.health.status import FROZEN, MemberStatus
+from clusters.core.hosts.systemd_layout import unit_name
 from clusters.core.recommendations.action import (
     MAX_REPAIRS,
     ActionKind,
@@ -31,20 +35,19 @@ def recommend_for_members(situation: ClusterSituation) -> RecommendedAction | No
         return None
     if not situation.has_formed:
         return _for_unformed_cluster(situation)
-    if action := _for_lost_data(situation):
-        return action
+    return _for_lost_data(situation) or _for_members_with_data(situation)
+
+
+def _for_members_with_data(situation: ClusterSituation) -> RecommendedAction:
     down = [voter for voter in situation.down if not is_lost(voter.status, voter.cause)]
     known = next((voter for voter in down if voter.cause in _BY_CAUSE), None)
     if known is not None:
         return _BY_CAUSE[known.cause](situation, known)
     stopped = [voter for voter in down if voter.is_stopped]
+    if stopped:
+        return _for_stopped(situation, stopped)
     # Prefer members on unreachable hosts: the others may only be waiting for them.
-    unreachable = [voter for voter in down if not voter.is_host_usable]
-    return (
-        _for_stopped(situation, stopped)
-        if stopped
-        else _investigate((unreachable or down)[0])
-    )
+    return _for_unreachable(situation, down) or _investigate(situation, down[0])
 
 
 def recommend_snapshot(
@@ -130,7 +133,7 @@ def _for_unusable_data(situation: ClusterSituation) -> RecommendedAction | None:
     voter = next(
         (voter for voter in situation.down if voter.cause in PERMANENT_CAUSES), None
     )
-    return _show_member(voter, _investigation_label(voter)) if voter else None
+    return _investigate(situation, voter) if voter else None
 
 
 def recommend_replacement(member: str) -> RecommendedAction:
@@ -176,17 +179,58 @@ def _for_stopped(
                 count=situation.repairs,
             ),
         )
-    return _show_member(stopped[0], _investigation_label(stopped[0]))
+    return _investigate(situation, stopped[0])
 
 
-def _investigate(voter: ObservedVoter) -> RecommendedAction:
-    """Recommend checking the log or the host of a member that does not serve."""
-    if voter.is_host_usable:
-        return _show_member(voter, _investigation_label(voter))
-    label = say("Check the host {host}", host=voter.spec.host)
+def _for_unreachable(
+    situation: ClusterSituation, down: Sequence[ObservedVoter]
+) -> RecommendedAction | None:
+    """Recommend checking a host, and say what to do if it does not return."""
+    unreachable = [
+        voter
+        for voter in down
+        if voter.cause in UNREACHABLE_CAUSES or not voter.is_host_usable
+    ]
+    if not unreachable:
+        return None
+    cut_off = [voter for voter in unreachable if voter.cause == PANEL_CUT_OFF]
+    voter = next((one for one in unreachable if one not in cut_off), unreachable[0])
+    if voter in cut_off and voter.is_host_usable:
+        label = say(
+            "Find out why the panel cannot reach {member}", member=voter.spec.name
+        )
+        return _show_member(voter, label)
+    fallback = None
+    if not situation.serving:
+        fallback = ActionKind.RECOVER
+    elif not cut_off and len(situation.serving) >= quorum(len(situation.voters)):
+        fallback = ActionKind.REPLACE
     return RecommendedAction(
-        offer=ActionKind.HOSTS, words=label, member=voter.spec.name
+        offer=ActionKind.HOSTS,
+        words=say("Check the host {host}", host=voter.spec.host),
+        member=voter.spec.name,
+        fallback=fallback,
     )
+
+
+def _investigate(
+    situation: ClusterSituation, voter: ObservedVoter
+) -> RecommendedAction:
+    """Recommend reading a member's log, with the command if it is on a machine."""
+    action = _show_member(voter, _investigation_label(voter))
+    spec, name = situation.spec, situation.spec.instance(voter.spec)
+    if spec.capabilities.units:
+        command = f"sudo journalctl -u {unit_name(name)}"
+    elif spec.capabilities.containers and voter.spec.published_address:
+        command = f"docker logs {name}"
+    else:
+        return action
+    does = say(
+        "For its full log, run this on the host {host}: {command}",
+        host=voter.spec.host,
+        command=command,
+    )
+    return replace(action, does=does)
 
 
 def _investigation_label(voter: ObservedVoter) -> Text:
@@ -229,8 +273,11 @@ def _free_port(_now: ClusterSituation, voter: ObservedVoter) -> RecommendedActio
 def _unfreeze(situation: ClusterSituation, voter: ObservedVoter) -> RecommendedAction:
     name = shlex.quote(situation.spec.instance(voter.spec))
     line = f"docker unpause {name} || docker kill --signal=CONT {name}"
-    if not situation.spec.capabilities.containers:
-        listen = Endpoint(host=situation.spec.bind_address, port=voter.spec.peer_port)
+    if situation.spec.capabilities.units:
+        line = f"sudo systemctl kill --signal=CONT {unit_name(name)}"
+    elif not situation.spec.capabilities.containers:
+        address = situation.spec.bind_address_of(voter.spec)
+        listen = Endpoint(host=address, port=voter.spec.peer_port)
         url = f"listen-peer-urls={listen.url}"
         line = f"pkill -CONT -f {url}"
     return RecommendedAction(

@@ -11,10 +11,11 @@ from django.utils import timezone
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.replacement import replace_problems
 from clusters.core.members.validation import ObservedMembers, get_restart_order
-from clusters.core.spec import ClusterSpec
+from clusters.core.spec import ClusterSpec, OldData
 from clusters.core.text import say
+from clusters.engine.hosts.left_behind import may_hold_unknown_writes
 from clusters.engine.hosts.volume_data import has_formed
-from clusters.models import Cluster, Event, Observation, Operation
+from clusters.models import Cluster, Event, Host, Observation, Operation
 from clusters.models.event import LogLine
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, OperationKind, Via
 
@@ -128,7 +129,8 @@ def free_space_if_due(cluster: Cluster, spec: ClusterSpec) -> bool:
 def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
     """Remove old member volumes after their retention period.
 
-    Unreachable hosts are handled once they are back.
+    Unreachable hosts are handled once they are back. A volume that may hold writes that
+    the cluster lacks stays until a user removes it.
     """
     now = timezone.now()
     due = [
@@ -137,7 +139,7 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
         if data.since
         and now - datetime.fromisoformat(data.since) > timedelta(days=data.days)
     ]
-    old = [data.volume for data in due if _is_host_usable(data.host)]
+    old = [data.volume for data in due if _may_remove(spec, data)]
     if not old or _started_recently(cluster, OperationKind.CLEAN_UP, CLEAN_UP_COOLDOWN):
         return False
     text = say(
@@ -149,9 +151,13 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
     )
 
 
-def _is_host_usable(host: str) -> bool:
-    observations = Observation.objects.filter(host__name=host)
-    return not observations.exclude(status="usable").exists()
+def _may_remove(spec: ClusterSpec, data: OldData) -> bool:
+    host = Host.objects.filter(name=data.host).first()
+    if host is None:  # only the record is left to remove
+        return True
+    if Observation.objects.filter(host=host).exclude(status="usable").exists():
+        return False
+    return not may_hold_unknown_writes(spec.name, data.host, data.volume)
 
 
 def _started_recently(

@@ -4,6 +4,7 @@ import logging
 import zlib
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
+from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from django.utils import timezone
@@ -20,7 +21,19 @@ from clusters.core.health.drift import (
     describe_drift,
     find_membership_drift,
 )
+from clusters.core.health.host_losses import describe_host_losses
 from clusters.core.health.lost_data import DATA_REMOVED, find_data_volume
+from clusters.core.health.partitions import (
+    ActivePeers,
+    Link,
+    find_broken_links,
+    find_connected_members,
+    find_partition_issues,
+)
+from clusters.core.health.reachability import (
+    diagnose_unreachable_member,
+    find_host_warnings,
+)
 from clusters.core.health.space import get_space_usage
 from clusters.core.health.status import (
     READ_TIMEOUTS,
@@ -30,7 +43,6 @@ from clusters.core.health.status import (
 )
 from clusters.core.health.summary import (
     MemberHealth,
-    shared_host_note,
     summarize_health,
 )
 from clusters.core.health.watermark import RevisionWatermark
@@ -55,6 +67,7 @@ from clusters.engine.health.member_diagnosis import (
     diagnose_down_member,
     diagnose_member_data,
 )
+from clusters.engine.health.peer_connections import read_active_peers
 from clusters.engine.health.pool import deactivate
 from clusters.engine.health.quota import propose_quota
 from clusters.engine.health.results import CheckResult, CheckStart
@@ -92,12 +105,14 @@ class EtcdProbes(NamedTuple):
     """The responses of a cluster's members, by member name.
 
     `hung` members timed out on both the client port and the peer port. `proxies` holds
-    the results of `Connection.probe_proxy`.
+    the results of `Connection.probe_proxy`. `active_peers` is read only by periodic
+    full checks of clusters on several hosts.
     """
 
     reports: Mapping[str, MemberReport]
     hung: frozenset[str]
     proxies: Mapping[str, bool | None]
+    active_peers: ActivePeers = MappingProxyType({})
 
 
 def observe_cluster(
@@ -115,6 +130,8 @@ def observe_cluster(
     spec = cluster.to_spec(members)
     backends = wiring.build_backends(spec)
     with network_call():
+        if not all(facts.usable for facts in backends.facts.values()):
+            deactivate(after=ANSWER_SECONDS)  # a timeout must not delay other clusters
         observed = inspect_hosts(cluster, spec, backends)
         deactivate(after=ANSWER_SECONDS)
         probes = probe_etcd(spec, backends, fresh_reports)
@@ -135,7 +152,7 @@ def inspect_hosts(
 ) -> ObservedCluster:
     """Return the cluster's instances and volumes, and rejoin its network if needed."""
     observed = inspect_volume_data(
-        cluster, spec, backends, inspection.inspect_hosts(spec, backends)
+        cluster, spec, backends, inspection.inspect_responsive_hosts(spec, backends)
     )
     _rejoin_networks(spec, backends, observed)
     return observed
@@ -154,6 +171,7 @@ def probe_etcd(
         reports=reports,
         hung=find_hung_members(etcd, {m.name: reports[m.name] for m in spec.peers}),
         proxies={m.name: etcd.probe_proxy(m.name, PROBE_TIMEOUT) for m in spec.proxies},
+        active_peers={} if has_all_reports else read_active_peers(spec, etcd, reports),
     )
 
 
@@ -176,6 +194,12 @@ def evaluate(
     """
     cluster, spec = check.cluster, check.spec
     verified = verify_reports(cluster, spec, observed, probes.reports)
+    active_peers = {
+        name: peers
+        for name, peers in probes.active_peers.items()
+        if verified.reports[name].reachable
+    }
+    connected = find_connected_members(verified.reports, active_peers)
     members, observations = [], []
     for row in check.members:
         member = spec.member(row.name)
@@ -189,13 +213,16 @@ def evaluate(
         report = verified.reports[row.name]
         status = _status(spec, member, observed, report)
         facts = _member_facts(spec, member, observed, verified.reports)
-        if not report.reachable:
-            facts |= _get_last_reported_id(row)
+        facts |= {} if report.reachable else _get_last_reported_id(row)
         instance = _instance(spec, member, observed)
-        unresponsive = diagnose_unresponsive_member(
+        diagnosis = diagnose_unresponsive_member(
             member, report, instance, peer_port_hangs=row.name in probes.hung
         )
-        facts |= unresponsive or diagnose_down_member(row, status, instance, driver)
+        if status == MemberStatus.UNREACHABLE and not diagnosis:
+            diagnosis = diagnose_unreachable_member(
+                spec, member, observed, report, has_peers=row.name in connected
+            )
+        facts |= diagnosis or diagnose_down_member(row, status, instance, driver)
         facts |= diagnose_member_data(
             spec, member, observed, hands_off=cluster.hands_off
         )
@@ -204,8 +231,10 @@ def evaluate(
         observations.append(Observation(member=row, status=status.value, facts=facts))
         if member.counts:
             now = _build_member_state(row.name, status, report, facts)
-            members.append(replace(now, is_stopped=member.is_stopped))
-    return _build_result(check, observed, verified, members, tuple(observations))
+            members.append(replace(now, is_stopped=member.is_stopped, host=member.host))
+    links = find_broken_links(spec, verified.reports, active_peers)
+    result = _build_result(check, observed, verified, members, links)
+    return replace(result, members=tuple(observations))
 
 
 def instance_signature(observed: ObservedCluster) -> int:
@@ -373,7 +402,7 @@ def _build_result(
     observed: ObservedCluster,
     verified: CheckedReports,
     members: Sequence[MemberHealth],
-    observations: tuple[Observation, ...],
+    links: Sequence[Link],
 ) -> CheckResult:
     """Derive the cluster's status from those of its members."""
     cluster, spec = check.cluster, check.spec
@@ -389,6 +418,9 @@ def _build_result(
     )
     found = (
         *find_health_issues(spec, verified, known, emptied, reached, divergent),
+        *find_partition_issues(
+            spec, links, check.start.previous.get("broken_links", ())
+        ),
         *login,
     )
     stale = (
@@ -404,9 +436,12 @@ def _build_result(
     found = tuple(with_quota_advice(issue, spec.name, quota) for issue in found)
     all_serve = all(member.serves for member in members)
     restarts = all_serve or _restarts_automatically(cluster)
-    summary = summarize_health(members, found, restarts=restarts)
+    summary = summarize_health(
+        members, found, restarts=restarts, is_published=spec.is_published
+    )
     if summary.state == ClusterState.HEALTHY:
-        summary = replace(summary, why=shared_host_note(spec))
+        zones = {row.host.name: row.host.zone for row in check.members}
+        summary = replace(summary, why=describe_host_losses(spec, zones))
     found_drift = describe_drift(
         spec, observed, verified, known, _next_version(cluster, spec, verified)
     )
@@ -422,6 +457,11 @@ def _build_result(
         "found_id": as_hex(verified.found_id) if verified.found_id else "",
         "drift": [line.as_json() for line in found_drift],
         "odd": divergent,
+        "broken_links": [list(link) for link in links],
+        "host_warnings": [
+            warning.as_json()
+            for warning in find_host_warnings(spec, observed, verified.reports)
+        ],
         "corrupt": corrupt_members(spec, verified.reports),
         "proposed_quota": quota,
         "authentication": max(
@@ -444,7 +484,7 @@ def _build_result(
         observation=Observation(
             cluster_id=cluster.pk, status=summary.state.value, facts=facts
         ),
-        members=observations,
+        members=(),
         reached=reached,
         space=space,
     )

@@ -12,8 +12,9 @@ from clusters.core.observed import HostFacts
 from clusters.core.spec import HostKind
 from clusters.drivers.base import Driver
 from clusters.engine import wiring
+from clusters.engine.health import stale_members
 from clusters.engine.health.threads import network_call
-from clusters.engine.hosts import orphans, stale_members
+from clusters.engine.hosts import orphans
 from clusters.engine.hosts.listings import Listing, list_host
 from clusters.models import Host, Installation, Observation
 
@@ -42,7 +43,7 @@ def observe_host(
             orphans.find_orphans(host, listing), host, driver
         )
         facts = replace(facts, orphans=remaining)
-        stale_members.remove_stale_members(host, driver)
+        stale_members.remove_stale_members(host, driver, listing)
     else:
         facts = _with_last_address(host, facts)
     status = "usable" if facts.usable else "unusable"

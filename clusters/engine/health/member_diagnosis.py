@@ -86,6 +86,12 @@ def diagnose_down_member(
     except BackendError:
         return {}
     facts = _diagnose_log(status, instance, lines)
+    if row.published_address and facts.get("cause") == "address_not_here":
+        facts["advice"] = say(
+            "Give {host} its address {address} back, or replace the member.",
+            host=row.host.name,
+            address=row.published_address,
+        ).as_json()
     loops = status == MemberStatus.CRASH_LOOP
     if loops and cached and not facts["cause"] and _age(cached) <= CAUSE_LIFETIME:
         return cached  # a restarting member has not logged it yet

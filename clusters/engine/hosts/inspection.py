@@ -1,6 +1,6 @@
 """Read a cluster's instances, volumes, images and networks from its hosts."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TypeVar
 
@@ -19,14 +19,40 @@ from clusters.engine.job import Backends
 _Observed = TypeVar("_Observed")
 # Per host.
 _MAX_CONCURRENT_CALLS = 4
+# Errors that can take a whole timeout to occur.
+_UNREACHABLE_CODES = frozenset(
+    {"docker_not_answering", "host_unreachable", "jump_host_unreachable"}
+)
 
 
 def inspect_hosts(spec: ClusterSpec, backends: Backends) -> ObservedCluster:
     """Inspect all hosts of a cluster in parallel."""
+    return _inspect_all(spec, backends, skipped=())
+
+
+def inspect_responsive_hosts(spec: ClusterSpec, backends: Backends) -> ObservedCluster:
+    """Inspect the hosts, except remote ones that their last check could not reach.
+
+    Only the host check then waits for the timeout, instead of every cluster on it.
+    """
+    skipped = [
+        name
+        for name, facts in backends.facts.items()
+        if spec.is_published and facts.code in _UNREACHABLE_CODES
+    ]
+    return _inspect_all(spec, backends, skipped)
+
+
+def _inspect_all(
+    spec: ClusterSpec, backends: Backends, skipped: Collection[str]
+) -> ObservedCluster:
+    def inspect(host: str) -> ObservedHost:
+        if host in skipped:
+            return ObservedHost(name=host, facts=backends.facts[host])
+        return _inspect_or_mark_unusable(spec, host, backends)
+
     with ThreadPoolExecutor(max_workers=max(len(spec.hosts), 1)) as threads:
-        observed = threads.map(
-            lambda host: _inspect_or_mark_unusable(spec, host, backends), spec.hosts
-        )
+        observed = threads.map(inspect, spec.hosts)
         hosts = {host.name: host for host in observed}
     return ObservedCluster(installation=backends.installation, hosts=hosts)
 

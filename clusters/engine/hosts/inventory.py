@@ -1,7 +1,13 @@
 """List a cluster's resources on the hosts by their labels, not by its definition."""
 
-from collections.abc import Collection
+import time
+from collections.abc import Collection, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from ipaddress import IPv4Address
+from urllib.parse import urlsplit
+
+from django.db.models import Q
 
 from clusters.core.errors import BackendError
 from clusters.core.members.adoption import (
@@ -18,11 +24,15 @@ from clusters.engine.hosts import provenance
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Host, Installation
 
+# A host that has just failed must not delay the operations of unrelated clusters.
+OTHER_HOST_SECONDS = 2.0
+
 
 class Inventory:
     """The member instances and volumes of one cluster on every host of its kind.
 
     Hosts that were unusable at their last check are not waited for, except `required`.
+    Those that have none of the cluster's members get `OTHER_HOST_SECONDS`.
     """
 
     def __init__(self, cluster: Cluster, required: str = "") -> None:
@@ -32,8 +42,8 @@ class Inventory:
         self._volumes: list[tuple[str, ObservedObject]] = []
         self._hosts: dict[str, Host] = {}
         hosts = Host.objects.filter(kind=cluster.host_kind).order_by("name")
-        for host in hosts.select_related("observation"):
-            self._list(host, is_required=host.name == required)
+        usable = Q(observation=None) | Q(observation__status="usable")
+        self._list(list(hosts.filter(usable | Q(name=required))), required)
         defined = {self.spec.volume(member) for member in self.spec.members}
         defined |= {old.volume for old in self.spec.old_data}
         others = [
@@ -64,24 +74,33 @@ class Inventory:
             repositories={n: wiring.repository_of(h) for n, h in self._hosts.items()},
         )
 
-    def _list(self, host: Host, *, is_required: bool) -> None:
-        observation = getattr(host, "observation", None)
-        if observation and observation.status != "usable" and not is_required:
-            return
-        driver, installation, name = (
-            wiring.driver_for(host),
-            Installation.mark(),
-            self.spec.name,
-        )
-        try:
-            instances, volumes = (
-                driver.find_all(installation),
-                driver.find_volumes(installation),
-            )
-        except BackendError:
-            if is_required:
-                raise
-            return
+    def _list(self, hosts: Sequence[Host], required: str) -> None:
+        """List the hosts in parallel, and add the listings that arrive in time."""
+        installation = Installation.mark()
+        threads = ThreadPoolExecutor(max_workers=max(len(hosts), 1))
+        listings = {
+            host: threads.submit(_list_host, wiring.driver_for(host), installation)
+            for host in hosts
+        }
+        threads.shutdown(wait=False)
+        deadline = time.monotonic() + OTHER_HOST_SECONDS
+        own = {required, *self.spec.hosts}
+        for host, listing in listings.items():
+            timeout = None if host.name in own else deadline - time.monotonic()
+            try:
+                self._add(host, installation, *listing.result(timeout))
+            except (BackendError, TimeoutError):
+                if host.name == required:
+                    raise
+
+    def _add(
+        self,
+        host: Host,
+        installation: str,
+        instances: Iterable[ObservedInstance],
+        volumes: Iterable[ObservedObject],
+    ) -> None:
+        name = self.spec.name
         self._hosts[host.name] = host
         self.instances += [
             (host.name, observed)
@@ -134,11 +153,26 @@ class Inventory:
         return replace(found, report=report) if report.reachable else found
 
 
+def _list_host(
+    driver: Driver, installation: str
+) -> tuple[Iterable[ObservedInstance], Iterable[ObservedObject]]:
+    return driver.find_all(installation), driver.find_volumes(installation)
+
+
 def _build_single_member_spec(spec: ClusterSpec, found: FoundMember) -> ClusterSpec:
     member = MemberSpec(
         name=found.instance.member,
         host=found.host,
         client_port=found.config.client_port,
         peer_port=found.config.peer_port,
+        published_address=_get_advertised_address(found) if spec.is_published else "",
     )
     return replace(spec, members=(member,), bind_address=found.config.bind_address)
+
+
+def _get_advertised_address(found: FoundMember) -> str:
+    """Return the IP address in the member's peer URL; "" if that has a name."""
+    try:
+        return str(IPv4Address(urlsplit(found.config.peer_url).hostname))
+    except ValueError:
+        return ""

@@ -79,6 +79,7 @@ def _inspect_volumes(
         )
         if (
             needs_container
+            and volume.holds_data is None
             and instance is not None
             and instance.state != RunState.RUNNING
         ):

@@ -18,7 +18,7 @@ from clusters.drivers.base import Driver
 from clusters.engine import routing, sweep, wiring
 from clusters.engine.discovery import store_monitor
 from clusters.engine.error_isolation import isolate_errors
-from clusters.engine.health import claims, full_check, results
+from clusters.engine.health import claims, full_check, results, superseded_data
 from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import database_slot, logged_errors
@@ -235,6 +235,11 @@ class Monitor:
 
         with isolate_errors(host):
             full_check.observe_host(host, list_host)
+            # A job of its own, because copying a database can take minutes.
+            if superseded_data.get_unread(host).exists():
+                subject = ("superseded", host.pk)
+                read = partial(superseded_data.read_superseded_data, host)
+                self._general_pool.submit(subject, partial(self._run, subject, read))
 
     def _check_store(self, store: Store, _now: datetime) -> None:
         with isolate_errors(store):

@@ -41,6 +41,8 @@ from clusters.models.credentials import LoginLostError
 # repeated every N seconds in a panel with N clusters, within these bounds.
 MIN_BASELINE_SECONDS = 30
 MAX_BASELINE_SECONDS = 600
+# Stored facts that a quick check cannot confirm.
+_NEED_FULL_CHECKS = ("drift", "odd", "outdated", "broken_links")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -112,7 +114,9 @@ class DueCluster:
         return (
             not baseline.is_obsolete
             and stored.get("instances") == baseline.signature
-            and not any(stored.get(name) for name in ("drift", "odd", "outdated"))
+            and not any(stored.get(name) for name in _NEED_FULL_CHECKS)
+            # Only a full check reads the connections between hosts.
+            and (self.is_healthy or len(self.spec.hosts) == 1)
             and self.start.last_full_check <= self.start.time
             and self.start.generation == baseline.generation
             and self.spec == baseline.spec

@@ -1,11 +1,13 @@
 """Steps that check a host or delete the cluster definition."""
 
 from clusters.core.findings import Finding
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.outcome import Done, Outcome
 from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_host
 from clusters.engine.steps.base import StepHandler, evaluate_findings
+from clusters.models import Observation
 
 
 class CheckHost(StepHandler):
@@ -22,4 +24,10 @@ class ForgetCluster(StepHandler):
     """Delete the definition and its ports; the journal does so with the result."""
 
     def evaluate(self, job: Job, observed: object) -> Outcome | None:
-        return Done(message=say("the configuration was deleted and its ports released"))
+        # Members left on an unreachable host are later compared with this revision.
+        last = Observation.objects.filter(cluster__name=job.spec.name).first()
+        reached = RevisionWatermark.from_facts(last.facts if last else {})
+        return Done(
+            message=say("the configuration was deleted and its ports released"),
+            result={"revision": reached.revision},
+        )

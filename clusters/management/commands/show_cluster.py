@@ -65,6 +65,8 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     for member in page.members:
         if member.why:
             yield f"{member.name}: {member.why} {member.advice}".rstrip()
+    if len(page.hosts) > 1:
+        yield from (loss.text for loss in page.host_losses)
     yield from _database_lines(space)
     yield ""
     yield from _connection_lines(page)

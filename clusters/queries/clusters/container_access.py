@@ -35,11 +35,12 @@ def container_access(
 ) -> ContainerAccess:
     """Return access via the members' network, or the host network for processes.
 
-    For processes, `endpoints` excludes any ports held by foreign processes.
+    Published members need neither. `endpoints`, which are used without a network,
+    exclude any ports held by foreign processes.
     """
     if endpoints is None:
         endpoints = tuple(spec.endpoint(member) for member in spec.voters)
-    if spec.capabilities.networks:
+    if all(map(spec.peers_by_name, spec.members)):
         aliases = dict.fromkeys(alias for m in spec.voters for alias in m.aliases)
         return ContainerAccess(
             network=spec.network_name,
@@ -56,7 +57,7 @@ def container_access(
         urls=tuple(f"http://{endpoint}" for endpoint in endpoints),
         aliases=(),
         compose=lines,
-        etcdctl="",
+        etcdctl=_etcdctl(spec) if spec.capabilities.containers else "",
     )
 
 

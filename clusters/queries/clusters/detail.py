@@ -21,6 +21,7 @@ from clusters.queries.cluster_rows import (
     serving_count,
 )
 from clusters.queries.clusters.container_access import ContainerAccess, container_access
+from clusters.queries.clusters.host_losses import HostLossView, host_losses
 from clusters.queries.health.outdated import OutdatedView, outdated_view
 from clusters.queries.health.recommended_actions import recommended_actions
 from clusters.queries.members.rows import MemberRow, member_rows
@@ -88,6 +89,12 @@ class ClusterPage(ClusterRow):
     meeting: DiscoveryView
     members: tuple[MemberRow, ...]
     operations: tuple[OperationRow, ...]
+    host_losses: tuple[HostLossView, ...] = ()
+
+    @property
+    def addresses(self) -> tuple[str, ...]:
+        """Return the addresses of the machines on which members are published."""
+        return tuple(dict.fromkeys(m.address for m in self.members if m.address))
 
 
 def cluster_members(name: str) -> tuple[MemberRow, ...]:
@@ -135,6 +142,7 @@ def cluster_page(name: str) -> ClusterPage:
         outdated=outdated_view(observed_facts(cluster), cluster.generation),
         meeting=build_discovery_view(spec),
         members=members,
+        host_losses=host_losses(spec, members, row["verdict"].state),
         operations=operation_list(cluster_name=name, limit=20)[0],
     )
 

@@ -23,6 +23,7 @@ from django.db.models.functions import Coalesce
 
 from clusters.core.etcd.releases import Version
 from clusters.core.health.issue import IssueCode
+from clusters.core.health.reachability import HOST_UNREACHABLE
 from clusters.core.health.status import ClusterState
 from clusters.models import Cluster, Member, Observation, Operation
 from clusters.queries.backups.snapshots import is_old, newest_verified
@@ -195,7 +196,7 @@ def _overview_rows(rows: QuerySet[Cluster]) -> tuple[OverviewRow, ...]:
         {
             r.name: r.verdict
             for r in overview_rows
-            if r.verdict.state in UNHEALTHY_STATES
+            if r.verdict.state in UNHEALTHY_STATES or r.verdict.code == HOST_UNREACHABLE
         },
         active,
     )
@@ -238,7 +239,8 @@ def _since(cluster: Cluster, running: Operation | None, state: str) -> datetime 
     observation: Observation | None = getattr(cluster, "observation", None)
     if observation is None:
         return cluster.created_at
-    return observation.seen_at if state == ClusterState.UNKNOWN else observation.since
+    is_stale = state == ClusterState.UNKNOWN and not vars(cluster)["is_fresh"]
+    return observation.seen_at if is_stale else observation.since
 
 
 def _order(sort: str) -> list[OrderBy]:

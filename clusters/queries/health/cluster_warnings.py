@@ -8,14 +8,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 
-from django.db.models import Max, Subquery
+from django.db.models import Max, Q, Subquery
 from django.utils import timezone
 
 from clusters.core.backups.storage_warnings import MESSAGES
+from clusters.core.health.reachability import HostWarning
 from clusters.core.health.status import ClusterState
 from clusters.core.text import Text, say
-from clusters.models import Cluster, Installation, Operation, Place, Snapshot
+from clusters.models import Cluster, Host, Installation, Operation, Place, Snapshot
 from clusters.models.folder_identity import ForeignFolderError
+from clusters.queries.health.superseded import superseded_warnings
 from clusters.queries.texts import translate
 
 # A scheduled snapshot waits for a running operation, and takes time itself.
@@ -49,6 +51,8 @@ def cluster_warnings(
     remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
     for cluster, found in (
         *_paused_operations(clusters, running),
+        *_unusable_hosts(remaining),
+        *_superseded_members(remaining),
         *_overdue_backups(remaining),
         *_storage_problems(remaining),
         *_destination_problems(remaining),
@@ -76,6 +80,31 @@ def _paused_operations(
         operation = running.get(cluster.name)
         if operation is not None and operation.paused_at is not None:
             yield cluster, _warning("operation_paused", label, what, do)
+
+
+def _unusable_hosts(clusters: Sequence[Cluster]) -> WarningIterator:
+    for cluster in clusters:
+        facts = cluster.observation.facts if vars(cluster).get("is_fresh") else {}
+        for stored in facts.get("host_warnings", ()):
+            texts = (Text.from_json(stored[key]) for key in ("label", "what", "do"))
+            yield cluster, _warning(stored["code"], *texts)
+
+
+def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:
+    affected = {c.pk: c for c in clusters if vars(c).get("has_superseded")}
+    for row, found in superseded_warnings(Q(cluster__in=affected)):
+        if row.cluster_id is not None:
+            yield affected[row.cluster_id], _from_host_warning(found)
+
+
+def host_warnings(host: Host) -> tuple[ClusterWarning, ...]:
+    """Return a host's warnings, which also cover the members of deleted clusters."""
+    found = superseded_warnings(Q(host=host))
+    return tuple(_from_host_warning(warning) for _, warning in found)
+
+
+def _from_host_warning(found: HostWarning) -> ClusterWarning:
+    return _warning(found.code, found.label, found.what, found.do)
 
 
 def _overdue_backups(clusters: Sequence[Cluster]) -> WarningIterator:

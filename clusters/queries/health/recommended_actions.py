@@ -8,7 +8,6 @@ from datetime import timedelta
 from django.db.models import OuterRef, Prefetch, Q, QuerySet, Subquery
 from django.db.models.functions import Now
 
-from clusters.core.health.status import ClusterState
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.recommendations.action import (
@@ -17,7 +16,7 @@ from clusters.core.recommendations.action import (
     ObservedVoter,
     RecommendedAction,
 )
-from clusters.core.recommendations.cluster import recommend_action
+from clusters.core.recommendations.cluster import needs_action, recommend_action
 from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Operation
@@ -25,7 +24,6 @@ from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationS
 from clusters.queries.health.summaries import HealthSummaryView
 from clusters.queries.texts import translate
 
-_NO_ACTION_STATES = frozenset({ClusterState.HEALTHY, ClusterState.UNKNOWN})
 # The period within which the number of automatic repairs is limited.
 _REPAIR_WINDOW = timedelta(minutes=10)
 _NO_WORKER = RecommendedAction(
@@ -38,7 +36,8 @@ class RecommendedActionView:
     """The next step, with `words` as a short phrase in the active language.
 
     `offer` tells a page which button or link to show. `operation` is the one to watch
-    or retry, and `member` the member concerned.
+    or retry, and `member` the member concerned. `fallback` is the offer for a host that
+    is gone for good.
     """
 
     offer: str
@@ -48,6 +47,7 @@ class RecommendedActionView:
     member: str = ""
     operation: str = ""
     quota: int | None = None
+    fallback: str = ""
 
 
 def recommended_actions(
@@ -64,7 +64,7 @@ def recommended_actions(
     unhealthy = [
         n
         for n, summary in summaries.items()
-        if summary.state not in _NO_ACTION_STATES or n in running
+        if needs_action(summary.state, summary.code) or n in running
     ]
     return (
         recommended | dict(_recommend(_load_clusters(unhealthy), summaries, running))
@@ -99,6 +99,7 @@ def _to_view(action: RecommendedAction, operation: str) -> RecommendedActionView
         member=action.member,
         operation=operation,
         quota=action.quota,
+        fallback=action.fallback.value if action.fallback else "",
     )
 
 

@@ -72,7 +72,7 @@ class HealthSummaryView:
     @property
     def is_out_of_date(self) -> bool:
         """Return whether the last check is stale: the worker is down or overloaded."""
-        return self.state == ClusterState.UNKNOWN and bool(self.do)
+        return self.state == ClusterState.UNKNOWN and bool(self.do) and not self.code
 
     @property
     def wants_login(self) -> bool:

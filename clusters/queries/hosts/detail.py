@@ -8,6 +8,7 @@ from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS
 from clusters.core.text import Text, say
 from clusters.models import Host, Member
+from clusters.queries.health.cluster_warnings import host_warnings
 from clusters.queries.hosts.status import HostView, host_row, host_views
 from clusters.queries.hosts.usage import RetainedData, get_retained_data
 from clusters.queries.texts import translate
@@ -67,7 +68,13 @@ def host_page(name: str) -> HostPage:
             map(_member, members.order_by("cluster__name", "ordinal")[:MAX_MEMBERS])
         ),
         retained_data=get_retained_data(row),
-        warnings=tuple(_find_warnings(view)),
+        warnings=(
+            *(
+                HostWarning(code=w.code, what=w.what, do=w.do)
+                for w in host_warnings(row)
+            ),
+            *_find_warnings(view),
+        ),
         settings=_stored_settings(row),
     )
 

@@ -40,7 +40,7 @@ class MemberRow:
     `condition` is a Condition if one applies, otherwise the status. Until the member
     reports its ID, `id` is predicted and `id_is_predicted` is true. For a member that
     is down, `why`, `advice` and `evidence` come from its log; `cause` and `remedy` are
-    diagnosis codes.
+    diagnosis codes. `address` is that of its machine, if it is published there.
     """
 
     name: str
@@ -66,6 +66,8 @@ class MemberRow:
     started_at: str
     since: datetime | None
     seen_at: datetime | None
+    zone: str = ""
+    address: str = ""
 
 
 def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
@@ -140,6 +142,8 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
         role=facts.get("role", member.role),
         is_leader=facts.get("is_leader", False),
         host=member.host.name,
+        zone=member.host.zone,
+        address=planned.published_address,
         endpoint=spec.endpoint(planned),
         peer_urls=tuple(facts.get("peer_urls") or [spec.peer_url(planned)]),
         client_urls=tuple(facts.get("client_urls") or [spec.client_url(planned)]),

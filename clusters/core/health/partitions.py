@@ -1,0 +1,103 @@
+"""Detection of network partitions from the peer connections that members report.
+
+etcd tells whether a connection between two members is up, not which direction fails.
+It marks one as down within about five seconds.
+"""
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import reduce
+
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.observed import MemberReport
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+
+# By member name, the IDs of the peers that it is connected to.
+ActivePeers = Mapping[str, frozenset[int]]
+# The names of two members, in sorted order.
+Link = tuple[str, str]
+
+_ACTIVE_PEER = re.compile(
+    r'^etcd_network_active_peers\{[^}]*\bRemote="([0-9a-f]+)"[^}]*\} [1-9]',
+    re.MULTILINE,
+)
+
+
+def parse_active_peers(metrics: str) -> frozenset[int] | None:
+    """Return the connected peers' IDs, or None if this is not etcd's /metrics."""
+    if "\netcd_server_has_leader " not in metrics:
+        return None
+    return frozenset(int(peer, 16) for peer in _ACTIVE_PEER.findall(metrics))
+
+
+def find_connected_members(
+    reports: Mapping[str, MemberReport], active: ActivePeers
+) -> frozenset[str]:
+    """Return the members to which any answering member has a connection."""
+    return frozenset(
+        listed.name
+        for name, peers in active.items()
+        for listed in reports[name].members
+        if listed.id in peers
+    )
+
+
+def find_broken_links(
+    spec: ClusterSpec, reports: Mapping[str, MemberReport], active: ActivePeers
+) -> tuple[Link, ...]:
+    """Return the pairs of answering voters that are not connected to each other."""
+    ids = {
+        m.name: reports[m.name].member_id
+        for m in spec.voters
+        if reports[m.name].reachable and reports[m.name].member_id
+    }
+    links = {
+        (min(name, other), max(name, other))
+        for name, peers in active.items()
+        for other, identity in ids.items()
+        if name in ids and other != name and identity not in peers
+    }
+    return tuple(sorted(links))
+
+
+def find_partition_issues(
+    spec: ClusterSpec, links: Sequence[Link], previous: Iterable[Sequence[str]]
+) -> Iterator[HealthIssue]:
+    """Yield an issue for the links that the `previous` check found broken too.
+
+    A member that has just started has no connections yet.
+    """
+    earlier = set(map(tuple, previous))
+    by_hosts = {
+        (first.host, second.host): (first, second)
+        for link in links
+        if link in earlier
+        for first, second in [sorted(map(spec.member, link), key=lambda m: m.host)]
+    }
+    if not by_hosts:
+        return
+    paths = [
+        say(
+            "{source} cannot reach {target} ({first} and {second} are not connected).",
+            source=first.host,
+            target=second.host,
+            first=first.name,
+            second=second.name,
+        )
+        for first, second in by_hosts.values()
+    ]
+    yield HealthIssue(
+        code=IssueCode.PARTITION,
+        what=reduce(lambda a, b: say("{first} {second}", first=a, second=b), paths),
+        do=say(
+            "Check the network and firewalls between these hosts, in both directions. "
+            "The members reconnect by themselves, so the panel restarts nothing."
+        ),
+        commands=tuple(
+            f"curl --max-time 3 {spec.published_peer(target).url}/version"
+            f"  # on {source.host}"
+            for pair in by_hosts.values()
+            for source, target in (pair, pair[::-1])
+        ),
+    )

@@ -1,0 +1,63 @@
+"""Find in the journal the operation that left a member's volume behind on a host."""
+
+from clusters.core.plan import StepKind
+from clusters.core.spec import ClusterSpec
+from clusters.models import Operation, SupersededMember
+from clusters.models.operation import OperationKind
+from clusters.models.step import StepState
+
+
+def find_operation(cluster_name: str, host: str, volume: str) -> Operation | None:
+    """Return the operation that rebuilt or deleted the cluster without this volume.
+
+    A member that was replaced or removed has none: it cannot be part of a quorum.
+    """
+    committed = Operation.objects.filter(
+        cluster_name=cluster_name,
+        steps__kind__in=(StepKind.COMMIT_DATA, StepKind.FORGET_CLUSTER),
+        steps__state=StepState.SUCCEEDED,
+    )
+    newest_first = committed.order_by("-created_at")
+    return next(
+        (one for one in newest_first if _leaves_behind(one, host, volume)), None
+    )
+
+
+def get_known_revision(operation: Operation) -> int:
+    """Return the highest revision that the operation saved or knew to be lost."""
+    found = operation.request.get("found", {})
+    steps = operation.steps.filter(
+        kind__in=(StepKind.TAKE_OFFLINE_SNAPSHOT, StepKind.FORGET_CLUSTER)
+    )
+    revisions = (
+        found.get("revision", 0),
+        found.get("reached", {}).get("revision", 0),
+        *(step.result.get("revision", 0) for step in steps),
+    )
+    return int(max(revision or 0 for revision in revisions))
+
+
+def may_hold_unknown_writes(cluster_name: str, host: str, volume: str) -> bool:
+    """Return whether an old volume must be kept beyond its retention period."""
+    where = {"host__name": host, "volume": volume}
+    if SupersededMember.objects.filter(**where).exists():
+        return SupersededMember.unresolved().filter(**where).exists()
+    return find_operation(cluster_name, host, volume) is not None
+
+
+def _leaves_behind(operation: Operation, host: str, volume: str) -> bool:
+    if operation.plan is None:
+        return False
+    planned = ClusterSpec.from_json(operation.plan["spec"])
+    if operation.kind == OperationKind.DELETE:
+        is_voter = any(
+            m.host == host and planned.volume(m) == volume for m in planned.voters
+        )
+        return is_voter and "skip_unreachable" in operation.request
+    staying = {member.name for member in planned.on(host)}
+    return any(
+        (old.host, old.volume) == (host, volume)
+        and not old.since  # set in data that was old before this operation
+        and old.member not in staying
+        for old in planned.old_data
+    )

@@ -1,0 +1,104 @@
+"""Members that return after their cluster was recovered or deleted without them."""
+
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from clusters import queries
+from clusters.engine import sweep
+from clusters.models import Cluster, Operation, SupersededMember
+from tests.engine.backups.test_recovery import (  # noqa: F401 (fixtures)
+    away,
+    make_reachable,
+    other,
+    other_world,
+    recover,
+)
+
+
+@pytest.fixture
+def recovered(away, finish):  # noqa: F811
+    """Recover the cluster, and return a function that writes to the old members."""
+    endpoint = queries.cluster_page("a").endpoints[0]
+    recover(finish)
+    return lambda: away.write(endpoint)
+
+
+def cluster_codes():
+    return [warning.code for warning in queries.cluster_page("a").warnings]
+
+
+def host_codes():
+    return [warning.code for warning in queries.host_page("world").warnings]
+
+
+def expire_old_data():
+    old = Cluster.objects.get().old_data
+    long_ago = [row | {"since": "2020-01-01T00:00:00+00:00"} for row in old]
+    Cluster.objects.update(old_data=long_ago)
+
+
+def test_members_without_new_writes_leave_no_warning(recovered, world):
+    make_reachable(world)
+    assert world.things()["instances"] == []
+    assert cluster_codes() == host_codes() == []
+
+
+def test_writes_are_reported_and_kept_until_the_volumes_are_removed(recovered, world):
+    recovered()
+    recovered()
+    expire_old_data()
+    make_reachable(world)
+    assert world.things()["instances"] == []
+    assert set(cluster_codes()) == set(host_codes()) == {"superseded_writes"}
+    warning = queries.cluster_page("a").warnings[0]
+    assert "has 2 writes that the recovered cluster a lacks" in warning.what
+    assert "docker volume rm a-etcd1-data" in warning.do
+    cleaned = [
+        op.request["volumes"] for op in Operation.objects.filter(kind="clean_up")
+    ]
+    assert not any("a-etcd1-data" in volumes for volumes in cleaned)
+    for volume in world.things()["volumes"]:
+        world.remove(volume)
+    sweep.check_hosts()
+    assert cluster_codes() == host_codes() == []
+
+
+def test_data_that_cannot_be_read_is_kept_and_read_later(recovered, world):
+    expire_old_data()
+    world.refuse("rescue", times=3)
+    make_reachable(world)
+    assert cluster_codes() == ["superseded_unread"] * 3
+    assert not Operation.objects.filter(kind="clean_up").exists()
+    SupersededMember.objects.update(read_after=timezone.now() - timedelta(minutes=1))
+    make_reachable(world)
+    assert cluster_codes() == []
+    assert Operation.objects.filter(kind="clean_up").exists()
+
+
+def test_members_that_stay_while_repair_is_paused_are_reported(recovered, world):
+    Cluster.objects.update(hands_off=True)
+    make_reachable(world)
+    assert cluster_codes() == ["superseded_running"] * 3
+    Cluster.objects.update(hands_off=False)
+    sweep.check_hosts()
+    assert (cluster_codes(), world.things()["instances"]) == ([], [])
+
+
+def test_members_of_a_deleted_cluster_are_removed_and_reported_on_the_host(
+    recovered, world, finish, delete, monkeypatch
+):
+    monkeypatch.setattr("clusters.engine.steps.volumes._HOST_WAIT_SECONDS", 0.0)
+    assert finish(delete()).state == "succeeded"
+    recovered()
+    make_reachable(world)
+    assert world.things()["instances"] == []
+    assert len(world.things()["volumes"]) == 3
+    assert set(host_codes()) == {"superseded_writes"}
+
+
+def test_members_of_a_cluster_that_is_only_missing_are_left_alone(cluster, world):
+    Cluster.objects.all().delete()
+    sweep.check_hosts()
+    assert len(world.things()["instances"]) == 3
