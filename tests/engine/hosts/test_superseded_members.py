@@ -89,7 +89,7 @@ def test_members_that_stay_while_repair_is_paused_are_reported(recovered, world)
 def test_members_of_a_deleted_cluster_are_removed_and_reported_on_the_host(
     recovered, world, finish, delete, monkeypatch
 ):
-    monkeypatch.setattr("clusters.engine.steps.volumes._HOST_WAIT_SECONDS", 0.0)
+    monkeypatch.setattr("clusters.engine.steps.lost_hosts.HOST_WAIT_SECONDS", 0.0)
     assert finish(delete()).state == "succeeded"
     recovered()
     make_reachable(world)
