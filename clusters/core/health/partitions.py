@@ -34,13 +34,15 @@ def parse_active_peers(metrics: str) -> frozenset[int] | None:
 def find_connected_members(
     reports: Mapping[str, MemberReport], active: ActivePeers
 ) -> frozenset[str]:
-    """Return the members to which any answering member has a connection."""
-    return frozenset(
-        listed.name
+    """Return the members to which every answering member reports a connection.
+
+    One member's word is not enough to say that a machine is still running.
+    """
+    connected = [
+        frozenset(listed.name for listed in reports[name].members if listed.id in peers)
         for name, peers in active.items()
-        for listed in reports[name].members
-        if listed.id in peers
-    )
+    ]
+    return frozenset.intersection(*connected) if connected else frozenset()
 
 
 def find_broken_links(

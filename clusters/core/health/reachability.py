@@ -43,7 +43,7 @@ def diagnose_unreachable_member(
 ) -> dict[str, Any]:
     """Return facts for a member that does not answer because of its host or network.
 
-    `has_peers` means that another member reports a connection to it.
+    `has_peers` means that all answering members report a connection to it.
     """
     host = observed.hosts[member.host].facts
     # A member that is starting accepts the panel's connection but does not answer yet.

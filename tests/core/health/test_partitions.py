@@ -42,8 +42,12 @@ def test_member_that_is_down_is_no_partition():
     reports = builders.reports(SPEC, etcd3=builders.unreachable_report(SPEC, "etcd3"))
     active = {"etcd1": peers(2), "etcd2": peers(1)}
     assert find_broken_links(SPEC, reports, active) == ()
-    assert find_connected_members(reports, active) == {"etcd1", "etcd2"}
-    assert "etcd3" in find_connected_members(reports, {"etcd1": peers(3)})
+
+
+@pytest.mark.parametrize(("second", "connected"), [((1, 3), {"etcd3"}), ((1,), set())])
+def test_member_is_connected_only_if_all_others_say_so(second, connected):
+    active = {"etcd1": peers(2, 3), "etcd2": peers(*second)}
+    assert find_connected_members(REPORTS, active) == connected
 
 
 def test_partition_is_named_when_two_checks_find_it():
