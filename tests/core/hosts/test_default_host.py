@@ -82,4 +82,4 @@ def test_error_explains_how_to_add_a_host():
         build_spec(BARE, {})
 
     assert refused.value.code == "host_missing"
-    assert "Add one in the admin site." in str(refused.value)
+    assert "Add one on the Hosts page." in str(refused.value)
