@@ -148,7 +148,7 @@ def _record(host: Host, member: _StaleMember, *, has_volume: bool) -> None:
             host.superseded.filter(pk=row.pk, state=row.state).update(state=state)
         return
     operation = left_behind.find_operation(
-        member.cluster_name, host.name, member.volume
+        member.cluster_name, host.name, member.volume, is_deleted=member.cluster is None
     )
     if operation is not None:
         new = SupersededMember(

@@ -7,13 +7,17 @@ from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
 
 
-def find_operation(cluster_name: str, host: str, volume: str) -> Operation | None:
+def find_operation(
+    cluster_name: str, host: str, volume: str, *, is_deleted: bool = False
+) -> Operation | None:
     """Return the operation that rebuilt or deleted the cluster without this volume.
 
     A member that was replaced or removed has none: it cannot be part of a quorum.
+    `is_deleted` tells a cluster from an earlier one, whose volumes had the same names.
     """
     committed = Operation.objects.filter(
         cluster_name=cluster_name,
+        cluster__isnull=is_deleted,
         steps__kind__in=(StepKind.COMMIT_DATA, StepKind.FORGET_CLUSTER),
         steps__state=StepState.SUCCEEDED,
     )

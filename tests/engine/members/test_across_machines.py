@@ -168,6 +168,16 @@ def test_a_cleanup_spares_the_replacement_on_a_shared_engine(spanning, world, fi
     assert "a-etcd2" in world.things()["instances"]
 
 
+def test_an_earlier_cluster_of_the_same_name_supersedes_no_member(spanning, finish):
+    finish(actions.delete_cluster(ACTOR, "a", confirm="a", skip_unreachable=True))
+    assert finish(create_on_machines("a", ("m1", "m2", "m3"))).state == "succeeded"
+    observe()
+    finish(actions.replace_member(ACTOR, "a", "etcd2", host="m4", accept=NOT_LOST))
+    observe()
+    assert locations() == on_machines(1, 4, 3)
+    assert not Host.objects.get(name="m2").superseded.exists()
+
+
 @pytest.mark.guarantee
 def test_an_unreachable_member_is_replaced_only_on_request(spanning, world, finish):
     actions.change_cluster(ACTOR, "a", {"replace_after": 1})
