@@ -19,7 +19,7 @@ from tests.web.markup import parse
 # Names, protocols, formats and units. Code is in <code> or <pre>.
 UNTRANSLATED = {
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
-    *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes"),
+    *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes", "SSH"),
     *("root", "demo", "world", "pretended", "engine"),
     *("REST", "API", "OpenAPI", "JSON", "RFC", "HTTP", "Bearer", "JavaScript"),
     *("URL", "ID", "IP", "DNS", "SRV", "TLS", "raft", "WAL", "UTC"),

@@ -122,7 +122,7 @@ def test_a_new_member_has_the_name_and_the_host_that_were_chosen(visitor, demo):
 def test_each_member_has_a_menu(visitor, demo):
     page = visitor.get("/clusters/demo/members/")
     links = [link["href"] for link in page.root.one("div", id="menu-etcd2").all("a")]
-    acts = ["restart", "stop", "move-leader", "replace", "remove"]
+    acts = ["restart", "stop", "move-leader", "move", "replace", "remove"]
     assert links == [f"{MEMBER}{act}/" for act in acts]
 
 
