@@ -104,6 +104,11 @@ def what_cancels(kind: str) -> str:
             "The operation stops after the current step and removes everything it "
             "created."
         )
+    if kind == "move":
+        return gettext(
+            "The operation stops after the current step and removes the new members "
+            "that have not taken over yet. Finished moves stay."
+        )
     if rules.rollback:
         return gettext(
             "The operation stops after the current step and rolls back all members."

@@ -17,7 +17,7 @@ from clusters.core.members.moves import (
     spec_for_host,
 )
 from clusters.core.members.validation import joining_problems
-from clusters.core.spec import BootstrapMode, ClusterSpec, MemberSpec, Role
+from clusters.core.spec import BootstrapMode, MemberSpec, Role
 from clusters.core.text import Text, say
 
 LOWERS_TOLERANCE = "lowers_tolerance"
@@ -153,7 +153,7 @@ def _member_problems(request: MoveRequest) -> Iterator[Problem]:
 def _result_problems(request: MoveRequest, move: Move) -> Iterator[Problem]:
     spec = request.spec
     if not move.moves and not move.publishes:
-        yield _problem("hosts", "nobody_moves", _nothing_to_move_message(spec))
+        yield _problem("hosts", "nobody_moves", _nothing_to_move_message(request))
     elif move.publishes and spec.bootstrap == BootstrapMode.DNS_SRV:
         text = say(
             "The members of {name} reach each other by DNS records that are valid on "
@@ -180,7 +180,12 @@ def _result_problems(request: MoveRequest, move: Move) -> Iterator[Problem]:
         yield _problem("members", "has_proxies", text)
 
 
-def _nothing_to_move_message(spec: ClusterSpec) -> Text:
+def _nothing_to_move_message(request: MoveRequest) -> Text:
+    spec = request.spec
+    if request.source:
+        return say(
+            "{name} has no member on {host}.", name=spec.name, host=request.source
+        )
     if spec.size == 1:
         return say(
             "{name} has only one member. Resize it to 3 first, then spread it.",

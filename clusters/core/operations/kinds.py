@@ -271,7 +271,9 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The members serve on their new hosts."),
         has_data=True,
         rollback=_MOVE_ROLLBACK,
-        progress_message=say("Members that have joined or left: {done} of {total}."),
+        progress_message=say(
+            "Members that have joined, left or changed address: {done} of {total}."
+        ),
         pauses_health_checks=False,
     ),
     "align": OperationRules(
