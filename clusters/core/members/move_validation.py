@@ -199,7 +199,8 @@ def _nothing_to_move_message(request: MoveRequest) -> Text:
 def _warnings(request: MoveRequest, move: Move) -> Iterator[Problem]:
     spec, result = request.spec, move.result(request.spec)
     if move.publishes:
-        yield no_tls_problem(member.published_address for member in result.peers)
+        first = [address for _name, address in move.publishes]
+        yield no_tls_problem([*first, *(m.published_address for m in result.peers)])
     zones = {name: host.zone for name, host in request.candidates.items()}
     before = domain_losses(spec, zones)
     # A cluster that a host can take down has no tolerance for a zone to lose either.

@@ -1,8 +1,8 @@
 """Steps that give running members another address, one at a time, keeping their IDs.
 
-A member restarts on the new address before etcd learns its new peer URL, so the URL is
-known to work. Meanwhile it still dials its peers, and a container also keeps its name
-on the cluster's network.
+A member listens on the new address before etcd learns its new peer URL, so the URL is
+known to work. It is awaited only afterwards: if it has fallen far behind, it needs a
+snapshot, which the leader sends to the listed URL.
 """
 
 from collections.abc import Iterator
@@ -45,12 +45,12 @@ def _member_steps(
     if is_recreated or not exists:
         yield member_step(old, StepKind.CREATE_MEMBER, cause)
     yield member_step(old, StepKind.START_MEMBER, cause)
+    cause = say("peers reach it at {url}", url=spec.peer_url(new))
+    yield member_step(old, StepKind.UPDATE_PEER_URL, cause)
     yield member_step(old, StepKind.AWAIT_MEMBER, say("the member must serve again"))
     if spec.capabilities.restarts_members:
         cause = say("restarts automatically once it serves")
         yield member_step(old, StepKind.SET_RESTART_POLICY, cause)
-    cause = say("peers reach it at {url}", url=spec.peer_url(new))
-    yield member_step(old, StepKind.UPDATE_PEER_URL, cause)
 
 
 def _addresses(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:

@@ -151,7 +151,7 @@ class PromoteMember(StepHandler):
             )
         if not new.is_learner:
             return Done(message=say("{name} is a voting member", name=name))
-        if (failure := _instance_failure(job, observed.instance)) is not None:
+        if (failure := instance_failure(job, observed.instance)) is not None:
             return failure
         if not observed.answers:
             reason = say("{name} does not answer yet", name=name)
@@ -171,7 +171,8 @@ class PromoteMember(StepHandler):
         return outcome
 
 
-def _instance_failure(job: Job, observed: ObservedInstance | None) -> Failed | None:
+def instance_failure(job: Job, observed: ObservedInstance | None) -> Failed | None:
+    """Return a failure if the instance has exited, is missing or is foreign."""
     if observed is not None and observed.state == RunState.EXITED:
         return exit_failure(job, job.instance, observed)
     return missing_instance_failure(job, observed)

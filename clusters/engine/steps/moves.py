@@ -1,7 +1,9 @@
 """Steps that change a member's address, or hand its place to a successor."""
 
+from dataclasses import dataclass
+
 from clusters.core.etcd.ids import as_hex, as_hex_or_empty
-from clusters.core.observed import ListedMember, MemberReport
+from clusters.core.observed import ListedMember, MemberReport, ObservedInstance
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.text import say
 from clusters.engine.health.cluster_id import is_member_serving
@@ -9,9 +11,11 @@ from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.membership import (
+    PEER_SECONDS,
     POLL_SECONDS,
     MembershipState,
     fetch_membership,
+    instance_failure,
 )
 
 
@@ -31,15 +35,29 @@ class CommitAddress(StepHandler):
         return Done(message=text, result=result)
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestartedState:
+    """A restarted member's instance, and the member list once its peer port answers."""
+
+    instance: ObservedInstance | None
+    listed: MembershipState | None
+
+
 class UpdatePeerUrl(StepHandler):
     """Set the member's peer URL in etcd; a restarted member does not announce it."""
 
-    def observe(self, job: Job) -> MembershipState:
-        return fetch_membership(job)
+    def observe(self, job: Job) -> RestartedState:
+        answers = job.etcd.await_peer_answer(job.member.name, PEER_SECONDS)
+        instance = job.driver.find_instance(job.instance)
+        is_up = answers and instance_failure(job, instance) is None
+        listed = fetch_membership(job) if is_up else None
+        return RestartedState(instance=instance, listed=listed)
 
-    def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
+    def evaluate(self, job: Job, observed: RestartedState) -> Outcome | None:
+        if (failure := instance_failure(job, observed.instance)) is not None:
+            return failure
         name, url = job.member.name, job.spec.peer_url(job.member)
-        entry = _find_running_entry(job, observed)
+        entry = _find_entry(job, observed.listed)
         if entry is None:
             reason = say("{name} does not answer yet", name=name)
             return NotYet(why=reason, retry_in=POLL_SECONDS)
@@ -48,15 +66,18 @@ class UpdatePeerUrl(StepHandler):
         text = say("peers reach it at {url}", url=url)
         return Done(message=text, result={"etcd_id": as_hex(entry.id)})
 
-    def apply(self, job: Job, observed: MembershipState) -> None:
-        if (entry := _find_running_entry(job, observed)) is not None:
-            observed.calls.update_peer_url(entry.id, job.spec.peer_url(job.member))
+    def apply(self, job: Job, observed: RestartedState) -> None:
+        if observed.listed and (entry := _find_entry(job, observed.listed)):
+            url = job.spec.peer_url(job.member)
+            observed.listed.calls.update_peer_url(entry.id, url)
 
 
-def _find_running_entry(job: Job, observed: MembershipState) -> ListedMember | None:
-    """Find the entry by the ID that the member reports; a predicted one may be old."""
-    reported = observed.by_name.get(job.member.name, 0)
-    return next((one for one in observed.members if one.id == reported), None)
+def _find_entry(job: Job, listed: MembershipState | None) -> ListedMember | None:
+    """Find the entry by ID, or by name: a manual restore gives members other IDs."""
+    members = listed.members if listed else ()
+    found = [one for one in members if one.id == job.spec.member_id(job.member)]
+    found += [one for one in members if one.name == job.member.name]
+    return found[0] if found else None
 
 
 class AwaitClients(StepHandler):

@@ -81,6 +81,9 @@ def assert_settled(size=3):
 def test_a_spread_keeps_the_ids_and_lists_the_endpoints(machines, world, finish):
     before, page = list_members(world), queries.cluster_page("a")
     plan = preview(hosts=THREE)
+    # A member that is far behind serves only once the leader can dial it.
+    kinds = [step.kind for step in plan.steps]
+    assert kinds.index("update_peer_url") < kinds.index("await_member")
 
     assert finish(request_move(hosts=THREE)).state == "succeeded"
 
@@ -238,7 +241,9 @@ def test_a_repeated_request_finishes_an_interrupted_spread(machines, finish, fai
     sweep.check_clusters()
     for repair in Operation.objects.filter(kind="repair"):
         finish(repair)
-    assert not any("is missing" in line for line in queries.cluster_page("a").drift)
+    # A member whose peer URL lags is not missing; one that has left etcd is.
+    is_missing = any("is missing" in line for line in queries.cluster_page("a").drift)
+    assert is_missing == (failpoint == "leave_cluster.after_call")
 
     assert finish(request_move(hosts=THREE)).state == "succeeded"
 
