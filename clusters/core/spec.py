@@ -48,6 +48,10 @@ class HostKind(StrEnum):
                 return SYSTEMD_HOST
 
 
+# Kinds whose members run on a worker's own machine.
+LOCAL_KINDS = tuple(kind for kind in HostKind if kind.capabilities.local)
+
+
 class BootstrapMode(StrEnum):
     """The way members find each other on their first start."""
 

@@ -19,7 +19,7 @@ from clusters.core.observed import ObservedCluster
 from clusters.core.plan.discovery import dns_repair_steps
 from clusters.core.plan.lifecycle import joining_members, restartable_members
 from clusters.core.recommendations.action import MAX_REPAIRS
-from clusters.core.spec import ClusterSpec, HostKind
+from clusters.core.spec import LOCAL_KINDS, ClusterSpec
 from clusters.core.text import Text, say
 from clusters.engine import routing, wiring
 from clusters.engine.error_isolation import isolate_errors
@@ -133,7 +133,7 @@ def check_hosts(*, only_processes: bool = False) -> None:
     """Check the hosts in parallel, so that one that hangs does not delay the rest."""
     ownership.review_foreign_hosts()
     own = routing.own_hosts()
-    hosts = list(own.filter(kind=HostKind.PROCESS) if only_processes else own)
+    hosts = list(own.filter(kind__in=LOCAL_KINDS) if only_processes else own)
     _map_in_threads(_check_host, hosts)
     for host in hosts:
         with isolate_errors(host):

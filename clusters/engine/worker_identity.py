@@ -12,7 +12,7 @@ from pathlib import Path
 from django.db.models import Q
 
 from clusters.core.errors import Unavailable
-from clusters.core.spec import HostKind
+from clusters.core.spec import LOCAL_KINDS
 from clusters.core.text import say
 from clusters.models import Host
 
@@ -42,17 +42,17 @@ class WorkerIdentity:
     @property
     def may_have(self) -> Q:
         """Select the process hosts whose `worker` setting admits this worker."""
-        return Q(kind=HostKind.PROCESS, worker__in={"", self.name})
+        return Q(kind__in=LOCAL_KINDS, worker__in={"", self.name})
 
     @property
     def lacks(self) -> Q:
         """Select the process hosts that this worker must leave alone."""
         has = self.may_have & Q(engine_id=self.home) if self.home else self.may_have
-        return Q(kind=HostKind.PROCESS) & ~has
+        return Q(kind__in=LOCAL_KINDS) & ~has
 
     def is_excluded_from(self, host: Host) -> bool:
         """Return whether the row names another worker or another home."""
-        return host.kind == HostKind.PROCESS and (
+        return host.kind in LOCAL_KINDS and (
             host.worker not in {"", self.name}
             or bool(self.home and host.engine_id not in {"", self.home})
         )

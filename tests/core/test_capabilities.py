@@ -28,7 +28,7 @@ def test_in_containers_keeps_its_released_values():
     found = {
         kind.value: spec(host_candidate("h", kind)).in_containers for kind in HostKind
     }
-    assert found == {"memory": True, "process": False, "docker": True}
+    assert found == {"memory": True, "process": False, "docker": True, "systemd": False}
 
 
 def test_a_request_with_mixed_hosts_is_validated_as_processes():
@@ -43,4 +43,5 @@ def test_host_kinds_are_named_only_in_the_table_the_wiring_and_the_default_hosts
         for path in (APP / layer).rglob("*.py")
         if re.search(r"HostKind\.[A-Z]", path.read_text())
     }
-    assert naming == {"spec.py", "wiring.py", "host.py"}
+    parsers = {"fields.py", "settings.py"}  # they read the kind of a new host
+    assert naming == {"spec.py", "wiring.py", "host.py", *parsers}

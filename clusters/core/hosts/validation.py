@@ -23,7 +23,7 @@ def mixed_hosts_problem(kinds: Collection[HostKind] = ()) -> Problem:
     text = say(
         "A cluster cannot combine processes and containers. Choose hosts of one kind."
     )
-    if HostKind.SYSTEMD in kinds:
+    if any(HostKind(kind).capabilities.units for kind in kinds):
         text = say(
             "A cluster cannot combine hosts of the kinds {kinds}. Choose hosts of one "
             "kind.",

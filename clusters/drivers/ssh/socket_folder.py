@@ -38,13 +38,17 @@ def _remove_stale_folders(parent: Path) -> None:
     """Remove this user's folders whose process ended without cleaning up."""
     for path in parent.glob(f"{_PREFIX}{'?' * 8}"):
         with suppress(OSError):
-            folder = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
-            try:
-                if os.fstat(folder).st_uid == os.geteuid():
-                    fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                    _remove_sockets(path)
-            finally:
-                os.close(folder)
+            _remove_if_unlocked(path)
+
+
+def _remove_if_unlocked(path: Path) -> None:
+    folder = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    try:
+        if os.fstat(folder).st_uid == os.geteuid():
+            fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            _remove_sockets(path)
+    finally:
+        os.close(folder)
 
 
 def _remove_sockets(folder: Path) -> None:

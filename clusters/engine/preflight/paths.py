@@ -145,13 +145,11 @@ class PathCheck:
             for member in answering:
                 dialers = {other for other in local if other != member}
                 if dialers and (member in named or dialers & named):
-                    for port in (
-                        spec.published_peer(member),
-                        spec.published_client(member),
-                    ):
-                        yield NetworkPath(
-                            source=source, target=member.host, endpoint=port
-                        )
+                    ports = spec.published_peer(member), spec.published_client(member)
+                    yield from (
+                        NetworkPath(source=source, target=member.host, endpoint=port)
+                        for port in ports
+                    )
             if self._job.creates and (store := _store_endpoint(spec)):
                 name = get_discovery_target(spec)
                 yield NetworkPath(source=source, target=name, endpoint=store)

@@ -8,7 +8,7 @@ from clusters.core.hosts.default_host import choose_default_host
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.observed import HostFacts
 from clusters.core.request import HostCandidate
-from clusters.core.spec import HostKind
+from clusters.core.spec import LOCAL_KINDS, HostKind
 from clusters.models import Host, PortLease
 from clusters.models.machines import machine_keys
 
@@ -84,7 +84,7 @@ def _candidate(host: Host, machine: str, leased: Mapping[int, str]) -> HostCandi
 
 def _identify_worker(host: Host) -> str:
     """Return a process host's worker name, else the home to which it is pinned."""
-    return (host.worker or host.engine_id[:8]) if host.kind == HostKind.PROCESS else ""
+    return (host.worker or host.engine_id[:8]) if host.kind in LOCAL_KINDS else ""
 
 
 def _facts(host: Host) -> HostFacts | None:

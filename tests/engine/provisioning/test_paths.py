@@ -67,7 +67,7 @@ def test_a_pull_before_the_check_does_not_turn_the_rejection_into_a_failure(
     world, machines, finish
 ):
     world.forget_image(IMAGE)
-    world.offer_image(IMAGE)
+    world.publish_image(IMAGE)
     world.block_path(socket_of(world, "m1"), "10.0.0.2")
     assert (
         finish(create_on_machines("a", machines, version="3.6.17")).state == "rejected"

@@ -102,7 +102,7 @@ def managed_store(site, protocol):
 def external_store(site):
     name = unique("store")
     with v3_store(listen=site.machines.panel_address) as store:
-        body = {"name": name, "protocol": "v3", "member_url": store.url}
+        body = {"name": name, "protocol": "v3", "member_url": store.member_url}
         status, answer = site.client.ask("POST", "/discovery/stores/", body)
         assert status == 201, answer
         yield {"bootstrap": "discovery_v3", "discovery": {"store": name}}
