@@ -90,6 +90,8 @@ def apply_next_move(
     is_blocked = problem is not None and problem.code == WRITES_BLOCKED
     if (is_complete or is_blocked) and not operation.ending:
         _observe(operation, reports)
+    elif is_complete and operation.rules.rollback:
+        _observe(operation, {})  # the last check saw the change that was rolled back
     move = _decide(journal, problem, is_complete=is_complete)
     rollback_plan: RollbackPlan | None = None
     while isinstance(move, RollBack) and (

@@ -4,6 +4,7 @@ import pytest
 
 from clusters import actions, queries
 from clusters.engine.health import full_check
+from clusters.engine.operations import transitions
 from clusters.engine.steps import versions
 from clusters.models import Cluster, Operation
 from clusters.queries import ChangeRequest
@@ -77,6 +78,26 @@ def test_failed_member_rolls_back_the_upgrade(begin, change, world):
     done = change("upgrade", version=NEW)
     assert (done.state, done.code) == ("failed", "member_exited")
     assert current_versions() == (OLD, {OLD})
+    assert_healthy(3)
+
+
+def test_a_rollback_replaces_the_check_made_during_the_upgrade(
+    begin, finish, world, monkeypatch
+):
+    cluster = begin()
+    world.die_on_start("a-etcd3", ["it died"])
+    plan_rollback = transitions._plan_rollback  # noqa: SLF001
+    drift = []
+
+    def check_first(*arguments):
+        full_check.observe_cluster(cluster)
+        drift.extend(queries.cluster_page("a").drift)
+        return plan_rollback(*arguments)
+
+    monkeypatch.setattr(transitions, "_plan_rollback", check_first)
+    request = ChangeRequest(kind="upgrade", version=NEW)
+    assert finish(actions.change_members(ACTOR, "a", request)).state == "failed"
+    assert drift
     assert_healthy(3)
 
 
