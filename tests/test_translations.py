@@ -13,7 +13,6 @@ from django.utils import translation
 
 from clusters.core.findings import FindingLevel
 from clusters.core.health.status import ClusterState, MemberStatus
-from clusters.core.plan import StepKind
 from clusters.core.spec import HostKind, Role
 from clusters.models.check import CheckState
 from clusters.models.operation import OperationKind, OperationState
@@ -35,7 +34,7 @@ BAD_TYPOGRAPHY = re.compile(
 )
 
 CODE_ENUMS = [
-    *(OperationKind, OperationState, StepState, CheckState, StepKind),
+    *(OperationKind, OperationState, StepState, CheckState),
     *(MemberStatus, ClusterState, Role, HostKind, FindingLevel),
 ]
 

@@ -27,7 +27,8 @@ from clusters.core.errors import PanelError
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.text import say
 from clusters.models import Event, Host, Operation, StepRecord
-from clusters.queries.codes import format_actor, translate_code
+from clusters.queries.codes import format_actor
+from clusters.queries.step_titles import format_step
 from clusters.queries.texts import translate_evidence
 
 
@@ -41,7 +42,6 @@ class StepInline(ReadOnlyMixin, admin.TabularInline):
     fields = (
         "seq",
         "what",
-        "target",
         "where",
         "why",
         "state",
@@ -51,9 +51,9 @@ class StepInline(ReadOnlyMixin, admin.TabularInline):
     )
     readonly_fields = fields
 
-    @admin.display(description=_("kind"))
+    @admin.display(description=_("step"))
     def what(self, step: StepRecord) -> str:
-        return translate_code(step.kind)
+        return format_step(step.kind, step.target)
 
     @admin.display(description=_("host"))
     def where(self, step: StepRecord) -> str:

@@ -11,6 +11,7 @@ from clusters.management.tables import truncate
 from clusters.models.step import StepState
 from clusters.queries import EventLine, OperationProgress
 from clusters.queries.codes import translate_code
+from clusters.queries.step_titles import format_step
 
 BAR_WIDTH = 24
 _CLEAR_LINE = "\r\x1b[K"
@@ -93,10 +94,10 @@ def _running_steps(progress: OperationProgress) -> str:
     for step in progress.steps:
         if step.state == StepState.RUNNING:
             name = step.target + _percentage(step.progress)
-            running.setdefault(translate_code(step.kind).replace("_", " "), []).append(
-                name
-            )
-    return "; ".join(f"{kind} {', '.join(names)}" for kind, names in running.items())
+            running.setdefault(step.kind, []).append(name)
+    return "; ".join(
+        format_step(kind, ", ".join(names)) for kind, names in running.items()
+    )
 
 
 def _percentage(progress: Mapping[str, object]) -> str:

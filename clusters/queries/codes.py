@@ -1,4 +1,4 @@
-"""Translate the codes of kinds, states and steps. English shows them unchanged."""
+"""Translate the codes of kinds and states. English shows them unchanged."""
 
 from django.utils.translation import gettext, gettext_noop
 
@@ -21,27 +21,14 @@ _CODES = frozenset(
         gettext_noop("configure"),
         gettext_noop("upgrade"),
         gettext_noop("downgrade"),
-        gettext_noop("keep_options"),
-        gettext_noop("prepare_downgrade"),
-        gettext_noop("keep_version"),
         gettext_noop("compact"),
         gettext_noop("defragment"),
         gettext_noop("clear_alarms"),
         gettext_noop("free_space"),
         gettext_noop("snapshot"),
-        gettext_noop("take_snapshot"),
         gettext_noop("prove"),
         gettext_noop("restore"),
-        gettext_noop("copy_first"),
-        gettext_noop("prove_snapshot"),
         gettext_noop("recover"),
-        gettext_noop("prepare_restore"),
-        gettext_noop("save_earlier_data"),
-        gettext_noop("save_running_data"),
-        gettext_noop("rescue_data"),
-        gettext_noop("restore_data"),
-        gettext_noop("keep_data"),
-        gettext_noop("verify_writes"),
         # States of operations, steps and checks
         gettext_noop("queued"),
         gettext_noop("running"),
@@ -53,45 +40,6 @@ _CODES = frozenset(
         gettext_noop("errored"),
         gettext_noop("paused"),
         gettext_noop("done"),
-        # Kinds of steps
-        gettext_noop("check_host"),
-        gettext_noop("check_discovery"),
-        gettext_noop("check_member"),
-        gettext_noop("pull_image"),
-        gettext_noop("create_network"),
-        gettext_noop("join_network"),
-        gettext_noop("prepare_ticket"),
-        gettext_noop("attach_store"),
-        gettext_noop("create_dns"),
-        gettext_noop("start_dns"),
-        gettext_noop("await_dns"),
-        gettext_noop("create_volume"),
-        gettext_noop("create_member"),
-        gettext_noop("start_member"),
-        gettext_noop("await_registration"),
-        gettext_noop("await_health"),
-        gettext_noop("check_change"),
-        gettext_noop("move_leader"),
-        gettext_noop("hand_over"),
-        gettext_noop("stop_member"),
-        gettext_noop("unset_restart_policy"),
-        gettext_noop("remove_stranger"),
-        gettext_noop("leave_cluster"),
-        gettext_noop("join_cluster"),
-        gettext_noop("promote_member"),
-        gettext_noop("await_member"),
-        gettext_noop("start_proxy"),
-        gettext_noop("await_proxy"),
-        gettext_noop("set_restart_policy"),
-        gettext_noop("detach_store"),
-        gettext_noop("remove_member"),
-        gettext_noop("forget_member"),
-        gettext_noop("remove_volume"),
-        gettext_noop("remove_old_data"),
-        gettext_noop("remove_dns"),
-        gettext_noop("leave_network"),
-        gettext_noop("remove_network"),
-        gettext_noop("forget_cluster"),
         # Observed states of members, clusters and hosts
         gettext_noop("started"),
         gettext_noop("unstarted"),
@@ -155,12 +103,6 @@ def format_kind(kind: str, *, is_undo: bool = False) -> str:
         return gettext("undo")
     renamed = {"prove": gettext("verify"), "align": gettext("sync")}
     return renamed.get(kind) or translate_code(kind)
-
-
-def translate_step(key: str) -> str:
-    """Translate a step key, which is its kind followed by its target."""
-    kind, space, target = key.partition(" ")
-    return f"{translate_code(kind)}{space}{target}"
 
 
 def translate_unit(name: str) -> str:

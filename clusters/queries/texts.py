@@ -15,6 +15,7 @@ from django.utils.translation import gettext
 
 from clusters.core.text import Text, Value
 from clusters.queries import codes
+from clusters.queries.step_titles import format_step_key
 
 _REWORDED = Path(__file__).with_name("reworded.json")
 
@@ -22,7 +23,7 @@ _REWORDED = Path(__file__).with_name("reworded.json")
 _PARAM_TRANSLATORS: Mapping[str, Callable[[str], str]] = {
     "kind": codes.translate_code,
     "state": codes.translate_code,
-    "step": codes.translate_step,
+    "step": format_step_key,
     "unit": codes.translate_unit,
     "who": codes.format_actor,
     "words": codes.translate_code,

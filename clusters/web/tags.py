@@ -15,12 +15,11 @@ from django.utils.translation import get_language, gettext
 from clusters.core.etcd.topology import failures_survived, quorum
 from clusters.core.health.diagnosis.log_lines import LogLine, read_lines
 from clusters.core.operations.kinds import OPERATIONS
-from clusters.core.plan import StepKind
-from clusters.core.plan.discovery import DNS_IMAGE
 from clusters.core.reconfiguration.upgrades import default_upgrade_target
 from clusters.queries.accounts import ROLES
 from clusters.queries.exports import Export
 from clusters.queries.provisioning.previews import PlannedStep
+from clusters.queries.step_titles import format_step
 from clusters.queries.texts import translate
 from clusters.web import labels
 from clusters.web.accounts.preferences import THEMES, get_theme
@@ -123,9 +122,7 @@ def is_nobody(actor: str) -> bool:
 
 @register.filter
 def step_title(kind: str, name: str) -> str:
-    if (kind, name) == (StepKind.PULL_IMAGE, DNS_IMAGE):
-        return gettext("Pull the image of the name server")
-    return labels.format_title(labels.STEP_TITLES, kind, name)
+    return format_step(kind, name)
 
 
 @register.inclusion_tag("clusters/_plan_steps.html")

@@ -31,7 +31,7 @@ def test_operation_page_shows_the_failure_and_all_steps(root, ask):
     for expected in (
         "Port 23791 is taken.",
         "Choose another.",
-        "start_member etcd1@local",
+        "Start etcd1 local",
         "It ended at once.",
         "1 lines",
     ):

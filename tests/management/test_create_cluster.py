@@ -220,7 +220,7 @@ def test_a_dry_run_prints_the_plan_and_writes_nothing(create):
     assert done.code == 0
     assert "of which 1 can fail" in done.out
     assert "etcd1  ade526d28b1f92f7  world  127.0.0.1:23791" in done.out
-    assert "start_member etcd1@world: needs to be started" in done.out
+    assert "start_member etcd1@world: not running yet" in done.out
     assert not Cluster.objects.exists()
     assert not Operation.objects.exists()
 
@@ -247,7 +247,7 @@ def test_wait_prints_each_line_and_then_the_members(create, late_worker, monkeyp
     assert done.out.startswith("[0/0] ")
     assert "[1/15] " in done.out
     assert "[15/15] " in done.out
-    assert "start_member etcd2: needs to be started" in done.out
+    assert "Start etcd2: not running yet" in done.out
     assert "a: All members are serving." in done.out
     table = done.out[done.out.index("NAME") :].splitlines()
     assert table[1].split()[:3] == ["etcd1", "ade526d28b1f92f7", "started"]

@@ -17,6 +17,7 @@ from clusters.models.step import StepState
 from clusters.queries.discovery.tokens import EXPIRED
 from clusters.queries.exports import FORMATS
 from clusters.queries.operations.progress import PAUSED
+from clusters.queries.step_titles import STEP_TITLES, format_step
 from clusters.web import labels, tags, timeline
 
 
@@ -30,7 +31,7 @@ from clusters.web import labels, tags, timeline
         (labels.HOST, HostKind),
         (labels.ROLE, Role),
         (OPERATIONS, OperationKind),
-        (labels.STEP_TITLES, StepKind),
+        (STEP_TITLES, StepKind),
         (labels.INTERFACES, Via),
         (labels.MODE_TITLES, BootstrapMode),
         (labels.MODE_SENTENCES, BootstrapMode),
@@ -60,10 +61,7 @@ def test_every_advisory_has_a_short_label():
 
 def test_unknown_value_falls_back_to_its_name():
     assert labels.get_style(labels.STEP, "very_new").word == "very new"
-    assert (
-        labels.format_title(labels.STEP_TITLES, "move_member", "etcd1")
-        == "move member etcd1"
-    )
+    assert format_step("polish_member", "etcd1") == "polish member etcd1"
 
 
 @pytest.mark.parametrize(

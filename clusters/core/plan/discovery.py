@@ -92,7 +92,7 @@ def dns_repair_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[S
         return
     if host.dns is None and (host.dns_image or host.old_dns_image):
         yield _dns_step(spec, StepKind.CREATE_DNS, say("the name server is missing"))
-        yield _dns_step(spec, StepKind.START_DNS, say("needs to be started"))
+        yield _dns_step(spec, StepKind.START_DNS, say("not running yet"))
     elif host.dns is not None and host.dns.state == RunState.EXITED:
         yield _dns_step(spec, StepKind.START_DNS, say("the name server stopped"))
 

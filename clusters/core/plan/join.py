@@ -30,8 +30,8 @@ def join_steps(spec: ClusterSpec, member: MemberSpec) -> Iterator[Step]:
         )
         cause = say("joins as a learner to copy the data")
         yield member_step(member, StepKind.JOIN_CLUSTER, cause)
-    yield member_step(member, StepKind.CREATE_MEMBER, say("needs to be created"))
-    yield member_step(member, StepKind.START_MEMBER, say("needs to be started"))
+    yield member_step(member, StepKind.CREATE_MEMBER, say("does not exist yet"))
+    yield member_step(member, StepKind.START_MEMBER, say("not running yet"))
     yield from promotion_steps(spec, member)
 
 

@@ -183,14 +183,14 @@ def _member_steps(
             yield member_step(
                 member, StepKind.CREATE_VOLUME, say("stores the member's data")
             )
-        yield member_step(member, StepKind.CREATE_MEMBER, say("needs to be created"))
+        yield member_step(member, StepKind.CREATE_MEMBER, say("does not exist yet"))
     elif spec.bootstrap in BY_REGISTRY and instance.state == RunState.CREATED:
         # An earlier attempt created it with a token that is now spent.
         yield member_step(member, StepKind.CREATE_MEMBER, say("needs the new token"))
     if member.role == Role.PROXY:
         return  # started when the cluster has formed
     if instance is None or instance.state != RunState.RUNNING:
-        cause = say("not running") if instance else say("needs to be started")
+        cause = say("not running") if instance else say("not running yet")
         yield member_step(member, StepKind.START_MEMBER, cause)
 
 

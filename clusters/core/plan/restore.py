@@ -185,9 +185,9 @@ def members_with_instance(
 
 def start_phases(members: Collection[MemberSpec]) -> Iterator[list[Step]]:
     """Create members on existing volumes; start those that no user has stopped."""
-    cause = say("needs to be created")
+    cause = say("does not exist yet")
     yield [member_step(member, StepKind.CREATE_MEMBER, cause) for member in members]
-    cause = say("needs to be started")
+    cause = say("not running yet")
     yield [
         member_step(m, StepKind.START_MEMBER, cause)
         for m in members

@@ -66,8 +66,8 @@ def lines(plan):
 def member(name="etcd1"):
     return [
         f"create_volume {name}@docker: stores the member's data",
-        f"create_member {name}@docker: needs to be created",
-        f"start_member {name}@docker: needs to be started",
+        f"create_member {name}@docker: does not exist yet",
+        f"start_member {name}@docker: not running yet",
     ]
 
 
@@ -239,7 +239,7 @@ def test_a_proxy_is_repaired_as_a_proxy():
             None,
             [
                 "create_dns a-dns@docker: the name server is missing",
-                "start_dns a-dns@docker: needs to be started",
+                "start_dns a-dns@docker: not running yet",
             ],
         ),
         (

@@ -62,14 +62,14 @@ def test_create_on_an_empty_host_creates_everything():
         "pull_image 3.7.4@docker: docker does not have the image",
         "create_network a-net@docker: members reach one another by name",
         "create_volume etcd1@docker: stores the member's data",
-        "create_member etcd1@docker: needs to be created",
-        "start_member etcd1@docker: needs to be started",
+        "create_member etcd1@docker: does not exist yet",
+        "start_member etcd1@docker: not running yet",
         "create_volume etcd2@docker: stores the member's data",
-        "create_member etcd2@docker: needs to be created",
-        "start_member etcd2@docker: needs to be started",
+        "create_member etcd2@docker: does not exist yet",
+        "start_member etcd2@docker: not running yet",
         "create_volume etcd3@docker: stores the member's data",
-        "create_member etcd3@docker: needs to be created",
-        "start_member etcd3@docker: needs to be started",
+        "create_member etcd3@docker: does not exist yet",
+        "start_member etcd3@docker: not running yet",
         "await_health a: all 3 members must answer a linearizable read",
         f"set_restart_policy etcd1@docker: {FORMED}",
         f"set_restart_policy etcd2@docker: {FORMED}",
@@ -82,8 +82,8 @@ def test_processes_need_neither_image_nor_network_nor_restart_policy():
     assert lines(plan_create(one, observed_cluster(observed_host("local")))) == [
         f"check_host local@local: {FIRST}",
         "create_volume etcd1@local: stores the member's data",
-        "create_member etcd1@local: needs to be created",
-        "start_member etcd1@local: needs to be started",
+        "create_member etcd1@local: does not exist yet",
+        "start_member etcd1@local: not running yet",
         "await_health a: its only member must answer a linearizable read",
     ]
 
@@ -133,8 +133,8 @@ def test_create_resumes_a_partial_create():
     assert lines(plan_create(spec(), world))[:5] == [
         f"check_host docker@docker: {FIRST}",
         "start_member etcd2@docker: not running",
-        "create_member etcd3@docker: needs to be created",
-        "start_member etcd3@docker: needs to be started",
+        "create_member etcd3@docker: does not exist yet",
+        "start_member etcd3@docker: not running yet",
         "await_health a: all 3 members must answer a linearizable read",
     ]
 
@@ -153,8 +153,8 @@ def test_several_hosts_each_get_what_their_members_need():
         f"check_host engine-2@engine-2: {FIRST}",
         "pull_image 3.7.4@engine-2: engine-2 does not have the image",
         "create_volume etcd1@docker: stores the member's data",
-        "create_member etcd1@docker: needs to be created",
-        "start_member etcd1@docker: needs to be started",
+        "create_member etcd1@docker: does not exist yet",
+        "start_member etcd1@docker: not running yet",
     ]
 
 

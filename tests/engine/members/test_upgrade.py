@@ -86,7 +86,7 @@ def test_a_rollback_replaces_the_check_made_during_the_upgrade(
 ):
     cluster = begin()
     world.die_on_start("a-etcd3", ["it died"])
-    plan_rollback = transitions._plan_rollback  # noqa: SLF001
+    plan_rollback = transitions._plan_rollback
     drift = []
 
     def check_first(*arguments):

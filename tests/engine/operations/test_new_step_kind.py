@@ -17,9 +17,9 @@ from tests.engine.conftest import ACTOR
 @pytest.fixture
 def new_step_kind(monkeypatch):
     """Return a new step kind, registered as if it were a member of StepKind."""
-    kind = str.__new__(StepKind, "ring_bell")
-    kind._name_, kind._value_ = "RING_BELL", "ring_bell"
-    monkeypatch.setitem(StepKind._value2member_map_, "ring_bell", kind)
+    kind = str.__new__(StepKind, "send_notice")
+    kind._name_, kind._value_ = "SEND_NOTICE", "send_notice"
+    monkeypatch.setitem(StepKind._value2member_map_, "send_notice", kind)
     return kind
 
 
@@ -68,4 +68,4 @@ def test_new_operation_runs_with_a_new_step_kind(
     done = finish(operation)
     assert (done.state, done.explanation) == ("succeeded", "All are awake.")
     assert sorted(woken) == ["etcd1", "etcd2", "etcd3"]
-    assert [step.kind for step in done.steps] == ["ring_bell"] * 3
+    assert [step.kind for step in done.steps] == ["send_notice"] * 3

@@ -40,7 +40,7 @@ def test_each_step_of_the_plan_has_its_cause(visitor, docker):
     plan = visitor.get("/clusters/new/").root.id("plan").text
     assert "Check docker – everything is checked before the first change" in plan
     assert "Create the network cluster-1-net – members reach one another" in plan
-    assert "Start etcd1, etcd2, etcd3 – needs to be started" in plan
+    assert "Start etcd1, etcd2, etcd3 – not running yet" in plan
     assert "Wait until all members of cluster-1 are healthy – all 3 members" in plan
 
 
