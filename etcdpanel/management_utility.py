@@ -40,10 +40,13 @@ class PanelManagementUtility(ManagementUtility):
 
 
 def suggest_commands(command: str, names: list[str]) -> list[str]:
-    """Return the closest command name, or else those that contain the word."""
-    if nearest := get_close_matches(command, names, n=1):
-        return nearest
-    return [name for name in names if command in name.split("-")][:MAX_SUGGESTIONS]
+    """Return the commands that contain the word, or else the closest name.
+
+    Those that begin with it come first: `snapshot` suggests `snapshot-cluster`.
+    """
+    containing = [name for name in names if command in name.split("-")]
+    containing.sort(key=lambda name: not name.startswith(command))
+    return containing[:MAX_SUGGESTIONS] or get_close_matches(command, names, n=1)
 
 
 def execute(argv: list[str]) -> int:

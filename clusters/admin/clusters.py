@@ -119,7 +119,7 @@ class ClusterAdmin(ActionModelAdmin):
         "version",
         "host_kind",
         "purpose",
-        "is_hands_off",
+        "repair_paused",
         "created",
     )
     list_filter = (
@@ -346,7 +346,7 @@ class ClusterAdmin(ActionModelAdmin):
         return row_link(getattr(cluster, "store", None), message)
 
     @admin.display(description=_("automatic repair paused"), ordering="hands_off")
-    def is_hands_off(self, cluster: Cluster) -> str:
+    def repair_paused(self, cluster: Cluster) -> str:
         return gettext("yes") if cluster.hands_off else "-"
 
     @admin.display(description=_("member discovery"))

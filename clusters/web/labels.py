@@ -166,7 +166,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "published_beyond_loopback": _("ports that other machines can reach"),
     "clock_differs": _("a wrong clock"),
     "member_not_lost": _("a member whose data is not lost"),
-    "breaks_quorum": _("that writes fail during the change"),
+    "breaks_quorum": _("that the cluster loses its quorum and refuses writes"),
     "can_return": _("that these members cannot rejoin"),
     "exceeds_quota": _("a cluster that refuses writes"),
     "disables_authentication": _("that authentication is turned off"),

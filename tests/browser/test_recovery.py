@@ -38,4 +38,4 @@ def test_the_button_works_once_the_name_is_typed(tab_with, lost, display_name):
 @pytest.mark.parametrize("display_name", DISPLAYS)
 def test_recovery_report_is_readable(tab_with, recovered, display_name):
     page = open_and_check_layout(tab_with(**DISPLAYS[display_name]))
-    assert page.get_by_text("etcd1 had 28,100 keys").is_visible()
+    assert page.get_by_text("the data of etcd1 (keys: 28,100").is_visible()

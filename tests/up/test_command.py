@@ -100,6 +100,8 @@ def test_partial_name_suggests_matching_commands():
     names = ["create-store", "delete-store", "migrate"]
 
     assert suggest_commands("store", names) == ["create-store", "delete-store"]
+    snapshots = ["pin-snapshot", "snapshot-cluster"]
+    assert suggest_commands("snapshot", snapshots) == snapshots[::-1]
     assert suggest_commands("xyz", names) == []
 
 

@@ -9,15 +9,15 @@ def describe_recovered_data(
     """Describe the source of the data: a member, or else a snapshot."""
     if member:
         return say(
-            "{member} had {keys} keys, revision {revision}. All members serve them "
-            "now.",
+            "All members now serve the data of {member} (keys: {keys}, revision "
+            "{revision}).",
             member=member,
             keys=f"{keys:,}",
             revision=revision,
         )
     return say(
-        "The snapshot of {when} UTC had {keys} keys, revision {revision}. All members "
-        "serve them now.",
+        "All members now serve the snapshot of {when} UTC (keys: {keys}, revision "
+        "{revision}).",
         when=taken_at,
         keys=f"{keys:,}",
         revision=revision,

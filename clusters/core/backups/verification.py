@@ -75,5 +75,5 @@ def describe_verification(manifest: Manifest) -> Text:
     if not manifest.is_verified:
         return say("verification failed: the data differs from the cluster's")
     if manifest.proof["same"]:
-        return say("verified: keys and values match the members'")
+        return say("verified: keys and values match the cluster")
     return say("verified: the key count matches")

@@ -86,7 +86,7 @@ def test_cluster_on_a_lost_host_is_recovered_on_another(away, finish):
     report = queries.recovery_report("a")
     assert report.away == ("world",)
     assert len(report.left) == 3
-    assert "5 keys, revision 6" in report.saved
+    assert "keys: 5, revision 6" in report.saved
 
 
 def test_stale_members_are_removed_when_their_host_returns(away, finish):

@@ -102,7 +102,7 @@ def recovered(lost):
 
 def test_report_shows_saved_data_and_retained_volumes(visitor, recovered):
     page = visitor.get(PATH)
-    assert "etcd1 had 28,100 keys, revision 77." in page.text
+    assert "the data of etcd1 (keys: 28,100, revision 77)." in page.text
     assert "3 writes are missing" in page.text
     assert "etcd2 has moved from rack0 to docker." in page.text
     assert "No response from rack0, rack1. The panel stops the old" in page.text

@@ -362,7 +362,7 @@ def test_failed_store_create_links_to_the_prefilled_store_form(visitor, docker):
 def test_succeeded_operation_has_no_edit_link(visitor, docker):
     operation = builders.operation_row("demo", request=builders.request().as_json())
     page = show(visitor, builders.end(operation))
-    assert "Change it" not in page.text
+    assert "Edit and try again" not in page.text
 
 
 @pytest.mark.parametrize(
