@@ -191,7 +191,7 @@ def test_the_commands_for_processes_need_no_etcdctl_on_the_path(db):
     ("undos", "text"),
     [
         (0, "Restored on"),
-        (1, "Undoing again returns to the restored data"),
+        (1, "undoing again returns to the restored data"),
         (2, "Restored on"),
     ],
 )
