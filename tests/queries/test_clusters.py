@@ -308,3 +308,13 @@ def test_page_query_count_is_constant(docker, observe, django_assert_max_num_que
         end(operation_row())
     with django_assert_max_num_queries(7):
         queries.cluster_page("a")
+
+
+def test_stale_check_shows_no_member_status_or_fault_tolerance(docker, observe):
+    cluster_row()
+    observe()
+    Observation.objects.update(seen_at=timezone.now() - timedelta(minutes=2))
+    page = queries.cluster_page("a")
+    assert (page.verdict.state, page.failures_survived) == ("unknown", 0)
+    shown = {(row.status, row.condition, row.is_leader) for row in page.members}
+    assert shown == {("unknown", "unknown", False)}

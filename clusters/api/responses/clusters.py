@@ -248,7 +248,7 @@ class ClusterAnswer(ClusterRowAnswer):
     quorum = IntegerField()
     failures_survived = IntegerField(
         help_text="How many more members may fail. Computed from the size until the "
-        "first check."
+        "first check; 0 while the state is unknown."
     )
     endpoints = ListField(child=CharField())
     etcdctl = CharField(help_text="An etcdctl command that works on the host.")

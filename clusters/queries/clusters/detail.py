@@ -176,8 +176,10 @@ def build_discovery_view(spec: ClusterSpec) -> DiscoveryView:
 
 
 def _failures_tolerated(cluster: Cluster) -> int:
-    """Return how many more members may fail; from the size if health is unknown."""
-    serving = serving_count(cluster)
-    if serving is None:
+    """Return how many more members may fail.
+
+    It follows from the size before the first check, and is 0 while health is unknown.
+    """
+    if "serving" not in observed_facts(cluster):
         return failures_survived(cluster.size)
-    return failures_left(cluster.size, serving)
+    return failures_left(cluster.size, serving_count(cluster) or 0)

@@ -69,7 +69,10 @@ class MemberRow:
 
 
 def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
+    """Return the rows of a cluster from `find_cluster`."""
     members = cluster.members.all()
+    if hasattr(cluster, "observation") and not vars(cluster)["is_fresh"]:
+        return tuple(_as_unknown(_row(member, spec)) for member in members)
     voters = [m for m in members if m.counts and m.role != Role.PROXY]
     cure = choose_data_loss_remedy(
         voters=len(voters),
@@ -79,6 +82,22 @@ def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
     return tuple(
         _with_remedy(_row(m, spec), cure) if _is_lost(m) else _row(m, spec)
         for m in members
+    )
+
+
+def _as_unknown(row: MemberRow) -> MemberRow:
+    """Drop the status of a stale check, which may have changed since."""
+    return replace(
+        row,
+        status=MemberStatus.UNKNOWN.value,
+        condition=MemberStatus.UNKNOWN.value,
+        is_leader=False,
+        why="",
+        advice="",
+        cause="",
+        remedy="",
+        evidence=(),
+        since=None,
     )
 
 
