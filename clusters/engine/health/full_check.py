@@ -214,6 +214,8 @@ def evaluate(
         report = verified.reports[row.name]
         status = _status(spec, member, observed, report)
         facts = _member_facts(spec, member, observed, verified.reports)
+        if not report.reachable:
+            facts |= _get_last_reported_id(row)
         instance = _instance(spec, member, observed)
         is_peer_silent = row.name in probes.silent_peers
         silence = diagnose_unresponsive_member(
@@ -240,6 +242,12 @@ def instance_signature(observed: ObservedCluster) -> int:
         for instance in host.instances.values()
     )
     return zlib.crc32(repr(details).encode())
+
+
+def _get_last_reported_id(row: Member) -> dict[str, Any]:
+    """Return the stored `id` fact. A replacement or restore deletes it."""
+    stored = Observation.objects.filter(member=row).first()
+    return {"id": stored.facts["id"]} if stored and "id" in stored.facts else {}
 
 
 def _stopped_by_user_facts(row: Member) -> dict[str, Any]:

@@ -184,3 +184,12 @@ def test_crash_loop_on_corrupt_data_is_explained_on_docker(real, finish):
     facts = Observation.objects.get(member__cluster=cluster).facts
     assert facts["cause"] == "data_damaged"
     assert facts["remedy"] in set(Remedy)
+
+
+def test_member_that_is_down_keeps_the_id_that_it_reported(cluster, world):
+    before = queries.cluster_page("a").members[2].id
+    world.remove("a-etcd3")
+    for _ in range(2):
+        full_check.observe_cluster(cluster)
+        row = queries.cluster_page("a").members[2]
+        assert (row.status, row.id, row.id_is_predicted) == ("unstarted", before, False)
