@@ -80,7 +80,7 @@ def _member_row(member: MemberRow) -> tuple[str, ...]:
     return (
         member.name,
         f"{member.id}?" if member.id_is_predicted else member.id,
-        translate_code(member.status),
+        translate_code(member.condition),
         role,
         member.host,
         member.endpoint,

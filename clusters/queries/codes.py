@@ -43,6 +43,10 @@ _CODES = frozenset(
         # Observed states of members, clusters and hosts
         gettext_noop("started"),
         gettext_noop("unstarted"),
+        gettext_noop("stopped"),
+        gettext_noop("killed"),
+        gettext_noop("not_serving"),
+        gettext_noop("joining"),
         gettext_noop("unreachable"),
         gettext_noop("crash_loop"),
         gettext_noop("lost"),
