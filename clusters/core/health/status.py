@@ -5,7 +5,7 @@ from enum import StrEnum
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import failures_left
-from clusters.core.observed import MemberReport, ObservedInstance, RunState
+from clusters.core.observed import NO_ANSWER, MemberReport, ObservedInstance, RunState
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say, say_count
@@ -14,6 +14,10 @@ POLL_SECONDS = 0.02
 # Used once all members serve but do not know all names yet, which takes milliseconds.
 LAST_POLL_SECONDS = 0.005
 CRASH_LOOP_RESTARTS = 3
+# The cause for a member that runs but answers on none of its ports.
+FROZEN = "frozen"
+# gRPC's errors for a read that a member accepted but could not confirm with a quorum.
+READ_TIMEOUTS = frozenset({NO_ANSWER, "cancelled", "etcdserver: request timed out"})
 
 
 class MemberStatus(StrEnum):

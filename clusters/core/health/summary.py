@@ -18,6 +18,8 @@ from clusters.core.health.lost_data import (
     is_lost,
 )
 from clusters.core.health.status import (
+    FROZEN,
+    READ_TIMEOUTS,
     ClusterState,
     MemberStatus,
     describe_fault_tolerance,
@@ -195,6 +197,8 @@ def _status_label(member: MemberHealth) -> Text:
         return say("its port is in use")
     if member.status in _STATUS_LABELS:
         return _STATUS_LABELS[member.status]
+    if member.error in READ_TIMEOUTS:
+        return say("reads time out")
     return quote(member.error) if member.error else say("not serving")
 
 
@@ -206,10 +210,7 @@ def _recovery_advice(
     if not statuses:
         return NOTHING  # a taken port is reported as a separate issue
     is_out_of_reach = statuses == {MemberStatus.UNREACHABLE}
-    known = (
-        member.advice for member in down if member.advice and not member.is_port_taken
-    )
-    advice = next(known, say("Check the member's last log lines."))
+    advice = _diagnosed_advice(down)
     serving = sum(member.serves for member in members)
     if lost := [m.name for m in down if is_lost(m.status, m.cause)]:
         remedy = choose_data_loss_remedy(
@@ -241,6 +242,15 @@ def _recovery_advice(
             "Writes are blocked until {needed} members serve again.", needed=needed
         )
     return _join_messages(writes_stop, advice)
+
+
+def _diagnosed_advice(down: Sequence[MemberHealth]) -> Text:
+    if frozen := [member.name for member in down if member.cause == FROZEN]:
+        return say("Resume or restart {names}.", names=", ".join(frozen))
+    known = (
+        member.advice for member in down if member.advice and not member.is_port_taken
+    )
+    return next(known, say("Check the member's last log lines."))
 
 
 def _join_messages(first: Text, second: Text) -> Text:

@@ -11,7 +11,7 @@ from clusters.core.health.lost_data import (
     choose_data_loss_remedy,
     is_lost,
 )
-from clusters.core.health.status import MemberStatus
+from clusters.core.health.status import FROZEN, MemberStatus
 from clusters.core.recommendations.action import (
     MAX_REPAIRS,
     ActionKind,
@@ -251,5 +251,5 @@ _BY_CAUSE: Mapping[
     DATA_UNREADABLE: _make_readable,
     "disk_full": _free_disk,
     "port_in_use": _free_port,
-    "frozen": _unfreeze,
+    FROZEN: _unfreeze,
 }

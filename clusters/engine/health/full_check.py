@@ -22,7 +22,12 @@ from clusters.core.health.drift import (
 )
 from clusters.core.health.lost_data import DATA_REMOVED, find_data_volume
 from clusters.core.health.space import get_space_usage
-from clusters.core.health.status import ClusterState, MemberStatus, member_status
+from clusters.core.health.status import (
+    READ_TIMEOUTS,
+    ClusterState,
+    MemberStatus,
+    member_status,
+)
 from clusters.core.health.summary import (
     MemberHealth,
     shared_host_note,
@@ -344,7 +349,7 @@ def _member_facts(
         "instance": instance.id if instance else "",
         "operation": instance.labels.get(f"{LABEL}.operation", "") if instance else "",
         "serves": report.serves,
-        "why": quote(report.error).as_json() if report.error else None,
+        "why": _describe_error(report).as_json() if report.error else None,
     }
     if not report.reachable:
         return facts
@@ -363,6 +368,12 @@ def _member_facts(
         "peer_urls": list(listed.peer_urls) if listed else [],
         "client_urls": list(listed.client_urls) if listed else [],
     }
+
+
+def _describe_error(report: MemberReport) -> Text:
+    if report.reachable and report.error in READ_TIMEOUTS:
+        return say("It answers, but its reads time out: it cannot reach a quorum.")
+    return quote(report.error)
 
 
 def _exit_code(instance: ObservedInstance | None) -> int | None:

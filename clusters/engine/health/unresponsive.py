@@ -4,6 +4,7 @@ from typing import Any
 
 from clusters.core.health.detection import describe_port_holders
 from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import FROZEN
 from clusters.core.observed import (
     NO_ANSWER,
     MemberReport,
@@ -38,12 +39,12 @@ def diagnose_unresponsive_member(
     if report.error != NO_ANSWER or not is_running or not is_peer_silent:
         return {}
     return _build_facts(
-        "frozen",
+        FROZEN,
         say(
             "It is running but does not answer on any of its ports. The process is "
             "frozen, or the machine is overloaded."
         ),
-        say("Resume it (kill -CONT, docker unpause), or restart it."),
+        say("Resume the member with kill -CONT or docker unpause, or restart it."),
     )
 
 

@@ -16,7 +16,7 @@ from typing import Self
 from django.db.models.functions import Now
 
 from clusters.core.etcd.access import Credentials
-from clusters.core.health.status import ClusterState
+from clusters.core.health.status import FROZEN, ClusterState
 from clusters.core.observed import (
     NO_ANSWER,
     ObservedCluster,
@@ -163,7 +163,7 @@ def run(
     needs_diagnosis = (
         facts["serving"] != start.previous.get("serving")
         or facts["found_id"]
-        or any(member.code not in {"", "frozen"} for member in result.members)
+        or any(member.code not in {"", FROZEN} for member in result.members)
     )
     return None if needs_diagnosis else result
 

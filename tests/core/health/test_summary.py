@@ -198,3 +198,14 @@ def test_a_cluster_serves_exactly_as_long_as_its_majority_does(size, data):
     assert serves == (serving > size / 2)
     assert (summary.state == ClusterState.HEALTHY) == (down == 0)
     assert bool(summary.do) == bool(summary.why) == (down > 0)
+
+
+def test_frozen_members_and_timed_out_reads_are_described_plainly():
+    members = [
+        MemberHealth(name="etcd1", status=STARTED, error="cancelled"),
+        MemberHealth(name="etcd2", status=UNREACHABLE, cause="frozen"),
+        MemberHealth(name="etcd3", status=UNREACHABLE, cause="frozen"),
+    ]
+    summary = summarize_health(members)
+    assert "etcd1 (reads time out), etcd2 (does not answer)" in str(summary.why)
+    assert str(summary.do).endswith("serve again. Resume or restart etcd2, etcd3.")
