@@ -63,7 +63,7 @@ CHECK_THREADS = 8
 class Checked(NamedTuple):
     """The outcome of a full health check."""
 
-    seen: ObservedCluster
+    observed: ObservedCluster
     has_started_repair: bool
 
 

@@ -92,12 +92,12 @@ class Check(NamedTuple):
 class EtcdProbes(NamedTuple):
     """The responses of a cluster's members, by member name.
 
-    `silent_peers` timed out on both the client port and the peer port. `proxies` holds
+    `hung` members timed out on both the client port and the peer port. `proxies` holds
     the results of `Connection.probe_proxy`.
     """
 
     reports: Mapping[str, MemberReport]
-    silent_peers: frozenset[str]
+    hung: frozenset[str]
     proxies: Mapping[str, bool | None]
 
 
@@ -182,12 +182,12 @@ def probe_etcd(
     reports = fresh_reports if has_all_reports else probe_members(spec, backends)
     return EtcdProbes(
         reports=reports,
-        silent_peers=silent_peers(etcd, {m.name: reports[m.name] for m in spec.peers}),
+        hung=find_hung_members(etcd, {m.name: reports[m.name] for m in spec.peers}),
         proxies={m.name: etcd.probe_proxy(m.name, PROBE_TIMEOUT) for m in spec.proxies},
     )
 
 
-def silent_peers(
+def find_hung_members(
     etcd: Connection, reports: Mapping[str, MemberReport]
 ) -> frozenset[str]:
     """Return the members that timed out and do not respond on the peer port either."""
@@ -222,11 +222,10 @@ def evaluate(
         if not report.reachable:
             facts |= _get_last_reported_id(row)
         instance = _instance(spec, member, observed)
-        is_peer_silent = row.name in probes.silent_peers
-        silence = diagnose_unresponsive_member(
-            member, report, instance, is_peer_silent=is_peer_silent
+        unresponsive = diagnose_unresponsive_member(
+            member, report, instance, peer_port_hangs=row.name in probes.hung
         )
-        facts |= silence or diagnose_down_member(row, status, instance, driver)
+        facts |= unresponsive or diagnose_down_member(row, status, instance, driver)
         facts |= diagnose_member_data(
             spec, member, observed, hands_off=cluster.hands_off
         )

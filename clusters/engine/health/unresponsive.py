@@ -21,7 +21,7 @@ def diagnose_unresponsive_member(
     report: MemberReport,
     instance: ObservedInstance | None,
     *,
-    is_peer_silent: bool,
+    peer_port_hangs: bool,
 ) -> dict[str, Any]:
     """Return the diagnosis of a member whose port is taken or whose process is frozen.
 
@@ -36,7 +36,7 @@ def diagnose_unresponsive_member(
             say("Stop it, or move it to another port. The member needs this port."),
         )
     is_running = instance is not None and instance.state == RunState.RUNNING
-    if report.error != NO_ANSWER or not is_running or not is_peer_silent:
+    if report.error != NO_ANSWER or not is_running or not peer_port_hangs:
         return {}
     return _build_facts(
         FROZEN,

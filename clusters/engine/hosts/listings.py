@@ -32,9 +32,9 @@ def list_host(driver: Driver, installation: str) -> Listing | None:
     except BackendError:
         return None
     return Listing(
-        instances={seen.id: seen for seen in instances},
-        volumes={seen.id: seen for seen in volumes},
-        networks={seen.id: seen for seen in networks},
+        instances={found.id: found for found in instances},
+        volumes={found.id: found for found in volumes},
+        networks={found.id: found for found in networks},
     )
 
 

@@ -163,7 +163,7 @@ class Monitor:
             if checked is None or Observation.began_at(cluster_id) < due.start.time:
                 return
             count = self._cluster_count
-            if baseline := Baseline.from_full_check(due, checked.seen, count):
+            if baseline := Baseline.from_full_check(due, checked.observed, count):
                 self._baselines[cluster_id] = baseline
 
         self._baselines.pop(cluster_id, None)

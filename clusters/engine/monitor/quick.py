@@ -49,16 +49,16 @@ class Baseline:
 
     spec: ClusterSpec
     generation: int
-    seen: ObservedCluster
+    observed: ObservedCluster
     signature: int
     expires_at: float
 
     @classmethod
     def from_full_check(
-        cls, due: "DueCluster", seen: ObservedCluster, cluster_count: int
+        cls, due: "DueCluster", observed: ObservedCluster, cluster_count: int
     ) -> Self | None:
         """Return the baseline, or None if the cluster needs full checks."""
-        spec, hosts = due.spec, seen.hosts.values()
+        spec, hosts = due.spec, observed.hosts.values()
         states = [instance.state for host in hosts for instance in _instances(host)]
         if (
             states != [RunState.RUNNING] * (len(spec.members) + spec.has_own_dns)
@@ -72,8 +72,8 @@ class Baseline:
         return cls(
             spec=spec,
             generation=due.start.generation,
-            seen=seen,
-            signature=full_check.instance_signature(seen),
+            observed=observed,
+            signature=full_check.instance_signature(observed),
             expires_at=now + seconds - (now + offset) % seconds,
         )
 
@@ -151,14 +151,14 @@ def run(
     """
     drivers = {name: wiring.driver_for(host) for name, host in due.hosts.items()}
     with network_call():
-        if not _are_hosts_unchanged(due, baseline.seen, drivers, listings, max_age):
+        if not _are_hosts_unchanged(due, baseline.observed, drivers, listings, max_age):
             return None
         probes = _probe(due, channels)
     if probes is None:
         return None
     start = replace(due.start, is_quick=True)
     check = full_check.Check(due.cluster, due.spec, due.members, drivers, start)
-    result = full_check.evaluate(check, baseline.seen, probes)
+    result = full_check.evaluate(check, baseline.observed, probes)
     facts = result.observation.facts
     needs_diagnosis = (
         facts["serving"] != start.previous.get("serving")
@@ -170,17 +170,19 @@ def run(
 
 def _are_hosts_unchanged(
     due: DueCluster,
-    seen: ObservedCluster,
+    observed: ObservedCluster,
     drivers: Mapping[str, Driver],
     listings: ListingCache,
     max_age: float,
 ) -> bool:
-    """Compare `seen` with listings that are newer than the last full check."""
+    """Compare `observed` with listings that are newer than the last full check."""
     now = due.start.time
     oldest = max(now - max_age, due.start.last_full_check)
     for name, driver in drivers.items():
-        listing = listings.get(name, driver, seen.installation, now=now, oldest=oldest)
-        host = seen.hosts[name]
+        listing = listings.get(
+            name, driver, observed.installation, now=now, oldest=oldest
+        )
+        host = observed.hosts[name]
         if listing is None or not _is_unchanged(due.spec, host, listing, driver):
             return False
     return True
@@ -236,4 +238,5 @@ def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | No
         for report in reports.values()
     ):
         return None
-    return full_check.EtcdProbes(reports, full_check.silent_peers(etcd, reports), {})
+    hung = full_check.find_hung_members(etcd, reports)
+    return full_check.EtcdProbes(reports, hung, {})
