@@ -249,9 +249,10 @@ def instance_signature(observed: ObservedCluster) -> int:
 
 
 def _get_last_reported_id(row: Member) -> dict[str, Any]:
-    """Return the stored `id` fact. A replacement or restore deletes it."""
+    """Return the stored ID as `last_id`; only a member that answers has an `id`."""
     stored = Observation.objects.filter(member=row).first()
-    return {"id": stored.facts["id"]} if stored and "id" in stored.facts else {}
+    facts = stored.facts if stored else {}
+    return {"last_id": facts.get("id") or facts.get("last_id", "")}
 
 
 def _stopped_by_user_facts(row: Member) -> dict[str, Any]:

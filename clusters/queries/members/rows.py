@@ -125,7 +125,7 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
     observation: Observation | None = getattr(member, "observation", None)
     facts: dict[str, Any] = observation.facts if observation else {}
     planned = spec.member(member.name)
-    reported_id = facts.get("id", "")
+    reported_id = facts.get("id") or facts.get("last_id", "")
     return MemberRow(
         name=member.name,
         id=reported_id or as_hex_or_empty(spec.member_id(planned)),
