@@ -65,6 +65,15 @@ class KeyedThreadPool:
         with self._lock:
             return self._idle.wait_for(self._is_idle, timeout)
 
+    def backlog(self) -> int:
+        """Return the number of queued jobs, except those behind jobs that hang."""
+        with self._lock:
+            return sum(
+                len(queue)
+                for key, queue in self._queues.items()
+                if self._running[key] <= self._limits.active_per_key
+            )
+
     def _is_idle(self) -> bool:
         return not self._queues and not self._running
 

@@ -48,6 +48,9 @@ _CLEAN_UP_SECONDS = 60.0
 _MIN_BATCH = 10
 # A tick claims this multiple of its even share, so that a backlog shrinks.
 _BATCH_HEADROOM = 1.25
+# Periodic full checks that may run at once. Further clusters get a quick check instead
+# of waiting: on a saturated CPU their queue would grow without limit.
+MAX_PERIODIC_CHECKS = 4
 
 _Row = TypeVar("_Row", bound=Model)
 
@@ -67,6 +70,7 @@ class Monitor:
         self._general_pool = KeyedThreadPool(GENERAL_POOL)
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
+        self._periodic: set[uuid.UUID] = set()
         self._results: deque[CheckResult] = deque()
         self._last_run: dict[Hashable, float] = {}
         self._cluster_count = 0
@@ -114,20 +118,28 @@ class Monitor:
 
     def _start_due_clusters(self) -> None:
         share = self._cluster_count * TICK_SECONDS / self._interval
-        limit = _MIN_BATCH + int(_BATCH_HEADROOM * share)
+        # A monitor that falls behind leaves the rest to other workers.
+        spare = int(_BATCH_HEADROOM * share) - self._healthy_pool.backlog()
+        limit = _MIN_BATCH + max(spare, 0)
         claimed = claims.claim_due(limit, self._interval - TICK_SECONDS / 2)
         requested = {claim.cluster_id for claim in claimed if claim.is_requested}
         if not (waiting := {claim.cluster_id for claim in claimed} - self._running):
             return
+        self._periodic &= self._running
         for due in quick.load(waiting):
-            cluster_id = due.cluster.pk
-            self._running.add(cluster_id)
-            baseline = self._baselines.get(cluster_id)
-            is_requested = cluster_id in requested
-            if baseline and not is_requested and due.allows_quick_check(baseline):
-                self._start_quick(due, baseline)
-            else:
-                self._start_full(due, is_requested=is_requested)
+            self._start(due, is_requested=due.cluster.pk in requested)
+
+    def _start(self, due: DueCluster, *, is_requested: bool) -> None:
+        cluster_id = due.cluster.pk
+        self._running.add(cluster_id)
+        baseline = self._baselines.get(cluster_id)
+        if is_requested or not baseline or not due.allows_quick_check(baseline):
+            self._start_full(due, is_requested=is_requested)
+        elif baseline.is_expired and len(self._periodic) < MAX_PERIODIC_CHECKS:
+            self._periodic.add(cluster_id)
+            self._start_full(due, is_requested=False)
+        else:
+            self._start_quick(due, baseline)
 
     def _start_quick(self, due: DueCluster, baseline: Baseline) -> None:
         check = partial(self._check_quickly, due, baseline)
@@ -226,7 +238,7 @@ class Monitor:
 
     def _clean_up(self) -> None:
         for cluster_id, baseline in self._baselines.copy().items():
-            if baseline.is_expired:
+            if baseline.is_obsolete:
                 self._baselines.pop(cluster_id, None)
         self.channels.close_idle()
         StateTransition.delete_expired()

@@ -79,7 +79,13 @@ class Baseline:
 
     @property
     def is_expired(self) -> bool:
+        """Return whether the periodic full check is due."""
         return time.monotonic() >= self.expires_at
+
+    @property
+    def is_obsolete(self) -> bool:
+        """Return whether the full check must not be postponed any longer."""
+        return time.monotonic() >= self.expires_at + MAX_BASELINE_SECONDS
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -104,7 +110,7 @@ class DueCluster:
         """
         stored = self.start.previous
         return (
-            not baseline.is_expired
+            not baseline.is_obsolete
             and stored.get("instances") == baseline.signature
             and not any(stored.get(name) for name in ("drift", "odd", "outdated"))
             and self.start.last_full_check <= self.start.time

@@ -115,6 +115,21 @@ def test_a_quick_check_notices_a_revision_that_went_back(
     assert queries.cluster_page("a").went_back
 
 
+def test_postponed_full_checks_are_replaced_by_quick_ones(
+    create, finish, run_round, monkeypatch
+):
+    for name in "abc":
+        finish(create(name, size=1))
+    run_round()
+    before = max(stored(name).seen_at for name in "abc")
+    monkeypatch.setattr(quick.Baseline, "is_expired", True)
+    monkeypatch.setattr(loop, "MAX_PERIODIC_CHECKS", 1)
+    full = calls_of(monkeypatch, full_check, "observe_cluster")
+    run_round()
+    assert len(full) == 1
+    assert min(stored(name).seen_at for name in "abc") > before
+
+
 @pytest.mark.parametrize("reason", ["expired", "restarted", "changed", "clock"])
 def test_an_outdated_baseline_is_not_used(cluster, run_round, monkeypatch, reason):
     if reason == "expired":

@@ -66,3 +66,16 @@ def test_a_job_that_fails_stops_no_other(caplog):
     assert pool.wait(TIMEOUT_SECONDS)
     assert done
     assert "ZeroDivisionError" in caplog.text
+
+
+def test_the_backlog_omits_jobs_behind_ones_that_hang(release):
+    busy, hung, started = pool_with(3600), pool_with(0.01), []
+
+    def wait():
+        started.append(1)
+        release.wait(TIMEOUT_SECONDS)
+
+    for pool in [busy, hung] * 5:
+        pool.submit("key", wait)
+    until(lambda: len(started) == 1 + 3)
+    assert (busy.backlog(), hung.backlog()) == (4, 0)
