@@ -27,7 +27,7 @@ class HostCapabilities:
     # Members always run on the panel's own machine.
     local: bool
     # A host of this kind is on the panel's machine if its address is empty or a socket.
-    local_by_socket: bool
+    socket_is_local: bool
     # Inspecting a volume shows whether it holds data, without its instance.
     readable_volumes: bool
 
@@ -40,7 +40,7 @@ PROCESS_HOST = HostCapabilities(
     restarts_members=False,
     resource_limits=False,
     local=True,
-    local_by_socket=False,
+    socket_is_local=False,
     readable_volumes=True,
 )
 DOCKER_HOST = HostCapabilities(
@@ -51,7 +51,7 @@ DOCKER_HOST = HostCapabilities(
     restarts_members=True,
     resource_limits=True,
     local=False,
-    local_by_socket=True,
+    socket_is_local=True,
     readable_volumes=False,
 )
 MEMORY_HOST = HostCapabilities(
@@ -62,6 +62,6 @@ MEMORY_HOST = HostCapabilities(
     restarts_members=True,
     resource_limits=True,
     local=False,
-    local_by_socket=False,
+    socket_is_local=False,
     readable_volumes=False,
 )

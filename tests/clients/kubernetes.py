@@ -88,7 +88,7 @@ def api_server(folder: Path, endpoints: list[str]) -> Iterator[ApiServer]:
         until(
             lambda: process.poll() or server.request("GET", "/readyz")[0] == 200,
             300,
-            tell=lambda: log.read_text()[-3000:],
+            explain=lambda: log.read_text()[-3000:],
         )
         assert process.poll() is None, log.read_text()[-3000:]
         yield server

@@ -69,13 +69,13 @@ def assert_patroni_follows_etcd(postgres, members, work_mem):
     change = {"postgresql": {"parameters": {"work_mem": work_mem}}}
     until(
         lambda: primary.request("PATCH", "/config", change) == 200,
-        tell=primary.last_lines,
+        explain=primary.last_lines,
     )
 
     def settings():
         return {s.execute("SHOW work_mem").fetchone()[0] for _, s in postgres}
 
-    until(lambda: settings() == {work_mem}, tell=replica.last_lines)
+    until(lambda: settings() == {work_mem}, explain=replica.last_lines)
     for node, _ in postgres:
         node.await_role(node.name)
     assert [value for value, _ in read(members, LEADER_KEY)] == [b"primary"]

@@ -41,7 +41,7 @@ def operate(driven, name, path, body=None):
         answers.append(driven.ask("POST", f"/clusters/{name}/{path}/", body))
         return answers[-1][0] != 409
 
-    until(is_free, tell=lambda: answers[-1], max_interval=2)
+    until(is_free, explain=lambda: answers[-1], max_interval=2)
     status, answer = answers[-1]
     assert status == 202, answer
     driven.succeeded(answer["operation"])
@@ -68,7 +68,7 @@ def test_stored_snapshots_outlive_a_new_one(driven, backups):
     assert new not in backups["snapshots"]
     until(
         lambda: driven.get(f"/snapshots/{new}/")["places"] == ["offsite"],
-        tell=lambda: driven.get("/places/offsite/"),
+        explain=lambda: driven.get("/places/offsite/"),
         max_interval=2,
     )
 

@@ -101,7 +101,9 @@ class PanelClient:
             progress = self.operation(pk)
             return progress if progress["finished_at"] else None
 
-        return until(over, seconds, tell=lambda: self.operation(pk), max_interval=0.6)
+        return until(
+            over, seconds, explain=lambda: self.operation(pk), max_interval=0.6
+        )
 
     def succeeded(self, pk: str, seconds: float = OPERATION_SECONDS) -> Any:
         progress = self.ended(pk, seconds)

@@ -40,7 +40,7 @@ def _check_writes(world: World, *, is_promised: bool) -> None:
     writer = world.writer
     until(
         lambda: writer.work() or writer.is_out_of_space,
-        tell=lambda: f"the cluster accepts no writes: {writer.error}",
+        explain=lambda: f"the cluster accepts no writes: {writer.error}",
     )
     if writer.is_out_of_space and is_promised:
         raise GuaranteeError(5, f"it succeeded, but writes fail: {writer.error}")
@@ -60,7 +60,7 @@ def _check_watch(world: World) -> None:
         what = f"a watch at revision {watcher.revision} missed events without an error"
         return str(GuaranteeError(2, f"{what}: {summarize_keys(differing())}"))
 
-    until(lambda: not differing(), tell=describe)
+    until(lambda: not differing(), explain=describe)
 
 
 def _check_members(world: World) -> None:

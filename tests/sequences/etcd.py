@@ -97,4 +97,4 @@ def call(endpoint: str, work: Callable[[Connection], Result]) -> Result:
             if connection is not None:
                 connection.close()
 
-    return until(attempt, tell=lambda: f"{endpoint} does not serve: {errors[-1]}")[0]
+    return until(attempt, explain=lambda: f"{endpoint} does not serve: {errors[-1]}")[0]

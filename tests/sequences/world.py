@@ -110,7 +110,7 @@ class World:
         for _ in range(count):
             until(
                 lambda: self.writer.put(prefix, value),
-                tell=lambda: f"the cluster accepts no writes: {self.writer.error}",
+                explain=lambda: f"the cluster accepts no writes: {self.writer.error}",
             )
 
     def acknowledged(self) -> Keys:

@@ -25,7 +25,7 @@ NEVER = threading.Event()
 def until(
     condition,
     seconds=TIMEOUT_SECONDS,
-    tell=lambda: "it did not happen in time",
+    explain=lambda: "it did not happen in time",
     *,
     max_interval=0.4,
 ):
@@ -36,7 +36,7 @@ def until(
     """
     end, pause = time.monotonic() + seconds, 0.02
     while not (result := condition()):
-        assert time.monotonic() < end, tell()
+        assert time.monotonic() < end, explain()
         NEVER.wait(pause)
         pause = min(1.4 * pause, max_interval)
     return result

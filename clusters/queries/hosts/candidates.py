@@ -60,7 +60,7 @@ def machine_key(host: Host) -> str:
     """
     capabilities = HostKind(host.kind).capabilities
     local = capabilities.local or (
-        capabilities.local_by_socket
+        capabilities.socket_is_local
         and (not host.address or host.address.startswith(("unix://", "npipe://")))
     )
     return "" if local else host.address or host.name

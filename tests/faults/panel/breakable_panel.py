@@ -102,7 +102,7 @@ class BreakablePanel(PanelClient):
             assert not row["finished_at"], row
             return not (self.folder / failpoint).exists()
 
-        until(came, TIMEOUT, tell=lambda: self.rows.all_of(operation))
+        until(came, TIMEOUT, explain=lambda: self.rows.all_of(operation))
         return until(lambda: self.holder(operation))
 
     def let_go(self, failpoint: str) -> None:

@@ -72,7 +72,7 @@ def wait_for_note(driven, name, code, words=""):
         texts = [n["what"] for n in health["notes"] if n["code"] == code]
         return health["state"] == "healthy" and any(words in what for what in texts)
 
-    until(found, 60, tell=lambda: driven.get(f"/clusters/{name}/")["verdict"])
+    until(found, 60, explain=lambda: driven.get(f"/clusters/{name}/")["verdict"])
 
 
 @pytest.fixture

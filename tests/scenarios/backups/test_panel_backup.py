@@ -68,7 +68,7 @@ def definition(driven, name):
         page = driven.get(f"/clusters/{name}/")
         return page["verdict"]["state"] == "healthy" and not page["drift"] and page
 
-    page = until(healthy, tell=lambda: driven.get(f"/clusters/{name}/"))
+    page = until(healthy, explain=lambda: driven.get(f"/clusters/{name}/"))
     return {key: page[key] for key in (*SETTINGS, "cluster_id", "endpoints")}
 
 

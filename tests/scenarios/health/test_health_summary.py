@@ -86,7 +86,7 @@ def wait_for_health(driven, name, condition, seconds=REPORT_SECONDS):
         found = page(driven, name)
         return found if condition(found["verdict"]) else None
 
-    return until(poll_once, seconds, tell=lambda: page(driven, name))
+    return until(poll_once, seconds, explain=lambda: page(driven, name))
 
 
 def run(line, command):

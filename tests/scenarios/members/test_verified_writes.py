@@ -53,7 +53,7 @@ def next_step(driven, name, action_code):
         return driven.get(f"/clusters/{name}/")["next_act"] or {}
 
     return until(
-        lambda: (found := act()).get("offer") == action_code and found, tell=act
+        lambda: (found := act()).get("offer") == action_code and found, explain=act
     )
 
 

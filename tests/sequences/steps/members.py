@@ -47,7 +47,7 @@ def align(world: World, _: str) -> None:
     call(other, remove_member)
     until(
         lambda: world.rest.get(world.path())["can_align"],
-        tell=lambda: "the panel does not offer to align the members",
+        explain=lambda: "the panel does not offer to align the members",
     )
     world.change("align/")
     _require_size(world, len(listed))
