@@ -265,12 +265,12 @@ CLUSTER_ACTIONS = (
             ),
         ),
         page=PageText(
-            title=say("Restore the members of {name}?"),
+            title=say("Sync the members of {name}?"),
             description=say(
                 "If etcd's member list was changed outside the panel, the cluster "
                 "gets its configured members back."
             ),
-            button=say("Restore the members"),
+            button=say("Sync the members"),
             footnote=_DATA_KEPT,
         ),
         pages_by_flag={
