@@ -109,7 +109,7 @@ def shown_endpoints(page):
 
 def wait_for_writes(writer):
     before = len(writer.kept)
-    until(lambda: len(writer.kept) > before + 1, tell=lambda: "writes fail")
+    until(lambda: len(writer.kept) > before + 1, explain=lambda: "writes fail")
 
 
 def test_cluster_survives_its_leaders_machine_and_is_drained_to_a_fourth(tab, machines):

@@ -38,7 +38,7 @@ class Machines(Processes):
             hosts = [rest.get(f"/hosts/{machine.name}/") for machine in self.machines]
             return [host for host in hosts if not host["usable"]]
 
-        until(lambda: not unusable(), tell=unusable, max_interval=1.0)
+        until(lambda: not unusable(), explain=unusable, max_interval=1.0)
 
     def placement(self) -> dict[str, Any]:
         return {"hosts": [machine.name for machine in self.machines[:3]]}

@@ -74,7 +74,8 @@ class Site:
     def wait_usable(self, host: str) -> Any:
         path = f"/hosts/{host}/"
         until(
-            lambda: self.client.get(path)["usable"], tell=lambda: self.client.get(path)
+            lambda: self.client.get(path)["usable"],
+            explain=lambda: self.client.get(path),
         )
         return self.client.get(path)
 
@@ -139,7 +140,7 @@ class Site:
             cluster.update(self.client.get(f"/clusters/{name}/"))
             return cluster["verdict"]["state"] == "healthy" and not cluster["operation"]
 
-        until(is_healthy, tell=lambda: cluster["verdict"], max_interval=0.6)
+        until(is_healthy, explain=lambda: cluster["verdict"], max_interval=0.6)
         return cluster
 
     @contextmanager
@@ -157,7 +158,7 @@ class Site:
             until(lambda: writer.kept)
             yield writer
             before = len(writer.kept)
-            until(lambda: len(writer.kept) > before, tell=lambda: "writes fail")
+            until(lambda: len(writer.kept) > before, explain=lambda: "writes fail")
 
     def assert_nothing_left(self, name: str = "") -> None:
         """Assert that no machine that is on has anything of this or any cluster."""
@@ -259,4 +260,4 @@ def find_missing_keys(writer: ContinuousWriter) -> set[str]:
                 return (writer.missing(endpoint),)
         return None
 
-    return until(read, tell=lambda: f"none of {writer.endpoints} serves reads")[0]
+    return until(read, explain=lambda: f"none of {writer.endpoints} serves reads")[0]

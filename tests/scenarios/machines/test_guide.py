@@ -19,7 +19,7 @@ def test_cluster_survives_its_leaders_engine_and_is_drained_to_a_fourth(site):
     with site.writing(name) as writer:
         leader.power_off()
         before = len(writer.kept)
-        until(lambda: len(writer.kept) > before + 1, tell=lambda: "writes fail")
+        until(lambda: len(writer.kept) > before + 1, explain=lambda: "writes fail")
         path = f"/clusters/{name}/"
         until(lambda: site.client.get(path)["verdict"]["state"] == "degraded")
         leader.power_on()

@@ -12,7 +12,7 @@ def wait_for_code(site, name, code):
     path = f"/hosts/{name}/"
     until(
         lambda: site.client.get(path)["code"] == code,
-        tell=lambda: site.client.get(path),
+        explain=lambda: site.client.get(path),
     )
     return site.client.get(path)
 

@@ -23,7 +23,7 @@ def wait_for(site, name, condition):
     def describe():
         return cluster["verdict"], cluster["warnings"], cluster["members"]
 
-    until(is_met, SECONDS, tell=describe, max_interval=0.6)
+    until(is_met, SECONDS, explain=describe, max_interval=0.6)
     return cluster
 
 
