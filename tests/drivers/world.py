@@ -169,7 +169,7 @@ class World:
     def keep_image(self, reference: str) -> None:
         self._send_control("keep_image", reference)
 
-    def publish_image(
+    def offer_image(
         self,
         reference: str,
         *,
@@ -179,7 +179,7 @@ class World:
         code: str = "",
     ) -> None:
         """Make an image pullable: in layers over time, stalling halfway, or failing."""
-        self._send_control("publish_image", reference, layers, seconds, stall, code)
+        self._send_control("offer_image", reference, layers, seconds, stall, code)
 
     # Foreign objects and host state
 

@@ -269,7 +269,7 @@ class FailpointRuns:
 
     def _prepare_world(self):
         for image in (*IMAGES, DNS_IMAGE):
-            self.world.publish_image(image)
+            self.world.offer_image(image)
         self.world.put_panel_inside()
         self.world.add_network(FOREIGN_NAME)
         self.world.add_volume(FOREIGN_NAME)

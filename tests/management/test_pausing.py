@@ -9,7 +9,7 @@ def test_failing_upgrade_is_paused_rolled_back_resumed_and_cancelled(
     manage, create, worker, world
 ):
     for release in (OLD, NEW):
-        world.publish_image(f"quay.io/coreos/etcd:v{release}")
+        world.offer_image(f"quay.io/coreos/etcd:v{release}")
     assert create("--version", OLD, "--wait").code == 0
     world.die_on_start("a-etcd1", ["it died"])
     world.die_on_start("a-etcd2", ["it died"])

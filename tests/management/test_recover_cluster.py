@@ -32,7 +32,7 @@ def test_recovery_moves_to_another_host_once_accepted(away, manage):
     done = manage("recover_cluster", "a", "--confirm", "a", "--wait", *accept)
     assert (done.code, done.err) == (0, "")
     assert "a is serving again." in done.out
-    assert "The snapshot of " in done.out
+    assert "All members now serve the snapshot of " in done.out
     assert (
         "world is unreachable. Its old members will be stopped when it returns."
         in done.out

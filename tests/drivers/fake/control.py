@@ -95,7 +95,7 @@ class Control:
         with self.pretence.lock:
             self.engine.images[reference] = ""
 
-    def publish_image(self, reference: str, *how: Any) -> None:
+    def offer_image(self, reference: str, *how: Any) -> None:
         self.pretence.offers[reference] = PullBehavior(*how)
 
     def add_network(self, name: str, labels: dict[str, str], subnet: str = "") -> None:

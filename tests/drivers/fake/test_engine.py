@@ -135,7 +135,7 @@ def test_missing_socket_counts_as_an_unreachable_engine(tmp_path):
 
 
 def test_pull_reports_progress_and_adds_the_image(driver, world):
-    world.publish_image(ABSENT, layers=4)
+    world.offer_image(ABSENT, layers=4)
     reports = []
     driver.pull_image(ABSENT, reports.append, lambda: False)
     assert reports[-1]["layers_done"] == reports[-1]["layers"] == 4
@@ -151,14 +151,14 @@ def test_pull_of_an_unknown_image_fails(driver):
 
 def test_stalled_pull_times_out(world):
     driver = MemoryDriver(world.socket, stall_seconds=0.3)
-    world.publish_image(ABSENT, stall=True)
+    world.offer_image(ABSENT, stall=True)
     error = get_error(driver.pull_image, ABSENT, lambda _: None, lambda: False)
     assert error.code == "pull_stalled"
     assert driver.find_image(ABSENT) is None
 
 
 def test_stopped_pull_returns_without_an_error(driver, world):
-    world.publish_image(ABSENT, stall=True)
+    world.offer_image(ABSENT, stall=True)
     before = monotonic()
     driver.pull_image(ABSENT, lambda _: None, lambda: monotonic() - before > 0.1)
     assert driver.find_image(ABSENT) is None

@@ -329,7 +329,7 @@ PUBLIC = {"bootstrap": "discovery_public", "version": "3.6.17"}
 
 @pytest.fixture
 def image(world):
-    world.publish_image("quay.io/coreos/etcd:v3.6.17")
+    world.offer_image("quay.io/coreos/etcd:v3.6.17")
 
 
 @pytest.mark.usefixtures("image")

@@ -72,7 +72,7 @@ def test_successful_discovery_marks_the_token_used(
     if protocol:
         create_store(protocol=protocol)
     for version in ("3.4.45", "3.5.36", "3.6.17"):
-        world.publish_image(f"quay.io/coreos/etcd:v{version}")
+        world.offer_image(f"quay.io/coreos/etcd:v{version}")
     progress = finish(create(**asked))
     assert progress.state == "succeeded", progress
     row = token()

@@ -204,7 +204,7 @@ def test_recreated_member_keeps_its_fixed_address(named, world, finish):
 
 @pytest.fixture
 def with_proxy(create, create_store, finish, world):
-    world.publish_image("quay.io/coreos/etcd:v3.5.36")
+    world.offer_image("quay.io/coreos/etcd:v3.5.36")
     create_store()
     made = create(bootstrap="discovery_v2", version="3.5.36", extra_members=1)
     assert finish(made).state == "succeeded"

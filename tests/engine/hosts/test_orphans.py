@@ -35,7 +35,7 @@ def unstarted(host, world):
     labels = object_labels(
         installation=Installation.mark(), cluster="gone", operation="x", fence=1
     )
-    world.publish_image(IMAGE)
+    world.offer_image(IMAGE)
     driver = wiring.driver_for(host)
     driver.pull_image(IMAGE, lambda numbers: None, lambda: False)
     driver.create_network("gone-net", labels)

@@ -50,7 +50,7 @@ def test_later_members_get_the_same_settings(cluster, change, world):
 
 
 def test_new_image_is_pulled_before_any_member_stops(cluster, change, world):
-    world.publish_image(MIRROR)
+    world.offer_image(MIRROR)
     before = len(world.calls())
     done = change("configure", container={"image": MIRROR})
     assert done.state == "succeeded", done
@@ -63,7 +63,7 @@ def test_new_image_is_pulled_before_any_member_stops(cluster, change, world):
 def test_failed_member_rolls_back_the_whole_change(cluster, change, world):
     change("lead", "etcd1")
     first = get_spec_hashes(world)["a-etcd1"]
-    world.publish_image(MIRROR)
+    world.offer_image(MIRROR)
     world.die_on_start("a-etcd3", ["killed"])
     change_request = {"memory": "64m", "image": MIRROR}
     assert change("configure", container=change_request).state == "failed"

@@ -102,7 +102,7 @@ def test_only_member_cannot_be_replaced(create, finish, world):
 
 
 def test_etcd_3_4_rejects_replacement_while_a_member_is_down(create, finish, world):
-    world.publish_image("quay.io/coreos/etcd:v3.4.45")
+    world.offer_image("quay.io/coreos/etcd:v3.4.45")
     finish(create(size=5, version="3.4.45"))
     world.remove("a-etcd3")
     lose_member(world)

@@ -22,7 +22,7 @@ def begin(form, world):
 
     def ask(version=OLD, **wanted):
         for release in ("3.4.45", "3.5.30", "3.6.10", OLD, NEW, NEWEST):
-            world.publish_image(f"quay.io/coreos/etcd:v{release}")
+            world.offer_image(f"quay.io/coreos/etcd:v{release}")
         return form(version=version, **wanted)
 
     return ask

@@ -49,7 +49,7 @@ def test_running_create_is_cancelled_and_rolled_back(create, finish, world):
 
 
 def test_stalled_pull_is_cancelled_promptly(create, finish, world):
-    world.publish_image("quay.io/coreos/etcd:v3.4.45", stall=True)
+    world.offer_image("quay.io/coreos/etcd:v3.4.45", stall=True)
     operation = create(version="3.4.45")
     worker = start_in_a_thread(operation)
     until(lambda: operation.steps.filter(kind="pull_image", state="running"))

@@ -123,7 +123,7 @@ def test_retry_keeps_the_addresses_of_the_existing_network(
     create, finish, monkeypatch, world
 ):
     for image in (*IMAGES, DNS_IMAGE):
-        world.publish_image(image)
+        world.offer_image(image)
     zone = DiscoveryRequest(domain="ex.test")
     operation = create(version="3.5.36", bootstrap="dns_srv", discovery=zone)
     monkeypatch.setitem(failpoints._ARMED, "create_dns.before_intent", "raise")

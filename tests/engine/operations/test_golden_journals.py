@@ -59,7 +59,7 @@ def mode(request):
 def planned(create, create_store, world, monkeypatch, mode):
     """Return a function that creates a planned operation whose worker has left."""
     for image in ("quay.io/coreos/etcd:v3.5.36", "coredns/coredns:1.14.0"):
-        world.publish_image(image)
+        world.offer_image(image)
     if mode == "discovery_v2":
         create_store()
 

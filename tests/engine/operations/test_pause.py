@@ -35,7 +35,7 @@ def begin(arrange, create, finish, world):
 
     def make():
         for release in (OLD, NEW):
-            world.publish_image(f"quay.io/coreos/etcd:v{release}")
+            world.offer_image(f"quay.io/coreos/etcd:v{release}")
         assert finish(create(version=OLD)).state == "succeeded"
         observe_cluster()
         lead = actions.change_members(

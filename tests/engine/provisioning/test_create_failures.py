@@ -111,7 +111,7 @@ def test_existing_network_is_used_and_not_deleted(create, finish, delete, world)
 
 
 def test_failed_image_pull_leaves_nothing(create, finish, world):
-    world.publish_image("quay.io/coreos/etcd:v3.4.45", code="image_not_found")
+    world.offer_image("quay.io/coreos/etcd:v3.4.45", code="image_not_found")
     progress = finish(create(version="3.4.45"))
     assert (progress.state, progress.code) == ("failed", "image_not_found")
     assert nothing_is_left(world)

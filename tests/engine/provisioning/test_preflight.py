@@ -115,14 +115,14 @@ def test_version_compatibility_is_reported(check):
 
 
 def test_end_of_life_release_is_noted(check, world):
-    world.publish_image("quay.io/coreos/etcd:v3.4.45")
+    world.offer_image("quay.io/coreos/etcd:v3.4.45")
     view = check(version="3.4.45")
     assert find_line(view, "release_end_of_life").level == "note"
     assert not view.blocked
 
 
 def test_release_newer_than_the_panel_is_noted(check, world):
-    world.publish_image("quay.io/coreos/etcd:v3.7.99")
+    world.offer_image("quay.io/coreos/etcd:v3.7.99")
     view = check(version="3.7.99")
     assert find_line(view, "release_newer").level == "note"
     assert "(3.7.4)" in find_line(view, "release_newer").text

@@ -131,7 +131,7 @@ def planned(case, server, world, create, finish, monkeypatch):
     monkeypatch.setattr(sweep, "ENGINE_GRACE_PERIOD", timedelta(0))
     server.record()
     for image in IMAGES:
-        world.publish_image(image)
+        world.offer_image(image)
     requests = Requests(world, create, finish)
     requests.done(create(version="3.6.17"))
     operation = requests.ask(case)
