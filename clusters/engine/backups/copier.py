@@ -18,7 +18,7 @@ from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
 from clusters.engine.backups.copy_index import CopyIndex
-from clusters.engine.backups.interruption import Interrupter
+from clusters.engine.backups.interruption import Interrupted, Interrupter
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Installation, Place, PlaceCopy, Snapshot
 from clusters.models.snapshot_capacity import get_keys_in_use
@@ -134,8 +134,10 @@ class SnapshotCopier:
             )
             for _chunk in self._pace.wrap(downloaded):
                 pass
-        except BackendError as error:
-            if error.code in DAMAGED_COPY_CODES or self._destination.rejects_checksums:
+        except (BackendError, Interrupted) as error:
+            code = error.code if isinstance(error, BackendError) else ""
+            # Without upload checksums, only a copy that was read back counts.
+            if code in DAMAGED_COPY_CODES or self._destination.rejects_checksums:
                 self._files.remove(manifest.key)
                 copy.delete()
             raise

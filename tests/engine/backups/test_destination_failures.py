@@ -187,6 +187,22 @@ def test_download_ignores_the_backoff_of_a_full_destination(nas, home):
     assert Snapshot.objects.get().is_here
 
 
+def test_an_interrupted_read_back_is_repeated(nas, home, monkeypatch):
+    Place.objects.update(rejects_checksums=True)
+    store_snapshot(home)
+    read_chunks, keys = SnapshotDestination.read_chunks, []
+
+    def interrupt_once(files, key):
+        keys.append(key)
+        if len(keys) == 1:
+            raise Interrupted
+        return read_chunks(files, key)
+
+    monkeypatch.setattr(SnapshotDestination, "read_chunks", interrupt_once)
+    sync_destinations()
+    assert PlaceCopy.objects.get().compared_at is not None
+
+
 def test_without_upload_checksums_every_copy_is_read_back(home, tmp_path):
     def no_checksums(request):
         is_refused = (
