@@ -170,7 +170,8 @@ def test_a_recovery_prefers_a_stopped_member_to_a_lagging_one(cluster, world, su
     driver.start_instance(driver.find_instance("a-etcd3").id)
     succeed(actions.recover_cluster(ACTOR, "a", confirm="a", accept=["can_return"]))
     assert get_revision("a") == 6
-    assert "data of etcd2 (keys: 5," in queries.recovery_report("a").saved
+    saved = queries.recovery_report("a").saved
+    assert saved.startswith("All members now serve the data of etcd2 (keys: 5,")
 
 
 def test_a_recovery_from_a_snapshot_does_not_bring_back_discarded_data(

@@ -65,8 +65,8 @@ def test_foreign_etcd_at_a_member_port_is_reported(cluster, override_probe):
     assert page.verdict.what == named
     assert (page.serving, page.drift, page.found_id) == (2, (), "")
     assert (page.members[0].status, page.members[0].why) == ("unreachable", named)
-    spec = cluster.to_spec()
-    assert page.members[0].id == f"{spec.member_id(spec.members[0]):x}"
+    own_id = f"{cluster.to_spec().member_id(first):x}"  # as it last reported it
+    assert (page.members[0].id, page.members[0].id_is_predicted) == (own_id, False)
     assert page.endpoints == tuple(f"127.0.0.1:{m.client_port}" for m in others)
     assert str(first.client_port) not in page.etcdctl
 
