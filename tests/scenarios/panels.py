@@ -14,6 +14,7 @@ import docker
 import docker.errors
 import psutil
 
+from clusters.core.etcd.topology import PEER_OFFSET
 from etcdpanel.home import ROOT
 from tests import dependencies
 from tests.ports import free_ports
@@ -133,7 +134,8 @@ class PanelClient:
 
 def ports(count: int = 3) -> dict[str, list[int]]:
     """Return free ports for a cluster, with spare ones after them for new members."""
-    half = count + SPARE_PORTS
+    # A new member's peer port is PEER_OFFSET above its client port.
+    half = max(count + SPARE_PORTS, PEER_OFFSET)
     both = sorted(free_ports(2 * half))
     return {"client_ports": both[:count], "peer_ports": both[half : half + count]}
 
