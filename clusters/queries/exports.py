@@ -66,7 +66,7 @@ def export_cluster(name: str, format_name: str) -> Export:
     media, write = _WRITERS[format_name]
     candidates = host_candidates()
     files: list[tuple[str, str]] = []
-    hosts = {}
+    hosts: dict[str, str] = {}
     for host in _get_target_hosts(spec, format_name):
         candidate = candidates.get(host or spec.hosts[0])
         written = write(spec, candidate.image_repository if candidate else "", host)

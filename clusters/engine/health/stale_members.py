@@ -110,10 +110,9 @@ def _find_members_of_deleted_clusters(
         state=OperationState.SUCCEEDED,
         created_at__gte=OuterRef("created_at"),
     )
+    creator_ids = set(filter(None, map(provenance.get_creator_id, members)))
     creators = Operation.objects.filter(
-        Exists(deletions),
-        cluster=None,
-        pk__in={provenance.get_creator_id(instance) for instance in members} - {None},
+        Exists(deletions), cluster=None, pk__in=creator_ids
     )
     deleted = dict(creators.values_list("pk", "cluster_name"))
     for instance in members:
