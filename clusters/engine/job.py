@@ -50,7 +50,7 @@ class Job:
     reports, and `scratch` holds values that this attempt got from outside. `formed`
     means the cluster has run before, so its members have data. `waited` is the seconds
     since the step began. `skips_unreachable` is set in a delete that does not wait for
-    unreachable hosts, and `creates` while a new cluster is being created.
+    unreachable hosts, and `is_creating_cluster` while a new cluster is being created.
     """
 
     spec: ClusterSpec
@@ -69,7 +69,7 @@ class Job:
     formed: bool = False
     waited: float = 0.0
     skips_unreachable: bool = False
-    creates: bool = False
+    is_creating_cluster: bool = False
 
     @property
     def driver(self) -> Driver:

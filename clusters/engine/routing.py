@@ -17,11 +17,11 @@ from clusters.models import Check, Host, Member, Operation
 
 def foreign_hosts() -> QuerySet[Host]:
     """Return the process hosts that this worker does not have."""
-    return Host.objects.filter(wiring.get_worker_identity().lacks)
+    return Host.objects.filter(wiring.get_worker_identity().foreign_hosts_filter)
 
 
 def own_hosts() -> QuerySet[Host]:
-    return Host.objects.exclude(wiring.get_worker_identity().lacks)
+    return Host.objects.exclude(wiring.get_worker_identity().foreign_hosts_filter)
 
 
 def on_foreign_host(cluster_field: str) -> Q:

@@ -40,15 +40,17 @@ class WorkerIdentity:
         return tuple(filter(None, (queue_for(self.name, ""), queue_for("", self.home))))
 
     @property
-    def may_have(self) -> Q:
+    def permitted_hosts_filter(self) -> Q:
         """Select the process hosts whose `worker` setting admits this worker."""
         return Q(kind__in=LOCAL_KINDS, worker__in={"", self.name})
 
     @property
-    def lacks(self) -> Q:
+    def foreign_hosts_filter(self) -> Q:
         """Select the process hosts that this worker must leave alone."""
-        has = self.may_have & Q(engine_id=self.home) if self.home else self.may_have
-        return Q(kind__in=LOCAL_KINDS) & ~has
+        own = self.permitted_hosts_filter
+        if self.home:
+            own &= Q(engine_id=self.home)
+        return Q(kind__in=LOCAL_KINDS) & ~own
 
     def is_excluded_from(self, host: Host) -> bool:
         """Return whether the row names another worker or another home."""

@@ -41,7 +41,7 @@ class Export:
     hosts: Mapping[str, str] = field(default_factory=dict)
 
     @property
-    def placed_files(self) -> list[tuple[str, str, str]]:
+    def files_with_hosts(self) -> list[tuple[str, str, str]]:
         """Return the name, text and host of each file."""
         return [(name, text, self.hosts.get(name, "")) for name, text in self.files]
 

@@ -154,7 +154,7 @@ CLUSTER_ACTIONS = (
             Argument(
                 name="hosts",
                 kind=FieldKind.TEXTS,
-                label=say("Hosts afterwards"),
+                label=say("Target hosts"),
                 help=say(
                     "Hosts to spread the members over. Default: the best ones by zone "
                     "and load."

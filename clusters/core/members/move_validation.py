@@ -210,7 +210,7 @@ def _warnings(request: MoveRequest, move: Move) -> Iterator[Problem]:
     for loss in domain_losses(result, zones):
         if not loss.keeps_quorum and loss.kind not in fragile:
             text = say(
-                "The cluster will tolerate less than now. {loss} Choose another host, "
+                "This lowers the fault tolerance. {loss} Choose another host, "
                 "or accept “lowers_tolerance”.",
                 loss=loss.text,
             )

@@ -38,7 +38,7 @@ class MoveRequest:
         return not (self.member or self.source)
 
     @property
-    def settled(self) -> tuple[MemberSpec, ...]:
+    def final_members(self) -> tuple[MemberSpec, ...]:
         """Return the members that the cluster has once the begun moves are done."""
         successors = dict(self.begun_moves)
         return tuple(
@@ -141,7 +141,7 @@ def assign_hosts(request: MoveRequest) -> dict[str, str]:
         leaving, hosts = _spread(request, pool)
     else:
         leaving = get_leaving_members(request)
-        staying = [m.host for m in request.settled if m not in leaving]
+        staying = [m.host for m in request.final_members if m not in leaving]
         hosts = spread_members(len(leaving), pool, request.candidates, staying)
     names = sorted((m.name for m in leaving), key=request.observed.leader.__eq__)
     return dict(zip(names, hosts, strict=True))
@@ -151,7 +151,7 @@ def get_leaving_members(request: MoveRequest) -> tuple[MemberSpec, ...]:
     """Return the members that the request names, except those already moving."""
     return tuple(
         member
-        for member in request.settled
+        for member in request.final_members
         if member.name == request.member or member.host == request.source
     )
 
@@ -160,16 +160,16 @@ def _spread(
     request: MoveRequest, pool: Sequence[str]
 ) -> tuple[tuple[MemberSpec, ...], tuple[str, ...]]:
     """Return the fewest members to move for an even spread, and their new hosts."""
-    unplaced = Counter(member.host for member in request.settled)
+    unplaced = Counter(member.host for member in request.final_members)
     slots: list[str] = []
-    for _ in request.settled:
+    for _ in request.final_members:
         preferred = sorted(pool, key=lambda host: unplaced[host] <= 0)
         slots.append(choose_host(preferred, slots, request.candidates))
         unplaced[slots[-1]] -= 1
     leaving = []
     # The leader stays if any member on its host can.
     for member in sorted(
-        request.settled, key=lambda m: m.name != request.observed.leader
+        request.final_members, key=lambda m: m.name != request.observed.leader
     ):
         if member.host in slots:
             slots.remove(member.host)

@@ -54,7 +54,7 @@ def plan_recovery(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
         for host in _new_hosts(spec)
     ]
     pulls, *restore = restore_phases(spec, observed)
-    moved = [m for m in spec.peers if not _ran_there(spec, m)]
+    moved = [m for m in spec.peers if not _has_old_data_on_host(spec, m)]
     return in_phases((checks, pulls, path_check_steps(spec, moved), *restore))
 
 
@@ -63,10 +63,10 @@ def _new_hosts(spec: ClusterSpec) -> tuple[str, ...]:
     return tuple(
         host
         for host in spec.hosts
-        if not any(_ran_there(spec, member) for member in spec.on(host))
+        if not any(_has_old_data_on_host(spec, member) for member in spec.on(host))
     )
 
 
-def _ran_there(spec: ClusterSpec, member: MemberSpec) -> bool:
+def _has_old_data_on_host(spec: ClusterSpec, member: MemberSpec) -> bool:
     """Return whether the member has old data on its planned host."""
     return any((d.member, d.host) == (member.name, member.host) for d in spec.old_data)

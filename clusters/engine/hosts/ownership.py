@@ -34,7 +34,9 @@ def adopt_hosts() -> bool:
     if not identity.home:
         return False
     adopted = 0
-    for host in _with_freshness(routing.foreign_hosts().filter(identity.may_have)):
+    for host in _with_freshness(
+        routing.foreign_hosts().filter(identity.permitted_hosts_filter)
+    ):
         clusters = list(Cluster.objects.filter(members__host=host).distinct())
         if _should_adopt(host, clusters):
             unchanged = Host.objects.filter(pk=host.pk, engine_id=host.engine_id)

@@ -239,7 +239,7 @@ class StepRunner:
             scratch=self.scratch.setdefault(record.seq, {}),
             formed=self.journal.operation.rules.has_data,
             waited=self._since_start(record).total_seconds(),
-            creates=self.journal.operation.rules.rolls_back,
+            is_creating_cluster=self.journal.operation.rules.rolls_back,
             skips_unreachable="skip_unreachable" in self.journal.operation.request,
         )
 

@@ -122,7 +122,7 @@ class PathCheck:
         except BackendError as error:
             # A running cluster is often changed because one of its hosts has failed.
             is_optional = self._is_for_all and isinstance(error, Unavailable)
-            if not self._job.creates and (is_optional or not named):
+            if not self._job.is_creating_cluster and (is_optional or not named):
                 return None
             raise
         return _Machine(new=new, listening=listening) if is_open else None
@@ -150,7 +150,7 @@ class PathCheck:
                         NetworkPath(source=source, target=member.host, endpoint=port)
                         for port in ports
                     )
-            if self._job.creates and (store := _store_endpoint(spec)):
+            if self._job.is_creating_cluster and (store := _store_endpoint(spec)):
                 name = get_discovery_target(spec)
                 yield NetworkPath(source=source, target=name, endpoint=store)
         connection = self._job.backends.etcd(spec)

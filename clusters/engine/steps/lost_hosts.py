@@ -12,7 +12,7 @@ from clusters.engine.job import Job
 HOST_WAIT_SECONDS = 30.0
 
 
-def has_departed(job: Job) -> bool:
+def member_has_left(job: Job) -> bool:
     """Return whether the step's member has left the cluster or the step's host."""
     member = job.member
     has_left = member.name in job.spec.named and member.waits_to_join

@@ -20,7 +20,7 @@ from clusters.core.text import NOTHING, Text, quote, say
 from clusters.drivers.base import LaunchSpec, restarts_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler, name_conflict_failure
-from clusters.engine.steps.lost_hosts import has_departed, is_known_unusable
+from clusters.engine.steps.lost_hosts import is_known_unusable, member_has_left
 
 # After this time the other members start, even if the first one does not answer yet.
 HEAD_START_SECONDS = 1.5
@@ -143,7 +143,7 @@ class RemoveMember(MemberHandler):
     """Stop and remove the instance; its data is a separate step."""
 
     def is_cleanup(self, job: Job) -> bool:
-        return has_departed(job)
+        return member_has_left(job)
 
     def evaluate(self, job: Job, observed: ObservedInstance | None) -> Outcome | None:
         if observed is None:

@@ -37,7 +37,7 @@ class RemoveVolume(StepHandler):
         return job.volume
 
     def is_cleanup(self, job: Job) -> bool:
-        return lost_hosts.has_departed(job)
+        return lost_hosts.member_has_left(job)
 
     def observe(self, job: Job) -> ObservedObject | None:
         return job.driver.find_volume(self.name(job))
