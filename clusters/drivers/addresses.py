@@ -1,15 +1,53 @@
 """Detection of the IPv4 addresses at which machines reach each other."""
 
-import functools
 import ipaddress
+import math
+import os
 import socket
+import threading
 import time
 from pathlib import Path
 
 import psutil
 
 _ROUTES = Path("/proc/net/route")
-_CACHE_SECONDS = 60
+_CACHE_SECONDS = 60.0
+_LOOKUP_SECONDS = 2.0
+
+
+class _Name:
+    """The addresses of one name. A thread looks them up: getaddrinfo has no timeout."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._addresses: tuple[str, ...] = ()
+        self._lock = threading.Lock()
+        self._lookup: threading.Thread | None = None
+        self._started_at = -math.inf
+
+    def resolve(self) -> tuple[str, ...]:
+        with self._lock:
+            is_expired = time.monotonic() - self._started_at > _CACHE_SECONDS
+            lookup = self._lookup
+            if lookup is None or (is_expired and not lookup.is_alive()):
+                lookup = threading.Thread(target=self._look_up, name="dns", daemon=True)
+                lookup.start()
+                self._lookup, self._started_at = lookup, time.monotonic()
+        lookup.join(max(self._started_at + _LOOKUP_SECONDS - time.monotonic(), 0))
+        return self._addresses
+
+    def _look_up(self) -> None:
+        try:
+            found = socket.getaddrinfo(
+                self._name, None, socket.AF_INET, socket.SOCK_STREAM
+            )
+        except (OSError, UnicodeError):
+            found = []
+        self._addresses = tuple(str(entry[4][0]) for entry in found)
+
+
+# By process ID too, because a fork could inherit a lock while it is held.
+_names: dict[tuple[int, str], _Name] = {}
 
 
 def local_address(routes: Path = _ROUTES) -> str:
@@ -31,8 +69,11 @@ def local_address(routes: Path = _ROUTES) -> str:
 
 
 def resolve(host: str) -> tuple[str, ...]:
-    """Return the IPv4 addresses of a name or address, cached for up to a minute."""
-    return _resolve(host, int(time.monotonic() / _CACHE_SECONDS))
+    """Return the IPv4 addresses of a name or address, cached for a minute.
+
+    While a lookup is overdue, return the previous addresses, if any, without waiting.
+    """
+    return _names.setdefault((os.getpid(), host), _Name(host)).resolve()
 
 
 def is_external(address: str) -> bool:
@@ -42,12 +83,3 @@ def is_external(address: str) -> bool:
     except ValueError:
         return False
     return not (parsed.is_loopback or parsed.is_unspecified)
-
-
-@functools.lru_cache(maxsize=1024)
-def _resolve(host: str, _period: int) -> tuple[str, ...]:
-    try:
-        found = socket.getaddrinfo(host, None, socket.AF_INET, socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        return ()
-    return tuple(str(entry[4][0]) for entry in found)

@@ -4,9 +4,14 @@ import asyncio
 import os
 import threading
 from collections.abc import Coroutine
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, TypeVar
 
 _T = TypeVar("_T")
+
+# Every login needs one of the loop's threads, and a name lookup that hangs keeps one.
+# asyncio's default, 6 on two cores, would let a DNS outage block logins by IP address.
+_MAX_THREADS = 256
 
 # By process ID, because a thread does not survive a fork. A child keeps its parent's
 # entry: collecting it would unregister sockets from the epoll instance they share.
@@ -23,6 +28,7 @@ def get_loop() -> asyncio.AbstractEventLoop:
     # setdefault is atomic; a lock could be inherited from a fork while it is held.
     loop = _loops.setdefault(os.getpid(), created)
     if loop is created:
+        loop.set_default_executor(ThreadPoolExecutor(_MAX_THREADS, "ssh"))
         threading.Thread(target=loop.run_forever, name="ssh", daemon=True).start()
     else:
         created.close()
