@@ -2,10 +2,13 @@
 
 import socket
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
+from urllib.parse import quote
 
 import pytest
 
+from clusters.core.errors import Unavailable
 from clusters.core.etcd.access import Credentials, Trust
 from clusters.core.observed import NO_FORWARDING, NO_TUNNEL
 from clusters.core.spec import HostKind
@@ -15,6 +18,7 @@ from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import EtcdConnection
 from tests.drivers.sites import HostSetup, Site, build_cluster_spec, put, until
 from tests.drivers.ssh.failures import code_of
+from tests.drivers.ssh.test_commands import END_SESSIONS
 from tests.host_credentials import OTHER_FINGERPRINT, TLS
 from tests.offline import CLOSED, REPOSITORY
 
@@ -110,6 +114,31 @@ def test_each_reason_for_an_unreachable_socket_is_named(over_ssh, machine):
     until(driver.facts, lambda facts: facts.code == "docker_not_answering")
     machine.run("systemctl start docker")
     until(driver.facts, lambda facts: facts.usable)
+
+
+def test_a_socket_path_stays_text_in_the_diagnosis(over_ssh, machine):
+    path = "/run/a b'$(touch injected);touch injected"
+    driver = over_ssh(address=f"{machine.ssh_url()}{quote(path)}")
+
+    assert driver.facts().code == "docker_socket_absent"
+    assert not machine.succeeds("test -e ~admin/injected")
+
+
+def test_a_connection_lost_during_a_call_is_not_a_missing_volume(over_ssh, machine):
+    driver = over_ssh()
+    assert driver.find_volume("a") is None
+    has_unread_request = "ss -Hx | awk '/docker.sock/ && $3 > 0' | grep -q ."
+    machine.run("systemctl kill --signal=STOP --kill-who=main docker")
+    with ThreadPoolExecutor() as threads:
+        try:
+            lookup = threads.submit(driver.find_volume, "a")
+            until(lambda: lookup.done() or machine.succeeds(has_unread_request), bool)
+            machine.run(END_SESSIONS)
+        finally:
+            machine.run("systemctl kill --signal=CONT --kill-who=main docker")
+
+    assert isinstance(lookup.exception(), Unavailable)
+    until(lambda: code_of(driver.find_volume, "a"), lambda code: not code)
 
 
 def test_the_panels_own_ports_say_nothing_about_a_remote_engine(over_ssh, over_tls):
