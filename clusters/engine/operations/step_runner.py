@@ -2,7 +2,7 @@
 
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from datetime import timedelta
 
@@ -29,7 +29,7 @@ from clusters.engine.operations.journal import (
 )
 from clusters.engine.operations.timeouts import get_step_timeout, has_lost_host
 from clusters.engine.steps.health import build_timeout_failure
-from clusters.models import Operation, StepRecord
+from clusters.models import Host, Operation, StepRecord
 from clusters.models.event import LogLine
 from clusters.models.step import OPEN_STEP_STATES, StepState, get_rolling_progress
 
@@ -62,6 +62,9 @@ class StepRunner:
         self.definition = definition
         self.journal = journal
         self.spec = get_planned_spec(journal.operation)
+        old_hosts = (old.host for old in self.spec.old_data)
+        self._host_settings = _read_host_settings((*self.spec.hosts, *old_hosts))
+        self._has_outdated_hosts = False
         self.backends: Backends = wiring.build_backends(self.spec)
         self.records: list[StepRecord] = []
         self.running: dict[Future[Outcome], StepRecord] = {}
@@ -177,6 +180,8 @@ class StepRunner:
 
     def _start(self, pool: ThreadPoolExecutor) -> None:
         ready = self._ready()
+        if ready and self._detect_host_changes():
+            return
         fresh = [record for record in ready if not self._started_in_slice(record)]
         if fresh:
             failpoints.trigger_failpoints(fresh, "before_intent")
@@ -185,6 +190,15 @@ class StepRunner:
             failpoints.trigger_failpoints(fresh, "after_intent")
         for record in ready:
             self.running[pool.submit(self._attempt, record)] = record
+
+    def _detect_host_changes(self) -> bool:
+        """Return whether a host was edited since the backends were built.
+
+        The slice then ends after its running steps, and the next one builds new ones.
+        """
+        if _read_host_settings(self._host_settings) != self._host_settings:
+            self._has_outdated_hosts = True
+        return self._has_outdated_hosts
 
     def _touches(self, record: StepRecord) -> bool:
         """Return whether a step changes the cluster; a pull does only in a create.
@@ -351,10 +365,19 @@ class StepRunner:
         return True
 
     def _should_yield(self, now: float) -> bool:
-        return shutdown.is_stop_requested() or now >= self.until or self._others_wait()
+        must_end = self._has_outdated_hosts or shutdown.is_stop_requested()
+        return must_end or now >= self.until or self._others_wait()
 
     def _others_wait(self) -> bool:
         if time.monotonic() < self.until - MAX_SLICE_SECONDS + SHORT_WAIT:
             return False
         others = Operation.claimable().exclude(pk=self.journal.operation.pk)
         return others.exists()
+
+
+def _read_host_settings(names: Iterable[str]) -> dict[str, dict[str, str]]:
+    """Return the columns that decide how each host is reached and recognized."""
+    return {
+        host.name: host.connection | {"engine_id": host.engine_id}
+        for host in Host.objects.filter(name__in=list(names))
+    }
