@@ -361,8 +361,15 @@ class StepRunner:
         if pause > SHORT_WAIT or self._should_yield(now):
             self.journal.park(pause)
             return False
-        self.stopping.wait(pause)
+        # `pause` is 0 while any step waits for another one to finish.
+        self.stopping.wait(pause or min(self._until_next_retry(), _MAX_POLL_SECONDS))
         return True
+
+    def _until_next_retry(self) -> float:
+        """Return the seconds until the first waiting step is attempted again."""
+        waiting = filter(self._started_in_slice, self._open_records())
+        retry_at = min((self.not_before[record.seq] for record in waiting), default=0.0)
+        return max(retry_at - time.monotonic(), 0.0)
 
     def _should_yield(self, now: float) -> bool:
         must_end = self._has_outdated_hosts or shutdown.is_stop_requested()
