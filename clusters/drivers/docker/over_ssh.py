@@ -107,14 +107,14 @@ class ForwardedEngine:
                 ),
             )
         if state == "listening":
-            return self._retry_or_blame_sshd()
+            return self._explain_listening_socket()
         return Unavailable(
             say("No Docker engine is listening at {url}.", url=ssh.access.address),
             code="docker_not_answering",
             advice=say("Start Docker, for example with: sudo systemctl start docker"),
         )
 
-    def _retry_or_blame_sshd(self) -> BackendError:
+    def _explain_listening_socket(self) -> BackendError:
         """Distinguish an engine that has just started from disabled forwarding."""
         try:
             self.ssh.check_forward(self._socket)

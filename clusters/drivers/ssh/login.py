@@ -11,7 +11,7 @@ from clusters.drivers.ssh.values import Server
 
 CONNECT_SECONDS = 5.0
 LOGIN_SECONDS = 10.0
-# A silent server is given up after (count + 1) intervals.
+# The connection is closed after (count + 1) intervals without a response.
 KEEPALIVE_SECONDS = 2.0
 KEEPALIVE_COUNT = 4
 
@@ -26,7 +26,7 @@ _ALGORITHMS = {
 
 
 class _Attempt(asyncssh.SSHClient):
-    """One connection attempt, which records the host key that it is shown."""
+    """One connection attempt, which records the host key that the server presents."""
 
     def __init__(self, pin: str, deadline: asyncio.Timeout) -> None:
         self._pin = pin
