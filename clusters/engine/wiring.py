@@ -71,7 +71,7 @@ from clusters.engine.worker_identity import (
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.fake_connection import FakeConnection
-from clusters.models import Cluster, Host, Installation, Store
+from clusters.models import Cluster, Host, Installation, Observation, Store
 from clusters.models.credentials import LoginLostError, decrypt_login
 
 
@@ -135,6 +135,17 @@ def ssh_for(host: Host) -> SshConnection | None:
         return None
     transport = _clients.get(host).transport
     return transport if isinstance(transport, SshConnection) else None
+
+
+def back_off_rejected_logins(host: Host) -> None:
+    """Make this process retry a rejected SSH login ever less often.
+
+    The health monitor calls this before each host check. Other processes act on
+    requests and do not back off; a different result of theirs ends the monitor's delay.
+    """
+    if ssh := ssh_for(host):
+        last_check = Observation.objects.filter(host=host).first()
+        ssh.back_off(last_check.code if last_check else "")
 
 
 def close_idle_connections() -> None:

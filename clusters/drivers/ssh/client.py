@@ -18,10 +18,6 @@ _T = TypeVar("_T")
 
 # Below this level asyncssh logs every channel, and every script with its arguments.
 logging.getLogger("asyncssh").setLevel(logging.WARNING)
-try:
-    getpass.getuser()
-except (KeyError, OSError):  # a UID without a name, which asyncssh would reject
-    os.environ["LOGNAME"] = "etcdpanel"
 
 
 class Client:
@@ -42,6 +38,9 @@ class Client:
 
     def renew_login(self) -> None:
         self._loop.call_soon_threadsafe(self.dialer.renew)
+
+    def back_off(self, last_code: str) -> None:
+        self._loop.call_soon_threadsafe(self.dialer.rejections.back_off, last_code)
 
     def close(self) -> None:
         """Release everything without waiting; do nothing in a forked child."""

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 _T = TypeVar("_T")
 
 _POLL_SECONDS = 0.2
-# Each call has its own deadlines in the loop. This one holds if the loop is stuck.
+# Each call has its own deadlines in the event loop. This one applies if the loop hangs.
 _BACKSTOP_SECONDS = 90.0
 # Prints the address that accepted the connection, then that of the default route.
 _ADDRESS_SCRIPT = r"""
@@ -116,7 +116,7 @@ class SshConnection:
             command = Command(
                 script=script, timeout=timeout, sudo=sudo, stdin=source, stdout=sink
             )
-            result = self._follow(command, stop, progress)
+            result = self._run_and_poll(command, stop, progress)
             if result.ok:
                 sink.flush()
                 on_failure.pop_all()
@@ -155,7 +155,7 @@ class SshConnection:
         except BackendError as error:
             if error.code != "ssh_failed":
                 raise
-            # A login that may only forward.
+            # The user may forward sockets but not run commands.
             candidates = list(resolve(self.host))
         return next(filter(is_external, candidates), "")
 
@@ -165,6 +165,14 @@ class SshConnection:
         A change to sshd's configuration or the user's groups needs a new login.
         """
         self._get_client().renew_login()
+
+    def back_off(self, last_code: str) -> None:
+        """From now on, wait ever longer between rejected logins in this process.
+
+        `last_code` is the error code of the host's last check by any process. If it is
+        not that of the last rejection here, the next call tries to log in at once.
+        """
+        self._get_client().back_off(last_code)
 
     def close(self) -> None:
         """Remove the forwards, and disconnect once running commands have finished.
@@ -190,7 +198,7 @@ class SshConnection:
         weakref.finalize(self, created.close)
         return self._clients.setdefault(os.getpid(), created)
 
-    def _follow(
+    def _run_and_poll(
         self,
         command: Command,
         stop: Callable[[], bool] | None,

@@ -14,6 +14,7 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.drivers.ssh import errors
 from clusters.drivers.ssh.login import Login, is_prohibited
 from clusters.drivers.ssh.loop import spawn
+from clusters.drivers.ssh.rejections import Rejections
 from clusters.drivers.ssh.values import Fingerprints, Server
 
 # sshd allows 10 sessions per connection by default. Forwards do not count.
@@ -21,8 +22,8 @@ MAX_SESSIONS = 8
 IDLE_SECONDS = 300.0
 # Calls fail at once for this long after a timeout, so that callers do not each wait.
 TIMEOUT_BACKOFF_SECONDS = 5.0
-# Likewise after a rejected login, because servers ban clients that keep trying.
-REJECTION_BACKOFF_SECONDS = 2.0
+# A link younger than this is not renewed.
+_NEW_LINK_SECONDS = 2.0
 # A failure that took this long, such as "No route to host", counts as a timeout.
 _SLOW_SECONDS = 2.0
 
@@ -82,12 +83,13 @@ class Dialer:
 
     def __init__(self, server: Server, jump: Server | None, private_key: str) -> None:
         self.server = server
+        self.rejections = Rejections()
         self._login = Login(server, private_key)
         self._jump = Login(jump, private_key) if jump else None
         self._link: Link | None = None
         self._attempt: asyncio.Task[Link] | None = None
         self._attempt_at = 0.0
-        self._failure: tuple[float, BackendError] | None = None
+        self._timeout: tuple[float, BackendError] | None = None
 
     @property
     def fingerprints(self) -> Fingerprints:
@@ -105,8 +107,10 @@ class Dialer:
         """
         if self._link is not None and self._link.is_usable:
             return self._link
-        if self._failure is not None and time.monotonic() < self._failure[0]:
-            raise _copy(self._failure[1])
+        if self._timeout is not None and time.monotonic() < self._timeout[0]:
+            raise _copy(self._timeout[1])
+        if rejection := self.rejections.current:
+            raise _copy(rejection)
         if self._attempt is None or self._attempt.done():
             self._attempt, self._attempt_at = spawn(self._connect()), time.monotonic()
         attempt = self._attempt
@@ -119,7 +123,7 @@ class Dialer:
 
     def renew(self) -> None:
         """Have the next call log in again, unless the link is new."""
-        if time.monotonic() - self._attempt_at > REJECTION_BACKOFF_SECONDS:
+        if time.monotonic() - self._attempt_at > _NEW_LINK_SECONDS:
             self.close()
 
     def close(self) -> None:
@@ -129,12 +133,14 @@ class Dialer:
     async def _connect(self) -> Link:
         try:
             self._link = Link(await self._log_in())
-        except BackendError as error:
+        except Unavailable as error:
             if time.monotonic() - self._attempt_at > _SLOW_SECONDS:
-                self._fail_for(TIMEOUT_BACKOFF_SECONDS, error)
-            elif not isinstance(error, Unavailable):
-                self._fail_for(REJECTION_BACKOFF_SECONDS, error)
+                self._record_timeout(error)
             raise
+        except BackendError as error:
+            self.rejections.record(error)
+            raise
+        self.rejections.clear()
         return self._link
 
     async def _log_in(self) -> asyncssh.SSHClientConnection:
@@ -156,10 +162,10 @@ class Dialer:
 
     def _on_lost(self, error: Exception | None) -> None:
         if isinstance(error, asyncssh.ConnectionLost) and "keepalive" in error.reason:
-            self._fail_for(TIMEOUT_BACKOFF_SECONDS, errors.timeout_error(self.server))
+            self._record_timeout(errors.timeout_error(self.server))
 
-    def _fail_for(self, seconds: float, error: BackendError) -> None:
-        self._failure = (time.monotonic() + seconds, error)
+    def _record_timeout(self, error: BackendError) -> None:
+        self._timeout = (time.monotonic() + TIMEOUT_BACKOFF_SECONDS, error)
 
 
 def _copy(error: BackendError) -> BackendError:
