@@ -118,7 +118,7 @@ def _removal_advice(data: SupersededData) -> Text:
     capabilities = data.host_kind.capabilities
     if capabilities.local:
         return say(
-            "The data and this warning stay until you delete the folder {path} in the "
+            "To remove the data and this warning, delete the folder {path} in the "
             "panel's home.",
             path=f"hosts/{data.host}/volumes/{data.volume}",
         )
@@ -126,7 +126,7 @@ def _removal_advice(data: SupersededData) -> Text:
     if capabilities.containers:
         command = ("docker", "volume", "rm", data.volume)
     return say(
-        "The data and this warning stay until you run this on {host}: {command}",
+        "To remove the data and this warning, run this on {host}: {command}",
         host=data.host,
         command=shlex.join(command),
     )

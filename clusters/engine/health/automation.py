@@ -13,7 +13,7 @@ from clusters.core.members.replacement import replace_problems
 from clusters.core.members.validation import ObservedMembers, get_restart_order
 from clusters.core.spec import ClusterSpec, OldData
 from clusters.core.text import say
-from clusters.engine.hosts.left_behind import may_hold_unknown_writes
+from clusters.engine.hosts import left_behind
 from clusters.engine.hosts.volume_data import has_formed
 from clusters.models import Cluster, Event, Host, Observation, Operation
 from clusters.models.event import LogLine
@@ -130,7 +130,7 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
     """Remove old member volumes after their retention period.
 
     Unreachable hosts are handled once they are back. A volume that may hold writes that
-    the cluster lacks stays until a user removes it.
+    the panel never saw stays until a user removes it.
     """
     now = timezone.now()
     due = [
@@ -145,6 +145,13 @@ def remove_old_data(cluster: Cluster, spec: ClusterSpec) -> bool:
     text = say(
         "The retention period of old data has ended: {names}", names=", ".join(old)
     )
+    if snapshots := left_behind.get_saved_snapshots(old):
+        text = say(
+            "The retention period of old data has ended: {names}. The writes that the "
+            "recovery lost stay in these snapshots: {snapshots}",
+            names=", ".join(old),
+            snapshots=", ".join(snapshots),
+        )
     line = LogLine(code="clean_up_needed", text=text)
     return start_automatic_operation(
         cluster, OperationKind.CLEAN_UP, {"volumes": old}, line
@@ -157,7 +164,7 @@ def _may_remove(spec: ClusterSpec, data: OldData) -> bool:
         return True
     if Observation.objects.filter(host=host).exclude(status="usable").exists():
         return False
-    return not may_hold_unknown_writes(spec.name, data.host, data.volume)
+    return not left_behind.may_hold_unknown_writes(spec.name, data.host, data.volume)
 
 
 def _started_recently(

@@ -1,10 +1,13 @@
 """Find in the journal the operation that left a member's volume behind on a host."""
 
+from collections.abc import Collection
+
 from clusters.core.plan import StepKind
 from clusters.core.spec import ClusterSpec
 from clusters.models import Operation, SupersededMember
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
+from clusters.models.superseded import SupersededState
 
 
 def find_operation(
@@ -28,25 +31,35 @@ def find_operation(
 
 
 def get_known_revision(operation: Operation) -> int:
-    """Return the highest revision that the operation saved or knew to be lost."""
-    found = operation.request.get("found", {})
+    """Return the revision that a recovery restored, or the last one before a delete."""
+    if snapshot_revision := operation.request.get("found", {}).get("revision"):
+        return int(snapshot_revision)
     steps = operation.steps.filter(
         kind__in=(StepKind.TAKE_OFFLINE_SNAPSHOT, StepKind.FORGET_CLUSTER)
     )
-    revisions = (
-        found.get("revision", 0),
-        found.get("reached", {}).get("revision", 0),
-        *(step.result.get("revision", 0) for step in steps),
-    )
-    return int(max(revision or 0 for revision in revisions))
+    return max((int(step.result.get("revision") or 0) for step in steps), default=0)
 
 
 def may_hold_unknown_writes(cluster_name: str, host: str, volume: str) -> bool:
     """Return whether an old volume must be kept beyond its retention period."""
     where = {"host__name": host, "volume": volume}
-    if SupersededMember.objects.filter(**where).exists():
-        return SupersededMember.unresolved().filter(**where).exists()
-    return find_operation(cluster_name, host, volume) is not None
+    if not SupersededMember.objects.filter(**where).exists():
+        return find_operation(cluster_name, host, volume) is not None
+    row = SupersededMember.unresolved().filter(**where).first()
+    return row is not None and not _has_only_confirmed_losses(row)
+
+
+def get_saved_snapshots(volumes: Collection[str]) -> list[str]:
+    """Return the IDs of the snapshots that were saved from these volumes."""
+    rows = SupersededMember.objects.filter(volume__in=volumes).exclude(snapshot="")
+    return list(rows.values_list("snapshot", flat=True))
+
+
+def _has_only_confirmed_losses(row: SupersededMember) -> bool:
+    """Return whether the recovery reported all the member's extra writes as missing."""
+    reached = row.operation.request.get("found", {}).get("reached", {})
+    is_read = row.state == SupersededState.READ
+    return is_read and row.revision <= reached.get("revision", 0)
 
 
 def _leaves_behind(operation: Operation, host: str, volume: str) -> bool:

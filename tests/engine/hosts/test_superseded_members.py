@@ -5,24 +5,33 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from clusters import queries
+from clusters import actions, queries
 from clusters.engine import sweep
-from clusters.models import Cluster, Operation, SupersededMember
+from clusters.engine.health import superseded_data
+from clusters.models import Cluster, Operation, Snapshot, SupersededMember
+from tests import samples
 from tests.engine.backups.test_recovery import (  # noqa: F401 (fixtures)
     away,
     make_reachable,
+    make_unreachable,
     other,
     other_world,
     recover,
 )
+from tests.engine.backups.test_restore import write_keys
+from tests.engine.conftest import ACTOR
 
 
 @pytest.fixture
-def recovered(away, finish):  # noqa: F811
-    """Recover the cluster, and return a function that writes to the old members."""
+def recovered(cluster, world, other, finish):  # noqa: F811
+    """Recover every write, and return a function that writes to the old members."""
     endpoint = queries.cluster_page("a").endpoints[0]
+    write_keys(world, "a", 5)
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    sweep.check_clusters()
+    make_unreachable(world)
     recover(finish)
-    return lambda: away.write(endpoint)
+    return lambda: world.write(endpoint)
 
 
 def cluster_codes():
@@ -63,6 +72,33 @@ def test_writes_are_reported_and_kept_until_the_volumes_are_removed(recovered, w
         world.remove(volume)
     sweep.check_hosts()
     assert cluster_codes() == host_codes() == []
+
+
+def test_writes_that_the_recovery_lost_are_reported_and_saved(
+    away,  # noqa: F811
+    finish,
+    monkeypatch,
+):
+    copy = superseded_data._copy
+
+    def copy_a_real_database(database, incoming):  # the fake's is not a bbolt file
+        database.write_bytes(samples.database())
+        copy(database, incoming)
+
+    monkeypatch.setattr(superseded_data, "_copy", copy_a_real_database)
+    recover(finish)
+    make_reachable(away)
+    warning = queries.cluster_page("a").warnings[0]
+    assert "has 3 writes that the recovered cluster a lacks" in warning.what
+
+    expire_old_data()
+    sweep.check_clusters()
+    cleanup = Operation.objects.get(kind="clean_up")
+    assert finish(cleanup).state == "succeeded"
+
+    saved = Snapshot.objects.filter(cluster_name="a-superseded", deleted_at=None)
+    assert len(saved) == 3
+    assert str(saved[0].pk) in str(cleanup.events.get(code="clean_up_needed").text)
 
 
 def test_data_that_cannot_be_read_is_kept_and_read_later(recovered, world):
