@@ -27,6 +27,10 @@ from clusters.engine.hosts.inventory import Inventory
 from clusters.models import Cluster, Operation, StepRecord
 from clusters.models.step import StepState
 
+# The time that a create waits for unrelated hosts. Other operations wait until a host
+# answers or fails, because it may have members that the definition lacks.
+OTHER_HOST_SECONDS = 2.0
+
 _CHANGES_HOST = {
     StepKind.CREATE_MEMBER,
     StepKind.START_MEMBER,
@@ -70,7 +74,8 @@ class DefinitionGuard:
         cluster = Cluster.objects.filter(operations=operation).first()
         if cluster is None or operation.kind in ALWAYS_ALLOWED:
             return
-        inventory = Inventory(cluster, required)
+        limit = OTHER_HOST_SECONDS if operation.rules.rolls_back else None
+        inventory = Inventory(cluster, required, limit)
         if self._is_suspect(inventory):
             self._raise_if_outdated(inventory)
         self._checked.update(inventory.hosts)

@@ -1,8 +1,7 @@
 """List a cluster's resources on the hosts by their labels, not by its definition."""
 
-import time
 from collections.abc import Collection, Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import replace
 from ipaddress import IPv4Address
 from urllib.parse import urlsplit
@@ -24,18 +23,21 @@ from clusters.engine.hosts import provenance
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Host, Installation
 
-# A host that has just failed must not delay the operations of unrelated clusters.
-OTHER_HOST_SECONDS = 2.0
-
 
 class Inventory:
     """The member instances and volumes of one cluster on every host of its kind.
 
     Hosts that were unusable at their last check are not waited for, except `required`.
-    Those that have none of the cluster's members get `OTHER_HOST_SECONDS`.
+    `other_host_seconds` limits the wait for hosts without a member in the definition.
+    A listing with that limit can miss members that an outdated definition lacks.
     """
 
-    def __init__(self, cluster: Cluster, required: str = "") -> None:
+    def __init__(
+        self,
+        cluster: Cluster,
+        required: str = "",
+        other_host_seconds: float | None = None,
+    ) -> None:
         self.cluster = cluster
         self.spec = cluster.to_spec()
         self.instances: list[tuple[str, ObservedInstance]] = []
@@ -43,7 +45,8 @@ class Inventory:
         self._hosts: dict[str, Host] = {}
         hosts = Host.objects.filter(kind=cluster.host_kind).order_by("name")
         usable = Q(observation=None) | Q(observation__status="usable")
-        self._list(list(hosts.filter(usable | Q(name=required))), required)
+        listed = list(hosts.filter(usable | Q(name=required)))
+        self._list(listed, required, other_host_seconds)
         defined = {self.spec.volume(member) for member in self.spec.members}
         defined |= {old.volume for old in self.spec.old_data}
         others = [
@@ -74,7 +77,9 @@ class Inventory:
             repositories={n: wiring.repository_of(h) for n, h in self._hosts.items()},
         )
 
-    def _list(self, hosts: Sequence[Host], required: str) -> None:
+    def _list(
+        self, hosts: Sequence[Host], required: str, other_host_seconds: float | None
+    ) -> None:
         """List the hosts in parallel, and add the listings that arrive in time."""
         installation = Installation.mark()
         threads = ThreadPoolExecutor(max_workers=max(len(hosts), 1))
@@ -83,13 +88,14 @@ class Inventory:
             for host in hosts
         }
         threads.shutdown(wait=False)
-        deadline = time.monotonic() + OTHER_HOST_SECONDS
+        wait(listings.values(), timeout=other_host_seconds)
         own = {required, *self.spec.hosts}
         for host, listing in listings.items():
-            timeout = None if host.name in own else deadline - time.monotonic()
+            if not (listing.done() or host.name in own):
+                continue
             try:
-                self._add(host, installation, *listing.result(timeout))
-            except (BackendError, TimeoutError):
+                self._add(host, installation, *listing.result())
+            except BackendError:
                 if host.name == required:
                     raise
 

@@ -1,28 +1,61 @@
-"""A host that hangs delays nothing on the other hosts."""
+"""A host that hangs delays only the work that needs its answer."""
 
 from threading import Thread
 
+import pytest
+
 from clusters.engine import sweep
-from clusters.engine.hosts.inventory import Inventory
+from clusters.engine.health import outdated_definition
 from clusters.models import Observation
-from tests.engine.backups.test_recovery import other, other_world  # noqa: F401
+from tests.engine.backups.test_recovery import (  # noqa: F401 (fixtures)
+    away,
+    other,
+    other_world,
+    recover,
+)
+from tests.engine.health.test_outdated_definition import back_up
 from tests.up.panels import until
 
 
-def test_inventory_does_not_wait_for_a_host_without_members(
-    cluster,
+@pytest.fixture
+def short_wait(monkeypatch):
+    monkeypatch.setattr(outdated_definition, "OTHER_HOST_SECONDS", 0.05)
+
+
+def test_a_create_does_not_wait_for_another_host(
+    host,
     other,  # noqa: F811
     other_world,  # noqa: F811
-    monkeypatch,
+    create,
+    finish,
+    short_wait,
 ):
-    monkeypatch.setattr("clusters.engine.hosts.inventory.OTHER_HOST_SECONDS", 0.1)
     other_world.hang("find_all", 120)
     try:
-        inventory = Inventory(cluster)
+        assert finish(create()).state == "succeeded"
         until(other_world.hanging)
     finally:
         other_world.let_go()
-    assert (list(inventory.hosts), len(inventory.instances)) == (["world"], 3)
+
+
+@pytest.mark.guarantee
+def test_a_delete_waits_for_a_slow_host_with_members_that_the_database_lacks(
+    away,  # noqa: F811
+    other_world,  # noqa: F811
+    delete,
+    finish,
+    short_wait,
+):
+    backup = back_up()
+    recover(finish)
+    backup.put_back()
+    away.start_engine()
+    sweep.check_hosts()
+    before, operation = away.things(), delete()
+    other_world.hang("find_all", 1, times=20)
+
+    assert finish(operation).code == "definition_outdated"
+    assert away.things() == before
 
 
 def test_hosts_are_checked_while_another_hangs(host, other, other_world):  # noqa: F811
