@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from clusters.core.findings import Finding, FindingLevel
+from clusters.core.hosts.access import Authentication
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.network.urls import is_loopback
 from clusters.core.observed import ObservedHost, RunState
@@ -94,10 +95,13 @@ def check_member_addresses(
                 data={"member": member.name, "address": member.published_address},
             )
     dials_loopback = not spec.is_published and is_loopback(spec.dial_address)
-    if dials_loopback and not observed_host.panel_inside and _is_remote_tcp(host):
+    is_outside = dials_loopback and not observed_host.panel_inside
+    if is_outside and (row := _find_remote_tcp_host(host)):
+        # Creates on hosts without credentials have never had to accept this.
+        is_note = row.authentication == Authentication.ENVIRONMENT
         yield Finding(
             code="loopback_unreachable",
-            level=FindingLevel.WARN,
+            level=FindingLevel.NOTE if is_note else FindingLevel.WARN,
             text=say(
                 "The panel connects to {host} over TCP, so it cannot reach members at "
                 "{address} of that machine, unless you forward their ports.",
@@ -112,6 +116,6 @@ def check_member_addresses(
         )
 
 
-def _is_remote_tcp(host: str) -> bool:
-    rows = Host.objects.filter(name=host, address__istartswith="tcp://")
-    return not all(map(is_local_url, rows.values_list("address", flat=True)))
+def _find_remote_tcp_host(name: str) -> Host | None:
+    rows = Host.objects.filter(name=name, address__istartswith="tcp://")
+    return next((row for row in rows if not is_local_url(row.address)), None)
