@@ -46,8 +46,10 @@ def with_replacement(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSp
     old_data = OldData(member=old.name, host=old.host, volume=volume)
     # A learner that never started has no name, and its peer URL is about to change.
     is_unnamed = location and old.role == Role.LEARNER and old.etcd_id
+    has_new_address = new.published_address != old.published_address
     return replace(
         with_member(spec, new),
+        publishes=((new.name, new.published_address),) if has_new_address else (),
         old_data=(*spec.old_data, old_data),
         strangers=(old.etcd_id,) if is_unnamed else (),
     )
@@ -57,6 +59,11 @@ def get_former_host(spec: ClusterSpec, member: MemberSpec) -> str:
     """Return the host that a planned replacement leaves; "" if it stays on its host."""
     planned = (d.host for d in spec.old_data if d.member == member.name and not d.since)
     return next((host for host in planned if host != member.host), "")
+
+
+def is_relocated(spec: ClusterSpec, member: MemberSpec) -> bool:
+    """Return whether a planned replacement gets another host or address."""
+    return bool(get_former_host(spec, member)) or member.name in dict(spec.publishes)
 
 
 def plan_replace(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
@@ -95,7 +102,7 @@ def replacement_steps(
     former = get_former_host(spec, member)
     left = [replace(member, host=former)] if former else []
     yield from image_steps(spec, member.host, observed)
-    yield from path_check_steps(spec, [member] if former else [])
+    yield from path_check_steps(spec, [member] if is_relocated(spec, member) else [])
     if member.waits_to_join:
         # The new host may have an instance of that name too, from an earlier member.
         for each in (*left, member):

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.members.replacement import replace_problems
 from clusters.core.outcome import Outcome
-from clusters.core.plan.replace import get_former_host
+from clusters.core.plan.replace import get_former_host, is_relocated
 from clusters.core.spec import Role
 from clusters.engine.job import Job
 from clusters.engine.preflight import check_member_requirements, check_new_members
@@ -30,15 +30,14 @@ def _findings(job: Job) -> Iterator[Finding]:
     A serving member has its data, whatever was observed before. A learner from an
     earlier attempt is continued.
     """
-    is_moving = bool(get_former_host(job.spec, job.member))
-    reports = probe_members(
-        (with_old_members(job) if is_moving else job).spec, job.backends
-    )
+    probed = with_old_members(job) if is_relocated(job.spec, job.member) else job
+    reports = probe_members(probed.spec, job.backends)
     serving = [name for name, report in reports.items() if report.serves]
     is_resuming = job.member.role == Role.LEARNER and not job.member.waits_to_join
     is_lost = is_resuming or job.member.name not in serving
     for found in replace_problems(job.spec, job.member, serving, is_lost=is_lost):
         level = FindingLevel.WARN if found.can_accept else FindingLevel.BLOCK
         yield Finding(code=found.code, level=level, text=found.text)
-    check = check_new_members if is_moving else check_member_requirements
+    has_new_host = bool(get_former_host(job.spec, job.member))
+    check = check_new_members if has_new_host else check_member_requirements
     yield from check(job.spec, job.member.host, job.backends, (job.member,))

@@ -228,6 +228,18 @@ def test_naming_the_same_host_applies_its_new_address(spanning, finish):
     assert_settled()
 
 
+def test_a_blocked_path_to_the_new_address_of_the_same_host_is_found(
+    spanning, world, finish
+):
+    Host.objects.filter(name="m2").update(advertise_address="10.0.0.22")
+    world.block_path(socket_of(world, "m1"), "10.0.0.22")
+    operation = actions.replace_member(ACTOR, "a", "etcd2", host="m2", accept=NOT_LOST)
+    done = finish(operation)
+    assert (done.state, done.code) == ("rejected", "path_blocked")
+    assert locations() == on_machines(1, 2, 3)
+    assert_settled()
+
+
 @pytest.mark.guarantee
 def test_adoption_recovers_the_published_addresses(spanning, change):
     backup = back_up()
