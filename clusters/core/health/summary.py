@@ -170,10 +170,15 @@ def _cut_off_summary(
     )
 
 
+def _may_have_quorum(members: Sequence[MemberHealth]) -> bool:
+    """Return whether a quorum serves if the members out of the panel's reach do."""
+    possible = sum(member.serves or member.may_be_serving for member in members)
+    return possible >= quorum(len(members))
+
+
 def _has_quorum(members: Sequence[MemberHealth]) -> bool:
     """Return whether a quorum serves, which one linearizable read proves."""
-    possible = sum(member.serves or member.may_be_serving for member in members)
-    return possible >= quorum(len(members)) and any(m.serves for m in members)
+    return _may_have_quorum(members) and any(member.serves for member in members)
 
 
 def _quorum_state(members: Sequence[MemberHealth]) -> tuple[ClusterState, Text]:
@@ -288,7 +293,7 @@ def _recovery_advice(
         advice = _unreachable_advice(members, unreachable)
     elif is_out_of_reach and not serving:
         advice = say("Check the hosts first, then the members' last log lines.")
-    if _has_quorum(members) or (is_out_of_reach and not serving):
+    if _may_have_quorum(members) or (is_out_of_reach and not serving):
         return advice
     return _join_messages(_describe_blocked_writes(quorum(len(members))), advice)
 

@@ -98,6 +98,11 @@ def test_survivor_without_a_leader_has_no_quorum():
     assert recommend(NO_LEADER, AWAY, AWAY).fallback == "recover"
 
 
+def test_writes_are_called_blocked_only_if_unreachable_members_are_no_quorum():
+    assert str(summarize(NO_LEADER, AWAY, AWAY).do).startswith("Check m2, m3")
+    assert str(summarize(NO_LEADER, NO_LEADER, AWAY).do).startswith("Writes are block")
+
+
 def test_state_is_unknown_if_nothing_answers():
     summary = summarize(AWAY, AWAY, AWAY)
     assert (summary.state, summary.code) == ("unknown", "host_unreachable")
