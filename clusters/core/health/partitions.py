@@ -36,7 +36,7 @@ def find_connected_members(
 ) -> frozenset[str]:
     """Return the members to which every answering member reports a connection.
 
-    One member's word is not enough to say that a machine is still running.
+    A member that only some of them reach is not known to be working.
     """
     connected = [
         frozenset(listed.name for listed in reports[name].members if listed.id in peers)

@@ -4,7 +4,6 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from clusters.core.errors import Problem
-from clusters.core.hosts.publishing import new_member_address
 from clusters.core.hosts.spread import choose_host
 from clusters.core.hosts.validation import unusable_host_problems
 from clusters.core.members.eligibility import (
@@ -65,9 +64,8 @@ def locate_replacement(
 
     Naming its own host gives it the address which that host has now.
     """
-    if not host:
-        return member
-    if host != member.host:
+    if host and host != member.host:
         return place_member(spec, member, host, candidates)
-    address = new_member_address(spec, candidates[host])
-    return replace(member, published_address=member.published_address and address)
+    if host and member.published_address:
+        return replace(member, published_address=candidates[host].address)
+    return member

@@ -110,7 +110,7 @@ def replacement_steps(
             yield member_step(each, StepKind.REMOVE_MEMBER, cause)
         cause = say("etcd adds a member only after the old one has left")
         yield member_step(member, StepKind.LEAVE_CLUSTER, cause)
-    # Not earlier: a delete finds the network only once the definition has the host.
+    # After the leave step has stored the new host, so that a delete finds the network.
     yield from network_setup_steps(spec, [member], observed)
     yield from join_steps(spec, member)
     yield from host_release_steps(spec, left, observed)

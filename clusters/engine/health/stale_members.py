@@ -68,7 +68,7 @@ def remove_stale_members(host: Host, driver: Driver, listing: Listing | None) ->
 def _find_former_members(
     host: Host, driver: Driver, listing: Listing
 ) -> Iterator[_StaleMember]:
-    """Yield the members whose old data is on this host, while they are not."""
+    """Yield the members that have left this host but still have data on it."""
     for cluster in Cluster.objects.exclude(old_data=[]):
         if all(old["host"] != host.name for old in cluster.old_data):
             continue

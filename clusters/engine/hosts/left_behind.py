@@ -16,7 +16,7 @@ def find_operation(
     """Return the operation that rebuilt or deleted the cluster without this volume.
 
     A member that was replaced or removed has none: it cannot be part of a quorum.
-    `is_deleted` tells a cluster from an earlier one, whose volumes had the same names.
+    `is_deleted` selects a deleted cluster instead of the current one of that name.
     """
     committed = Operation.objects.filter(
         cluster_name=cluster_name,
@@ -74,7 +74,7 @@ def _leaves_behind(operation: Operation, host: str, volume: str) -> bool:
     staying = {member.name for member in planned.on(host)}
     return any(
         (old.host, old.volume) == (host, volume)
-        and not old.since  # set in data that was old before this operation
+        and not old.since  # older data has a `since` already
         and old.member not in staying
         for old in planned.old_data
     )

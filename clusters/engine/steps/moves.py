@@ -88,7 +88,7 @@ class AwaitClients(StepHandler):
 
 
 class CommitMove(StepHandler):
-    """Let the old member go once its successor serves. No rollback undoes this."""
+    """Mark the old member as leaving once its successor serves; never rolled back."""
 
     def observe(self, job: Job) -> MemberReport:
         return job.etcd.probe(dict(job.spec.moves)[job.member.name], PROBE_TIMEOUT)
