@@ -51,7 +51,10 @@ def test_failing_cluster_check_does_not_block_other_clusters(
 
 
 def test_database_outage_aborts_the_remaining_checks(host, other, monkeypatch):
-    seen = break_check(monkeypatch, "observe_host", host.name, OperationalError())
+    """The hosts are checked in parallel, so only the later checks can be skipped."""
+    break_check(monkeypatch, "observe_host", host.name, OperationalError())
+    seen = []
+    monkeypatch.setattr(sweep.superseded_data, "read_superseded_data", seen.append)
     with pytest.raises(OperationalError):
         sweep.check_hosts()
     assert seen == []
