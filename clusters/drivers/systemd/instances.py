@@ -146,7 +146,7 @@ needed="$data/{WAL_DIR}/*.wal"
 [ ! -d "$data/proxy" ] || needed=$data/proxy
 mkdir -p "${{drop_in%/*}}"
 undo='rm -f "$drop_in.new"'
-write "$drop_in.new" "$(printf "$text" "$needed")
+write "$drop_in.new" "$(printf "$text" "$needed" "$needed")
 "
 sync "$drop_in.new"
 mv -T "$drop_in.new" "$drop_in"

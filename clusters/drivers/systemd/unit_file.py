@@ -43,13 +43,17 @@ HARDENING = (
 _SECRET_FLAGS = {"--discovery-password": "ETCD_DISCOVERY_PASSWORD"}
 
 # `on-failure` leaves a member down that was removed from its cluster: etcd then exits
-# with 0. The assertion keeps one that has lost its data from starting empty.
+# with 0. It would also leave one down that `kill` has ended, unlike a container.
+# The assertion keeps a member that has lost its data from starting empty. Recent
+# versions of systemd skip it for automatic restarts, so ExecCondition repeats it.
 RESTART_DROP_IN = """\
 [Unit]
 AssertPathExistsGlob=%s
 
 [Service]
 Restart=on-failure
+RestartForceExitStatus=SIGTERM SIGINT SIGHUP
+ExecCondition=/bin/sh -c "ls -d %s >/dev/null"
 """
 
 
