@@ -3,6 +3,7 @@
 Both install the panel's own units under other names, so flags and hardening are equal.
 """
 
+import hashlib
 import os
 import re
 import subprocess
@@ -40,6 +41,8 @@ class SshReferences:
         self._machines, self._etcd = machines, etcd
         self._endpoints, self._folder = endpoints, folder
         self._names = [machine.name for machine in machines]
+        # Not timed, because the panel also computes it only once.
+        self._checksum = hashlib.sha256(etcd.read_bytes()).hexdigest()
         hosts = "".join(f"Host {m.name}\nHostName {m.address}\n" for m in machines)
         (folder / "ssh_config").write_text(
             f"{hosts}Host *\nUser admin\nIdentityFile {key_file}\nIdentityAgent none\n"
@@ -47,6 +50,7 @@ class SshReferences:
             "StrictHostKeyChecking accept-new\nBatchMode yes\n"
             # The default, sntrup761, costs OpenSSH several times as much CPU time.
             "KexAlgorithms curve25519-sha256\n"
+            "Ciphers aes128-gcm@openssh.com\n"  # the panel's first choice
         )
         for machine in machines:
             unit = machine.run(f"cat {layout.UNITS_DIR}/{layout.unit_name('*')}")
@@ -54,7 +58,8 @@ class SshReferences:
 
     def run_script(self) -> pairs.Timed:
         script = SOURCES / "create_cluster.sh"
-        return self._timed(["bash", script, self._folder, self._etcd, *self._names], {})
+        arguments = self._folder, self._etcd, self._checksum, *self._names
+        return self._timed(["bash", script, *map(str, arguments)], {})
 
     def run_playbook(self, program: Path) -> pairs.Timed:
         command = [

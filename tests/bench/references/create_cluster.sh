@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
-# create_cluster.sh FOLDER ETCD MACHINE…: start one member on each machine, all at once.
+# create_cluster.sh FOLDER ETCD SHA256 MACHINE…: start one member on each machine, all at once.
 # FOLDER has ssh_config and MACHINE.service. Each machine costs one SSH connection.
 set -euo pipefail
-folder=$1 etcd=$2
-shift 2
-sum=$(sha256sum <"$etcd" | cut -d' ' -f1)
+folder=$1 etcd=$2 sum=$3
+shift 3
 
 install_member() { # machine
   local unit script
