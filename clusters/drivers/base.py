@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Protocol, runtime_checkable
+from typing import NamedTuple, Protocol, runtime_checkable
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.credentials import EtcdLogin
@@ -370,14 +370,28 @@ class RestartDriver(Protocol):
         ...
 
 
+class NamedObjects(NamedTuple):
+    """The instances and volumes that were found, by name, and the members' image."""
+
+    instances: dict[str, ObservedInstance]
+    volumes: dict[str, ObservedVolume]
+    image: ObservedImage | None
+
+
 @runtime_checkable
 class ListingDriver(Protocol):
-    """A combined listing, on hosts where each call is a costly round trip."""
+    """Combined queries, on hosts where each call is a costly round trip."""
 
     def find_objects(
         self, installation: str
     ) -> tuple[tuple[ObservedInstance, ...], tuple[ObservedObject, ...]]:
         """Return the results of `find_all` and `find_volumes`."""
+        ...
+
+    def find_named(
+        self, instances: Iterable[str], volumes: Iterable[str], reference: str
+    ) -> NamedObjects:
+        """Return the results of `find_instance`, `find_volume` and `find_image`."""
         ...
 
 

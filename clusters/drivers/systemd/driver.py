@@ -18,6 +18,7 @@ from clusters.core.observed import (
 )
 from clusters.drivers.base import (
     LaunchSpec,
+    NamedObjects,
     OfflineDatabase,
     OfflineSnapshotSpec,
     ProgressCallback,
@@ -34,7 +35,7 @@ from clusters.drivers.systemd.errors import ScriptError
 from clusters.drivers.systemd.facts import HostCheck
 from clusters.drivers.systemd.path_probe import PathProbeMixin
 from clusters.drivers.systemd.ports import find_busy_ports
-from clusters.drivers.systemd.releases import MachineReleases
+from clusters.drivers.systemd.releases import Installed, MachineReleases
 from clusters.drivers.systemd.restore import Restorer
 from clusters.drivers.systemd.shell import RemoteShell
 from clusters.etcd.wal import Position
@@ -78,15 +79,17 @@ class SystemdDriver(PathProbeMixin):
             tuple(f for f in folders if f.labels.get(_OWNER_LABEL) == installation),
         )
 
+    def find_named(
+        self, instances: Iterable[str], volumes: Iterable[str], reference: str
+    ) -> NamedObjects:
+        units, folders, installed = listing.find_named(self.shell, instances, volumes)
+        return NamedObjects(units, folders, _find_release(installed, reference))
+
     # Releases
 
     def find_image(self, reference: str) -> ObservedImage | None:
         """Find the machine's etcd of a version, given as `3.6.17` or an image tag."""
-        version = Version.parse(reference) or image_version(reference)
-        if version not in self.releases.installed().versions("etcd"):
-            return None
-        path = layout.program_path(str(version))
-        return ObservedImage(id=path, reference=str(version), pinned=path)
+        return _find_release(self.releases.installed(), reference)
 
     def pull_image(
         self, reference: str, progress: ProgressCallback, stop: StopCheck
@@ -189,3 +192,11 @@ class SystemdDriver(PathProbeMixin):
     ) -> Iterator[OfflineDatabase]:
         self._restorer.download_database(request, scratch, stop)
         yield OfflineDatabase(database=scratch)
+
+
+def _find_release(installed: Installed, reference: str) -> ObservedImage | None:
+    version = Version.parse(reference) or image_version(reference)
+    if version not in installed.versions("etcd"):
+        return None
+    path = layout.program_path(str(version))
+    return ObservedImage(id=path, reference=str(version), pinned=path)

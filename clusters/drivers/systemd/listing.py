@@ -1,7 +1,7 @@
 """Reading the instances and volumes of a machine, without root where possible."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from clusters.core.health.drift import RESTART_POLICY
 from clusters.core.hosts.systemd_layout import UNIT_PREFIX, unit_name
@@ -13,7 +13,8 @@ from clusters.core.observed import (
 )
 from clusters.drivers.base import WAL_DIR
 from clusters.drivers.systemd.names import check_name
-from clusters.drivers.systemd.shell import Output, RemoteShell, Script
+from clusters.drivers.systemd.releases import LIST_RELEASES, Installed, parse_installed
+from clusters.drivers.systemd.shell import Output, RemoteShell, Script, Values
 from clusters.drivers.systemd.unit_file import RECORD_PREFIX, parse_record
 
 _PROPERTIES = (
@@ -36,9 +37,10 @@ show_units() {{
         [ ! -e "$instances/${{name%.service}}/started" ] || report started "$unit"
         [ ! -L "$units/multi-user.target.wants/$unit" ] || report enabled "$unit"
     done
-    (cd $units; grep -s -H -m 1 '^{RECORD_PREFIX}' -- "$@" || :) | report_lines record
+    records=$(cd $units; exec grep -s -H -m 1 '^{RECORD_PREFIX}' -- "$@") || :
     shown=$(systemctl show -p {_PROPERTIES} -- "$@")
-    printf '%s\\n\\n' "$shown" | report_lines property
+    report_text record "$records"
+    report_text property "$shown"
 }}
 show_volume() {{
     labels=
@@ -67,53 +69,52 @@ for folder in $volumes/*-*; do [ ! -d "$folder" ] || show_volume "$folder"; done
     root=False,
 )
 
-_FIND_INSTANCE = Script(
-    "find-instance",
-    _FUNCTIONS
-    + """
-for folder in $units /run/systemd/system /run/systemd/transient \
-    /usr/local/lib/systemd/system /usr/lib/systemd/system /lib/systemd/system
-do
-    if [ -e "$folder/$unit" ] || [ -L "$folder/$unit" ]; then
-        show_units "$unit"
-        break
-    fi
-done
-""",
-    root=False,
-)
-
-# Only root can look into the data. Two links mean that a folder has no subfolder. Apart
-# from that, the data of a running member is not inspected.
-_FIND_VOLUME = Script(
-    "find-volume",
+# The names have no spaces. Only root can look into the data. Two links mean that a
+# folder has no subfolder. Apart from that, a running member's data is not inspected.
+_FIND = Script(
+    "find",
     _FUNCTIONS
     + f"""
-folder=$volumes/$volume
-if [ ! -e "$folder" ] && [ ! -L "$folder" ]; then
-    if [ -e "$volumes/.gone-$volume" ]; then
-        need_root
-        rm -rf --one-file-system "$volumes/.gone-$volume" || :
+unit_exists() {{
+    for folder in $units /run/systemd/system /run/systemd/transient \
+        /usr/local/lib/systemd/system /usr/lib/systemd/system /lib/systemd/system
+    do
+        [ ! -e "$folder/$1" ] && [ ! -L "$folder/$1" ] || return 0
+    done
+    return 1
+}}
+find_volume() {{
+    folder=$volumes/$volume
+    if [ ! -e "$folder" ] && [ ! -L "$folder" ]; then
+        if [ -e "$volumes/.gone-$volume" ]; then
+            need_root
+            rm -rf --one-file-system "$volumes/.gone-$volume" || :
+        fi
+        return 0
     fi
-    exit 0
-fi
-show_volume "$folder"
-[ -n "$labels" ] || exit 0
-if [ ! -d "$folder/data" ] || [ "$(stat -L -c %h "$folder/data")" = 2 ]; then
-    report data no
-    exit 0
-fi
-if [ -z "$is_root" ]; then
-    unit=$(unit_using "$folder")
-    need_systemctl
-    [ -z "$unit" ] || ! systemctl -q is-active -- "${{unit##*/}}" || exit 0
-    need_root
-fi
-set -- "$folder"/data/{WAL_DIR}/*.wal
-if [ -e "$1" ]; then report data yes; else report data no; fi
+    show_volume "$folder"
+    [ -n "$labels" ] || return 0
+    if [ ! -d "$folder/data" ] || [ "$(stat -L -c %h "$folder/data")" = 2 ]; then
+        report empty "$volume"
+        return 0
+    fi
+    if [ -z "$is_root" ]; then
+        unit=$(unit_using "$folder")
+        need_systemctl
+        [ -z "$unit" ] || ! systemctl -q is-active -- "${{unit##*/}}" || return 0
+        need_root
+    fi
+    set -- "$folder"/data/{WAL_DIR}/*.wal
+    if [ -e "$1" ]; then report data "$volume"; else report empty "$volume"; fi
+}}
+for volume in $volume_names; do find_volume; done
+set --
+for unit in $unit_names; do ! unit_exists "$unit" || set -- "$@" "$unit"; done
+[ $# = 0 ] || show_units "$@"
 """,
     root=False,
 )
+_FIND_WITH_RELEASES = _FIND._replace(text=_FIND.text + LIST_RELEASES)
 
 
 def list_objects(
@@ -130,24 +131,56 @@ def list_objects(
 
 def find_instance(shell: RemoteShell, name: str) -> ObservedInstance | None:
     """Return the instance; a unit that the panel did not create has no labels."""
-    output = shell.run(_FIND_INSTANCE, {"unit": unit_name(check_name(name))})
-    return next(parse_instances(output), None)
+    return next(parse_instances(shell.run(_FIND, _values([name], []))), None)
 
 
 def find_volume(shell: RemoteShell, name: str) -> ObservedVolume | None:
-    output = shell.run(_FIND_VOLUME, {"volume": check_name(name)})
-    holds_data = {"yes": True, "no": False}.get(output.one("data"))
-    for _, labels in _parse_volumes(output):
-        return ObservedVolume(id=name, name=name, labels=labels, holds_data=holds_data)
-    return None
+    return next(_build_volumes(shell.run(_FIND, _values([], [name]))), None)
+
+
+def find_named(
+    shell: RemoteShell, instances: Iterable[str], volumes: Iterable[str]
+) -> tuple[dict[str, ObservedInstance], dict[str, ObservedVolume], Installed]:
+    """Return those of the instances and volumes that exist, and the releases."""
+    output = shell.run(_FIND_WITH_RELEASES, _values(instances, volumes))
+    return (
+        {instance.name: instance for instance in parse_instances(output)},
+        {volume.name: volume for volume in _build_volumes(output)},
+        parse_installed(output),
+    )
 
 
 def parse_instances(output: Output) -> Iterator[ObservedInstance]:
     records = dict(line.partition(":")[::2] for line in output.all("record"))
-    for block in "\n".join(output.all("property")).split("\n\n"):
-        properties = dict(line.partition("=")[::2] for line in block.split("\n"))
+    for properties in _group_by_unit(output.all("property")):
         if unit := properties.get("Id"):
             yield _build_instance(unit, records.get(unit, ""), properties, output)
+
+
+def _values(instances: Iterable[str], volumes: Iterable[str]) -> Values:
+    return {
+        "unit_names": " ".join(unit_name(check_name(name)) for name in instances),
+        "volume_names": " ".join(map(check_name, volumes)),
+    }
+
+
+def _build_volumes(output: Output) -> Iterator[ObservedVolume]:
+    has_data = dict.fromkeys(output.all("data"), True)
+    has_data |= dict.fromkeys(output.all("empty"), False)
+    for name, labels in _parse_volumes(output):
+        yield ObservedVolume(
+            id=name, name=name, labels=labels, holds_data=has_data.get(name)
+        )
+
+
+def _group_by_unit(lines: Iterable[str]) -> list[dict[str, str]]:
+    """Split the output of `systemctl show`: a repeated name begins the next unit."""
+    units: list[dict[str, str]] = [{}]
+    for name, _, value in (line.partition("=") for line in lines if line):
+        if name in units[-1]:
+            units.append({})
+        units[-1][name] = value
+    return units
 
 
 def _build_instance(

@@ -22,7 +22,12 @@ from clusters.drivers.systemd.shell import RemoteShell, Script
 # systemd ends a probe that its worker could not remove.
 _LIFETIME_SECONDS = 120
 
-_CLOSE = Script("close-probe", 'systemctl stop "$unit" 2>/dev/null || :')
+_CLOSE = Script(
+    "close-probe",
+    """
+[ ! -e "/run/systemd/transient/$unit" ] || systemctl stop "$unit" 2>/dev/null || :
+""",
+)
 # The first connection starts `sleep`, which keeps the sockets; the kernel accepts.
 _OPEN = Script(
     "open-probe",
@@ -40,17 +45,23 @@ while pid=$(systemctl show -p MainPID --value "$unit") && [ "$pid" != 0 ]; do
 done
 """,
 )
+# One bash dials all targets at once. A target without a report has timed out.
 _DIAL = Script(
     "dial",
-    """
+    r"""
 command -v bash >/dev/null || exit 0
+dialer='
+echo "@dialed yes"
 for target; do
-    device=/dev/tcp/${target%:*}/${target#*:}
-    error=$(timeout "$seconds" bash -c ': <>"$0"' "$device" 2>&1) ||
-        report blocked "$target $(printf %s "$error" | tr '\\n' ' ')" &
+    if error=$({ : <>"/dev/tcp/${target%:*}/${target#*:}"; } 2>&1); then
+        echo "@reached $target"
+    else
+        echo "@blocked $target ${error//[[:space:]]/ }"
+    fi &
 done
-wait
-report dialed yes
+wait'
+echo >&3
+timeout "$seconds" bash -c "$dialer" dial "$@" >&3 || :
 """,
     root=False,
 )
@@ -86,8 +97,12 @@ class PathProbeMixin(DirectDialer):
         )
         if not output.one("dialed"):
             return None
-        errors = (line.partition(" ") for line in output.all("blocked"))
-        return {by_address[at]: classify_dial_error(error) for at, _, error in errors}
+        errors = dict(line.partition(" ")[::2] for line in output.all("blocked"))
+        return {
+            target: classify_dial_error(errors.get(address, ""))
+            for address, target in by_address.items()
+            if address not in output.all("reached")
+        }
 
     def close_probe(self, name: str) -> None:
         self.shell.run(_CLOSE, {"unit": _unit(name)})

@@ -12,9 +12,9 @@ _LISTENERS = Script(
     "list-ports",
     """
 addresses=$(ip -o address)
-listeners=$(ss -H -l -t -n -p -e)
-printf '%s\\n' "$addresses" | report_lines address
-printf '%s\\n' "$listeners" | report_lines listener
+listeners=$(ss -H -l -t -n ${is_root:+-p -e})
+report_text address "$addresses"
+report_text listener "$listeners"
 """,
     root=False,
 )

@@ -22,6 +22,13 @@ trap 'exit 143' HUP INT TERM PIPE
 
 report() {{ printf '\n@%s %s\n' "$1" "${{2-}}" >&3; }}
 report_lines() {{ echo >&3; sed "s/^/@$1 /" >&3; }}
+# report_text KEY TEXT: as report_lines, but it starts no process and skips empty lines.
+report_text() {{
+    set -f; IFS='
+'
+    for text_line in $2; do report "$1" "$text_line"; done
+    set +f; unset IFS
+}}
 fail() {{ report failed "$*"; exit 1; }}
 need_root() {{ [ -n "$is_root" ] || fail needs_root; }}
 read_uptime() {{ read -r now _ </proc/uptime; now=${{now%.*}}${{now#*.}}; }}

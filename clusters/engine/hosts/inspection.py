@@ -13,7 +13,7 @@ from clusters.core.observed import (
     ObservedImage,
 )
 from clusters.core.spec import ClusterSpec
-from clusters.drivers.base import Driver, networks_of
+from clusters.drivers.base import Driver, ListingDriver, networks_of
 from clusters.engine.job import Backends
 
 _Observed = TypeVar("_Observed")
@@ -59,6 +59,18 @@ def _inspect_all(
 
 def inspect_host(spec: ClusterSpec, host: str, backends: Backends) -> ObservedHost:
     """Inspect one host; raise BackendError if it does not respond."""
+    driver, members = backends.drivers[host], spec.on(host)
+    if spec.capabilities.units and isinstance(driver, ListingDriver):
+        found = driver.find_named(
+            map(spec.instance, members), map(spec.volume, members), spec.version
+        )
+        return ObservedHost(
+            name=host,
+            facts=HostFacts(usable=True),
+            image=found.image,
+            volumes=found.volumes,
+            instances=found.instances,
+        )
     with ThreadPoolExecutor(max_workers=_MAX_CONCURRENT_CALLS) as threads:
         try:
             return _query_host(spec, host, backends, threads)

@@ -1,6 +1,7 @@
 """Members as units on a real machine: reboots, lost data, confinement and neighbors."""
 
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -80,6 +81,45 @@ def test_killed_member_is_restarted_unless_its_data_is_gone(site, member, machin
     assert site.await_exit(member).exit_code == 137
     assert machine.run(f"ls {data_dir(volume)}") == ""
     assert not site.driver.holds_data(observe(site).id)
+
+
+def test_terminated_member_is_restarted_but_not_empty(site, member, machine):
+    form(site)
+    drop_in = f"/etc/systemd/system/{unit_of(site)}.d/restart.conf"
+    # As in versions of systemd that skip assertions for automatic restarts.
+    machine.run(f"sed -i /^Assert/d {drop_in}; systemctl daemon-reload")
+    machine.run(f"kill {main_pid(machine, site)}")
+    until(lambda: observe(site), lambda o: o.restarts and o.state == RunState.RUNNING)
+    site.await_service(member)
+
+    data = data_dir(site.spec.volume(member))
+    machine.run(f"rm -r {data}/member; kill -9 {main_pid(machine, site)}")
+    site.await_exit(member)
+    assert machine.run(f"ls {data}") == ""
+
+
+def test_named_objects_are_found_with_one_command(make_site, monkeypatch):
+    site = make_site(3)
+    running, created, _ = members = site.spec.members
+    site.make(created)
+    site.make(running)
+    site.start(running)
+    driver, version = site.driver, site.spec.version
+    names = [site.spec.instance(member) for member in members]
+    volumes = [site.spec.volume(member) for member in members]
+    until(lambda: driver.find_volume(volumes[0]), lambda v: v.holds_data is None)
+    expected = (
+        {name: driver.find_instance(name) for name in names[:2]},
+        {name: driver.find_volume(name) for name in volumes[:2]},
+        driver.find_image(version),
+    )
+    run = Mock(wraps=driver.shell.ssh.run)
+    monkeypatch.setattr(driver.shell.ssh, "run", run)
+    found = driver.find_named(names, volumes, version)
+    assert (found, run.call_count) == (expected, 1)
+    assert [i.state for i in found.instances.values()] == ["running", "created"]
+    assert found.volumes[volumes[1]].holds_data is False
+    assert driver.find_named([], [], "3.4.0") == ({}, {}, None)
 
 
 def test_data_of_a_stopped_member_is_inspected(site, member, machine):
