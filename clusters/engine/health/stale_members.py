@@ -13,7 +13,7 @@ from django.db.models import Exists, OuterRef
 
 from clusters.core.errors import BackendError
 from clusters.core.names import LABEL
-from clusters.core.observed import ObservedInstance
+from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.operations.kinds import select_kinds
 from clusters.drivers.base import Driver
 from clusters.engine.health.threads import network_call
@@ -43,6 +43,7 @@ def remove_stale_members(host: Host, driver: Driver, listing: Listing | None) ->
     """
     if listing is None:
         return
+    _stop_members_during_recovery(host, driver, listing)
     try:
         stale = [
             *_find_former_members(host, driver, listing),
@@ -63,6 +64,36 @@ def remove_stale_members(host: Host, driver: Driver, listing: Listing | None) ->
     enabled = host.superseded.filter(state=SupersededState.ENABLED)
     enabled.exclude(volume__in=remaining).update(state=SupersededState.UNREAD)
     host.superseded.exclude(volume__in=volumes | {m.volume for m in stale}).delete()
+
+
+def _stop_members_during_recovery(host: Host, driver: Driver, listing: Listing) -> None:
+    """Stop the old members that return while their cluster is being recovered.
+
+    They are removed only after the recovery: if it fails, they are started again.
+    """
+    running = [
+        instance
+        for instance in listing.instances.values()
+        if instance.member and instance.state == RunState.RUNNING
+    ]
+    recoveries = left_behind.find_running_recoveries().filter(cluster__hands_off=False)
+    for recovery in recoveries if running else ():
+        for instance in running:
+            if _get_cluster_name(instance) == recovery.cluster_name:
+                _stop_if_left_behind(recovery, host, driver, instance)
+
+
+def _stop_if_left_behind(
+    recovery: Operation, host: Host, driver: Driver, instance: ObservedInstance
+) -> None:
+    try:
+        volume = _get_volume(driver, instance)
+        if left_behind.leaves_behind(recovery, host.name, volume):
+            with network_call():
+                driver.stop_instance(instance.id)
+            log.warning("Stopped the old member %s during a recovery.", instance.name)
+    except BackendError as error:
+        log.warning("The old member %s was not stopped: %s", instance.name, error)
 
 
 def _find_former_members(

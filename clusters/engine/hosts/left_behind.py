@@ -2,10 +2,12 @@
 
 from collections.abc import Collection
 
+from django.db.models import QuerySet
+
 from clusters.core.plan import StepKind
 from clusters.core.spec import ClusterSpec
 from clusters.models import Operation, SupersededMember
-from clusters.models.operation import OperationKind
+from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.models.step import StepState
 from clusters.models.superseded import SupersededState
 
@@ -25,8 +27,17 @@ def find_operation(
         steps__state=StepState.SUCCEEDED,
     )
     newest_first = committed.order_by("-created_at")
-    return next(
-        (one for one in newest_first if _leaves_behind(one, host, volume)), None
+    return next((one for one in newest_first if leaves_behind(one, host, volume)), None)
+
+
+def find_running_recoveries() -> QuerySet[Operation]:
+    """Select the recoveries that have chosen their data and are not rolling back."""
+    return Operation.objects.filter(
+        kind=OperationKind.RECOVER,
+        state__in=ACTIVE_STATES,
+        ending="",
+        steps__kind=StepKind.TAKE_OFFLINE_SNAPSHOT,
+        steps__state=StepState.SUCCEEDED,
     )
 
 
@@ -62,7 +73,8 @@ def _has_only_confirmed_losses(row: SupersededMember) -> bool:
     return is_read and row.revision <= reached.get("revision", 0)
 
 
-def _leaves_behind(operation: Operation, host: str, volume: str) -> bool:
+def leaves_behind(operation: Operation, host: str, volume: str) -> bool:
+    """Return whether the operation's plan abandons the member with this volume."""
     if operation.plan is None:
         return False
     planned = ClusterSpec.from_json(operation.plan["spec"])

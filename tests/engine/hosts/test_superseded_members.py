@@ -6,9 +6,11 @@ import pytest
 from django.utils import timezone
 
 from clusters import actions, queries
-from clusters.engine import sweep
-from clusters.engine.health import superseded_data
-from clusters.models import Cluster, Operation, Snapshot, SupersededMember
+from clusters.core.observed import RunState
+from clusters.engine import sweep, wiring
+from clusters.engine.health import full_check, superseded_data
+from clusters.engine.steps.members import CreateMember
+from clusters.models import Cluster, Installation, Operation, Snapshot, SupersededMember
 from tests import samples
 from tests.engine.backups.test_recovery import (  # noqa: F401 (fixtures)
     away,
@@ -18,7 +20,7 @@ from tests.engine.backups.test_recovery import (  # noqa: F401 (fixtures)
     other_world,
     recover,
 )
-from tests.engine.backups.test_restore import write_keys
+from tests.engine.backups.test_restore import get_revision, write_keys
 from tests.engine.conftest import ACTOR
 
 
@@ -99,6 +101,48 @@ def test_writes_that_the_recovery_lost_are_reported_and_saved(
     saved = Snapshot.objects.filter(cluster_name="a-superseded", deleted_at=None)
     assert len(saved) == 3
     assert str(saved[0].pk) in str(cleanup.events.get(code="clean_up_needed").text)
+
+
+@pytest.fixture
+def states_on_return(away, host, monkeypatch):  # noqa: F811
+    """Bring the old host back during the recovery, and list its members' states."""
+    create, states = CreateMember.apply, []
+
+    def return_and_create(handler, job, observed):
+        if job.member.name == "etcd1" and not states:
+            away.start_engine()
+            full_check.observe_host(host)
+            found = wiring.driver_for(host).find_all(Installation.mark())
+            states.extend(instance.state for instance in found)
+        create(handler, job, observed)
+
+    monkeypatch.setattr(CreateMember, "apply", return_and_create)
+    return states
+
+
+def test_members_that_return_during_the_recovery_are_stopped(
+    states_on_return, world, finish
+):
+    recover(finish)
+    assert states_on_return == [RunState.EXITED] * 3
+    make_reachable(world)
+    assert world.things()["instances"] == []
+    assert set(cluster_codes()) == {"superseded_writes"}
+
+
+def test_the_rollback_of_a_recovery_starts_the_stopped_members(
+    states_on_return,
+    world,
+    other_world,  # noqa: F811
+    finish,
+):
+    for name in ("a-etcd2", "a-etcd3"):
+        other_world.die_on_start(name, ["panic: no"], times=1)
+    accept = ["from_snapshot"]
+    done = finish(actions.recover_cluster(ACTOR, "a", confirm="a", accept=accept))
+    assert (done.state, states_on_return) == ("failed", [RunState.EXITED] * 3)
+    make_reachable(world)
+    assert get_revision("a") == 9
 
 
 def test_data_that_cannot_be_read_is_kept_and_read_later(recovered, world):
