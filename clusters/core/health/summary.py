@@ -320,7 +320,7 @@ def _unreachable_advice(
         )
     return say(
         "Check {hosts}: members that are only cut off from the panel may still serve "
-        "clients. Recover the cluster on other hosts only if they are gone for good.",
+        "clients. Recover the cluster only if these hosts are gone for good.",
         hosts=hosts,
     )
 

@@ -123,17 +123,33 @@ def joining_problems(
         and len(voters) >= _MIN_VOTERS_TO_ADD_WHILE_DOWN
     )
     if down and not can_add_while_down:
-        text = say(
-            "{names} must serve first: etcd {version} adds no member while another one "
-            "is down. Start or remove {names}.",
-            names=", ".join(down),
-            version=spec.version,
-        )
+        text = _member_down_message(spec, down, candidates)
         yield _problem("members", "other_member_down", text)
     if candidates and not hosts and not get_default_hosts(spec, candidates):
         hosts = spec.hosts  # to report why none of them is eligible
     for host in dict.fromkeys(hosts):
         yield from new_host_problems(spec, host, candidates)
+
+
+def _member_down_message(
+    spec: ClusterSpec, down: Sequence[str], candidates: Mapping[str, HostCandidate]
+) -> Text:
+    hosts = dict.fromkeys(spec.member(name).host for name in down)
+    unusable = [h for h in hosts if h in candidates and not candidates[h].is_usable]
+    if unusable:
+        return say(
+            "{names} must serve first: etcd {version} adds no member while another one "
+            "is down. Wait for {hosts} to return, or replace {names} on another host.",
+            names=", ".join(down),
+            version=spec.version,
+            hosts=", ".join(unusable),
+        )
+    return say(
+        "{names} must serve first: etcd {version} adds no member while another one "
+        "is down. Start or remove {names}.",
+        names=", ".join(down),
+        version=spec.version,
+    )
 
 
 def member_host_problems(

@@ -104,10 +104,11 @@ def replacement_steps(
     yield from image_steps(spec, member.host, observed)
     yield from path_check_steps(spec, [member] if is_relocated(spec, member) else [])
     if member.waits_to_join:
-        # The new host may have an instance of that name too, from an earlier member.
-        for each in (*left, member):
-            cause = say("a new member replaces it")
-            yield member_step(each, StepKind.REMOVE_MEMBER, cause)
+        cause = say("a new member replaces it")
+        yield member_step(left[0] if left else member, StepKind.REMOVE_MEMBER, cause)
+        if left:
+            cause = say("{host} may have an old member of that name", host=member.host)
+            yield member_step(member, StepKind.REMOVE_MEMBER, cause)
         cause = say("etcd adds a member only after the old one has left")
         yield member_step(member, StepKind.LEAVE_CLUSTER, cause)
     # After the leave step has stored the new host, so that a delete finds the network.

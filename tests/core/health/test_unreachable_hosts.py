@@ -94,7 +94,7 @@ def test_one_serving_member_proves_a_quorum_with_unreachable_ones(other):
 def test_survivor_without_a_leader_has_no_quorum():
     summary = summarize(NO_LEADER, AWAY, AWAY)
     assert summary.state == "no_quorum"
-    assert "only if they are gone for good" in str(summary.do)
+    assert "only if these hosts are gone for good" in str(summary.do)
     assert recommend(NO_LEADER, AWAY, AWAY).fallback == "recover"
 
 

@@ -107,6 +107,14 @@ def test_a_member_joins_while_another_machine_is_unreachable(spanning, world, ch
     assert done.state == "succeeded", done
 
 
+def test_a_member_on_an_unreachable_host_is_not_to_be_started(spanning, world):
+    lose(world, "m3")
+    problems = queries.member_change("a", ChangeRequest(kind="add")).problems
+    assert any("Wait for m3 to return" in str(problem.text) for problem in problems)
+    steps = queries.preview_replacement("a", "etcd3").text
+    assert steps.count("a new member replaces it") == 1
+
+
 def test_a_member_on_an_unreachable_host_is_removed(spanning, world, change):
     lose(world, "m3")
     assert change("remove", "etcd3", accept=["size_even"]).state == "succeeded"
