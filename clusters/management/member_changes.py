@@ -85,6 +85,8 @@ class ActionCommand(ProvisioningCommand):
         plan = call.preview()
         if args.dry_run:
             return show_change(self, args, plan)
+        if isinstance(plan, Replacement) and plan.risk and not args.json:
+            self.print_line(plan.risk)
         confirm = getattr(args, "confirm", "")
         typed = "" if confirm else self._typed(args, plan)
         operation = with_accepted_warnings(
@@ -217,6 +219,8 @@ def change_lines(
     yield from (f"{each.name}: {each.old} -> {each.new}" for each in preview.settings)
     if isinstance(preview, MemberChange):
         yield from move_lines(preview)
+    elif preview.risk:
+        yield preview.risk
     for problem in preview.problems if with_problems else ():
         yield f"{problem.code}: {translate(problem.text)}"
     if preview.text:

@@ -62,6 +62,8 @@ def test_a_replacement_takes_a_host(api, cluster):
         "10.0.0.2:20001",
         "10.0.0.4:20001",
     )
+    crowded = api.post(f"{path}?dry_run=true", {"host": "m1"}).json()
+    assert (plan["risk"], "Losing m1 (etcd1, etcd2)" in crowded["risk"]) == ("", True)
     refused = api.post(path, {"host": "m9", "accept": ["member_not_lost"]}).json()
     assert refused["errors"]["host"][0]["code"] == "host_unknown"
     accepted = api.post(path, {"host": "m4", "accept": ["member_not_lost"]})

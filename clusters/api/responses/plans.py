@@ -123,6 +123,10 @@ class ReplacementAnswer(Answer):
         help_text="Of the new member. Its port changes if it turns out to be in use."
     )
     old_endpoint = CharField()
+    risk = CharField(
+        help_text="A warning if the loss of one host or zone will stop writes, and did "
+        "not before; otherwise empty."
+    )
     generation = IntegerField()
     is_lost = BooleanField()
     continues = BooleanField(help_text="The request continues an earlier attempt.")

@@ -84,3 +84,17 @@ def domain_losses(
         )
         for (kind, name), lost in domains.items()
     )
+
+
+def find_new_fatal_loss(
+    before: ClusterSpec, after: ClusterSpec, zones: Mapping[str, str]
+) -> DomainLoss | None:
+    """Return a loss that stops writes after a change, if no such loss did before."""
+    fragile = {
+        loss.kind for loss in domain_losses(before, zones) if not loss.keeps_quorum
+    }
+    # A cluster that a host can take down has no tolerance for a zone to lose either.
+    if DomainKind.HOST in fragile:
+        return None
+    fatal = (loss for loss in domain_losses(after, zones) if not loss.keeps_quorum)
+    return next((loss for loss in fatal if loss.kind not in fragile), None)

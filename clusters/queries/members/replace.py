@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.health.lost_data import is_lost
+from clusters.core.hosts.failure_domains import find_new_fatal_loss
 from clusters.core.members.eligibility import get_eligible_hosts
 from clusters.core.members.fault_tolerance import (
     FaultTolerance,
@@ -40,6 +41,7 @@ from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.confirmation import SettingChange, plan_fingerprint
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
+from clusters.queries.texts import translate
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -49,7 +51,8 @@ class Replacement:
     `continues` means that an earlier attempt got stuck after the new member joined.
     `ledger` is the fault tolerance before, during and after it. The new member runs on
     `host` and serves at `endpoint`; the old one has `old_host` and `old_endpoint`.
-    `places` are the hosts to choose from.
+    `places` are the hosts to choose from, and `default_host` applies without a choice.
+    `risk` warns if the cluster will no longer survive the loss of any host or zone.
     """
 
     cluster: str
@@ -67,6 +70,8 @@ class Replacement:
     endpoint: str = ""
     old_endpoint: str = ""
     places: tuple[str, ...] = ()
+    default_host: str = ""
+    risk: str = ""
     request: Mapping[str, Any] = field(default_factory=dict)
 
     @property
@@ -109,7 +114,8 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
     }
     has_lost = member in observations and _has_lost_data(observations[member])
     old, candidates = spec.member(member), host_candidates()
-    host = host or choose_replacement_host(spec, old, candidates)
+    proposed_host = choose_replacement_host(spec, old, candidates)
+    host = host or proposed_host
     host_problems = tuple(replacement_host_problems(spec, old, host, candidates))
     new = old if host_problems else locate_replacement(spec, old, host, candidates)
     is_unfinished = old.role == Role.LEARNER
@@ -148,8 +154,29 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         endpoint=spec.endpoint(new),
         old_endpoint=spec.endpoint(old),
         places=get_eligible_hosts(spec, candidates),
+        default_host=proposed_host or old.host,
+        risk=_describe_risk(spec, new, candidates),
         request=request,
     )
+
+
+def _describe_risk(
+    spec: ClusterSpec, new: MemberSpec, candidates: Mapping[str, HostCandidate]
+) -> str:
+    """Return a warning that needs no acceptance: a replacement is often urgent."""
+    zones = {name: host.zone for name, host in candidates.items()}
+    before = with_member(spec, replace(spec.member(new.name), role=Role.VOTER))
+    after = with_member(spec, replace(new, role=Role.VOTER))
+    loss = find_new_fatal_loss(before, after, zones)
+    if loss is None:
+        return ""
+    text = say(
+        "This lowers the fault tolerance. {loss} Choose or add another host, or move "
+        "{name} to one later.",
+        loss=loss.text,
+        name=new.name,
+    )
+    return translate(text)
 
 
 def _observations(cluster: Cluster) -> dict[str, Observation]:
