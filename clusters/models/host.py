@@ -82,6 +82,11 @@ class Host(models.Model):
         return self.name
 
     @property
+    def uses_ssh(self) -> bool:
+        """Return whether the panel logs in with a stored SSH key."""
+        return self.authentication in {Authentication.PANEL_KEY, Authentication.OWN_KEY}
+
+    @property
     def access(self) -> HostAccess:
         """Return the credentials; DecryptionError if the secret key has changed."""
         if self.authentication in {Authentication.ENVIRONMENT, Authentication.NONE}:

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from clusters.core.errors import Problem
 from clusters.core.request import HostCandidate
-from clusters.core.spec import HostKind
+from clusters.core.spec import ClusterSpec, HostKind
 from clusters.core.text import say
 
 PUBLISHED_BEYOND_LOOPBACK = "published_beyond_loopback"
@@ -19,7 +19,7 @@ def unknown_host_problem(name: str, candidates: Mapping[str, HostCandidate]) -> 
     return Problem(field="hosts", code="host_unknown", text=text)
 
 
-def mixed_hosts_problem(kinds: Collection[HostKind] = ()) -> Problem:
+def mixed_hosts_problem(kinds: Collection[HostKind]) -> Problem:
     text = say(
         "A cluster cannot combine processes and containers. Choose hosts of one kind."
     )
@@ -29,6 +29,19 @@ def mixed_hosts_problem(kinds: Collection[HostKind] = ()) -> Problem:
             "kind.",
             kinds=", ".join(sorted(kinds)),
         )
+    return Problem(field="hosts", code="hosts_mixed", text=text)
+
+
+def other_kind_problem(spec: ClusterSpec, candidate: HostCandidate) -> Problem:
+    """Return the problem with a host of another kind than the cluster's."""
+    text = say(
+        "{host} is a {found} host, but {name} runs on {expected} hosts. Choose a host "
+        "of that kind.",
+        host=candidate.name,
+        found=str(candidate.kind),
+        name=spec.name,
+        expected=str(spec.host_kind),
+    )
     return Problem(field="hosts", code="hosts_mixed", text=text)
 
 

@@ -6,7 +6,7 @@ from clusters.core.errors import Problem
 from clusters.core.hosts.publishing import host_address_problems, spans_machines
 from clusters.core.hosts.validation import (
     drained_host_problems,
-    mixed_hosts_problem,
+    other_kind_problem,
     unknown_host_problem,
     unusable_host_problems,
 )
@@ -47,7 +47,7 @@ def new_host_problems(
     if candidate is None:
         yield unknown_host_problem(host, candidates)
     elif candidate.kind != spec.host_kind:
-        yield mixed_hosts_problem()
+        yield other_kind_problem(spec, candidate)
     elif host not in spec.hosts and (found := _reach_problem(spec, host, candidates)):
         yield found
     else:

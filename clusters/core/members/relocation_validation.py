@@ -8,7 +8,7 @@ from clusters.core.hosts.publishing import no_tls_problem
 from clusters.core.hosts.validation import (
     drained_host_problems,
     exposed_address_problem,
-    mixed_hosts_problem,
+    other_kind_problem,
     unknown_host_problem,
     unusable_host_problems,
 )
@@ -89,7 +89,7 @@ def _single_host_problems(relocation: Relocation, host: str) -> Iterator[Problem
     if candidate is None:
         yield unknown_host_problem(host, relocation.candidates)
     elif candidate.kind != relocation.spec.host_kind:
-        yield mixed_hosts_problem()
+        yield other_kind_problem(relocation.spec, candidate)
     else:
         found = (*unusable_host_problems(candidate), *drained_host_problems(candidate))
         yield from found or relocation.address_problems(host)

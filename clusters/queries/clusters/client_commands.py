@@ -8,8 +8,10 @@ from pathlib import Path
 
 from clusters.core.health.status import MemberStatus
 from clusters.core.spec import HostKind
+from clusters.core.text import say
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.detail import ClusterPage
+from clusters.queries.texts import translate
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -17,13 +19,15 @@ class ClientCommands:
     """Shell lines for the Connect drawer.
 
     `docker` runs etcdctl in a member's container on `docker_host`. It is empty for
-    processes, and for images that are not known to include etcdctl.
+    processes, and for images that are not known to include etcdctl. `note` names the
+    machine on which the endpoints work, if that is not the panel's.
     """
 
     etcdctl: str
     member_list: str
     docker: str = ""
     docker_host: str = ""
+    note: str = ""
 
 
 def client_commands(cluster: ClusterPage) -> ClientCommands:
@@ -40,14 +44,32 @@ def client_commands(cluster: ClusterPage) -> ClientCommands:
         member_list=f"{etcdctl} member list -w table",
         docker=docker,
         docker_host=host,
+        note=_describe_loopback(cluster),
     )
 
 
 def member_list_for_terminal(cluster: ClusterPage) -> str:
-    """Return `cluster.etcdctl`, with the bundled etcdctl if the PATH has none."""
+    """Return `cluster.etcdctl`, with the bundled etcdctl if the PATH has none.
+
+    A command that works only on another machine follows a line that says so.
+    """
+    if cluster.etcdctl and cluster.loopback_hosts:
+        return f"{_describe_loopback(cluster)}\n{cluster.etcdctl}"
     if not cluster.etcdctl or shutil.which("etcdctl"):
         return cluster.etcdctl
     return _bundled_etcdctl() + cluster.etcdctl.removeprefix("etcdctl")
+
+
+def _describe_loopback(cluster: ClusterPage) -> str:
+    """Say on which machine the endpoints work, unless it is any or the panel's."""
+    if not cluster.loopback_hosts:
+        return ""
+    text = say(
+        "These endpoints work only on {hosts}. Run clients there, forward the ports "
+        "with ssh -L, or spread the cluster over several machines.",
+        hosts=", ".join(cluster.loopback_hosts),
+    )
+    return translate(text)
 
 
 def _executable(cluster: ClusterPage) -> str:

@@ -8,9 +8,11 @@ from clusters.core.discovery.dns import build_zone, zone_lines
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.topology import failures_left, failures_survived, quorum
 from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.network.urls import is_loopback
 from clusters.core.plan.discovery import get_discovery_target
-from clusters.core.spec import ClusterSpec, OldData
+from clusters.core.spec import ClusterSpec, HostKind, OldData
 from clusters.models import Cluster
 from clusters.queries.cluster_rows import (
     ClusterRow,
@@ -57,7 +59,8 @@ class ClusterPage(ClusterRow):
     that their data is older than previously observed; a user must accept either.
     `can_align` means that etcd's member list was changed by hand. `replace_after` is in
     minutes and `free_space_days` in days, None for never. `old_data` is the data of
-    replaced members, kept for a day.
+    replaced members, kept for a day. `loopback_hosts` are the SSH hosts whose members
+    accept clients only from their own machine.
     """
 
     generation: int
@@ -90,11 +93,27 @@ class ClusterPage(ClusterRow):
     members: tuple[MemberRow, ...]
     operations: tuple[OperationRow, ...]
     host_losses: tuple[HostLossView, ...] = ()
+    loopback_hosts: tuple[str, ...] = ()
 
     @property
     def addresses(self) -> tuple[str, ...]:
         """Return the addresses of the machines on which members are published."""
         return tuple(dict.fromkeys(m.address for m in self.members if m.address))
+
+    @property
+    def can_spread(self) -> bool:
+        """Return whether there are several members that can run on other machines."""
+        is_local = HostKind(self.host_kind).capabilities.local
+        return self.size > 1 and not (self.serves or is_local)
+
+    @property
+    def should_spread(self) -> bool:
+        """Return whether a healthy cluster's quorum depends on one host or zone."""
+        is_crowded = any(
+            len(loss.members) > 1 and not loss.keeps_quorum for loss in self.host_losses
+        )
+        is_healthy = self.verdict.state == ClusterState.HEALTHY
+        return self.can_spread and is_healthy and is_crowded
 
 
 def cluster_members(name: str) -> tuple[MemberRow, ...]:
@@ -143,6 +162,7 @@ def cluster_page(name: str) -> ClusterPage:
         meeting=build_discovery_view(spec),
         members=members,
         host_losses=host_losses(spec, members, row["verdict"].state),
+        loopback_hosts=_loopback_hosts(cluster, spec),
         operations=operation_list(cluster_name=name, limit=20)[0],
     )
 
@@ -159,6 +179,12 @@ def _endpoints(spec: ClusterSpec, members: tuple[MemberRow, ...]) -> tuple[str, 
         member.name for member in members if member.cause == IssueCode.FOREIGN_PROCESS
     }
     return tuple(spec.endpoint(m) for m in spec.voters if m.name not in taken)
+
+
+def _loopback_hosts(cluster: Cluster, spec: ClusterSpec) -> tuple[str, ...]:
+    remote = {m.host.name for m in cluster.members.all() if m.host.uses_ssh}
+    closed = {m.host for m in spec.voters if is_loopback(spec.bind_address_of(m))}
+    return tuple(sorted(remote & closed))
 
 
 def _etcdctl(endpoints: tuple[str, ...]) -> str:

@@ -76,8 +76,7 @@ def _candidate(host: Host, machine: str, leased: Mapping[int, str]) -> HostCandi
         # Hosts without credentials may be reached through the user's own forwarding.
         is_loopback_reachable=host.authentication != Authentication.TLS
         or is_local_url(host.address),
-        uses_ssh=host.authentication
-        in {Authentication.PANEL_KEY, Authentication.OWN_KEY},
+        uses_ssh=host.uses_ssh,
         worker=_identify_worker(host),
     )
 
