@@ -205,9 +205,13 @@ def _for_unreachable(
         fallback = ActionKind.RECOVER
     elif not cut_off and len(situation.serving) >= quorum(len(situation.voters)):
         fallback = ActionKind.REPLACE
+    down_hosts = (one.spec.host for one in unreachable if not one.is_host_usable)
+    hosts = dict.fromkeys((voter.spec.host, *down_hosts))
     return RecommendedAction(
         offer=ActionKind.HOSTS,
-        words=say("Check the host {host}", host=voter.spec.host),
+        words=say("Check the hosts {hosts}", hosts=", ".join(hosts))
+        if len(hosts) > 1
+        else say("Check the host {host}", host=voter.spec.host),
         member=voter.spec.name,
         fallback=fallback,
     )

@@ -13,7 +13,10 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostLossView:
-    """The loss of one host or zone, after which `remaining` voters would serve."""
+    """The loss of one host or zone, after which `remaining` voters would serve.
+
+    `is_down` means that none of its voters serves now.
+    """
 
     kind: str
     name: str
@@ -21,6 +24,7 @@ class HostLossView:
     remaining: int
     keeps_quorum: bool
     text: str
+    is_down: bool
 
 
 def host_losses(
@@ -43,6 +47,7 @@ def host_losses(
             remaining=loss.remaining,
             keeps_quorum=loss.keeps_quorum,
             text=translate(loss.text),
+            is_down=set(loss.members).isdisjoint(serving),
         )
         for loss in domain_losses(spec, zones, serving)
     )

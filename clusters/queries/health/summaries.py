@@ -20,11 +20,12 @@ from django.db.models import (
 )
 from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan
+from django.utils import timezone
 
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.operations.kinds import OPERATIONS
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Observation, Operation
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.texts import translate, translate_stored
@@ -140,7 +141,7 @@ def get_health_summary(
     observation = getattr(cluster, "observation", None)
     facts = observation.facts if observation else {}
     if observation is not None and not vars(cluster)["is_fresh"]:
-        return _stale_summary(facts)
+        return _stale_summary(facts, running)
     return HealthSummaryView(
         state=observation.status if observation else ClusterState.UNKNOWN.value,
         what=translate_stored(facts.get("what")) or translate(say("Not checked yet.")),
@@ -161,13 +162,27 @@ def _note(note: Mapping[str, Any]) -> NoteView:
     )
 
 
-def _stale_summary(facts: Mapping[str, Any]) -> HealthSummaryView:
+def _stale_summary(
+    facts: Mapping[str, Any], running: Operation | None
+) -> HealthSummaryView:
     seconds = int(STALE_AFTER.total_seconds())
+    what = say("Last checked more than {seconds} s ago.", seconds=seconds)
+    advice = say("Check that the panel's worker is running.")
+    if running and running.rules.pauses_health_checks and _has_worker(running):
+        what = say("Health checks are paused until the operation ends.")
+        advice = NOTHING
     return HealthSummaryView(
         state=ClusterState.UNKNOWN.value,
-        what=translate(say("Last checked more than {seconds} s ago.", seconds=seconds)),
+        what=translate(what),
         why=translate(
             say("Last known state: {what}", what=Text.from_json(facts.get("what")))
         ),
-        do=translate(say("Check that the panel's worker is running.")),
+        do=translate(advice),
     )
+
+
+def _has_worker(operation: Operation) -> bool:
+    """Return whether a worker has held or rescheduled the operation recently."""
+    times = filter(None, (operation.lease_until, operation.next_run_at))
+    is_recent = max(times) > timezone.now() - STALE_AFTER
+    return operation.started_at is not None and is_recent

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields
+from datetime import datetime
 
 from clusters.core.health.status import MemberStatus
 from clusters.core.hosts.access import Authentication
@@ -43,12 +44,14 @@ class HostPage(HostView):
     """A host with the first MAX_MEMBERS of its members.
 
     `settings` has the stored values of its fields, without secrets or defaults.
+    `since` is when its current state began.
     """
 
     member_list: tuple[HostMember, ...]
     retained_data: tuple[RetainedData, ...]
     warnings: tuple[HostWarning, ...]
     settings: Mapping[str, str]
+    since: datetime | None = None
 
     @property
     def lacks_panel_key(self) -> bool:
@@ -76,6 +79,7 @@ def host_page(name: str) -> HostPage:
             *_find_warnings(view),
         ),
         settings=_stored_settings(row),
+        since=row.observation.since if view.seen_at else None,
     )
 
 

@@ -101,10 +101,14 @@ def preview_drain(request: DrainRequest) -> DrainPreview:
         targets=tuple(
             name
             for name, other in sorted(candidates.items())
-            if other.kind == host.kind and name != host.name and not other.is_drained
+            if name != host.name and _can_take_members(other, host)
         ),
         fingerprint=hashlib.sha256(plans.encode()).hexdigest()[:32],
     )
+
+
+def _can_take_members(target: HostCandidate, source: HostCandidate) -> bool:
+    return target.kind == source.kind and target.is_usable and not target.is_drained
 
 
 def _target_problems(

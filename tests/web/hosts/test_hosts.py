@@ -67,7 +67,7 @@ def test_unusable_host_shows_reason_and_remedy(visitor):
     assert "cannot be used" in text
     assert "The socket /run/docker.sock may not be opened." in text
     assert "Add this user to the group docker." in text
-    assert "Installed etcd versions none" in text
+    assert "Installed etcd versions unknown" in text
 
 
 def test_unchecked_host_is_labeled(visitor):
