@@ -60,6 +60,13 @@ def may_hold_unknown_writes(cluster_name: str, host: str, volume: str) -> bool:
     return row is not None and not _has_only_confirmed_losses(row)
 
 
+def is_awaiting_first_read(host: str, volume: str) -> bool:
+    """Return whether the search for writes in this volume is due or running."""
+    return SupersededMember.objects.filter(
+        host__name=host, volume=volume, state=SupersededState.UNREAD, error__isnull=True
+    ).exists()
+
+
 def get_saved_snapshots(volumes: Collection[str]) -> list[str]:
     """Return the IDs of the snapshots that were saved from these volumes."""
     rows = SupersededMember.objects.filter(volume__in=volumes).exclude(snapshot="")

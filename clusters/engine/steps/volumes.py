@@ -3,14 +3,17 @@
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.names import instance_name
 from clusters.core.observed import ObservedObject
-from clusters.core.outcome import Done, Outcome
+from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.text import say
+from clusters.engine.hosts.left_behind import is_awaiting_first_read
 from clusters.engine.job import Job
 from clusters.engine.steps import lost_hosts
 from clusters.engine.steps.base import VOLUME, StepHandler, name_conflict_failure
 from clusters.engine.steps.networks import release_network
 
 _UNREACHABLE, _CLEANED = "away", "cleaned"
+# The wait for a superseded member's data to be read; below a delete's step timeout.
+READ_WAIT_SECONDS = 480.0
 
 
 class CreateVolume(StepHandler):
@@ -61,7 +64,8 @@ class RemoveVolume(StepHandler):
 class RemoveOldData(RemoveVolume):
     """Remove a former member's volume, and its container if one is left.
 
-    A host that stays unreachable does not block deleting the cluster.
+    A host that stays unreachable does not block deleting the cluster. Writes that only
+    a superseded member has are saved first.
     """
 
     def name(self, job: Job) -> str:
@@ -93,6 +97,10 @@ class RemoveOldData(RemoveVolume):
                 "{host} is unreachable: the data is left there", host=job.step.host
             )
             return Done(message=text)
+        may_wait = observed is not None and job.waited < READ_WAIT_SECONDS
+        if may_wait and is_awaiting_first_read(job.step.host, job.step.target):
+            text = say("the panel is checking this data for writes to save")
+            return NotYet(why=text, retry_in=1)
         if not job.spec.on(job.step.host) and _CLEANED not in job.scratch:
             return None  # an instance or a network may be left without the volume
         return super().evaluate(job, observed)

@@ -9,6 +9,7 @@ from clusters import actions, queries
 from clusters.core.observed import RunState
 from clusters.engine import sweep, wiring
 from clusters.engine.health import full_check, superseded_data
+from clusters.engine.operations import dispatch
 from clusters.engine.steps.members import CreateMember
 from clusters.models import Cluster, Installation, Operation, Snapshot, SupersededMember
 from tests import samples
@@ -22,6 +23,7 @@ from tests.engine.backups.test_recovery import (  # noqa: F401 (fixtures)
 )
 from tests.engine.backups.test_restore import get_revision, write_keys
 from tests.engine.conftest import ACTOR
+from tests.up.panels import until
 
 
 @pytest.fixture
@@ -176,6 +178,27 @@ def test_members_of_a_deleted_cluster_are_removed_and_reported_on_the_host(
     assert world.things()["instances"] == []
     assert len(world.things()["volumes"]) == 3
     assert set(host_codes()) == {"superseded_writes"}
+
+
+def test_a_delete_waits_until_the_old_data_has_been_read(
+    recovered, world, host, finish, delete
+):
+    recovered()
+    world.start_engine()
+    full_check.observe_host(host)
+    operation = delete()
+    removals = operation.steps.filter(kind="remove_old_data", attempts__gt=0)
+
+    def has_tried_all():
+        dispatch.advance_operation(operation.pk)
+        return removals.count() == 3
+
+    until(has_tried_all)
+    assert len(world.things()["volumes"]) == 3
+    superseded_data.read_superseded_data(host)
+    assert set(host_codes()) == {"superseded_writes"}
+    assert finish(operation).state == "succeeded"
+    assert world.things()["volumes"] == []
 
 
 def test_members_of_a_cluster_that_is_only_missing_are_left_alone(cluster, world):
