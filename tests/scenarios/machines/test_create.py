@@ -11,6 +11,8 @@ from tests.discovery_services.public_service import public_service
 from tests.discovery_services.stores import v2_store, v3_store
 from tests.scenarios.panels import unique
 
+pytestmark = pytest.mark.siblings(one_in=2)
+
 PORTS = {"client_ports": [22379] * 3, "peer_ports": [22380] * 3}
 DOMAIN = "machines.test"
 PROBES = {
@@ -154,7 +156,7 @@ MODES = {
 }
 
 
-@pytest.mark.sampled(one_of=["kind"])
+@pytest.mark.sampled(one_of=["kind", "mode"])
 @pytest.mark.parametrize("mode", MODES)
 def test_bootstrap_mode_forms_a_cluster_across_machines(site, mode):
     """Two of the members share a machine, which a machine's address must allow."""

@@ -6,7 +6,7 @@ from tests import dependencies
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
-pytestmark = pytest.mark.sampled(one_of=["kind"])
+pytestmark = [pytest.mark.siblings, pytest.mark.sampled(one_of=["kind"])]
 
 
 def reach_through(site, machine, jump):
