@@ -215,6 +215,7 @@ class HostLossAnswer(Answer):
     members = ListField(child=CharField(), help_text="The voters on or in it.")
     remaining = IntegerField(help_text="Voters that would still serve.")
     keeps_quorum = BooleanField()
+    is_down = BooleanField(help_text="None of its voters serves now.")
     text = CharField()
 
 
@@ -278,6 +279,10 @@ class ClusterAnswer(ClusterRowAnswer):
     )
     endpoints = ListField(child=CharField())
     etcdctl = CharField(help_text="An etcdctl command that works on the host.")
+    loopback_hosts = ListField(
+        child=CharField(),
+        help_text="SSH hosts whose endpoints work only on their own machine.",
+    )
     from_containers = ContainerAccessAnswer()
     serves = CharField(
         help_text="v2 or v3 if the cluster is a discovery store; otherwise empty."

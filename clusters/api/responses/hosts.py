@@ -105,6 +105,7 @@ class HostDetailAnswer(HostAnswer):
     member_list = HostMemberAnswer(many=True, help_text="The first 200 members.")
     retained_data = RetainedDataAnswer(many=True)
     warnings = HostWarningAnswer(many=True)
+    since = DateTimeField(allow_null=True, help_text="When its current state began.")
 
 
 class SshKeyAnswer(Answer):
