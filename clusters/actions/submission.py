@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import partial
@@ -127,10 +127,12 @@ def start_operation(
     kind: OperationKind,
     cluster: Cluster | str,
     request: Mapping[str, Any],
+    details: Sequence[LogLine] = (),
 ) -> Operation:
     """Create and enqueue an operation; ConflictError if another is active.
 
-    For an operation without a cluster row, pass a name as `cluster`.
+    For an operation without a cluster row, pass a name as `cluster`. `details` follow
+    the first line of the log.
     """
     name = cluster if isinstance(cluster, str) else cluster.name
     require_idle(name)
@@ -149,7 +151,7 @@ def start_operation(
                 via=actor.via,
                 keep=bool(request.get("keep_on_failure")),
             )
-            Event.first(operation, _build_requested_line(actor, operation))
+            Event.first(operation, _build_requested_line(actor, operation), *details)
     except IntegrityError as error:
         require_idle(name)
         raise concurrent_change_error(name) from error

@@ -123,7 +123,10 @@ def _list_facts(host: HostPage) -> Iterator[tuple[str, str]]:
     yield _("Jump host's key"), host.jump_host_key
     yield _("Engine"), host.engine
     yield _("Architecture"), host.architecture
-    yield _("Installed etcd versions"), ", ".join(host.versions)
+    versions = _("Installed etcd versions")
+    if host.capabilities.units:
+        versions = _("etcd versions installed or ready to upload")
+    yield versions, ", ".join(host.versions)
     if host.disk_free is not None:
         yield _("Free disk space"), filesizeformat(host.disk_free).replace("\xa0", " ")
     if host.clock_offset:

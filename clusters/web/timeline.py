@@ -21,10 +21,10 @@ from clusters.web.member_steps import member_summary
 _PHASES: Mapping[str, str | Promise] = {
     StepKind.CHECK_HOST: gettext_lazy("Checks"),
     StepKind.CHECK_DISCOVERY: gettext_lazy("Checks"),
-    StepKind.CHECK_PATHS: gettext_lazy("Checks"),
     StepKind.CHECK_MEMBER: gettext_lazy("Checks"),
     StepKind.CHECK_CHANGE: gettext_lazy("Checks"),
     StepKind.PULL_IMAGE: gettext_lazy("Downloads"),
+    StepKind.CHECK_PATHS: gettext_lazy("Network paths"),
     StepKind.CREATE_NETWORK: gettext_lazy("Network and storage"),
     StepKind.JOIN_NETWORK: gettext_lazy("Network and storage"),
     StepKind.PREPARE_RESTORE: gettext_lazy("Checks"),

@@ -266,7 +266,9 @@ def test_host_that_an_operation_names_is_not_removed(api, add):
     operation.request = {"places": {"etcd1": "m1"}}
     operation.save()
 
-    assert api.send("DELETE", "/hosts/m1/").json()["code"] == "host_busy"
+    refusal = api.send("DELETE", "/hosts/m1/").json()
+    assert refusal["code"] == "host_busy"
+    assert "(Create shop) is using m1" in refusal["detail"]
 
 
 def test_retained_data_is_given_up_only_if_that_is_accepted(api, add, host):

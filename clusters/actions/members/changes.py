@@ -25,9 +25,11 @@ from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Operation, PortLease
+from clusters.models.event import LogLine
 from clusters.models.operation import OperationKind
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import MemberChange, member_change
+from clusters.queries.members.moves import MemberMove
 from clusters.queries.members.replace import preview_replacement
 
 _MAX_ATTEMPTS = 3
@@ -196,8 +198,9 @@ def start_change(
 ) -> Operation:
     """Start a validated change and save its new members. Call it in a transaction."""
     running = get_active_operation(cluster.name)
+    details = [_describe_move(move) for move in found.moves]
     operation = start_preempting(
-        actor, OperationKind(found.kind), cluster, request, running
+        actor, OperationKind(found.kind), cluster, request, running, details=details
     )
     _save_new_members(cluster, found.newcomers)
     if found.kind == OperationKind.START:  # resume automatic restarts for this member
@@ -211,6 +214,17 @@ def start_change(
     }
     operation.save(update_fields=["request"])
     return operation
+
+
+def _describe_move(move: MemberMove) -> LogLine:
+    text = say(
+        "{member} on {source} will be succeeded by {successor} on {host}",
+        member=move.member,
+        source=move.source,
+        successor=move.successor,
+        host=move.host,
+    )
+    return LogLine(code="move_planned", text=text)
 
 
 def require_previewed_plan(fingerprint: str, previewed: str) -> None:

@@ -1,6 +1,6 @@
 """Preempt automatic operations when a user requests another operation."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
@@ -23,12 +23,14 @@ def start_preempting(
     cluster: Cluster,
     request: Mapping[str, Any],
     running: Operation | None,
+    *,
+    details: Sequence[LogLine] = (),
 ) -> Operation:
     """Start an operation, canceling the running one if it is preemptible."""
     try:
         with transaction.atomic():
             free_at = preempt_operation(actor, running) if running is not None else None
-            operation = start_operation(actor, kind, cluster, request)
+            operation = start_operation(actor, kind, cluster, request, details)
             if free_at is not None:
                 Operation.objects.filter(pk=operation.pk).update(next_run_at=free_at)
     except IntegrityError as error:  # a delete just finished

@@ -78,6 +78,11 @@ def _removal_lines(removal: RemovalView) -> Iterator[str]:
             "instance": member.instance,
             "data": member.data,
         }
+    for old in removal.old_data:
+        yield _("old data %(data)s on %(host)s") % {
+            "data": old.volume,
+            "host": old.host,
+        }
     if removal.network:
         yield _("network %s") % removal.network
     if removal.unreachable:

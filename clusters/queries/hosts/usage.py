@@ -61,8 +61,8 @@ def find_removal_conflict(
     if operation := _find_operation(host, {data.cluster for data in retained}):
         return ConflictError(
             say(
-                "An operation on {cluster} is using {name}.",
-                cluster=operation.cluster_name,
+                "A running operation ({title}) is using {name}.",
+                title=operation.rules.title(operation.cluster_name),
                 name=host.name,
             ),
             code="host_busy",

@@ -14,6 +14,7 @@ from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import MemberChange, member_change
+from clusters.queries.members.moves import busy_problem
 from clusters.queries.texts import translate
 
 STORE_STAYS = "store_stays"
@@ -84,7 +85,7 @@ def preview_drain(request: DrainRequest) -> DrainPreview:
         elif active and _empties_host(active, cluster, host.name):
             running.append(RunningDrain(cluster=cluster.name, operation=str(active.pk)))
         elif active and not (active.via == Via.PANEL and active.rules.is_preemptible):
-            problems.append(_busy_problem(active))
+            problems.append(_of_cluster(cluster.name, busy_problem(active)))
         else:
             change = member_change(cluster.name, request.change_request, candidates)
             changes.append(change)
@@ -164,12 +165,3 @@ def _store_warning(store: str, host: str) -> Problem:
         host=host,
     )
     return Problem(field="members", code=STORE_STAYS, text=text, can_accept=True)
-
-
-def _busy_problem(operation: Operation) -> Problem:
-    text = say(
-        "Another operation is running ({title}). Wait for it to finish, or cancel it.",
-        title=operation.rules.title(operation.cluster_name),
-    )
-    problem = Problem(field="members", code="operation_running", text=text)
-    return _of_cluster(operation.cluster_name, problem)

@@ -17,8 +17,10 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.models import Operation
 from clusters.models.operation import OperationKind, OperationState
+from clusters.queries.cluster_rows import active_operations
 from clusters.queries.members.change_requests import ChangeContext
 
+OPERATION_RUNNING = "operation_running"
 # A later operation of these kinds settles what an interrupted move left.
 _CHANGE_MEMBERSHIP = (
     OperationKind.MOVE,
@@ -42,7 +44,12 @@ class MemberMove:
 
 
 def validate_move(context: ChangeContext) -> Iterator[Problem]:
-    yield from move_problems(_move_request(context))
+    problems = move_problems(_move_request(context))
+    if any(problem.code == "change_unfinished" for problem in problems):
+        # A change that is still running needs no retry.
+        running = active_operations({context.spec.name}).get(context.spec.name)
+        problems = (busy_problem(running),) if running else problems
+    yield from problems
     if context.needs_credentials:
         text = say(
             "{name} requires authentication, and the panel has no etcd credentials "
@@ -50,6 +57,14 @@ def validate_move(context: ChangeContext) -> Iterator[Problem]:
             name=context.spec.name,
         )
         yield Problem(field="members", code="login_needed", text=text)
+
+
+def busy_problem(operation: Operation) -> Problem:
+    text = say(
+        "Another operation is running ({title}). Wait for it to finish, or cancel it.",
+        title=operation.rules.title(operation.cluster_name),
+    )
+    return Problem(field="members", code=OPERATION_RUNNING, text=text)
 
 
 def build_move_request(

@@ -4,10 +4,9 @@ from dataclasses import dataclass
 
 from clusters.core.errors import NotFoundError
 from clusters.core.hosts.systemd_layout import unit_name, volume_dir
-from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.spec import ClusterSpec, MemberSpec, OldData
 from clusters.core.text import say
-from clusters.models import Cluster
-from clusters.queries.backups.restore_validation import unreachable_hosts
+from clusters.models import Cluster, Host
 from clusters.queries.operations.progress import OperationRow, operation_list
 
 
@@ -24,7 +23,10 @@ class RemovedMember:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RemovalView:
-    """Everything that a deletion removes; `kept_network` is one it does not own."""
+    """Everything that a deletion removes; `kept_network` is one it does not own.
+
+    `old_data` is the retained data of former members, or from before a restore.
+    """
 
     name: str
     generation: int
@@ -35,6 +37,7 @@ class RemovalView:
     running: OperationRow | None
     unreachable: tuple[str, ...] = ()
     in_units: bool = False
+    old_data: tuple[OldData, ...] = ()
 
 
 def preview_removal(name: str) -> RemovalView:
@@ -56,9 +59,17 @@ def preview_removal(name: str) -> RemovalView:
         else "",
         kept_network="" if spec.owns_network else spec.network,
         running=next((row for row in newest if not row.is_over), None),
-        unreachable=unreachable_hosts(cluster),
+        unreachable=_unreachable_hosts(spec),
         in_units=spec.capabilities.units,
+        old_data=spec.old_data,
     )
+
+
+def _unreachable_hosts(spec: ClusterSpec) -> tuple[str, ...]:
+    """Return the hosts with members or old data that failed their last check."""
+    names = {*spec.hosts, *(old.host for old in spec.old_data)}
+    rows = Host.objects.filter(name__in=names, observation__status="unusable")
+    return tuple(rows.order_by("name").values_list("name", flat=True))
 
 
 def _removed_member(spec: ClusterSpec, member: MemberSpec) -> RemovedMember:

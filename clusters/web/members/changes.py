@@ -25,6 +25,7 @@ from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import Text
 from clusters.models.operation import OperationKind
 from clusters.queries import MemberChange, Replacement
+from clusters.queries.members.moves import OPERATION_RUNNING
 from clusters.queries.texts import translate
 from clusters.web.option_forms import OptionsForm
 from clusters.web.parameters import clean_text, parse_number, text_param
@@ -207,6 +208,9 @@ def _render_change(
         "inputs": inputs,
         "flags": [field for field in fields if field.is_flag],
         "refusals": [translate(p.text) for p in problems if not p.can_accept],
+        "running": queries.cluster_row(call.cluster).operation
+        if any(problem.code == OPERATION_RUNNING for problem in problems)
+        else None,
         "warnings": [(p.code, translate(p.text)) for p in problems if p.can_accept],
         "is_dangerous": action.kind == OperationKind.REMOVE
         or any(problem.code == BREAKS_QUORUM for problem in problems),

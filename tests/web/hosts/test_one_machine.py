@@ -45,3 +45,9 @@ def test_a_spread_names_the_host_of_another_kind(visitor, shop):
     builders.host_row("engine1")
     text = visitor.get(SPREAD, hosts="engine1").text
     assert "engine1 is a docker host, but shop runs on systemd hosts." in text
+
+
+def test_a_machine_does_not_call_all_its_versions_installed(visitor, manage, shop):
+    label = "etcd versions installed or ready to upload"
+    assert label in visitor.get("/hosts/s1/").text
+    assert label in manage("show_host", "s1").out

@@ -6,7 +6,7 @@ import pytest
 from django.utils import timezone
 
 from clusters import queries
-from clusters.models import Host, Member, Observation, Operation
+from clusters.models import Cluster, Host, Member, Observation, Operation
 from tests import builders
 from tests.api.test_recovery_preview import cluster
 from tests.management.conftest import manage
@@ -107,3 +107,12 @@ def test_a_long_recovery_blames_the_worker_only_if_that_is_gone(
 def test_the_list_names_the_operation_of_a_healthy_cluster(visitor, cluster):
     builders.operation_row(kind="move")
     assert "Move members of a View progress" in visitor.get("/").text
+
+
+def test_a_delete_lists_old_data_and_its_unreachable_host(visitor, cluster):
+    old = {"member": "etcd4", "host": "m4", "volume": "a-etcd4-data"}
+    Cluster.objects.update(old_data=[old])
+    power_off("m4")
+    page = visitor.get("/clusters/a/delete/")
+    assert page.root.id("old-data").text == "Old data to remove: a-etcd4-data (m4)"
+    assert "Cannot reach m4." in page.text
