@@ -26,20 +26,30 @@ _TIMESTAMP = re.compile(r"(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d)")
 _EXITED, _KILLED, _DUMPED = "1", "2", "3"
 _SIGNAL_EXIT_BASE = 128
 
-# Only root can reach systemd on a machine without D-Bus.
+# Only root can reach systemd on a machine without D-Bus. It is not asked about a unit
+# that the panel has never started, which it would load and discard each time, unless
+# the unit has a drop-in or an invocation ID (someone else has started it).
 _FUNCTIONS = f"""
 need_systemctl() {{ [ -S /run/dbus/system_bus_socket ] || need_root; }}
+is_new() {{
+    [ -d "$1" ] && [ -x "$1" ] && [ ! -e "$1/started" ] && [ ! -L "$units/$unit" ] &&
+        [ ! -e "$units/$unit.d" ] && [ ! -L "/run/systemd/units/invocation:$unit" ]
+}}
 show_units() {{
     need_systemctl
+    records=$(cd $units; exec grep -s -H -m 1 '^{RECORD_PREFIX}' -- "$@") || :
+    report_text record "$records"
     for unit; do
+        shift
         [ ! -e "$units/$unit" ] || [ -r "$units/$unit" ] || need_root
         name=${{unit#"$prefix"}}
-        [ ! -e "$instances/${{name%.service}}/started" ] || report started "$unit"
+        folder=$instances/${{name%.service}}
+        if is_new "$folder"; then report new "$unit"; else set -- "$@" "$unit"; fi
+        [ ! -e "$folder/started" ] || report started "$unit"
         [ ! -L "$units/multi-user.target.wants/$unit" ] || report enabled "$unit"
     done
-    records=$(cd $units; exec grep -s -H -m 1 '^{RECORD_PREFIX}' -- "$@") || :
+    [ $# != 0 ] || return 0
     shown=$(systemctl show -p {_PROPERTIES} -- "$@")
-    report_text record "$records"
     report_text property "$shown"
 }}
 show_volume() {{
@@ -152,7 +162,8 @@ def find_named(
 
 def parse_instances(output: Output) -> Iterator[ObservedInstance]:
     records = dict(line.partition(":")[::2] for line in output.all("record"))
-    for properties in _group_by_unit(output.all("property")):
+    new = ({"Id": unit, "ActiveState": "inactive"} for unit in output.all("new"))
+    for properties in (*_group_by_unit(output.all("property")), *new):
         if unit := properties.get("Id"):
             yield _build_instance(unit, records.get(unit, ""), properties, output)
 

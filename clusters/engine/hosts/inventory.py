@@ -17,7 +17,7 @@ from clusters.core.members.adoption import (
 )
 from clusters.core.observed import ObservedInstance, ObservedObject, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
-from clusters.drivers.base import Driver
+from clusters.drivers.base import Driver, ListingDriver
 from clusters.engine import wiring
 from clusters.engine.hosts import provenance
 from clusters.engine.probes import probe_members
@@ -162,6 +162,8 @@ class Inventory:
 def _list_host(
     driver: Driver, installation: str
 ) -> tuple[Iterable[ObservedInstance], Iterable[ObservedObject]]:
+    if isinstance(driver, ListingDriver):
+        return driver.find_objects(installation)
     return driver.find_all(installation), driver.find_volumes(installation)
 
 

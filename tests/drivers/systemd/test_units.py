@@ -14,7 +14,7 @@ from clusters.core.hosts.systemd_layout import (
 )
 from clusters.core.observed import RunState
 from tests.drivers.sites import INSTALLATION, until
-from tests.drivers.systemd.conftest import error_of
+from tests.drivers.systemd.conftest import error_of, replaced_program
 
 TEXT = "a%Hb ${HOME} $(id) `id` 'x' \"y\" \\n\\ ; #\nExecStartPre=/bin/false\né"
 
@@ -120,6 +120,18 @@ def test_named_objects_are_found_with_one_command(make_site, monkeypatch):
     assert [i.state for i in found.instances.values()] == ["running", "created"]
     assert found.volumes[volumes[1]].holds_data is False
     assert driver.find_named([], [], "3.4.0") == ({}, {}, None)
+
+
+def test_new_unit_is_read_without_systemd_until_someone_starts_it(
+    site, member, machine
+):
+    site.make(member)
+    with replaced_program(machine, "systemctl", "exit 1"):
+        created = observe(site)
+        assert site.driver.find_all(INSTALLATION) == (created,)
+    assert (created.state, created.restart_policy) == (RunState.CREATED, "no")
+    machine.run(f"systemctl start {unit_of(site)}")
+    assert observe(site).state == RunState.RUNNING
 
 
 def test_data_of_a_stopped_member_is_inspected(site, member, machine):
