@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from clusters.core.errors import Problem
-from clusters.core.hosts.failure_domains import DomainKind, domain_losses
+from clusters.core.hosts.failure_domains import find_new_fatal_loss
 from clusters.core.hosts.publishing import host_address_problems, no_tls_problem
 from clusters.core.members.eligibility import new_host_problems
 from clusters.core.members.moves import (
@@ -202,22 +202,13 @@ def _warnings(request: MoveRequest, move: Move) -> Iterator[Problem]:
         first = [address for _name, address in move.publishes]
         yield no_tls_problem([*first, *(m.published_address for m in result.peers)])
     zones = {name: host.zone for name, host in request.candidates.items()}
-    before = domain_losses(spec, zones)
-    # A cluster that a host can take down has no tolerance for a zone to lose either.
-    fragile = {loss.kind for loss in before if not loss.keeps_quorum}
-    if DomainKind.HOST in fragile:
-        return
-    for loss in domain_losses(result, zones):
-        if not loss.keeps_quorum and loss.kind not in fragile:
-            text = say(
-                "This lowers the fault tolerance. {loss} Choose another host, "
-                "or accept “lowers_tolerance”.",
-                loss=loss.text,
-            )
-            yield Problem(
-                field="hosts", code=LOWERS_TOLERANCE, text=text, can_accept=True
-            )
-            return
+    if loss := find_new_fatal_loss(spec, result, zones):
+        text = say(
+            "This lowers the fault tolerance. {loss} Choose another host, "
+            "or accept “lowers_tolerance”.",
+            loss=loss.text,
+        )
+        yield Problem(field="hosts", code=LOWERS_TOLERANCE, text=text, can_accept=True)
 
 
 def _problem(field: str, code: str, text: Text) -> Problem:
