@@ -29,8 +29,10 @@ VERSION = "3.6.17"
 def open_driver():
     with ExitStack() as stack:
 
-        def make(address, transport):
-            driver = DockerDriver(address, repository=REPOSITORY, transport=transport)
+        def make(address, transport, **options):
+            driver = DockerDriver(
+                address, repository=REPOSITORY, transport=transport, **options
+            )
             return stack.enter_context(closing(driver))
 
         yield make
@@ -47,10 +49,10 @@ def over_ssh(connect, open_driver):
 
 @pytest.fixture
 def over_tls(machines, open_driver):
-    def make(address=machines[0].tcp_url, **changes):
+    def make(address=machines[0].tcp_url, identity="", **changes):
         pem = machines.tls | changes
         trust = Trust(roots=pem["ca"], cert=pem["certificate"], key=pem["key"])
-        return open_driver(address, trust)
+        return open_driver(address, trust, identity=identity)
 
     return make
 
@@ -186,3 +188,15 @@ def test_a_member_on_loopback_is_reached_through_a_jump_host(
     site.clear()
     jump.cut_off_from_panel()
     assert etcd.probe(name, 0.5).error == NO_TUNNEL
+
+
+def test_the_first_call_after_a_power_cut_succeeds(over_tls, machine, monkeypatch):
+    # A test machine may boot faster than any real one.
+    monkeypatch.setattr("clusters.drivers.docker.connection._VERIFY_INTERVAL", 0.0)
+    driver = over_tls(identity=over_tls().facts().engine_id)
+    assert driver.find_volume("absent") is None
+
+    machine.power_off()
+    machine.power_on()
+
+    assert driver.find_volume("absent") is None
