@@ -74,16 +74,11 @@ class Suite:
 # Tuned for two cores: fault and real-engine tests mostly wait.
 MAX_PARALLEL = 3
 # Longest first: each worker takes the next suite, so all finish at about the same time.
+# Only suites without containers start beside the machines, which take most of the CPU
+# and would make the members of other scenarios miss their elections.
 SUITES: tuple[Suite, ...] = (
     Suite(name="machines", paths=("tests/scenarios/machines",)),
-    Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
-    Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
-    Suite(name="sequences", paths=("tests/sequences",)),
     Suite(name="engine", paths=ENGINE),
-    Suite(
-        name="drivers",
-        paths=("tests/drivers", "tests/etcd", "tests/backups"),
-    ),
     Suite(name="interfaces", paths=INTERFACES),
     Suite(
         name="postgres",
@@ -97,6 +92,13 @@ SUITES: tuple[Suite, ...] = (
             *TOP_LEVEL_TESTS,
             *(path for path in DATA_LAYERS if path not in POSTGRES_ONLY),
         ),
+    ),
+    Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
+    Suite(name="sequences", paths=("tests/sequences",)),
+    Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
+    Suite(
+        name="drivers",
+        paths=("tests/drivers", "tests/etcd", "tests/backups"),
     ),
     Suite(name="browser", paths=("tests/browser",)),
     Suite(name="faults-panel", paths=("tests/faults/panel",)),

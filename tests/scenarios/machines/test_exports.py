@@ -6,7 +6,7 @@ import re
 import pytest
 
 from tests.machines.bed import in_parallel
-from tests.scenarios.machines.test_outages import keys, put
+from tests.scenarios.machines.observing import keys, put
 from tests.up.panels import until
 
 
