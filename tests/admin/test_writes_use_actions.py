@@ -54,6 +54,7 @@ ACTION_NAMES = (
     "discard_token",
     "dismiss_failure",
     "dismiss_failures",
+    "drain_host",
     "fetch_snapshot",
     "forget_login",
     "import_cluster",

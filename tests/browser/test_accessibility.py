@@ -76,6 +76,7 @@ def samples(root, docker, tmp_path):
     ]
     for name in ("demo", "etcd-discovery"):
         Place.objects.create(name=name, where={"address": "s3://backups"})
+        builders.host_row(name, "systemd", address=f"ssh://{name}@127.0.0.1:1")
     actions.create_token("root", "script")
     other = User.objects.create_user("other")
     number, link = password_link(builders.make_actor(root), other.pk)

@@ -1,5 +1,6 @@
 """`--help` output: purpose, options and runnable examples."""
 
+import re
 import shlex
 
 import pytest
@@ -41,7 +42,7 @@ def test_help_examples_parse(get_help, name):
     for line in lines:
         called, arguments = line[: len(parser.prog) + 2], line[len(parser.prog) + 2 :]
         assert called == f"  {parser.prog}"
-        assert parser.parse_args(shlex.split(arguments.split(">")[0]))
+        assert parser.parse_args(shlex.split(re.split("[>|]", arguments)[0]))
 
 
 def test_every_option_is_explained(get_help):

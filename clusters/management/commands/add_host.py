@@ -22,8 +22,8 @@ class Command(PanelCommand):
     help = gettext_noop("Add a machine or a Docker engine as a host.")
     examples = (
         "db1 admin@10.0.0.11 --zone rack-1",
-        "db2 admin@10.0.0.12 --kind docker --private-key-file id_ed25519",
-        "db3 10.0.0.13 --ca-file ca.pem --certificate-file cert.pem --key-file key.pem",
+        "db2 admin@10.0.0.12 --kind docker --private-key-file key",
+        "db3 db3 --ca-file ca --certificate-file crt --key-file key",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
