@@ -113,13 +113,25 @@ def test_cluster_reset_on_an_emptied_volume_is_never_healthy(outside, name):
     await_state(outside, name, "healthy")
 
 
+def find_middle_of_first_entry(wal):
+    """Return an offset inside the fourth record, after CRC, metadata and snapshot.
+
+    If the damage began in a record's length, etcd would cut the log there and start.
+    """
+    start = end = 0
+    for _ in range(4):
+        length = int.from_bytes(wal[end : end + 7], "little")
+        start, end = end + 8, end + 8 + length + -length % 8
+    return (start + end) // 2
+
+
 @pytest.mark.fault("F50")
 def test_repair_reports_damaged_data_immediately(outside, name):
     """The repair does not wait for a quorum, which the others already have."""
     create_and_list_members(outside, name, size=3)
     (log, *_) = sorted((data_of(f"{name}-etcd2-data") / "member/wal").glob("*.wal"))
     with log.open("r+b") as file:  # read at next start; a repair may be instant
-        file.seek(200)
+        file.seek(find_middle_of_first_entry(file.read(4096)))
         file.write(b"\xa5" * 4000)
     with engine() as client:
         client.containers.get(f"{name}-etcd2").kill()
