@@ -26,6 +26,8 @@ from clusters.etcd.wal import Position
 
 ProgressCallback = Callable[[Mapping[str, int | str]], None]
 StopCheck = Callable[[], bool]
+# Contents by file name.
+Files = Mapping[str, str | bytes]
 
 # Grace period for a member to shut down before it is killed.
 STOP_SECONDS = 15
@@ -231,8 +233,11 @@ class InstanceDriver(Protocol):
         """Return the folder in which an instance sees the files from `put_files`."""
         ...
 
-    def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
-        """Write files that only the member can read, such as keys, by bare name."""
+    def put_files(self, instance_id: str, files: Files) -> None:
+        """Add or replace files that only the member can read, such as keys, in order.
+
+        The member may be running: it never reads a partly written file.
+        """
         ...
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
@@ -393,6 +398,13 @@ class ListingDriver(Protocol):
     ) -> NamedObjects:
         """Return the results of `find_instance`, `find_volume` and `find_image`."""
         ...
+
+
+def encode_files(files: Files) -> dict[str, bytes]:
+    return {
+        name: content.encode() if isinstance(content, str) else content
+        for name, content in files.items()
+    }
 
 
 def networks_of(driver: Driver) -> NetworkDriver:

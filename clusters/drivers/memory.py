@@ -21,6 +21,7 @@ from clusters.core.observed import (
 )
 from clusters.core.text import say
 from clusters.drivers.base import (
+    Files,
     LaunchSpec,
     OfflineDatabase,
     OfflineSnapshotSpec,
@@ -29,6 +30,7 @@ from clusters.drivers.base import (
     ServiceSpec,
     StopCheck,
     VolumeRestoreSpec,
+    encode_files,
 )
 from clusters.drivers.paths import Blocked, ProbeSpec
 from clusters.etcd.fake_client import call_fake, stream_responses
@@ -225,8 +227,10 @@ class MemoryDriver:
     def files_dir(self, name: str) -> str:  # noqa: ARG002
         return "/var/lib/etcd/discovery"
 
-    def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
-        self._call("put_files", instance_id, dict(files))
+    def put_files(self, instance_id: str, files: Files) -> None:
+        # JSON has no bytes; Latin-1 maps each byte to one character.
+        texts = {name: c.decode("latin-1") for name, c in encode_files(files).items()}
+        self._call("put_files", instance_id, texts)
 
     def create_service(self, service: ServiceSpec) -> None:
         content = asdict(service)

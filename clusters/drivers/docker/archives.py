@@ -8,15 +8,14 @@ from typing import IO
 
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
-from clusters.drivers.base import ProgressCallback, StopCheck
+from clusters.drivers.base import Files, ProgressCallback, StopCheck, encode_files
 from clusters.drivers.restore_support import restore_stopped_error
 
 # Inside the data directory, the only writable location that a member has.
 FILES_FOLDER = "discovery"
 
 _CHUNK_SIZE = 1024**2
-_PUBLIC_MODES = (0o755, 0o644)
-_PRIVATE_MODES = (0o700, 0o600)
+_STAGING_FILE = f"{FILES_FOLDER}/.new"
 
 
 def get_top_folders(paths: Iterable[str]) -> tuple[str, ...]:
@@ -31,25 +30,38 @@ def get_top_folders(paths: Iterable[str]) -> tuple[str, ...]:
 def pack_by_folder(files: Mapping[str, str]) -> dict[str, bytes]:
     """Return one archive of world-readable files per top-level folder."""
     return {
-        top: _pack(
+        top: _pack_public(
             {
                 str(_parse_path(path).relative_to(top)): content
                 for path, content in files.items()
                 if _parse_path(path).is_relative_to(top)
-            },
-            _PUBLIC_MODES,
+            }
         )
         for top in get_top_folders(files)
     }
 
 
-def pack_private(files: Mapping[str, str]) -> bytes:
-    """Return an archive of one folder that only its owner can access."""
+def pack_private(files: Files, uid: int) -> bytes:
+    """Return an archive of one folder that only the user `uid` can access.
+
+    Docker cannot rename; it unlinks a file and then writes the new one. Each file is
+    therefore written under a temporary name and then hard-linked, so it is missing only
+    between two system calls and is never incomplete.
+    """
     for name in files:
-        if len(PurePosixPath(name).parts) != 1 or name in {"..", "/"}:
+        if not name or "/" in name or name.startswith("."):
             raise _invalid_name_error(name)
-    named = {f"{FILES_FOLDER}/{name}": content for name, content in files.items()}
-    return _pack(named, _PRIVATE_MODES)
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        archive.addfile(_entry(FILES_FOLDER, tarfile.DIRTYPE, 0o700, uid))
+        for name, content in encode_files(files).items():
+            _add_file(archive, _STAGING_FILE, content, 0o600, uid)
+            link = _entry(f"{FILES_FOLDER}/{name}", tarfile.LNKTYPE, 0o600, uid)
+            link.linkname = _STAGING_FILE
+            archive.addfile(link)
+        # An archive cannot delete the temporary name, only replace it.
+        _add_file(archive, _STAGING_FILE, b"", 0o600, uid)
+    return packed.getvalue()
 
 
 def pack_stream(
@@ -108,21 +120,29 @@ class _ChunkReader(io.RawIOBase):
         return read
 
 
-def _pack(files: Mapping[str, str], modes: tuple[int, int]) -> bytes:
-    folder_mode, file_mode = modes
+def _pack_public(files: Mapping[str, str]) -> bytes:
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as archive:
         parents = {p for name in files for p in PurePosixPath(name).parents}
         for folder in sorted(parents - {PurePosixPath()}):
-            entry = tarfile.TarInfo(str(folder))
-            entry.type, entry.mode = tarfile.DIRTYPE, folder_mode
-            archive.addfile(entry)
+            archive.addfile(_entry(str(folder), tarfile.DIRTYPE, 0o755))
         for name, text in files.items():
-            content = text.encode()
-            entry = tarfile.TarInfo(name)
-            entry.size, entry.mode = len(content), file_mode
-            archive.addfile(entry, io.BytesIO(content))
+            _add_file(archive, name, text.encode(), 0o644)
     return packed.getvalue()
+
+
+def _entry(name: str, kind: bytes, mode: int, uid: int = 0) -> tarfile.TarInfo:
+    entry = tarfile.TarInfo(name)
+    entry.type, entry.mode, entry.uid = kind, mode, uid
+    return entry
+
+
+def _add_file(
+    archive: tarfile.TarFile, name: str, content: bytes, mode: int, uid: int = 0
+) -> None:
+    entry = _entry(name, tarfile.REGTYPE, mode, uid)
+    entry.size = len(content)
+    archive.addfile(entry, io.BytesIO(content))
 
 
 def _parse_path(path: str) -> PurePosixPath:

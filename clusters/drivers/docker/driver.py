@@ -10,8 +10,14 @@ from clusters.core.etcd.access import Trust
 from clusters.core.health.lost_data import REPLACE_ADVICE
 from clusters.core.hosts.container import DATA_DIR
 from clusters.core.text import say
-from clusters.drivers.base import STOP_SECONDS, LaunchSpec, ProgressCallback, StopCheck
-from clusters.drivers.docker import archives, container_specs, parsing
+from clusters.drivers.base import (
+    STOP_SECONDS,
+    Files,
+    LaunchSpec,
+    ProgressCallback,
+    StopCheck,
+)
+from clusters.drivers.docker import archives, container_specs, container_user, parsing
 from clusters.drivers.docker.api_errors import get_error_message
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.connection import Connection
@@ -122,10 +128,11 @@ class DockerDriver(NetworkMixin, PathProbeMixin, ServiceMixin, RestoreMixin):
                 if "already in progress" not in get_error_message(error):
                     raise
 
-    def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
+    def put_files(self, instance_id: str, files: Files) -> None:
         """Write the files to the data volume, a member's only writable location."""
         with self._engine.use_client() as client:
-            client.put_archive(instance_id, DATA_DIR, archives.pack_private(files))
+            uid = container_user.get_uid(client, instance_id)
+            client.put_archive(instance_id, DATA_DIR, archives.pack_private(files, uid))
 
     def stop_instance(self, instance_id: str) -> None:
         """Stop the container; Docker does not restart it after an explicit stop."""

@@ -33,6 +33,7 @@ from clusters.core.text import say
 from clusters.disk import free_disk_space, translate_os_errors
 from clusters.drivers.base import (
     STOP_SECONDS,
+    Files,
     LaunchSpec,
     OfflineDatabase,
     OfflineSnapshotSpec,
@@ -40,6 +41,7 @@ from clusters.drivers.base import (
     RestoredState,
     StopCheck,
     VolumeRestoreSpec,
+    encode_files,
 )
 from clusters.drivers.launch_record import parse_instance_config
 from clusters.drivers.ports import taken_ports
@@ -318,10 +320,10 @@ class ProcessDriver:
             )
             self._instances.create(launch.name, metadata)
 
-    def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
+    def put_files(self, instance_id: str, files: Files) -> None:
         name, _ = self._get_instance(instance_id)
         with translate_os_errors(self._root):
-            self._instances.put(name, _FILES_FOLDER, files)
+            self._instances.put(name, _FILES_FOLDER, encode_files(files))
 
     def start_instance(self, instance_id: str) -> None:
         """Start the member unless it is running; concurrent calls start it once."""

@@ -117,7 +117,7 @@ class FolderStore:
                 if time.time() - staging.stat().st_mtime > _STALE_SECONDS:
                     shutil.rmtree(staging, ignore_errors=True)
 
-    def put(self, name: str, folder: str, files: Mapping[str, str]) -> None:
+    def put(self, name: str, folder: str, files: Mapping[str, bytes]) -> None:
         """Atomically write each file, readable only by the panel's user."""
         target = self.path(name) / folder
         for file in files:
@@ -125,11 +125,8 @@ class FolderStore:
                 raise _invalid_name_error(file)
         target.mkdir(mode=_PRIVATE_MODE, exist_ok=True)
         for file, content in files.items():
-            staging = target / f".{file}-{secrets.token_hex(4)}"
-            handle = os.open(staging, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-            with open(handle, "w") as opened:  # noqa: PTH123 (a handle, not a path)
-                opened.write(content)
-            staging.replace(target / file)
+            _replace_private(target / file, content)
+        sync_folder(target)
 
     def remove(self, name: str) -> None:
         """Remove a folder if it exists, and finish any interrupted removal."""
@@ -158,6 +155,20 @@ class FolderStore:
 
     def _trash_path(self, name: str) -> Path:
         return self._root / f".gone-{name}"
+
+
+def _replace_private(path: Path, content: bytes) -> None:
+    staging = path.with_name(f".{path.name}-{secrets.token_hex(4)}")
+    handle = os.open(staging, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    try:
+        with open(handle, "wb") as opened:  # noqa: PTH123 (a handle, not a path)
+            opened.write(content)
+            opened.flush()
+            os.fsync(handle)
+        fence.check()
+        staging.replace(path)
+    finally:
+        staging.unlink(missing_ok=True)
 
 
 def _invalid_name_error(name: str) -> BackendError:

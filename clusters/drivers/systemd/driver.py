@@ -17,6 +17,7 @@ from clusters.core.observed import (
     ObservedVolume,
 )
 from clusters.drivers.base import (
+    Files,
     LaunchSpec,
     NamedObjects,
     OfflineDatabase,
@@ -154,7 +155,7 @@ class SystemdDriver(PathProbeMixin):
     def files_dir(self, name: str) -> str:
         return f"{layout.instance_dir(name)}/{instances.FILES_FOLDER}"
 
-    def put_files(self, instance_id: str, files: Mapping[str, str]) -> None:
+    def put_files(self, instance_id: str, files: Files) -> None:
         instances.put_files(self.shell, instance_id, files)
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:

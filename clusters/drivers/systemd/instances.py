@@ -1,12 +1,12 @@
 """Creating, starting, stopping and removing the units of members."""
 
-from collections.abc import Mapping
+from base64 import b64encode
 from typing import Any
 
 from clusters.core.errors import BackendError
 from clusters.core.hosts.systemd_layout import data_dir, program_path, unit_name
 from clusters.core.text import say
-from clusters.drivers.base import STOP_SECONDS, WAL_DIR, LaunchSpec
+from clusters.drivers.base import STOP_SECONDS, WAL_DIR, Files, LaunchSpec, encode_files
 from clusters.drivers.systemd import names, unit_file
 from clusters.drivers.systemd.errors import instance_missing_error
 from clusters.drivers.systemd.shell import (
@@ -162,18 +162,19 @@ _UNSET_POLICY = Script(
     _CHANGE + "disable\nremove_drop_in\nsync $units\nsystemctl daemon-reload\n",
 )
 
-# The arguments are pairs of a name and a content.
+# The arguments are pairs of a name and its content in Base64.
 _PUT_FILES = Script(
     "put-files",
     _CHANGE
     + f"""
 files=$folder/{FILES_FOLDER}
 install -d -g $user -m 750 "$files"
-umask 027
+umask 077
 undo='rm -f "$files/.new"'
 while [ $# -gt 0 ]; do
-    write "$files/.new" "$2"
-    chgrp $user "$files/.new"
+    rm -f "$files/.new"
+    printf %s "$2" | base64 -d >"$files/.new"
+    chown $user: "$files/.new"
     sync "$files/.new"
     mv -T "$files/.new" "$files/$1"
     shift 2
@@ -242,8 +243,12 @@ def set_restart_policy(shell: RemoteShell, instance_id: str, *, restarts: bool) 
     _run(shell, script, instance_id, {"text": unit_file.RESTART_DROP_IN})
 
 
-def put_files(shell: RemoteShell, instance_id: str, files: Mapping[str, str]) -> None:
-    pairs = [part for n, text in files.items() for part in (names.check_name(n), text)]
+def put_files(shell: RemoteShell, instance_id: str, files: Files) -> None:
+    pairs = [
+        part
+        for name, content in encode_files(files).items()
+        for part in (names.check_name(name), b64encode(content).decode())
+    ]
     _run(shell, _PUT_FILES, instance_id, {"files": pairs})
 
 
