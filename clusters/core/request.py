@@ -10,7 +10,14 @@ from clusters.core.observed import HostFacts
 from clusters.core.spec import LOOPBACK, HostKind
 
 # Fields that are lists in JSON and tuples in the request.
-_LISTS = ("hosts", "member_names", "client_ports", "peer_ports", "accept")
+_LISTS = (
+    "hosts",
+    "member_names",
+    "client_ports",
+    "peer_ports",
+    "accept",
+    "server_names",
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -50,7 +57,8 @@ class ClusterRequest:
     additional host names. `serves` makes the cluster a managed discovery store, whose
     volume is `volume`. `snapshot` is the key of the snapshot to restore.
     `preferred_ports` has a client and a peer port for each member, used if they are
-    free and no ports are given.
+    free and no ports are given. `server_names` are extra names for the server
+    certificates of a cluster with `tls`.
     """
 
     name: str
@@ -80,6 +88,8 @@ class ClusterRequest:
     preferred_ports: tuple[tuple[int, int], ...] = ()
     # Continue above the revisions of the snapshot's deleted cluster.
     raise_revision: bool = False
+    tls: bool = False
+    server_names: tuple[str, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
         """Serialize, omitting newer fields if empty so that old hashes stay valid."""
@@ -93,6 +103,8 @@ class ClusterRequest:
             "labels",
             "snapshot",
             "raise_revision",
+            "tls",
+            "server_names",
         )
         return {k: value for k, value in values.items() if value or k not in optional}
 

@@ -24,6 +24,7 @@ from clusters.core.names import (
     volume_name,
 )
 from clusters.core.text import Text, say
+from clusters.core.tls.state import NO_TLS, TlsState
 
 
 class HostKind(StrEnum):
@@ -99,6 +100,8 @@ class MemberSpec:
 
     `counts` is false for a member outside the cluster's size: it does not vote yet, or
     has left permanently. `is_stopped` means a user stopped it, so it stays stopped.
+
+    `tls` is set while a rolling change has given it another state than the cluster's.
     """
 
     name: str
@@ -114,10 +117,16 @@ class MemberSpec:
     counts: bool = True
     is_stopped: bool = False
     published_address: str = ""
+    tls: TlsState | None = None
 
     @property
     def waits_to_join(self) -> bool:
         return self.role == Role.LEARNER and not self.etcd_id
+
+
+def member_tls_from_json(stored: Mapping[str, Any] | None) -> TlsState | None:
+    """Read a member's own TLS state; None if it has the cluster's."""
+    return TlsState.from_json(stored) if stored else None
 
 
 class SafetySnapshot(StrEnum):
@@ -152,7 +161,8 @@ class ClusterSpec:
     `labels` apply to the members' containers; empty means no limit. `ticket` is the
     discovery config. `serves` is set for a managed discovery store, which has one
     member and names everything after the cluster. `snapshot` is the key of the snapshot
-    it was restored from, if any.
+    it was restored from, if any. `server_names` are extra names for the members' server
+    certificates, such as that of a load balancer.
 
     These fields are set only in the plan of an operation:
 
@@ -200,6 +210,8 @@ class ClusterSpec:
     moves: tuple[tuple[str, str], ...] = ()
     publishes: tuple[tuple[str, str], ...] = ()
     waits_for_clients: bool = False
+    tls: TlsState = NO_TLS
+    server_names: tuple[str, ...] = ()
 
     @property
     def voters(self) -> tuple[MemberSpec, ...]:
@@ -297,23 +309,35 @@ class ClusterSpec:
         )
         return replace(self, members=members)
 
+    def tls_of(self, member: MemberSpec) -> TlsState:
+        return member.tls or self.tls
+
+    @property
+    def has_certificates(self) -> bool:
+        """Return whether any member serves TLS."""
+        return any(self.tls_of(member).has_certificates for member in self.members)
+
     def peer_url(self, member: MemberSpec) -> str:
         """Return the URL at which the other members reach the member."""
         port = PEER_PORT if self.peers_by_name(member) else member.peer_port
-        return Endpoint(host=self.host_name(member), port=port).url
+        scheme = self.tls_of(member).peer_scheme
+        return Endpoint(scheme=scheme, host=self.host_name(member), port=port).url
 
     def client_url(self, member: MemberSpec) -> str:
         """Return the URL that the member advertises to clients."""
         port = CLIENT_PORT if self.peers_by_name(member) else member.client_port
-        return Endpoint(host=self.host_name(member), port=port).url
+        scheme = self.tls_of(member).client_scheme
+        return Endpoint(scheme=scheme, host=self.host_name(member), port=port).url
 
     def published_client(self, member: MemberSpec) -> Endpoint:
         """Return the member's client port as published on its host."""
-        return Endpoint(host=self.address_of(member), port=member.client_port)
+        scheme, host = self.tls_of(member).client_scheme, self.address_of(member)
+        return Endpoint(scheme=scheme, host=host, port=member.client_port)
 
     def published_peer(self, member: MemberSpec) -> Endpoint:
         """Return the member's peer port as published on its host."""
-        return Endpoint(host=self.address_of(member), port=member.peer_port)
+        scheme, host = self.tls_of(member).peer_scheme, self.address_of(member)
+        return Endpoint(scheme=scheme, host=host, port=member.peer_port)
 
     def endpoint(self, member: MemberSpec) -> str:
         """Return the HOST:PORT at which this machine reaches the client port."""
@@ -385,12 +409,15 @@ class ClusterSpec:
     def as_json(self) -> dict[str, Any]:
         """Serialize, omitting newer fields if empty, to keep old hashes."""
         values = asdict(self)
-        for name in ("moves", "publishes", "waits_for_clients"):
+        for name in ("moves", "publishes", "waits_for_clients", "server_names"):
             if not values[name]:
                 del values[name]
+        if self.tls == NO_TLS:
+            del values["tls"]
         for member in values["members"]:
-            if not member["published_address"]:
-                del member["published_address"]
+            for name in ("published_address", "tls"):
+                if not member[name]:
+                    del member[name]
         return values
 
     @classmethod
@@ -401,6 +428,7 @@ class ClusterSpec:
                     **member,
                     "role": Role(member["role"]),
                     "aliases": tuple(member.get("aliases", ())),
+                    "tls": member_tls_from_json(member.get("tls")),
                 }
             )
             for member in stored["members"]
@@ -415,5 +443,7 @@ class ClusterSpec:
             "rounds": tuple(stored.get("rounds", ())),
             "moves": tuple(map(tuple, stored.get("moves", ()))),
             "publishes": tuple(map(tuple, stored.get("publishes", ()))),
+            "tls": TlsState.from_json(stored.get("tls", {})),
+            "server_names": tuple(stored.get("server_names", ())),
         }
         return cls(**{**stored, **enums, "members": members})

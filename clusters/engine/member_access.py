@@ -1,5 +1,6 @@
 """The endpoints at which this worker reaches the members of a managed cluster."""
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -14,9 +15,12 @@ from clusters.core.spec import (
     ClusterSpec,
     MemberSpec,
 )
+from clusters.core.tls.state import TlsState
 from clusters.drivers.addresses import is_external, resolve
 from clusters.drivers.base import Driver, networks_of
 from clusters.drivers.ssh import SshConnection
+from clusters.models import CertificateAuthority
+from clusters.models.authorities import panel_trust
 
 # A login must not use up a probe's time, and a dead machine must not cost much more.
 _LOGIN_SECONDS = 3.0
@@ -52,6 +56,21 @@ def member_access(
         client = replace(client, host=host, port=CLIENT_PORT)
         peer = replace(peer, host=host, port=PEER_PORT)
     return MemberAccess(client=client, peer=peer, credentials=credentials)
+
+
+def with_panel_certificates(
+    credentials: Credentials,
+    state: TlsState,
+    authorities: Sequence[CertificateAuthority],
+) -> Credentials:
+    """Add the panel's certificates for a member in this TLS state."""
+    if not state.has_certificates:
+        return credentials
+    return replace(
+        credentials,
+        trust=panel_trust(authorities, state.issuer, "client"),
+        peer_trust=panel_trust(authorities, state.issuer, "peer"),
+    )
 
 
 def needs_tunnel(address: str, ssh: SshConnection) -> bool:

@@ -2,7 +2,7 @@
 
 import functools
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from pathlib import Path
 from typing import NamedTuple
@@ -56,7 +56,7 @@ from clusters.drivers.unusable import make_unusable
 from clusters.engine.discovery_context import DiscoveryContext
 from clusters.engine.host_clients import HostClients, Transport, has_credentials
 from clusters.engine.job import Backends
-from clusters.engine.member_access import member_access
+from clusters.engine.member_access import member_access, with_panel_certificates
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.engine.store_urls import (
     container_tunnel,
@@ -71,7 +71,14 @@ from clusters.engine.worker_identity import (
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.etcd.fake_connection import FakeConnection
-from clusters.models import Cluster, Host, Installation, Observation, Store
+from clusters.models import (
+    CertificateAuthority,
+    Cluster,
+    Host,
+    Installation,
+    Observation,
+    Store,
+)
 from clusters.models.credentials import LoginLostError, decrypt_login
 
 
@@ -176,9 +183,17 @@ def build_backends(spec: ClusterSpec) -> Backends:
     drivers = {name: driver_for(host) for name, host in found.items()}
     login = _get_credentials(spec.name)
     context = _build_discovery_context(spec, found)
+    rows = CertificateAuthority.objects.filter(cluster__name=spec.name)
+    load_authorities = functools.cache(lambda: tuple(rows.all()))
+
+    def connect(current: ClusterSpec) -> Connection:
+        authorities = load_authorities() if current.has_certificates else ()
+        credentials = Credentials(login=login)
+        return connection_for(current, found, credentials, authorities=authorities)
+
     return Backends(
         drivers=drivers,
-        etcd=lambda spec: connection_for(spec, found, Credentials(login=login)),
+        etcd=connect,
         login=login,
         discovery=_discovery(spec, context.access, drivers),
         discovery_context=context,
@@ -195,13 +210,15 @@ def connection_for(
     hosts: Mapping[str, Host],
     credentials: Credentials,
     channels: ChannelPool | None = None,
+    authorities: Sequence[CertificateAuthority] = (),
 ) -> Connection:
     """Return the etcd connection of a managed cluster, without a database query."""
 
     def access(name: str) -> MemberAccess:
         member = spec.member(name)
         host = hosts[member.host]
-        return member_access(spec, member, driver_for(host), credentials, ssh_for(host))
+        own = with_panel_certificates(credentials, spec.tls_of(member), authorities)
+        return member_access(spec, member, driver_for(host), own, ssh_for(host))
 
     def socket_of(name: str) -> str:
         return hosts[spec.member(name).host].address or settings.PANEL_MEMORY_SOCKET

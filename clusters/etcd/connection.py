@@ -159,7 +159,9 @@ def _trust(access: MemberAccess, endpoint: Endpoint) -> Trust | None:
     """Return the TLS settings for an https endpoint, and None for an http one."""
     if endpoint.scheme == "http":
         return None
-    trust = access.credentials.trust or Trust(roots="")
+    credentials = access.credentials
+    for_peer = credentials.peer_trust if endpoint is access.peer else None
+    trust = for_peer or credentials.trust or Trust(roots="")
     if endpoint.tunnel is not None and not trust.name:
         trust = replace(trust, name=endpoint.host)
     return trust if trust.roots else replace(trust, roots=system_roots())

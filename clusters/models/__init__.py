@@ -1,6 +1,11 @@
 """Database models: desired state, operations in progress, and observed state."""
 
 from clusters.models.api_token import ApiToken
+from clusters.models.certificate import (
+    CertificateAuthority,
+    ClientCertificate,
+    MemberCertificate,
+)
 from clusters.models.check import Check
 from clusters.models.cluster import Cluster, Member, PortLease
 from clusters.models.credential_test import LoginTrial
@@ -22,7 +27,9 @@ from clusters.models.transition import StateTransition
 
 __all__ = [
     "ApiToken",
+    "CertificateAuthority",
     "Check",
+    "ClientCertificate",
     "Cluster",
     "DiscoveryToken",
     "Event",
@@ -30,6 +37,7 @@ __all__ = [
     "Installation",
     "LoginTrial",
     "Member",
+    "MemberCertificate",
     "Observation",
     "Operation",
     "Place",

@@ -19,7 +19,9 @@ from clusters.core.spec import (
     MemberSpec,
     OldData,
     Role,
+    member_tls_from_json,
 )
+from clusters.core.tls.state import TlsState
 from clusters.models.credentials import decrypt_login
 from clusters.models.host import Host
 
@@ -65,6 +67,9 @@ class Cluster(models.Model):
     earlier = models.JSONField(null=True, editable=False)
     # The panel's encrypted credentials, if the cluster has authentication enabled
     sealed_login = models.TextField(blank=True, editable=False)
+    # A core.tls.state.TlsState; empty without TLS
+    tls = models.JSONField(default=dict, blank=True, editable=False)
+    server_names = models.JSONField(default=list, blank=True, editable=False)
     accepted = models.JSONField(_("accepted warnings"), default=list, blank=True)
     etcd_id = models.CharField(
         _("cluster ID"), max_length=16, blank=True, editable=False
@@ -164,6 +169,8 @@ class Cluster(models.Model):
             store_volume=self.store_volume,
             snapshot=self.snapshot,
             old_data=tuple(OldData(**row) for row in self.old_data),
+            tls=TlsState.from_json(self.tls),
+            server_names=tuple(self.server_names),
         )
 
 
@@ -206,6 +213,7 @@ class Member(models.Model):
     volume = models.CharField(max_length=128, blank=True, editable=False)
     initial_cluster = models.TextField(blank=True, editable=False)
     counts = models.BooleanField(default=True, editable=False)
+    tls = models.JSONField(null=True, editable=False)
     stopped_by = models.CharField(
         _("stopped by"), max_length=150, blank=True, editable=False
     )
@@ -243,6 +251,7 @@ class Member(models.Model):
             counts=self.counts,
             is_stopped=self.stopped_at is not None,
             published_address=self.published_address or "",
+            tls=member_tls_from_json(self.tls),
         )
 
 

@@ -37,6 +37,7 @@ from clusters.models import (
     SnapshotSchedule,
     Store,
 )
+from clusters.models.authorities import create_authority
 from clusters.models.operation import OperationKind
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
@@ -194,9 +195,13 @@ def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
         serves=spec.serves,
         store_volume=spec.store_volume,
         snapshot=spec.snapshot,
+        tls=spec.tls.as_json() if spec.has_certificates else {},
+        server_names=list(spec.server_names),
         accepted=list(request.accept),
         created_by=actor.user,
     )
+    if spec.has_certificates:
+        create_authority(cluster, spec.tls.issuer)
     if not spec.serves:  # discovery data is short-lived: no backups
         SnapshotSchedule.objects.create(cluster=cluster)
     if spec.serves:

@@ -58,10 +58,14 @@ class Trust:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Credentials:
-    """An etcd user and TLS settings; without `trust`, https uses the system's CAs."""
+    """An etcd user and TLS settings; without `trust`, https uses the system's CAs.
+
+    `peer_trust` is for the peer port, if that has other CAs than the client port.
+    """
 
     login: EtcdLogin | None = None
     trust: Trust | None = None
+    peer_trust: Trust | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -19,21 +19,29 @@ from clusters.core.spec import (
     MemberSpec,
     Role,
 )
+from clusters.core.tls.files import tls_flags
+from clusters.core.tls.state import TlsMode
 
 _ZAP_IS_DEFAULT = Version(3, 5, 0)
 
 
 def member_flags(
-    spec: ClusterSpec, member: MemberSpec, data_dir: str, bootstrap: tuple[str, ...]
+    spec: ClusterSpec,
+    member: MemberSpec,
+    data_dir: str,
+    bootstrap: tuple[str, ...],
+    files_dir: str = "",
 ) -> tuple[str, ...]:
     """Return all flags of a member, for its first and every later start.
 
     `bootstrap` are the flags of the bootstrap mode; etcd ignores them once it has data.
+    `files_dir` is the folder of its TLS files.
     """
     return (
         *_address_flags(spec, member),
         f"--data-dir={data_dir}",
         *bootstrap,
+        *tls_flags(spec.tls_of(member), spec.version, files_dir),
         *_store_flags(spec),
         *_option_flags(spec),
     )
@@ -89,11 +97,16 @@ def _address_flags(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     else:
         listen = spec.bind_address_of(member)
         client, peer = member.client_port, member.peer_port
+    tls = spec.tls_of(member)
+    clients = Endpoint(scheme=tls.client_scheme, host=listen, port=client).url
+    if tls.mode == TlsMode.MIXED:
+        clients = f"{Endpoint(host=listen, port=client).url},{clients}"
+    peers = Endpoint(scheme=tls.peer_scheme, host=listen, port=peer).url
     return (
         f"--name={member.name}",
-        f"--listen-client-urls={Endpoint(host=listen, port=client).url}",
+        f"--listen-client-urls={clients}",
         f"--advertise-client-urls={spec.client_url(member)}",
-        f"--listen-peer-urls={Endpoint(host=listen, port=peer).url}",
+        f"--listen-peer-urls={peers}",
         f"--initial-advertise-peer-urls={spec.peer_url(member)}",
     )
 

@@ -229,6 +229,27 @@ CLUSTER_FIELDS = _table(
         metavar="PORT",
     ),
     _BIND_ADDRESS,
+    RequestField(
+        name="tls",
+        label=say("Mutual TLS"),
+        help=say(
+            "Encrypt all traffic, and admit only clients that have a certificate. The "
+            "panel creates and renews the certificates."
+        ),
+        kind=FieldKind.FLAG,
+    ),
+    RequestField(
+        name="server_names",
+        label=say("Extra server names"),
+        help=say(
+            "Host names or IP addresses to add to the server certificates, such as a "
+            "load balancer's."
+        ),
+        kind=FieldKind.TEXTS,
+        max_length=2000,
+        argument="--server-name",
+        metavar="NAME",
+    ),
     _IMAGE,
     _MEMORY,
     _CPUS,

@@ -34,7 +34,7 @@ from clusters.engine.health.threads import network_call
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.etcd.channels import ChannelPool
-from clusters.models import Cluster, Host, Member
+from clusters.models import CertificateAuthority, Cluster, Host, Member
 from clusters.models.credentials import LoginLostError
 
 # Listings omit some details, such as a container's restart policy, so a full check is
@@ -100,6 +100,7 @@ class DueCluster:
     hosts: Mapping[str, Host]
     status: str | None
     start: CheckStart
+    authorities: tuple[CertificateAuthority, ...] = ()
 
     @property
     def is_healthy(self) -> bool:
@@ -124,7 +125,10 @@ class DueCluster:
 
 
 def load(cluster_ids: Collection[uuid.UUID]) -> Iterator[DueCluster]:
-    """Read the clusters with their members, hosts and observations in four queries."""
+    """Read the clusters with their members, hosts and observations in four queries.
+
+    A fifth reads the CAs, if any cluster has TLS.
+    """
     clusters = Cluster.objects.filter(pk__in=cluster_ids).order_by()
     # First, so that a change during these queries invalidates the result.
     columns = ("pk", Now(), "generation", "observation__status", "observation__facts")
@@ -135,16 +139,22 @@ def load(cluster_ids: Collection[uuid.UUID]) -> Iterator[DueCluster]:
     for member in rows:
         member.host = hosts[member.host_id]
         members.setdefault(member.cluster_id, []).append(member)
-    for cluster in clusters:
+    specs = {one: one.to_spec(members.get(one.pk, [])) for one in clusters}
+    with_tls = [cluster for cluster, spec in specs.items() if spec.has_certificates]
+    authorities: dict[uuid.UUID, list[CertificateAuthority]] = {}
+    for authority in CertificateAuthority.objects.filter(cluster__in=with_tls):
+        authorities.setdefault(authority.cluster_id, []).append(authority)
+    for cluster, spec in specs.items():
         now, generation, status, facts = stored[cluster.pk]
         own = members.get(cluster.pk, [])
         yield DueCluster(
             cluster=cluster,
-            spec=cluster.to_spec(own),
+            spec=spec,
             members=own,
             hosts={member.host.name: member.host for member in own},
             status=status,
             start=CheckStart.at(now, generation, facts),
+            authorities=tuple(authorities.get(cluster.pk, ())),
         )
 
 
@@ -231,7 +241,9 @@ def _probe(due: DueCluster, channels: ChannelPool) -> full_check.EtcdProbes | No
     except LoginLostError:
         return None
     pool = channels if due.is_healthy else None
-    etcd = wiring.connection_for(due.spec, due.hosts, credentials, pool)
+    etcd = wiring.connection_for(
+        due.spec, due.hosts, credentials, pool, due.authorities
+    )
     names = [member.name for member in due.members]
     if due.is_healthy:
         # Stops at the first failure: a cluster that begins to hang costs one timeout.

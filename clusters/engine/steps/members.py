@@ -21,6 +21,8 @@ from clusters.drivers.base import LaunchSpec, restarts_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler, name_conflict_failure
 from clusters.engine.steps.lost_hosts import is_known_unusable, member_has_left
+from clusters.models.authorities import TlsKeysLostError
+from clusters.models.member_files import member_files
 
 # After this time the other members start, even if the first one does not answer yet.
 HEAD_START_SECONDS = 1.5
@@ -77,7 +79,8 @@ class StartMember(MemberHandler):
 
     def apply(self, job: Job, observed: ObservedInstance | None) -> None:
         if observed is not None and job.owns(observed):
-            if files := job.backends.discovery_context.access.files:
+            store_files = job.backends.discovery_context.access.files
+            if files := {**store_files, **_tls_files(job, observed)}:
                 job.driver.put_files(observed.id, files)
             job.driver.start_instance(observed.id)
             _await_first_member(job)
@@ -174,6 +177,7 @@ def build_launch(job: Job, moved: tuple[str, str] = ("", "")) -> LaunchSpec:
         job.driver.data_dir(job.volume),
         start_flags(spec, member, formed=job.formed or bool(spec.snapshot))
         or job.backends.discovery.flags(spec, member),
+        job.driver.files_dir(job.instance),
     )
     settings: dict[str, Any] = {
         "name": job.instance,
@@ -241,6 +245,16 @@ def _describe_exit(member: str, observed: ObservedInstance) -> Text:
     return say(
         "{member} has stopped. {how}", member=member, how=describe_exit(observed)
     )
+
+
+def _tls_files(job: Job, observed: ObservedInstance) -> dict[str, str | bytes]:
+    """Return the TLS files. If their keys are lost, a member restarts with its own."""
+    try:
+        return member_files(job.spec, job.member)
+    except TlsKeysLostError:
+        if observed.state == RunState.CREATED:
+            raise
+        return {}
 
 
 def _await_first_member(job: Job) -> None:

@@ -1,0 +1,1 @@
+"""TLS of clusters: their state, their members' flags and the names in certificates."""

@@ -1,0 +1,53 @@
+"""Read the properties of a certificate."""
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.x509.oid import NameOID
+
+from clusters.pki.certificates import to_pem
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CertificateInfo:
+    """One certificate. `serial` and the SHA-256 `fingerprint` are hexadecimal."""
+
+    pem: str
+    serial: str
+    fingerprint: str
+    common_name: str
+    names: tuple[str, ...]
+    not_before: datetime
+    not_after: datetime
+
+
+def describe(pem: str) -> CertificateInfo:
+    """Describe the first certificate of a PEM text; ValueError if it has none."""
+    certificate = x509.load_pem_x509_certificate(pem.encode())
+    common = certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)
+    return CertificateInfo(
+        pem=to_pem(certificate),
+        serial=f"{certificate.serial_number:x}",
+        fingerprint=certificate.fingerprint(hashes.SHA256()).hex(),
+        common_name=str(common[0].value) if common else "",
+        names=_alternative_names(certificate),
+        not_before=certificate.not_valid_before_utc,
+        not_after=certificate.not_valid_after_utc,
+    )
+
+
+def chain_expiry(pem: str) -> datetime:
+    """Return when the first of the certificates in a PEM text expires."""
+    chain = x509.load_pem_x509_certificates(pem.encode())
+    return min(certificate.not_valid_after_utc for certificate in chain)
+
+
+def _alternative_names(certificate: x509.Certificate) -> tuple[str, ...]:
+    extensions = certificate.extensions
+    try:
+        found = extensions.get_extension_for_class(x509.SubjectAlternativeName)
+    except x509.ExtensionNotFound:
+        return ()
+    return tuple(str(name.value) for name in found.value)
