@@ -222,10 +222,10 @@ class MemberReport:
     """The status that a member reported, or the `error` if it did not answer.
 
     `quota` is 0 before etcd 3.6, which does not report it. `corrupt` has the IDs of
-    members whose data differ, or 0 if etcd cannot tell which. If the member
-    `wants_login` and the panel is not authenticated, the report comes from an
-    unauthenticated probe. `port_holder` is the PortHolder that answered instead of the
-    member.
+    members whose data differ, or 0 if etcd cannot tell which. `wants_login` means that
+    authentication is on, and `is_authenticated` that the panel is then admitted, by its
+    password or its certificate; if not, the report may come from an unauthenticated
+    probe. `port_holder` is the PortHolder that answered instead of the member.
     """
 
     endpoint: str

@@ -8,6 +8,7 @@ import os
 import socket
 import ssl
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 
 from clusters.core.etcd.access import Trust
@@ -75,11 +76,33 @@ def fetch_server_identity(host: str, port: int, seconds: float) -> tuple[str, st
 
 
 def speaks_tls(host: str, port: int, seconds: float) -> bool:
-    """Return whether an unverified TLS handshake succeeds; never raises."""
+    """Return whether the port presents a certificate; never raises."""
+    return bool(read_served_certificate(host, port, seconds))
+
+
+def read_served_certificate(
+    host: str, port: int, seconds: float, trust: Trust | None = None
+) -> str:
+    """Return the PEM certificate that a port presents, valid or not; "" if none.
+
+    The client certificate in `trust` only keeps a rejection out of the server's log.
+    """
     try:
-        return bool(_fetch_certificate(host, port, seconds, _unverified_context()))
-    except (OSError, ValueError):
-        return False
+        context = _unverified_context()
+        if trust is not None and trust.cert:
+            _load_client_certificate(context, f"{trust.cert}\n{trust.key}")
+        with (
+            open_socket(host, port, seconds) as sock,
+            context.wrap_socket(sock, do_handshake_on_connect=False) as tls_sock,
+        ):
+            # In TLS 1.2 (etcd 3.4), a refused client fails the handshake itself.
+            with suppress(OSError):
+                tls_sock.do_handshake()
+            # Unlike getpeercert(), it needs no finished handshake. Public from 3.13 on.
+            chain = tls_sock._sslobj.get_unverified_chain()  # type: ignore[attr-defined]  # noqa: SLF001
+            return str(chain[0].public_bytes()) if chain else ""
+    except (OSError, ValueError, AttributeError):  # no `_sslobj` after an early reset
+        return ""
 
 
 def _fetch_certificate(

@@ -5,13 +5,15 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from http import HTTPStatus
+from typing import Literal
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Endpoint, MemberAccess, Trust, Tunnel
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, MemberReport
 from clusters.etcd import peers
-from clusters.etcd.certificates import system_roots
+from clusters.etcd.auth_detection import is_auth_enabled
+from clusters.etcd.certificates import read_served_certificate, system_roots
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.http import http_get
 from clusters.etcd.maintenance import EtcdMaintenance, Maintenance
@@ -24,6 +26,8 @@ _LOGIN_SECONDS = 5.0
 _PEER_SECONDS = 0.5
 _TUNNEL_SECONDS = 0.5
 _ROUTE_SECONDS = 10.0
+
+Port = Literal["client", "peer"]
 
 
 class Connection(ABC):
@@ -70,6 +74,13 @@ class Connection(ABC):
         """Return whether the member's peer port responds in time; never raise."""
 
     @abstractmethod
+    def served_certificate(self, member: str, port: Port, seconds: float) -> str:
+        """Return the PEM leaf that the port presents, even if expired or untrusted.
+
+        Returns "" if it presents none or cannot be reached; never raises.
+        """
+
+    @abstractmethod
     def metrics(self, member: str, seconds: float) -> str:
         """Return the member's Prometheus metrics, or "" on any failure."""
 
@@ -112,6 +123,10 @@ class EtcdConnection(Connection):
                 return _with_tunnel_failure(report, access.client.tunnel)
         if report.wants_login and not report.cluster_id:
             return _with_member_list(report, access)
+        is_admitted = report.reachable and not report.wants_login
+        if trust and trust.cert and is_admitted:
+            is_on = is_auth_enabled(report, address, timeout, trust)
+            return replace(report, wants_login=is_on, is_authenticated=is_on)
         return report
 
     def probe_proxy(self, member: str, timeout: float) -> bool | None:
@@ -123,6 +138,15 @@ class EtcdConnection(Connection):
         return access.peer is not None and peers.await_peer_answer(
             access.peer.dial_address, seconds, _trust(access, access.peer)
         )
+
+    def served_certificate(self, member: str, port: Port, seconds: float) -> str:
+        access = self.access(member)
+        endpoint = access.client if port == "client" else access.peer
+        if endpoint is None:
+            return ""
+        host = endpoint.dial_address.rpartition(":")[0]
+        trust = _trust(access, endpoint)
+        return read_served_certificate(host, endpoint.port, seconds, trust)
 
     def metrics(self, member: str, seconds: float) -> str:
         address, _, trust = _client_arguments(self.access(member))

@@ -6,12 +6,12 @@ from dataclasses import replace
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.etcd.access import MemberAccess
+from clusters.core.etcd.access import MemberAccess, Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.health.write_blockers import NOSPACE, Alarm
 from clusters.core.observed import ListedMember, MemberReport, MemberVersions
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED
-from clusters.etcd.connection import Connection
+from clusters.etcd.connection import Connection, Port
 from clusters.etcd.fake_client import call_fake
 from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
@@ -30,14 +30,18 @@ class FakeConnection(Connection):
     def probe(self, member: str, timeout: float) -> MemberReport:
         access = self.access(member)
         address, login = access.client.address, access.credentials.login
+        trust = access.credentials.trust or Trust(roots="")
+        tls = [trust.roots, trust.cert] if access.client.scheme == "https" else None
         try:
             report = _report(
-                call_fake(self._socket_of(member), "probe", address, timeout)
+                call_fake(self._socket_of(member), "probe", address, timeout, tls)
             )
         except BackendError as error:
             return MemberReport(
                 endpoint=address, reachable=False, error=str(error.text)
             )
+        if report.wants_login and tls:  # the panel's certificate names the root user
+            return replace(report, is_authenticated=True)
         if not report.wants_login or login is None:
             return report
         try:
@@ -59,6 +63,13 @@ class FakeConnection(Connection):
     def await_peer_answer(self, member: str, seconds: float) -> bool:  # noqa: ARG002
         """Return True: fake members have no peer traffic to wait for."""
         return True
+
+    def served_certificate(self, member: str, port: Port, seconds: float) -> str:  # noqa: ARG002
+        socket_path, address = self._target(member)
+        try:
+            return str(call_fake(socket_path, "served_certificate", address, port))
+        except BackendError:
+            return ""
 
     def metrics(self, member: str, seconds: float) -> str:  # noqa: ARG002
         """Return "": fake members have no metrics."""

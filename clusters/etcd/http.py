@@ -339,7 +339,7 @@ class _TlsPool(urllib3.HTTPSConnectionPool):
         super().__init__(*args, **kwargs, ssl_context=_get_ssl_context())
 
 
-@functools.lru_cache(maxsize=64)
+@functools.lru_cache(maxsize=1024)
 def _get_ssl_context(trust: Trust | None = None) -> ssl.SSLContext:
     """Return a TLS context with the given certificates, or with the system's CAs.
 

@@ -1,14 +1,28 @@
 """Diagnosis of a failed probe: the cause, and what else is using the port."""
 
 import socket
+import ssl
+import time
 from typing import Any
 
+from clusters.core.etcd.access import Trust
+from clusters.core.etcd.tls_failure import TlsFailure
+from clusters.core.exception_chain import iter_causes
 from clusters.core.observed import PortHolder
-from clusters.etcd.certificates import speaks_tls
+from clusters.etcd.certificates import read_served_certificate, speaks_tls
+from clusters.etcd.deadline import seconds_left
 from clusters.etcd.dialing import is_tunnel
+from clusters.etcd.http import http_get
 
 _CONNECT_SECONDS = 0.3
 _NOT_HTTP2 = "Failed parsing HTTP/2"
+# By OpenSSL's X509_V_ERR_ codes.
+_VERIFY_FAILURES = {
+    9: TlsFailure.NOT_YET_VALID,
+    10: TlsFailure.EXPIRED,
+    **dict.fromkeys((2, 7, 18, 19, 20, 21), TlsFailure.UNKNOWN_AUTHORITY),
+    **dict.fromkeys((62, 64), TlsFailure.NAME_MISMATCH),
+}
 
 
 def accepts_connections(host: str, port: int) -> bool:
@@ -38,14 +52,58 @@ def detect_foreign_listener(
     A dropped connection proves nothing: Docker's proxy accepts and drops connections
     while its member is down.
     """
-    from clusters.etcd.compat import grpc
-
-    details = str(error.details() or "")
-    if error.code() is not grpc.StatusCode.UNAVAILABLE or _find_network_error(details):
+    if not _failed_after_connecting(error):
         return ""
     if speaks_tls(*address, seconds):
         return PortHolder.TLS
-    return PortHolder.PROGRAM if _NOT_HTTP2 in details else ""
+    return PortHolder.PROGRAM if _NOT_HTTP2 in str(error.details()) else ""
+
+
+def detect_tls_failure(
+    error: Any, address: tuple[str, int], seconds: float, trust: Trust
+) -> str:
+    """Return the TlsFailure behind a gRPC error, or "".
+
+    gRPC's messages differ between its releases and mostly omit the cause, so the
+    handshake is repeated with the ssl module.
+    """
+    if not _failed_after_connecting(error):
+        return ""
+    deadline, endpoint = time.monotonic() + seconds, "{}:{}".format(*address)
+    if not read_served_certificate(*address, seconds, trust):
+        is_plain = _request_error(endpoint, seconds_left(deadline), None) is None
+        return TlsFailure.PORT_IS_HTTP.value if is_plain else ""
+    failure = _request_error(endpoint, seconds_left(deadline), trust)
+    return "" if failure is None else _classify_handshake_error(failure)
+
+
+def _classify_handshake_error(error: Exception) -> str:
+    for cause in iter_causes(error):
+        if isinstance(cause, ssl.SSLCertVerificationError):
+            return _VERIFY_FAILURES.get(cause.verify_code, TlsFailure.INVALID).value
+        if isinstance(cause, TimeoutError | ConnectionRefusedError):
+            return ""
+    # There may be no alert: etcd just closes the connection of a revoked certificate.
+    return TlsFailure.REFUSED.value
+
+
+def _request_error(
+    endpoint: str, seconds: float, trust: Trust | None
+) -> Exception | None:
+    try:
+        http_get(endpoint, "/version", seconds, trust)
+    except (OSError, ValueError) as error:
+        return error
+    return None
+
+
+def _failed_after_connecting(error: Any) -> bool:
+    details = str(error.details() or "")
+    return (
+        error.code().name == "UNAVAILABLE"
+        and not _find_network_error(details)
+        and not details.startswith("etcdserver")
+    )
 
 
 def summarize_error(error: Any) -> str:

@@ -14,23 +14,27 @@ from typing import Any
 
 from clusters.core.etcd.access import Trust
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.etcd.tls_failure import TlsFailure
 from clusters.core.observed import (
     NO_ANSWER,
     NO_LEADER,
     ListedMember,
     MemberReport,
+    PortHolder,
 )
 from clusters.etcd.auth_errors import is_auth_failed, is_auth_required
 from clusters.etcd.deadline import seconds_left
 from clusters.etcd.probe_failures import (
     accepts_connections,
     detect_foreign_listener,
+    detect_tls_failure,
     summarize_error,
 )
 from clusters.etcd.unauthenticated import probe_unauthenticated
 
 # The key that etcdctl's health check reads; it need not exist.
 _READ_KEY = b"health"
+_DENIED = "permission denied"
 # The read gets only part of the remaining time, so members can be listed without
 # quorum.
 _READ_SHARE = 0.7
@@ -82,12 +86,12 @@ def probe_client(
         address, failure = (host, int(port)), summarize_error(error)
         if failure == NO_ANSWER and not accepts_connections(*address):
             failure = "unavailable"
-        # A failed TLS handshake does not show that another program has the port.
-        other = (
-            ""
-            if trust
-            else detect_foreign_listener(error, address, seconds_left(deadline))
-        )
+        if trust:  # a failed handshake does not show that another program has the port
+            cause = detect_tls_failure(error, address, seconds_left(deadline), trust)
+            return _unreachable_report(endpoint, cause or failure)
+        other = detect_foreign_listener(error, address, seconds_left(deadline))
+        if other == PortHolder.TLS:
+            failure = TlsFailure.PORT_IS_HTTPS.value
         return _unreachable_report(endpoint, failure, other)
 
 
@@ -104,6 +108,9 @@ def _query_member(
     # A busy panel must not use up the read's time: that would look like a lost quorum.
     deadline = max(deadline, time.monotonic() + min(seconds, _MIN_READ_SECONDS))
     read_error, revision = _linearizable_read(client, status, deadline)
+    # A denied read still proves a quorum; etcdctl also counts it as healthy.
+    if is_denied := read_error == _DENIED:
+        read_error = ""
     is_unauthenticated, message = _is_unauthenticated(client, read_error), read_error
     if is_unauthenticated:
         http_report = _fall_back_to_http(endpoint, message, deadline, trust)
@@ -129,7 +136,7 @@ def _query_member(
         alarms=alarms,
         corrupt=corrupt,
         members=members,
-        wants_login=is_unauthenticated or _auth_required(client),
+        wants_login=is_unauthenticated or is_denied or _auth_required(client),
         is_authenticated=not is_unauthenticated and _auth_required(client),
         is_login_refused=is_auth_failed(message),
     )
@@ -190,9 +197,8 @@ def _linearizable_read(client: Any, status: Any, deadline: float) -> tuple[str, 
             request, timeout=seconds_left(deadline) * _READ_SHARE
         )
     except grpc.RpcError as error:
-        # A denied read still proves a quorum; etcdctl also counts it as healthy.
         denied = error.code() is grpc.StatusCode.PERMISSION_DENIED
-        return "" if denied else summarize_error(error), status_revision
+        return _DENIED if denied else summarize_error(error), status_revision
     return "", response.header.revision
 
 

@@ -238,6 +238,11 @@ class World:
         done = [call for call in self.calls() if call["outcome"] == "done"]
         return Counter((call["verb"], call["target"]) for call in done)
 
+    def files(self, name: str) -> dict[str, bytes]:
+        """Return the files that were put into an instance."""
+        files = self._send_control("files", name)
+        return {file: content.encode("latin-1") for file, content in files.items()}
+
     def things(self) -> dict[str, list[str]]:
         """Return the names of all instances, volumes and networks."""
         return self._send_control("things")

@@ -173,6 +173,10 @@ class Control:
     def put_panel_inside(self) -> None:
         self.engine.panel_networks = set()
 
+    def files(self, name: str) -> dict[str, str]:
+        with self.pretence.lock:
+            return dict(self.engine.instances[name].files)
+
     def calls(self) -> list[dict[str, Any]]:
         with self.pretence.lock:
             return list(self.pretence.log)

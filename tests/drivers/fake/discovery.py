@@ -162,10 +162,11 @@ class DiscoveryLayer(ServiceLayer):
         answers = [self.records_at(server) for server in instance.name_servers]
         lines = next((lines for lines in answers if lines is not None), [])
         srv_name = f"_etcd-server{end}._tcp.{domain}."
-        found = [line.split() for line in lines if line.startswith(f"{srv_name} ")]
+        schemes = {f"_etcd-server-ssl{end}._tcp.{domain}.": "https", srv_name: "http"}
+        found = [line.split() for line in lines if line.partition(" ")[0] in schemes]
         initial = {
-            str(number): [f"http://{fields[-1].rstrip('.')}:{fields[-2]}"]
-            for number, fields in enumerate(found)
+            str(number): [f"{schemes[name]}://{target.rstrip('.')}:{port}"]
+            for number, (name, *_, port, target) in enumerate(found)
         }
         if not initial:
             error = f"error querying DNS SRV records for _etcd-server lookup {srv_name}"

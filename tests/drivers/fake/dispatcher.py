@@ -28,6 +28,7 @@ READ_ONLY_CALLS = frozenset(
         "endpoint",
         "probe",
         "probe_proxy",
+        "served_certificate",
         "member_list",
         "member_alarms",
         "member_test_write",

@@ -8,6 +8,7 @@ from typing import Any
 from clusters.core.etcd.images import image_version
 from clusters.core.names import LABEL
 from clusters.core.spec import ANY_ADDRESS
+from tests.drivers.fake import tls
 from tests.drivers.fake.discovery import uses_discovery
 from tests.drivers.fake.members import (
     already_bootstrapped,
@@ -105,7 +106,19 @@ class Engine(VersionLayer):
         inside = instance and self.is_inside(instance.network)
         return f"{name}:{CLIENT}" if inside else published
 
-    def probe(self, endpoint: str, timeout: float) -> dict[str, Any]:
+    def probe(
+        self, endpoint: str, timeout: float, trust: list[str] | None = None
+    ) -> dict[str, Any]:
+        instance = self.at(endpoint)
+        if instance and (failure := tls.handshake_failure(instance, trust)):
+            return {"endpoint": endpoint, "reachable": False, "error": failure}
+        return self._status(endpoint)
+
+    def served_certificate(self, endpoint: str, port: str) -> str:
+        instance = self._listening(endpoint)
+        return tls.served_certificate(instance, port) if instance else ""
+
+    def _status(self, endpoint: str) -> dict[str, Any]:
         instance = self.at(endpoint)
         if instance is None:
             is_bound = self._listening(endpoint) is not None
@@ -123,7 +136,7 @@ class Engine(VersionLayer):
         instance = self._listening(endpoint)
         if instance is None or instance.is_proxy:
             return instance and True
-        return False if self.probe(endpoint, timeout)["reachable"] else None
+        return False if self._status(endpoint)["reachable"] else None
 
     def open_probe(self, name: str, host: str, ports: list[int]) -> None:
         self.paths.open(name, host, ports, self.ports)
@@ -246,6 +259,7 @@ class Engine(VersionLayer):
             return
         instance.lines.append('{"level":"info","msg":"starting an etcd server"}')
         flags, data = parse_flags(instance.flags), self.volumes[instance.volume].data
+        instance.trusted_cas = tls.read_file(instance, "trusted-ca-file")
         instance.is_proxy = flags.get("proxy") == "on"
         if data is not None:  # announced at every start, unlike the peer URL
             data.client_urls = flags.get("advertise-client-urls", "").split(",")
@@ -267,7 +281,8 @@ class Engine(VersionLayer):
         volume = self.volumes[instance.volume]
         if volume.data is not None and volume.data.is_removed:
             return {"lines": [fatal(REMOVED)], "exit_code": 0}
-        if volume.data is not None and (cause := self.too_old(instance, volume.data)):
+        too_old = volume.data and self.too_old(instance, volume.data)
+        if cause := tls.start_error(instance) or too_old:
             return {"lines": [fatal(cause)], "exit_code": 1}
         if volume.data is not None or uses_discovery(instance.flags):
             return None
@@ -331,6 +346,7 @@ def _data_state(data: Data, revision: int = 0) -> dict[str, int]:
         "keys": data.revision - 1,
         "hash_kv": data.other_hash or revision or data.revision,
         "compact_revision": data.compacted,
+        "authentication": bool(data.users),
     }
 
 

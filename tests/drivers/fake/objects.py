@@ -85,6 +85,7 @@ class Instance:
     name_servers: list[str] = field(default_factory=list)
     others: dict[str, list[str]] = field(default_factory=dict)  # networks, aliases
     files: dict[str, str] = field(default_factory=dict)
+    trusted_cas: str = ""  # for clients, as read at the last start
     udp: tuple[int, int] | None = None  # services: internal, published
     is_proxy: bool = False
     has_registered: bool = False  # since its last start
