@@ -101,6 +101,7 @@ class Site:
             member,
             self.driver.data_dir(volume),
             StaticDiscovery().flags(self.spec, member),
+            self.driver.files_dir(self.spec.instance(member)),
         )
         launch = LaunchSpec(
             name=self.spec.instance(member),
