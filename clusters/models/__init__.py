@@ -23,6 +23,7 @@ from clusters.models.space_sample import SpaceSample
 from clusters.models.step import StepRecord
 from clusters.models.store import Store
 from clusters.models.superseded import SupersededMember
+from clusters.models.tls_delivery import TlsDelivery
 from clusters.models.transition import StateTransition
 
 __all__ = [
@@ -51,4 +52,5 @@ __all__ = [
     "StepRecord",
     "Store",
     "SupersededMember",
+    "TlsDelivery",
 ]

@@ -28,10 +28,13 @@ from clusters.models.host import Host
 RENEW_BEFORE = timedelta(days=120)
 
 
-def member_files(spec: ClusterSpec, member: MemberSpec) -> dict[str, str | bytes]:
+def member_files(
+    spec: ClusterSpec, member: MemberSpec, *, keep_names: bool = False
+) -> dict[str, str | bytes]:
     """Return the member's TLS files by name; none if it does not use TLS.
 
-    Certificates are issued first if they are missing, are due, or lack a name.
+    Certificates are issued first if they are missing, are due, or lack a name. With
+    `keep_names`, existing ones keep the names that they have.
     """
     state = spec.tls_of(member)
     if not state.has_certificates:
@@ -41,7 +44,7 @@ def member_files(spec: ClusterSpec, member: MemberSpec) -> dict[str, str | bytes
     rows = CertificateAuthority.objects.filter(cluster__name=spec.name)
     trusted = list(rows.filter(generation__in=state.trusted))
     issuer = next(one for one in trusted if one.generation == state.issuer)
-    issued = ensure_certificate(spec, member, issuer)
+    issued = ensure_certificate(spec, member, issuer, keep_names=keep_names)
     keys = decrypt_keys(issued.encrypted_keys)
     revoked = _revoked_serials(trusted)
     return {
@@ -56,7 +59,11 @@ def member_files(spec: ClusterSpec, member: MemberSpec) -> dict[str, str | bytes
 
 
 def ensure_certificate(
-    spec: ClusterSpec, member: MemberSpec, issuer: CertificateAuthority
+    spec: ClusterSpec,
+    member: MemberSpec,
+    issuer: CertificateAuthority,
+    *,
+    keep_names: bool = False,
 ) -> MemberCertificate:
     """Return the member's current certificates from this generation of CAs.
 
@@ -78,6 +85,8 @@ def ensure_certificate(
         found, _ = MemberCertificate.objects.get_or_create(
             member=row, authority=issuer, defaults=fields
         )
+    if keep_names:
+        names = found.names
     if found.names != names or is_due(found.expires_at, issuer.expires_at):
         fields = _sign(issuer, decrypt_keys(found.encrypted_keys), names)
         MemberCertificate.objects.filter(pk=found.pk).update(**fields)

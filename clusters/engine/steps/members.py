@@ -21,8 +21,8 @@ from clusters.drivers.base import LaunchSpec, restarts_of
 from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler, name_conflict_failure
 from clusters.engine.steps.lost_hosts import is_known_unusable, member_has_left
+from clusters.engine.tls.files import write_member_files
 from clusters.models.authorities import TlsKeysLostError
-from clusters.models.member_files import member_files
 
 # After this time the other members start, even if the first one does not answer yet.
 HEAD_START_SECONDS = 1.5
@@ -79,9 +79,9 @@ class StartMember(MemberHandler):
 
     def apply(self, job: Job, observed: ObservedInstance | None) -> None:
         if observed is not None and job.owns(observed):
-            store_files = job.backends.discovery_context.access.files
-            if files := {**store_files, **_tls_files(job, observed)}:
-                job.driver.put_files(observed.id, files)
+            if store_files := job.backends.discovery_context.access.files:
+                job.driver.put_files(observed.id, store_files)
+            _write_tls_files(job, observed)
             job.driver.start_instance(observed.id)
             _await_first_member(job)
 
@@ -247,14 +247,13 @@ def _describe_exit(member: str, observed: ObservedInstance) -> Text:
     )
 
 
-def _tls_files(job: Job, observed: ObservedInstance) -> dict[str, str | bytes]:
-    """Return the TLS files. If their keys are lost, a member restarts with its own."""
+def _write_tls_files(job: Job, observed: ObservedInstance) -> None:
+    """Write the TLS files. If their keys are lost, a member restarts with its own."""
     try:
-        return member_files(job.spec, job.member)
+        write_member_files(job.spec, job.member, job.driver, observed.id)
     except TlsKeysLostError:
         if observed.state == RunState.CREATED:
             raise
-        return {}
 
 
 def _await_first_member(job: Job) -> None:

@@ -1,0 +1,1 @@
+"""Actions on the certificates of a cluster."""

@@ -1,0 +1,1 @@
+"""Keep the TLS files of members current."""

@@ -1,0 +1,65 @@
+"""Write a member's TLS files and record it, for operations and for the delivery job.
+
+Writers hold no lock while they call a host. One that was overtaken may have replaced
+newer files, so it makes the member due again.
+"""
+
+from collections.abc import Mapping
+from datetime import timedelta
+
+from django.db import transaction
+from django.db.models.functions import Now
+
+from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.tls.files import SERVER_FILE
+from clusters.drivers.base import Driver
+from clusters.models import Member, TlsDelivery
+from clusters.models.member_files import member_files
+
+# How often a member whose files are current is checked for renewal.
+CHECK_INTERVAL = timedelta(hours=12)
+# If an operation's write is interrupted, the delivery job takes over after this time.
+_WRITE_TIMEOUT = timedelta(seconds=30)
+
+
+def write_member_files(
+    spec: ClusterSpec, member: MemberSpec, driver: Driver, instance_id: str
+) -> None:
+    """Write all files for the member's TLS state in `spec`; it may be running.
+
+    Until the operation ends, the delivery job keeps to this state.
+    """
+    state = spec.tls_of(member)
+    if not state.has_certificates:
+        return
+    member_id = Member.objects.get(cluster__name=spec.name, name=member.name).pk
+    with transaction.atomic():
+        TlsDelivery.mark_pending(
+            [member_id], state=state.as_json(), due_at=Now() + _WRITE_TIMEOUT
+        )
+        row = TlsDelivery.objects.get(member=member_id)
+    files = member_files(spec, member)
+    driver.put_files(instance_id, files)
+    record_write(row, files)
+
+
+def record_write(row: TlsDelivery, files: Mapping[str, str | bytes]) -> bool:
+    """Record files that were built after `row.version`; False if it is outdated."""
+    from clusters.pki.inspection import chain_expiry, describe
+
+    server = str(files[SERVER_FILE])
+    serial = describe(server).serial
+    is_latest = TlsDelivery.objects.filter(pk=row.pk, version=row.version).update(
+        pending_since=None,
+        serial=serial,
+        expires_at=chain_expiry(server),
+        delivered_at=Now(),
+        confirmed_at=row.confirmed_at if serial == row.serial else None,
+        due_at=Now() + CHECK_INTERVAL,
+        failures=0,
+        failure={},
+    )
+    if not is_latest:
+        members = Member.objects.filter(pk=row.member_id)
+        TlsDelivery.mark_pending(members.values_list("pk", flat=True))
+    return bool(is_latest)

@@ -1,0 +1,1 @@
+"""Queries about the certificates of a cluster."""
