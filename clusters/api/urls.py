@@ -8,6 +8,7 @@ from django.urls import URLPattern, path, re_path
 from clusters.api.docs import Docs, Schema
 from clusters.api.events import Events
 from clusters.api.views import (
+    certificates,
     checks,
     clusters,
     credentials,
@@ -42,6 +43,15 @@ _ROUTES = [
         "clusters/<str:name>/credentials/",
         credentials.ClusterCredentials.as_view(),
         name="cluster_login",
+    ),
+    path("clusters/<str:name>/ca/", certificates.Ca.as_view(), name="ca"),
+    *(
+        path(f"clusters/<str:name>/certificates/{rest}", view.as_view(), name=name)
+        for rest, name, view in (
+            ("", "certificates", certificates.Certificates),
+            ("<str:serial>/", "certificate", certificates.Certificate),
+            ("<str:serial>/revoke/", "revoke_certificate", certificates.Revoke),
+        )
     ),
     path("clusters/<str:name>/space/", clusters.Space.as_view(), name="space"),
     path("clusters/<str:name>/export/", import_export.Export.as_view(), name="export"),

@@ -37,6 +37,7 @@ SAMPLES = {
     "form": "compose",
     "file": "compose.yml",
     "key": "pnl_0123456789a",
+    "serial": "1f",
     "uidb64": "MQ",
     "token": "abc-def",
 }
@@ -213,6 +214,13 @@ MATRIX = {
         "put": Probe(OPERATOR, {"user": "root", "password": "x"}),
         "delete": OPERATOR,
     },
+    "api/v1/clusters/<str:name>/ca/": READ,
+    "api/v1/clusters/<str:name>/certificates/": {
+        "get": VIEWER,
+        "post": Probe(OPERATOR, {"name": "app"}),
+    },
+    "api/v1/clusters/<str:name>/certificates/<str:serial>/": READ,
+    "api/v1/clusters/<str:name>/certificates/<str:serial>/revoke/": POST,
     "api/v1/clusters/<str:name>/export/": READ,
     "api/v1/operations/": READ,
     "api/v1/operations/<uuid:operation_id>/": READ,

@@ -95,7 +95,7 @@ def _members(_request: HttpRequest, cluster: ClusterPage) -> Context:
     space = queries.database_space(cluster.name)
     # A process advertises its endpoint as its client URL, which needs no second column.
     has_client_urls = any(
-        member.client_urls != (f"http://{member.endpoint}",)
+        [url.partition("://")[2] for url in member.client_urls] != [member.endpoint]
         for member in cluster.members
     )
     return {
@@ -116,7 +116,9 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
 
 
 def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
-    return {"credentials": queries.cluster_credentials(cluster.name)}
+    return {
+        "credentials": queries.cluster_credentials(cluster.name),
+    }
 
 
 def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:

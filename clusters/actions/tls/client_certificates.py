@@ -1,0 +1,136 @@
+"""Issue and revoke client certificates."""
+
+from dataclasses import asdict, dataclass, field
+from datetime import timedelta
+from typing import TYPE_CHECKING
+
+from django.db import transaction
+from django.utils import timezone
+
+from clusters.actions.lookup import cluster_not_found_error, find_cluster
+from clusters.actions.submission import Actor, authorize
+from clusters.core.errors import ConflictError, SpecError
+from clusters.core.text import say
+from clusters.core.tls.client_certificates import (
+    DEFAULT_DAYS,
+    MAX_CERTIFICATES,
+    issuing_generation,
+    trusted_by_any,
+    validate_request,
+)
+from clusters.models import CertificateAuthority, ClientCertificate, Cluster
+from clusters.models.authorities import TlsKeysLostError, signing_pair
+from clusters.queries.tls.client_certificates import (
+    CertificateRow,
+    build_row,
+    ca_bundle,
+    find_certificate,
+    tls_not_enabled_error,
+)
+
+if TYPE_CHECKING:
+    from clusters.pki.certificates import KeyPair
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class IssuedCertificate(CertificateRow):
+    """A new certificate with its files as PEM. This is the only copy of the key."""
+
+    ca: str
+    certificate: str
+    key: str = field(repr=False)
+
+
+def issue_certificate(
+    actor: Actor,
+    cluster_name: str,
+    *,
+    name: str,
+    for_gateway: bool = False,
+    days: int = DEFAULT_DAYS,
+) -> IssuedCertificate:
+    """Sign a certificate for a new key, and store the certificate only.
+
+    It expires after `days`, or with its CA if that is earlier.
+    """
+    from clusters.pki.certificates import Subject, issue
+    from clusters.pki.inspection import describe
+
+    authorize(actor)
+    name = name.strip()
+    with transaction.atomic():
+        cluster = Cluster.objects.select_for_update().filter(name=cluster_name).first()
+        if cluster is None:
+            raise cluster_not_found_error(cluster_name)
+        if problems := tuple(validate_request(name, days)):
+            raise SpecError(problems)
+        spec = cluster.to_spec()
+        authority = _find_issuer(cluster, issuing_generation(spec))
+        _require_below_limit(cluster, trusted_by_any(spec))
+        subject = Subject(common_name="" if for_gateway else name)
+        pair = issue(_signer(authority), subject, timezone.now(), timedelta(days=days))
+        leaf = describe(pair.certificate)
+        row = ClientCertificate.objects.create(
+            authority=authority,
+            name=name,
+            for_gateway=for_gateway,
+            serial=leaf.serial,
+            certificate=pair.certificate,
+            expires_at=leaf.not_after,
+            created_by=actor.name,
+        )
+        return IssuedCertificate(
+            **asdict(build_row(row, trusted_by_any(spec))),
+            ca=ca_bundle(cluster_name),
+            certificate=pair.certificate,
+            key=pair.key,
+        )
+
+
+def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
+    """Add a certificate to the members' revocation list, unless it is on it."""
+    authorize(actor)
+    with transaction.atomic():
+        cluster = find_cluster(cluster_name)
+        row = find_certificate(cluster, serial)
+        unrevoked = ClientCertificate.objects.filter(pk=row.pk, revoked_at=None)
+        unrevoked.update(revoked_at=timezone.now(), revoked_by=actor.name)
+
+
+def _find_issuer(cluster: Cluster, generation: int | None) -> CertificateAuthority:
+    authority = cluster.authorities.filter(generation=generation or 0).first()
+    if authority is None:
+        raise tls_not_enabled_error(cluster.name)
+    if authority.expires_at <= timezone.now():
+        raise ConflictError(
+            say("The CA of {name} has expired.", name=cluster.name),
+            code="ca_expired",
+            advice=say("Rotate the CAs on the Security tab."),
+        )
+    return authority
+
+
+def _signer(authority: CertificateAuthority) -> "KeyPair":
+    try:
+        return signing_pair(authority, "client")
+    except TlsKeysLostError as error:
+        raise ConflictError(error.text, code=error.code, advice=error.advice) from error
+
+
+def _require_below_limit(cluster: Cluster, trusted: frozenset[int]) -> None:
+    valid = ClientCertificate.objects.filter(
+        authority__cluster=cluster,
+        authority__generation__in=trusted,
+        revoked_at=None,
+        expires_at__gt=timezone.now(),
+    )
+    if valid.count() >= MAX_CERTIFICATES:
+        raise ConflictError(
+            say(
+                "{name} has {most} valid client certificates, which is the limit.",
+                name=cluster.name,
+                most=MAX_CERTIFICATES,
+            ),
+            code="too_many_certificates",
+            advice=say("Revoke those that are no longer used."),
+        )
