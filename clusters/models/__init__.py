@@ -14,6 +14,7 @@ from clusters.models.discovery_token import DiscoveryToken
 from clusters.models.event import Event
 from clusters.models.host import Host
 from clusters.models.installation import Installation
+from clusters.models.key_copy import KeyCopy
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
 from clusters.models.roles import Restriction
@@ -36,6 +37,7 @@ __all__ = [
     "Event",
     "Host",
     "Installation",
+    "KeyCopy",
     "LoginTrial",
     "Member",
     "MemberCertificate",

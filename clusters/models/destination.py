@@ -25,6 +25,10 @@ class Place(models.Model):
     where = models.JSONField(_("address"))
     sealed_secrets = models.TextField(blank=True, editable=False)
     is_encrypted = models.BooleanField(_("encrypted"), default=False)
+    # An admin allowed the clusters' CA keys to be stored there (KeyCopy).
+    approved_for_keys = models.BooleanField(
+        _("approved for CA keys"), default=False, db_default=False, editable=False
+    )
     # A folder on the same file system as the panel's own snapshots.
     on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)
     # The server refused SHA-256 checksums on uploads, so every copy is read back.

@@ -1,0 +1,135 @@
+"""The TLS keys of one cluster, as they are stored at a destination.
+
+The format is described in docs/guides/destinations.md.
+"""
+
+import hashlib
+import json
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import asdict, dataclass, field, fields, replace
+from datetime import datetime
+from typing import Any, Self
+
+from clusters.core.tls.state import TlsMode, TlsState
+
+FORMAT = 1
+_SERIAL = re.compile(r"[0-9a-f]{1,40}")
+_MAX_NAME, _MAX_USER, _MAX_GENERATION = 64, 150, 2**30
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class IssuedCertificate:
+    """The record of a client certificate. Times are ISO 8601 with an offset."""
+
+    name: str
+    for_gateway: bool
+    serial: str
+    certificate: str
+    expires_at: str
+    created_by: str
+    created_at: str
+    revoked_by: str
+    revoked_at: str
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        read = cls(**_typed_fields(cls, stored))
+        times = (read.expires_at, read.created_at, *filter(None, [read.revoked_at]))
+        _require(
+            _SERIAL.fullmatch(read.serial),
+            len(read.name) <= _MAX_NAME,
+            max(len(read.created_by), len(read.revoked_by)) <= _MAX_USER,
+            *(datetime.fromisoformat(time).tzinfo for time in times),
+        )
+        return read
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AuthorityKeys:
+    """One generation of CAs in PEM format, and the client certificates it issued."""
+
+    generation: int
+    is_supplied: bool
+    client_certificate: str
+    peer_certificate: str
+    client_key: str = field(repr=False)
+    peer_key: str = field(repr=False)
+    issued: tuple[IssuedCertificate, ...] = ()
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        issued = tuple(map(IssuedCertificate.from_json, stored["issued"]))
+        read = cls(**_typed_fields(cls, stored), issued=issued)
+        _require(0 < read.generation < _MAX_GENERATION)
+        return read
+
+    def with_records_of(self, others: Iterable["AuthorityKeys"]) -> Self:
+        """Add what other copies of this CA issued. A revocation is never lost."""
+        same = (o for o in others if o.client_certificate == self.client_certificate)
+        by_serial: dict[str, IssuedCertificate] = {}
+        for record in (record for one in (self, *same) for record in one.issued):
+            if record.revoked_at or record.serial not in by_serial:
+                by_serial[record.serial] = record
+        return replace(self, issued=tuple(by_serial.values()))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KeyBackup:
+    """The CAs that a cluster trusts; `issuer` signs its members' certificates."""
+
+    cluster: str
+    cluster_uuid: str
+    issuer: int
+    server_names: tuple[str, ...]
+    authorities: tuple[AuthorityKeys, ...]
+
+    @property
+    def state(self) -> TlsState:
+        """Return the TLS state of a cluster that is restored with these CAs."""
+        trusted = tuple(authority.generation for authority in self.authorities)
+        return TlsState(mode=TlsMode.ON, trusted=trusted, issuer=self.issuer)
+
+    def digest(self) -> str:
+        canonical = json.dumps(self.as_json(), sort_keys=True)
+        return hashlib.sha256(canonical.encode()).hexdigest()
+
+    def with_records_of(self, others: Iterable["KeyBackup"]) -> Self:
+        """Add the certificates and revocations of clusters that had the same CAs."""
+        known = [authority for other in others for authority in other.authorities]
+        merged = (authority.with_records_of(known) for authority in self.authorities)
+        return replace(self, authorities=tuple(merged))
+
+    def as_json(self) -> dict[str, Any]:
+        return {"format": FORMAT, **asdict(self)}
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        """Parse an untrusted backup; raise ValueError if it is invalid."""
+        try:
+            read = cls(
+                **_typed_fields(cls, stored),
+                server_names=tuple(map(str, stored["server_names"])),
+                authorities=tuple(map(AuthorityKeys.from_json, stored["authorities"])),
+            )
+        except (KeyError, TypeError) as error:
+            raise ValueError("no backup of TLS keys") from error
+        trusted = read.state.trusted
+        _require(
+            stored.get("format") == FORMAT,
+            read.issuer in trusted,
+            list(trusted) == sorted(set(trusted)),
+        )
+        return read
+
+
+def _typed_fields(cls: type, stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values of a dataclass's scalar fields, after checking their types."""
+    types = {one.name: one.type for one in fields(cls) if one.type in {str, int, bool}}
+    _require(*(type(stored[name]) is kind for name, kind in types.items()))
+    return {name: stored[name] for name in types}
+
+
+def _require(*conditions: object) -> None:
+    if not all(conditions):
+        raise ValueError("no backup of TLS keys")

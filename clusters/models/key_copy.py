@@ -1,0 +1,48 @@
+"""The copy of a cluster's TLS keys at a backup destination."""
+
+from typing import ClassVar
+
+from django.db import models
+
+from clusters.core.backups.key_backup import KeyBackup
+from clusters.models.authorities import decrypt_keys
+from clusters.models.destination import Place
+
+
+class KeyCopy(models.Model):
+    """One key file at one destination, with its contents as of `saved_at`.
+
+    The row outlives its cluster, and a new panel creates it from the file, so that a
+    restore needs no call to the destination.
+    """
+
+    place = models.ForeignKey(
+        Place, on_delete=models.CASCADE, related_name="key_copies"
+    )
+    cluster_uuid = models.CharField(max_length=100)
+    # The fields of a KeyBackup
+    encrypted_keys = models.TextField(editable=False)
+    digest = models.CharField(max_length=64)
+    saved_at = models.DateTimeField()
+    # The file has these contents.
+    is_written = models.BooleanField(default=False)
+    # Another panel wrote the file; this one only reads it.
+    is_foreign = models.BooleanField(default=False)
+    # The destination's approval was withdrawn, and the file is to be deleted.
+    is_withdrawn = models.BooleanField(default=False)
+
+    class Meta:
+        default_permissions = ()
+        constraints: ClassVar = [
+            models.UniqueConstraint(
+                fields=["place", "cluster_uuid"], name="one_key_copy_at_a_place"
+            )
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.cluster_uuid} ({self.place_id})"
+
+    @property
+    def backup(self) -> KeyBackup:
+        """Return the contents; TlsKeysLostError if the secret key has changed."""
+        return KeyBackup.from_json(decrypt_keys(self.encrypted_keys))
