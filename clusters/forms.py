@@ -12,6 +12,7 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.etcd.option_input import option_value
 from clusters.core.etcd.option_values import Value
 from clusters.core.etcd.options import OPTIONS, Option, OptionKind
+from clusters.core.hosts.keys import extract_certificates
 from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.quantities import duration_error, format_size, parse_duration
 from clusters.core.text import Text
@@ -60,6 +61,42 @@ class LabelList(forms.CharField):
         raw = super().clean(value)
         pairs = [line.partition("=") for line in raw.splitlines() if line.strip()]
         return {name.strip(): text.strip() for name, _equals, text in pairs}
+
+
+class CertificatesInput(forms.Textarea):
+    """A text area that shows only the certificates of its value, never a key."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            {
+                "rows": 4,
+                "placeholder": "-----BEGIN …",
+                "autocomplete": "off",
+                "spellcheck": "false",
+            }
+        )
+
+    def format_value(self, value: Any) -> str:
+        return extract_certificates(value or "")
+
+
+class PrivateKeyInput(CertificatesInput):
+    """A text area that never shows its value."""
+
+    def format_value(self, value: Any) -> str:  # noqa: ARG002
+        return ""
+
+
+class CertificatesField(forms.CharField):
+    """Certificates in PEM format."""
+
+    widget = CertificatesInput
+
+
+class PrivateKeyField(forms.CharField):
+    """A private key in PEM format."""
+
+    widget = PrivateKeyInput
 
 
 class PortList(forms.CharField):
@@ -165,6 +202,8 @@ _FIELDS: Mapping[FieldKind, type[forms.Field]] = {
     FieldKind.NUMBERS: PortList,
     FieldKind.ALIASES: AliasList,
     FieldKind.LABELS: LabelList,
+    FieldKind.CERTIFICATES: CertificatesField,
+    FieldKind.PRIVATE_KEY: PrivateKeyField,
 }
 _LIST_KINDS = (FieldKind.TEXTS, FieldKind.NUMBERS)
 

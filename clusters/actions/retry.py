@@ -122,6 +122,15 @@ def _repeat(
 def _retry_without_cluster(
     actor: Actor, kind: OperationKind, old: Operation
 ) -> Operation:
+    if kind == OperationKind.CREATE and old.request.get("ca_certificate"):
+        raise ConflictError(
+            say("The key of your CA was deleted when the create was rolled back."),
+            code="ca_key_missing",
+            advice=say(
+                "Request the cluster again with the key. On the operation's page, "
+                "“Edit and try again” fills in the rest."
+            ),
+        )
     if kind == OperationKind.CREATE:
         return create_cluster(actor, ClusterRequest.from_json(old.request))
     if kind == OperationKind.PROVE:

@@ -40,7 +40,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
-from clusters.core.provisioning.fields import DISCOVERY_FIELDS
+from clusters.core.provisioning.fields import CA_FIELDS, DISCOVERY_FIELDS
 from clusters.core.text import say
 from clusters.models import Cluster, Operation
 
@@ -49,6 +49,7 @@ _CREATE_FIELDSETS = (
         None,
         {"fields": ("name", "size", "version", "bootstrap", "hosts", "accept", "key")},
     ),
+    ("TLS", {"fields": ("tls", "server_names", *CA_FIELDS)}),
     (
         _("Advanced"),
         {
@@ -99,6 +100,7 @@ _DEFINITION_FIELDS = (
     "cpus",
     "labels",
     "bind_address",
+    "connections",
     "network",
     "options",
     "accepted",
@@ -158,6 +160,10 @@ class ClusterAdmin(ActionModelAdmin):
             (None, {"fields": (*editable,)}),
             (_("Configuration"), {"fields": _DEFINITION_FIELDS}),
         )
+
+    @admin.display(description="TLS")
+    def connections(self, cluster: Cluster) -> str:
+        return queries.cluster_row(cluster.name).tls_label
 
     def get_readonly_fields(
         self, request: HttpRequest, obj: Cluster | None = None

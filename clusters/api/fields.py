@@ -11,7 +11,7 @@ from rest_framework import serializers
 from rest_framework.exceptions import ErrorDetail
 
 from clusters.core.etcd.option_input import option_name, option_value
-from clusters.core.provisioning.fields import FieldKind, RequestField
+from clusters.core.provisioning.fields import PEM_KINDS, FieldKind, RequestField
 from clusters.core.quantities import duration_error, parse_duration
 from clusters.queries.texts import translate
 
@@ -92,9 +92,9 @@ class StrictBooleanField(serializers.BooleanField):
 class StringListField(serializers.ListField):
     """A short list of strings."""
 
-    def __init__(self, **options: Any) -> None:
+    def __init__(self, max_item_length: int = 100, **options: Any) -> None:
         super().__init__(
-            child=StrictCharField(max_length=100), max_length=50, **options
+            child=StrictCharField(max_length=max_item_length), max_length=50, **options
         )
 
 
@@ -165,6 +165,8 @@ _FIELDS: Mapping[FieldKind, type[serializers.Field[Any, Any, Any, Any]]] = {
     FieldKind.NUMBERS: IntegerListField,
     FieldKind.ALIASES: serializers.DictField,
     FieldKind.LABELS: serializers.DictField,
+    FieldKind.CERTIFICATES: StrictCharField,
+    FieldKind.PRIVATE_KEY: StrictCharField,
 }
 
 
@@ -181,7 +183,9 @@ def _body_field(
     given = {"help_text": str(row.help), **options}
     if "required" not in given:
         given["default"] = row.default
-    if row.kind == FieldKind.TEXT:
+    if row.kind == FieldKind.TEXTS:
+        given["max_item_length"] = row.max_item_length
+    if row.kind in {FieldKind.TEXT, *PEM_KINDS}:
         may_be_empty = not row.default and not options.get("required")
         given |= {"max_length": row.max_length, "allow_blank": may_be_empty}
     if row.kind == FieldKind.ALIASES:

@@ -6,6 +6,7 @@ from typing import Any, Self
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
 from clusters.core.discovery_config import ANONYMOUS_ACCESS, StoreAccess
+from clusters.core.hosts.keys import extract_certificates
 from clusters.core.observed import HostFacts
 from clusters.core.spec import LOOPBACK, HostKind
 
@@ -58,7 +59,8 @@ class ClusterRequest:
     volume is `volume`. `snapshot` is the key of the snapshot to restore.
     `preferred_ports` has a client and a peer port for each member, used if they are
     free and no ports are given. `server_names` are extra names for the server
-    certificates of a cluster with `tls`.
+    certificates of a cluster with `tls`. `ca_certificate` and `ca_key` are a CA that
+    the user supplies, as entered; the key is never serialized.
     """
 
     name: str
@@ -90,10 +92,14 @@ class ClusterRequest:
     raise_revision: bool = False
     tls: bool = False
     server_names: tuple[str, ...] = ()
+    ca_certificate: str = field(default="", repr=False)
+    ca_key: str = field(default="", repr=False)
 
     def as_json(self) -> dict[str, Any]:
         """Serialize, omitting newer fields if empty so that old hashes stay valid."""
         values = asdict(self)
+        del values["ca_key"]
+        values["ca_certificate"] = extract_certificates(self.ca_certificate)
         if not self.preferred_ports:
             del values["preferred_ports"]
         optional = (
@@ -105,6 +111,7 @@ class ClusterRequest:
             "raise_revision",
             "tls",
             "server_names",
+            "ca_certificate",
         )
         return {k: value for k, value in values.items() if value or k not in optional}
 

@@ -93,10 +93,10 @@ class _ServerLookup:
             return _refused_result(self.server, zone.server_name, self.refused)
         srv = {
             zone.server_name: peers,
-            zone.https_name: self.srv_records(zone.https_name),
+            zone.other_scheme_name: self.srv_records(zone.other_scheme_name),
             zone.client_name: self.srv_records(zone.client_name),
         }
-        targets = (*peers, *srv[zone.https_name])
+        targets = (*peers, *srv[zone.other_scheme_name])
         names = [
             *(m.fqdn for m in zone.members),
             *(record.target for record in targets),

@@ -79,7 +79,7 @@ class MemoryResolver:
 def parse_zone(zone: Zone, lines: list[str]) -> ObservedZone:
     """Extract the zone's SRV and A records from zone file lines."""
     records = [line.split() for line in lines]
-    names = (zone.server_name, zone.https_name, zone.client_name)
+    names = (zone.server_name, zone.other_scheme_name, zone.client_name)
     srv = {name: _parse_srv_records(name, records) for name in names}
     targets = [record.target for record in srv[zone.server_name]]
     hosts = dict.fromkeys([*(member.fqdn for member in zone.members), *targets])

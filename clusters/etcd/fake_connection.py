@@ -72,8 +72,8 @@ class FakeConnection(Connection):
             return ""
 
     def metrics(self, member: str, seconds: float) -> str:  # noqa: ARG002
-        """Return "": fake members have no metrics."""
-        return ""
+        """Return a page without values: fake members have no metrics."""
+        return "# no metrics\n"
 
     def try_login(self, member: str, login: EtcdLogin) -> None:
         socket_path, address = self._target(member)

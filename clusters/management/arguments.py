@@ -14,11 +14,13 @@ from clusters.core.etcd.options import OPTIONS, OptionKind
 from clusters.core.provisioning.fields import (
     CLUSTER_FIELDS,
     DISCOVERY_FIELDS,
+    PEM_KINDS,
     FieldKind,
     RequestField,
 )
 from clusters.core.request import ClusterRequest, DiscoveryRequest
 from clusters.core.text import say
+from clusters.management.files import read_file_head
 from clusters.queries.texts import translate
 
 _REPEATED = (
@@ -72,7 +74,24 @@ def _field_value(args: Namespace, row: RequestField) -> Any:
         return _parse_aliases(value)
     if row.kind == FieldKind.LABELS:
         return parse_label_pairs(value)
+    if row.kind in PEM_KINDS and value:
+        return _read_pem_file(value, row)
     return tuple(value) if row.kind in _REPEATED else value
+
+
+def _read_pem_file(path: str, row: RequestField) -> str:
+    if "-----BEGIN" in path:  # the error about a missing file would repeat the key
+        text = say("Give the path of a file, not its contents.")
+    else:
+        content = read_file_head(path, field=row.name, max_bytes=row.max_length + 1)
+        if content.strip() and len(content) <= row.max_length:
+            return content.decode(errors="replace")
+        text = say(
+            "{path} is empty or has more than {most} bytes.",
+            path=path[:200],
+            most=row.max_length,
+        )
+    raise SpecError([Problem(field=row.name, code="file_unreadable", text=text)])
 
 
 def parse_cluster_request(args: Namespace) -> ClusterRequest:

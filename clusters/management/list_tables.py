@@ -40,7 +40,13 @@ def worst_first(clusters: Iterable[ClusterRow]) -> list[ClusterRow]:
 
 def cluster_table(clusters: Sequence[ClusterRow]) -> list[str]:
     headings = (_("NAME"), _("STATE"), _("MEMBERS"), _("PROBLEM"))
-    return format_table([headings, *map(_cluster_row, clusters)])
+    rows = [headings, *map(_cluster_row, clusters)]
+    if any(cluster.tls for cluster in clusters):
+        column = ("TLS", *(cluster.tls_state for cluster in clusters))
+        rows = [
+            (*row[:-1], tls, row[-1]) for row, tls in zip(rows, column, strict=True)
+        ]
+    return format_table(rows)
 
 
 def _cluster_row(cluster: ClusterRow) -> tuple[str, ...]:

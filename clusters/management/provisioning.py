@@ -60,8 +60,7 @@ def _plan_lines(preview: PlanPreview) -> Iterator[str]:
     for mark in preview.marks:
         yield f"{mark.code}: {mark.text}"
     yield from _planned_member_table(preview)
-    if preview.reachability:
-        yield preview.reachability
+    yield from filter(None, (preview.tls_note, preview.reachability))
     yield from (loss.text for loss in preview.shown_losses)
     yield preview.text
 

@@ -13,6 +13,7 @@ from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.spec import HostKind
 from clusters.core.text import say
+from clusters.core.tls.state import TlsState
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.health.cluster_warnings import (
@@ -34,6 +35,12 @@ from clusters.queries.health.superseded import has_superseded_members
 from clusters.queries.texts import translate
 
 PAGE_SIZE = 50
+_TLS_LABELS = {
+    "off": say("no TLS"),
+    "mixed": say("TLS and plain HTTP"),
+    "on": say("mutual TLS"),
+    "rotating": say("mutual TLS, rotating CAs"),
+}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -66,6 +73,13 @@ class ClusterRow:
     is_held: bool
     next_act: RecommendedActionView | None = None
     warnings: tuple[ClusterWarning, ...] = ()
+    tls: bool = False
+    tls_state: str = "off"
+    server_names: tuple[str, ...] = ()
+
+    @property
+    def tls_label(self) -> str:
+        return translate(_TLS_LABELS[self.tls_state])
 
 
 def cluster_list(
@@ -156,6 +170,7 @@ def row_fields(
 
 def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, Any]:
     observation = getattr(cluster, "observation", None)
+    tls = TlsState.from_json(cluster.tls)
     return {
         "name": cluster.name,
         "size": cluster.size,
@@ -172,6 +187,9 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
         "operation": str(running.pk) if running else None,
         "operation_kind": running.kind if running else None,
         "is_held": running is not None and running.paused_at is not None,
+        "tls": tls.has_certificates,
+        "tls_state": "rotating" if tls.is_rotating else tls.mode.value,
+        "server_names": tuple(cluster.server_names),
     }
 
 

@@ -42,6 +42,7 @@ from clusters.models.operation import OperationKind
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
+from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
 
 _MAX_ATTEMPTS = 3
 
@@ -83,7 +84,10 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
     spec = build_spec(with_hosts, host_candidates(), discovery_resources())
     _require_free_name(spec.name)
     _require_previewed_plan(spec, previewed)
+    ca = validate_supplied_ca(request.ca_certificate, request.ca_key, spec)
     cluster = _save_cluster(actor, spec, request)
+    if spec.has_certificates:
+        create_authority(cluster, spec.tls.issuer, ca)
     operation = start_operation(actor, OperationKind.CREATE, cluster, request.as_json())
     if with_hosts != request:
         # The request hash covers what was sent; a retry uses the chosen hosts.
@@ -200,8 +204,6 @@ def _save_cluster(actor: Actor, spec: ClusterSpec, request: ClusterRequest) -> C
         accepted=list(request.accept),
         created_by=actor.user,
     )
-    if spec.has_certificates:
-        create_authority(cluster, spec.tls.issuer)
     if not spec.serves:  # discovery data is short-lived: no backups
         SnapshotSchedule.objects.create(cluster=cluster)
     if spec.serves:

@@ -196,6 +196,14 @@ class ClusterRowAnswer(Answer):
     operation_kind = CharField(allow_null=True)
     is_held = BooleanField(help_text="The running operation is paused.")
     next_act = NextActAnswer(allow_null=True)
+    tls = BooleanField(help_text="The members serve clients over mutual TLS.")
+    tls_state = CharField(
+        help_text="off, on, mixed (TLS is being enabled, and plain HTTP is still "
+        "accepted) or rotating (the old and the new CAs are both trusted)."
+    )
+    server_names = ListField(
+        child=CharField(), help_text="Extra names in the server certificates."
+    )
 
 
 class OldDataAnswer(Answer):

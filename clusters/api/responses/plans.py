@@ -90,6 +90,11 @@ class PlanAnswer(Answer):
         help_text="Who can connect to a cluster on other machines; otherwise empty."
     )
     host_losses = PlannedLossAnswer(many=True)
+    tls = BooleanField(help_text="The cluster gets mutual TLS.")
+    tls_note = CharField(help_text="What that, or its absence, means for clients.")
+    server_names = ListField(
+        child=CharField(), help_text="Extra names in the server certificates."
+    )
 
 
 class ReserveAnswer(Answer):

@@ -79,7 +79,8 @@ def _v3_unsupported(minor: str) -> Incompatibility:
 def _srv_needs_tls(minor: str) -> Incompatibility:
     text = say(
         "etcd {line} supports DNS SRV only with TLS: it stops if there are no "
-        "_etcd-server-ssl records. Choose etcd 3.5 or newer, or another mode.",
+        "_etcd-server-ssl records. Turn on TLS, or choose etcd 3.5 or newer or another "
+        "mode.",
         line=minor,
     )
     return Incompatibility(code="srv_needs_tls", text=text)

@@ -87,7 +87,7 @@ def version_compatibility_problems(
     if request.bootstrap not in set(BootstrapMode):
         return  # reported by another rule
     mode = BootstrapMode(request.bootstrap)
-    if found := check_mode_support(mode, version):
+    if found := check_mode_support(mode, version, with_tls=request.tls):
         yield _problem("bootstrap", found.code, found.text)
     if request.extra_members > 0 and (found := check_proxy_support(mode, version)):
         yield _problem("extra_members", found.code, found.text)

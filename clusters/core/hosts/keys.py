@@ -61,6 +61,12 @@ def parse_tls_key(written: str, field: str) -> str:
     return _serialize(key, serialization.PrivateFormat.PKCS8)
 
 
+def extract_certificates(written: str) -> str:
+    """Return a text's certificate blocks, unchecked, without any key among them."""
+    blocks = (block for block in _find_blocks(written) if block.label == "CERTIFICATE")
+    return "".join(block.pem for block in blocks if "-----" not in block.body)
+
+
 def parse_certificates(written: str, field: str) -> str:
     """Return the certificates of a PEM text, without anything else in it."""
     from cryptography import x509  # slow to import, and rarely needed

@@ -87,7 +87,9 @@ def worker_problems(hosts: Iterable[HostCandidate]) -> Iterator[Problem]:
         yield Problem(field="hosts", code="hosts_of_different_workers", text=text)
 
 
-def exposed_address_problem(address: str, field: str) -> Problem:
+def exposed_address_problem(
+    address: str, field: str, *, offers_tls: bool = False
+) -> Problem:
     """Return the warning for ports that other machines can reach."""
     text = say(
         "Anyone who can reach {address} can read and write every key: there is no "
@@ -95,6 +97,13 @@ def exposed_address_problem(address: str, field: str) -> Problem:
         "“published_beyond_loopback”.",
         address=address,
     )
+    if offers_tls:
+        text = say(
+            "Anyone who can reach {address} can read and write every key: there is no "
+            "TLS and no authentication. Turn on TLS, use 127.0.0.1, or accept "
+            "“published_beyond_loopback”.",
+            address=address,
+        )
     return Problem(
         field=field, code=PUBLISHED_BEYOND_LOOPBACK, text=text, can_accept=True
     )

@@ -19,6 +19,7 @@ from clusters.core.members.moves import (
 from clusters.core.members.validation import joining_problems
 from clusters.core.spec import BootstrapMode, MemberSpec, Role
 from clusters.core.text import Text, say
+from clusters.core.tls.state import TlsMode
 
 LOWERS_TOLERANCE = "lowers_tolerance"
 
@@ -198,7 +199,7 @@ def _nothing_to_move_message(request: MoveRequest) -> Text:
 
 def _warnings(request: MoveRequest, move: Move) -> Iterator[Problem]:
     spec, result = request.spec, move.result(request.spec)
-    if move.publishes:
+    if move.publishes and spec.tls.mode != TlsMode.ON:
         first = [address for _name, address in move.publishes]
         yield no_tls_problem([*first, *(m.published_address for m in result.peers)])
     zones = {name: host.zone for name, host in request.candidates.items()}

@@ -19,6 +19,7 @@ from clusters.core.members.relocation import (
 )
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, BootstrapMode, Role
 from clusters.core.text import Text, say
+from clusters.core.tls.state import TlsMode
 
 
 def relocation_problems(relocation: Relocation) -> Iterator[Problem]:
@@ -98,8 +99,9 @@ def _single_host_problems(relocation: Relocation, host: str) -> Iterator[Problem
 def _address_problems(relocation: Relocation) -> Iterator[Problem]:
     """Warn of newly published ports, or check that all members share an address."""
     target = relocate_members(relocation)
+    is_plain = relocation.spec.tls.mode != TlsMode.ON
     if relocation.is_published:
-        if not relocation.spec.is_published:
+        if is_plain and not relocation.spec.is_published:
             yield no_tls_problem(member.published_address for member in target.members)
         return
     address = relocated_bind_address(relocation, target)
@@ -117,10 +119,15 @@ def _address_problems(relocation: Relocation) -> Iterator[Problem]:
             host=", ".join(target.hosts),
         )
         yield _problem("address_unknown", text)
-    elif relocation.spec.bind_address == LOOPBACK and address not in {
-        LOOPBACK,
-        ANY_ADDRESS,
-    }:
+    elif (
+        is_plain
+        and relocation.spec.bind_address == LOOPBACK
+        and address
+        not in {
+            LOOPBACK,
+            ANY_ADDRESS,
+        }
+    ):
         yield exposed_address_problem(address, "hosts")
 
 

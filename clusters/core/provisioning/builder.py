@@ -41,6 +41,7 @@ from clusters.core.spec import (
     Role,
 )
 from clusters.core.text import say
+from clusters.core.tls.extra_names import normalize_server_names
 from clusters.core.tls.state import INITIAL_TLS, NO_TLS
 
 EMPTY_REQUEST = ClusterRequest(name="")
@@ -95,7 +96,7 @@ def build_validated_spec(
         store_volume=request.volume,
         snapshot=request.snapshot,
         tls=INITIAL_TLS if request.tls else NO_TLS,
-        server_names=request.server_names,
+        server_names=normalize_server_names(request.server_names),
     )
 
 

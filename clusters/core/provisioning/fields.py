@@ -27,6 +27,14 @@ class FieldKind(StrEnum):
     ALIASES = "aliases"
     # One string for each name.
     LABELS = "labels"
+    # PEM texts, which the command line reads from files. A key is never shown again.
+    CERTIFICATES = "certificates"
+    PRIVATE_KEY = "private_key"
+
+
+PEM_KINDS = frozenset({FieldKind.CERTIFICATES, FieldKind.PRIVATE_KEY})
+# A CA bundle can be long; a private key is not.
+_MAX_CHAIN_LENGTH, _MAX_KEY_LENGTH = 60_000, 20_000
 
 
 _EMPTY: Mapping[FieldKind, Any] = {
@@ -37,6 +45,8 @@ _EMPTY: Mapping[FieldKind, Any] = {
     FieldKind.NUMBERS: (),
     FieldKind.ALIASES: {},
     FieldKind.LABELS: {},
+    FieldKind.CERTIFICATES: "",
+    FieldKind.PRIVATE_KEY: "",
 }
 
 
@@ -45,7 +55,7 @@ class RequestField:
     """One request field. `fallback` is used if no value is given.
 
     On the command line, `argument` overrides the option name and `metavar` is the
-    placeholder for its value.
+    placeholder for its value. `max_item_length` limits each text of a list.
     """
 
     name: str
@@ -53,6 +63,7 @@ class RequestField:
     help: Text = NOTHING
     kind: FieldKind = FieldKind.TEXT
     max_length: int = 300
+    max_item_length: int = 100
     choices: tuple[str, ...] = ()
     fallback: Any = None
     argument: str = ""
@@ -129,6 +140,29 @@ _ACCEPT = RequestField(
     help=say("Codes of warnings to accept, such as size_even."),
     kind=FieldKind.TEXTS,
     metavar="CODE",
+)
+
+# A CA that the user supplies, for a new cluster or a rotation.
+CA_FIELDS = _table(
+    RequestField(
+        name="ca_certificate",
+        label=say("CA certificate"),
+        help=say(
+            "Your own intermediate CA and its issuers up to the root, in PEM format. "
+            "Default: the panel creates a CA."
+        ),
+        kind=FieldKind.CERTIFICATES,
+        max_length=_MAX_CHAIN_LENGTH,
+        metavar="FILE",
+    ),
+    RequestField(
+        name="ca_key",
+        label=say("CA private key"),
+        help=say("PEM. Stored encrypted, never shown again."),
+        kind=FieldKind.PRIVATE_KEY,
+        max_length=_MAX_KEY_LENGTH,
+        metavar="FILE",
+    ),
 )
 
 CLUSTER_FIELDS = _table(
@@ -246,10 +280,12 @@ CLUSTER_FIELDS = _table(
             "load balancer's."
         ),
         kind=FieldKind.TEXTS,
-        max_length=2000,
+        max_length=10_000,
+        max_item_length=300,
         argument="--server-name",
         metavar="NAME",
     ),
+    *CA_FIELDS.values(),
     _IMAGE,
     _MEMORY,
     _CPUS,
@@ -438,9 +474,6 @@ STORE_FIELDS = (
     | MANAGED_STORE_FIELDS
     | EXTERNAL_STORE_FIELDS
 )
-
-# A CA bundle can be long; a private key is not.
-_MAX_CHAIN_LENGTH, _MAX_KEY_LENGTH = 60_000, 20_000
 
 # The panel's credentials for a v3 store.
 ACCESS_FIELDS = _table(

@@ -110,7 +110,7 @@ def _publishing_problems(
     usable = [host for host in chosen if host.facts is None or host.facts.usable]
     problems = tuple(host_address_problems(usable))
     yield from problems
-    if not problems and len(usable) == len(chosen):
+    if not (problems or request.tls) and len(usable) == len(chosen):
         count = min(max(request.size + request.extra_members, 1), BLOCK_MEMBERS)
         used = member_hosts(request, candidates, count)
         yield no_tls_problem(host.address for host in chosen if host.name in used)
@@ -174,8 +174,10 @@ def _address_problems(
             address=str(address),
         )
         yield _problem("bind_address", "bind_address_unusable", text)
-    elif not address.is_loopback:
-        yield exposed_address_problem(str(address), "bind_address")
+    elif not (address.is_loopback or request.tls):
+        yield exposed_address_problem(
+            str(address), "bind_address", offers_tls=not request.serves
+        )
 
 
 def _port_problems(

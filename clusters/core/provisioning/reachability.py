@@ -12,6 +12,12 @@ def describe_reachability(
     spec: ClusterSpec, candidates: Mapping[str, HostCandidate]
 ) -> Text:
     """Say who can reach a cluster on other machines; nothing for a local one."""
+    if spec.is_published and spec.has_certificates:
+        return say(
+            "Clients with a certificate can connect from every machine that reaches "
+            "{addresses}.",
+            addresses=", ".join(dict.fromkeys(map(spec.address_of, spec.members))),
+        )
     if spec.is_published:
         return say(
             "Every machine that reaches {addresses} can connect to the members.",
@@ -27,4 +33,25 @@ def describe_reachability(
         address=spec.bind_address,
         hosts=", ".join(spec.hosts),
         other=hosts[0].address or say("an address of that machine"),
+    )
+
+
+def describe_tls(spec: ClusterSpec, *, has_supplied_ca: bool) -> Text:
+    """Say how the cluster's traffic is protected; nothing for a discovery store."""
+    if has_supplied_ca:
+        return say(
+            "Mutual TLS. Your CA signs the server and client certificates, and every "
+            "client certificate that it has signed is accepted. The panel creates the "
+            "peer CA."
+        )
+    if spec.has_certificates:
+        return say(
+            "Mutual TLS. The panel creates a client CA and a peer CA, and renews the "
+            "members' certificates. Each client needs a certificate."
+        )
+    if spec.serves:
+        return NOTHING
+    return say(
+        "No TLS: traffic is not encrypted, and clients need no certificate. You can "
+        "turn on TLS now or later."
     )

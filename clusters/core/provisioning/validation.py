@@ -37,6 +37,7 @@ from clusters.core.request import (
 )
 from clusters.core.spec import BootstrapMode
 from clusters.core.text import Text, say
+from clusters.core.tls.extra_names import server_name_problems
 
 _TOKEN = re.compile(r"[A-Za-z0-9._-]{1,128}")
 _MINOR_VERSION = re.compile(r"[vV]?(\d{1,3})\.(\d{1,3})(?!\d)", re.ASCII)
@@ -58,6 +59,7 @@ def request_problems(
     yield from version_problems(request.version)
     yield from image_problems(request.image, request.version)
     yield from placement_problems(request, candidates)
+    yield from _tls_problems(request)
     yield from request_setting_problems(request, candidates)
     yield from option_problems(request.options, Version.parse(request.version))
 
@@ -155,6 +157,16 @@ def _bootstrap_problems(
         yield _problem("bootstrap", "bootstrap_unknown", text)
         return
     yield from discovery_problems(request, candidates, resources)
+
+
+def _tls_problems(request: ClusterRequest) -> Iterator[Problem]:
+    if request.tls:
+        yield from server_name_problems(request.server_names)
+        return
+    for name in ("server_names", "ca_certificate", "ca_key"):
+        if getattr(request, name):
+            text = say("This setting needs TLS. Turn on “tls”, or leave it empty.")
+            yield _problem(name, "needs_tls", text)
 
 
 def _token_problems(request: ClusterRequest) -> Iterator[Problem]:

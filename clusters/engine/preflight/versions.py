@@ -19,7 +19,9 @@ def check_version(spec: ClusterSpec) -> Iterator[Finding]:
     version = Version.parse(spec.version)
     if version is None:
         return
-    found = [check_mode_support(spec.bootstrap, version)]
+    found = [
+        check_mode_support(spec.bootstrap, version, with_tls=spec.has_certificates)
+    ]
     if spec.proxies:
         found.append(check_proxy_support(spec.bootstrap, version))
     if spec.serves:

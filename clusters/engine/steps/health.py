@@ -28,6 +28,7 @@ from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.members import exit_failure
+from clusters.engine.steps.peer_links import check_peer_links, link_failure
 
 # For a second probe, before a missing answer fails an operation.
 EXTENDED_PROBE_TIMEOUT = 5.0
@@ -63,7 +64,13 @@ class AwaitHealth(StepHandler):
         for ended in observed.ended:
             if not _should_restart(job, ended):
                 return exit_failure(job, ended.name, ended)
-        return None if observed.ended else check_formation(job.spec, observed.reports)
+        if observed.ended:
+            return None
+        outcome = check_formation(job.spec, observed.reports)
+        if not isinstance(outcome, Done):
+            return outcome
+        ids = {name: report.member_id for name, report in observed.reports.items()}
+        return check_peer_links(job, ids) or outcome
 
     def apply(self, job: Job, observed: ProbeResults) -> None:
         for ended in observed.ended:
@@ -154,11 +161,15 @@ def build_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
     if job.step.kind in {StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES}:
         return write_failed(job.spec, outcome.why)
     if job.step.kind not in WAITS_FOR_QUORUM:
-        return Failed(
+        return link_failure(outcome, seconds) or Failed(
             code="step_timed_out",
             why=say("After {seconds} s: {why}", seconds=seconds, why=outcome.why),
             advice=say("Check that the host is reachable, then retry."),
         )
+    return link_failure(outcome, seconds) or _quorum_failure(job, outcome, seconds)
+
+
+def _quorum_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
     found, lines = _diagnose_logs(job)
     reason = say("No quorum after {seconds} s: {why}", seconds=seconds, why=outcome.why)
     return Failed(

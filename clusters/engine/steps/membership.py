@@ -14,6 +14,7 @@ from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import EXTENDED_PROBE_TIMEOUT
 from clusters.engine.steps.members import exit_failure, missing_instance_failure
+from clusters.engine.steps.peer_links import check_peer_links
 from clusters.etcd.membership import Membership
 
 POLL_SECONDS = 0.1
@@ -156,7 +157,11 @@ class PromoteMember(StepHandler):
         if not observed.answers:
             reason = say("{name} does not answer yet", name=name)
             return NotYet(why=reason, retry_in=POLL_SECONDS)
-        return None
+        listed = observed.listed
+        ids = {
+            n: found for n, found in listed.by_name.items() if found in listed.serving
+        }
+        return check_peer_links(job, ids | {name: new.id}, name)
 
     def apply(self, job: Job, observed: LearnerState) -> None:
         new = _find_entry(job.spec, job.member, observed.listed.members)

@@ -55,6 +55,9 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
         "id": page.cluster_id,
         "when": f"{page.seen_at:%Y-%m-%d %H:%M:%S} UTC" if page.seen_at else "-",
     }
+    yield _("Connections: %s") % page.tls_label
+    if page.server_names:
+        yield _("Extra server names: %s") % ", ".join(page.server_names)
     yield ""
     yield from member_table(page.members)
     if any(member.id_is_predicted for member in page.members):

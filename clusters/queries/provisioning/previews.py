@@ -25,7 +25,7 @@ from clusters.core.provisioning.builder import (
     default_version,
 )
 from clusters.core.provisioning.ports import can_reallocate_ports
-from clusters.core.provisioning.reachability import describe_reachability
+from clusters.core.provisioning.reachability import describe_reachability, describe_tls
 from clusters.core.provisioning.validation import request_problems, version_problems
 from clusters.core.request import ClusterRequest, DiscoveryResources, HostCandidate
 from clusters.core.spec import ClusterSpec
@@ -33,6 +33,7 @@ from clusters.queries.cluster_rows import AdvisoryView, release_advisories
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
+from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
 from clusters.queries.surroundings import ProvisioningEnvironment
 from clusters.queries.texts import translate
 
@@ -102,6 +103,9 @@ class PlanPreview:
     zone_lines: tuple[str, ...]
     reachability: str = ""
     host_losses: tuple[PlannedLoss, ...] = ()
+    tls: bool = False
+    tls_note: str = ""
+    server_names: tuple[str, ...] = ()
 
     @property
     def shown_losses(self) -> tuple[PlannedLoss, ...]:
@@ -146,6 +150,7 @@ def evaluate_cluster(
     try:
         accepted = replace(request, accept=codes)
         spec = build_validated_spec(accepted, around.offers, around.places)
+        validate_supplied_ca(request.ca_certificate, request.ca_key, spec)
     except SpecError as error:
         return ClusterEvaluation(warnings=warnings, problems=tuple(error.problems))
     return ClusterEvaluation(
@@ -179,6 +184,11 @@ def _build_preview(
         zone_lines=zone_lines(build_zone(spec)) if spec.ticket.domain else (),
         reachability=translate(describe_reachability(spec, candidates)),
         host_losses=_losses(spec, candidates),
+        tls=spec.has_certificates,
+        tls_note=translate(
+            describe_tls(spec, has_supplied_ca=bool(request.ca_certificate))
+        ),
+        server_names=spec.server_names,
     )
 
 
@@ -211,6 +221,7 @@ def _draft_spec(
     taken = name_problems(request.name)
     try:
         spec = build_spec(request, candidates, resources)
+        validate_supplied_ca(request.ca_certificate, request.ca_key, spec)
     except SpecError as error:
         raise SpecError((*taken, *error.problems)) from error
     if taken:

@@ -8,6 +8,7 @@ from uuid import UUID, uuid4
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, QueryDict
 from django.shortcuts import redirect, render
 from django.urls import reverse
+from django.views.decorators.debug import sensitive_post_parameters
 from django.views.decorators.http import (
     require_http_methods,
     require_POST,
@@ -18,18 +19,21 @@ from clusters import actions, queries
 from clusters.core.errors import (
     ConflictError,
     IdempotencyError,
+    Problem,
     SpecError,
 )
 from clusters.core.etcd.topology import MAX_SIZE, SIZES
+from clusters.core.hosts.keys import extract_certificates
 from clusters.core.hosts.publishing import (
     NO_TLS,
     host_address_problems,
-    no_tls_problem,
-    spans_machines,
 )
 from clusters.core.hosts.validation import PUBLISHED_BEYOND_LOOPBACK
+from clusters.core.provisioning.fields import CA_FIELDS
 from clusters.core.request import ClusterRequest, StoreRequest
+from clusters.core.text import say
 from clusters.queries import CheckView
+from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import free_store_name
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
@@ -41,6 +45,7 @@ from clusters.web.provisioning.proposals import (
     evaluate_form,
     initial_form_data,
 )
+from clusters.web.provisioning.tls_default import with_tls_default
 from clusters.web.responses import (
     INVALID,
     error_context,
@@ -52,6 +57,7 @@ from clusters.web.responses import (
 EVEN_SIZES = tuple(size for size in range(1, MAX_SIZE) if size not in SIZES)
 
 
+@sensitive_post_parameters(*CA_FIELDS)
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def create(request: HttpRequest) -> HttpResponse:
@@ -69,6 +75,7 @@ def create(request: HttpRequest) -> HttpResponse:
             return _handle_create(request)
 
 
+@sensitive_post_parameters(*CA_FIELDS)
 @require_POST
 @handle_panel_errors
 def preview(request: HttpRequest) -> HttpResponse:
@@ -77,6 +84,7 @@ def preview(request: HttpRequest) -> HttpResponse:
     return render(request, "clusters/_preview.html", context)
 
 
+@sensitive_post_parameters(*CA_FIELDS)
 @require_POST
 @handle_panel_errors
 def start_check(request: HttpRequest) -> HttpResponse:
@@ -142,7 +150,11 @@ def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedir
     except IdempotencyError:  # double click: already being created
         operations = (store.operation for store in proposal.meeting.fitting)
         operation_id = next(filter(None, operations), "")
-    values = non_empty_values(request.POST, proposal.form.fields)
+    data = request.POST.copy()
+    data["tls"] = proposal.form.data.get("tls", "")
+    data["ca_certificate"] = extract_certificates(data.get("ca_certificate", ""))
+    data.pop("ca_key", None)  # never in a URL
+    values = non_empty_values(data, proposal.form.fields)
     query = urlencode({**values, "making": operation_id}, doseq=True)
     return HttpResponseRedirect(f"{reverse('cluster_create')}?{query}#discovery")
 
@@ -150,30 +162,42 @@ def _create_store(request: HttpRequest, proposal: Proposal) -> HttpResponseRedir
 def _store_request(proposal: Proposal, network: str) -> StoreRequest:
     """Return a store on the first host, on its address if other machines need it.
 
-    Accepting `no_tls` for the cluster also covers its store.
+    A store has no TLS. Accepting `no_tls` for the cluster also covers its store.
     """
     chosen = [
         proposal.candidates[n] for n in proposal.chosen if n in proposal.candidates
     ]
+    accepted = (*proposal.accepted, proposal.form.data.get("accept_store"))
     store = StoreRequest(
         name=free_store_name(),
         protocol=proposal.meeting.card.protocol,
         host=next(iter(proposal.chosen), ""),
         network=network,
-        accept=(NO_TLS,) if NO_TLS in proposal.accepted else (),
+        accept=(NO_TLS,) if NO_TLS in accepted else (),
     )
-    if network or not spans_machines(chosen):
+    if not proposal.store_is_published:
         return store
     problems = tuple(host_address_problems(chosen[:1]))
     if problems or not store.accept:
-        raise SpecError(problems or [no_tls_problem([chosen[0].address])])
+        raise SpecError(problems or [_store_without_tls_problem(chosen[0].address)])
     return replace(
         store, bind_address=chosen[0].address, accept=(PUBLISHED_BEYOND_LOOPBACK,)
     )
 
 
+def _store_without_tls_problem(address: str) -> Problem:
+    text = say(
+        "The store will publish its ports on {address} without TLS. It holds only the "
+        "members' names and addresses. Restrict it in the firewall, and accept "
+        "“no_tls”.",
+        address=address,
+    )
+    return Problem(field="hosts", code=NO_TLS, text=text, can_accept=True)
+
+
 def _handle_create(request: HttpRequest) -> HttpResponse:
-    form = ClusterForm(request.POST)
+    data = with_tls_default(request.POST, host_candidates(), keeps_on=True)
+    form = ClusterForm(data)
     if not form.is_valid():
         return _render_form(request, evaluate_form(request.POST), status=INVALID)
     cluster_request = form.to_request()

@@ -9,7 +9,11 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import Problem
 from clusters.core.etcd.options import OPTIONS
-from clusters.core.provisioning.fields import CLUSTER_FIELDS, with_field_defaults
+from clusters.core.provisioning.fields import (
+    CA_FIELDS,
+    CLUSTER_FIELDS,
+    with_field_defaults,
+)
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import LOOPBACK, BootstrapMode
 from clusters.forms import PRESELECTED_OPTIONS, request_fields
@@ -22,8 +26,10 @@ from clusters.web.provisioning.discovery_fields import (
     discovery_request,
 )
 
+# These are hidden and ignored while TLS is off.
+_TLS_SETTINGS = ("server_names", *CA_FIELDS)
 # The fields that are always visible; the rest are in a collapsed section.
-_BASIC_FIELDS = frozenset({"name", "size", "hosts", "accept"})
+_BASIC_FIELDS = frozenset({"name", "size", "hosts", "accept", "tls", *_TLS_SETTINGS})
 PRESELECTED = {f"options.{name}": value for name, value in PRESELECTED_OPTIONS.items()}
 _INITIAL_VALUES = {
     **PRESELECTED,
@@ -54,6 +60,8 @@ class ClusterForm(BaseOptionsForm):
     def to_request(self) -> ClusterRequest:
         """Build the request, treating invalid fields as empty."""
         cleaned = defaultdict(str, self.cleaned_data)
+        if not cleaned["tls"]:
+            cleaned.update(dict.fromkeys(_TLS_SETTINGS, ""))
         values = with_field_defaults(CLUSTER_FIELDS, cleaned)
         return ClusterRequest(
             **{
@@ -103,6 +111,10 @@ class ClusterForm(BaseOptionsForm):
             for name in self.fields
             if name.startswith(PREFIX)
         }
+
+    @property
+    def has_tls_settings(self) -> bool:
+        return any(self.data.get(name) for name in _TLS_SETTINGS)
 
     @property
     def has_own_token(self) -> bool:

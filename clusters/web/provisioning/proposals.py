@@ -8,6 +8,7 @@ from django.http import QueryDict
 from django.utils.translation import gettext
 
 from clusters import queries
+from clusters.core.hosts.publishing import spans_machines
 from clusters.core.request import HostCandidate
 from clusters.core.spec import BootstrapMode, HostKind
 from clusters.queries import CheckView, PlanPreview
@@ -21,6 +22,7 @@ from clusters.web.provisioning.forms import PRESELECTED, ClusterForm
 from clusters.web.provisioning.plan_form import BaseProposal, Blocker
 from clusters.web.provisioning.prefill import form_data_from_operation
 from clusters.web.provisioning.settings_summary import summarize_cluster_settings
+from clusters.web.provisioning.tls_default import OFF, SHOWN_DEFAULT, with_tls_default
 from clusters.web.provisioning.version_choices import (
     VersionChoices,
     build_version_choices,
@@ -61,6 +63,12 @@ class Proposal(BaseProposal):
         none_fits = "store_out_of_reach" in self.problems and not is_named
         is_missing = none_fits or "store_missing" in self.problems
         return is_missing and not self.meeting.is_waiting
+
+    @property
+    def store_is_published(self) -> bool:
+        """Return whether a store created from this form would be open to machines."""
+        chosen = (self.candidates[n] for n in self.chosen if n in self.candidates)
+        return not self.form.data.get("network") and spans_machines(chosen)
 
     @property
     def size(self) -> int:
@@ -107,6 +115,8 @@ def initial_form_data(params: QueryDict) -> QueryDict:
         data.update(PRESELECTED)
     for name in params:
         data.setlist(name, params.getlist(name))
+    if not (is_resumed or "tls" in params or "accept" in params):
+        data[SHOWN_DEFAULT] = OFF
     data.setdefault("name", queries.free_name("cluster"))
     data.setdefault("size", str(DEFAULT_SIZE))
     data.setdefault("bootstrap", BootstrapMode.STATIC.value)
@@ -120,7 +130,7 @@ def evaluate_form(data: QueryDict) -> Proposal:
     """Validate the form data and preview its plan."""
     environment = queries.load_environment()
     chosen = tuple(data.getlist("hosts"))
-    form = ClusterForm(data)
+    form = ClusterForm(with_tls_default(data, environment.offers))
     form.is_valid()
     request = form.to_request()
     chosen_hosts = [host for host in environment.hosts if host.name in chosen]

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from clusters.core.discovery_config import AddressRecord, SrvRecord
 from clusters.core.spec import CLIENT_PORT, PEER_PORT, ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say
+from clusters.core.tls.state import NO_TLS, TlsState
 
 # RFC 1035 and RFC 1123: at most 63 bytes per label and 253 per name.
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")
@@ -42,21 +43,31 @@ class Zone:
     domain: str
     members: tuple[ZoneMember, ...]
     service_name: str = ""
+    tls: TlsState = NO_TLS
+
+    @property
+    def has_https_peers(self) -> bool:
+        return self.tls.peer_scheme == "https"
 
     @property
     def server_name(self) -> str:
-        """Return the SRV name of http peers."""
-        return self._service("server")
+        """Return the SRV name of the peers."""
+        return self.https_name if self.has_https_peers else self._service("server")
+
+    @property
+    def other_scheme_name(self) -> str:
+        """Return the SRV name that must have no records: etcd combines both schemes."""
+        return self._service("server") if self.has_https_peers else self.https_name
 
     @property
     def https_name(self) -> str:
-        """Return the SRV name of https peers; etcd combines them with the http ones."""
+        """Return the SRV name of https peers."""
         return self._service("server-ssl")
 
     @property
     def client_name(self) -> str:
         """Return the SRV name that etcdctl --discovery-srv queries."""
-        return self._service("client")
+        return self._service("client-ssl" if self.tls.has_certificates else "client")
 
     def _service(self, kind: str) -> str:
         end = f"-{self.service_name}" if self.service_name else ""
@@ -187,6 +198,7 @@ def build_zone(spec: ClusterSpec) -> Zone:
     return Zone(
         domain=spec.ticket.domain,
         service_name=spec.ticket.service_name,
+        tls=spec.tls,
         members=tuple(_zone_member(spec, member) for member in spec.peers),
     )
 

@@ -10,7 +10,7 @@ from clusters.core.discovery.dns import (
 )
 from clusters.core.discovery.dns.srv_findings import (
     blocking_finding,
-    https_findings,
+    other_scheme_findings,
     srv_findings,
 )
 from clusters.core.findings import Finding, FindingLevel
@@ -56,7 +56,7 @@ def compare_zone(
     """Compare the target, address and port of each record from one server."""
     findings = (
         *_record_findings(zone, observed, server),
-        *https_findings(zone, observed, server),
+        *other_scheme_findings(zone, observed, server),
     )
     is_wrong = any(finding.level == FindingLevel.BLOCK for finding in findings)
     passed = () if is_wrong else (_complete(zone, server),)
@@ -66,7 +66,8 @@ def compare_zone(
 def _comparison_key(zone: Zone, observed: ObservedZone) -> str:
     """Return the records that affect bootstrap, for comparing servers."""
     services = [
-        observed.srv.get(name, ()) for name in (zone.server_name, zone.https_name)
+        observed.srv.get(name, ())
+        for name in (zone.server_name, zone.other_scheme_name)
     ]
     return repr((services, sorted(observed.addresses.items())))
 

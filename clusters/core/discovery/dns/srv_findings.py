@@ -57,17 +57,17 @@ def srv_findings(zone: Zone, observed: ObservedZone, server: str) -> Iterator[Fi
     yield from (_extra(record, observed, server) for record in extra)
 
 
-def https_findings(
+def other_scheme_findings(
     zone: Zone, observed: ObservedZone, server: str
 ) -> Iterator[Finding]:
-    """Yield a finding for https peer records, which etcd adds to the http ones."""
-    name = zone.https_name
+    """Yield a finding for peer records of the other scheme, which etcd also uses."""
+    name = zone.other_scheme_name
     records = observed.srv.get(name, ())
     resolvable = [record for record in records if observed.addresses.get(record.target)]
     if not records:
         return
     yield Finding(
-        code="srv_https_too",
+        code="srv_http_too" if zone.has_https_peers else "srv_https_too",
         level=FindingLevel.BLOCK if resolvable else FindingLevel.WARN,
         text=say(
             "{server} also has SRV records {name}: {count} in total, {alive} with an "

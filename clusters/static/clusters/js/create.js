@@ -133,6 +133,12 @@ function selectHosts({ target }) {
   typed();
 }
 
+// Once the user has set the TLS switch, it no longer follows the hosts.
+function keepTlsChoice({ target }) {
+  if (target.id === "id_tls") document.getElementById("tls-default")?.remove();
+}
+
+form.addEventListener("input", keepTlsChoice);
 form.addEventListener("input", keepOneKind);
 form.addEventListener("click", selectHosts);
 form.addEventListener("input", typed);

@@ -1,0 +1,62 @@
+"""Verify that members with TLS are connected to each other in both directions.
+
+Raft works as long as one side of a pair can dial the other, so a member with a bad peer
+certificate looks healthy until it needs a snapshot. A member that cannot dial a peer
+reports it as inactive.
+"""
+
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
+from itertools import permutations
+
+from clusters.core.health.partitions import parse_active_peers
+from clusters.core.outcome import Failed, NotYet
+from clusters.core.text import Text, say
+from clusters.engine.job import Job
+from clusters.engine.probes import PROBE_TIMEOUT
+
+POLL_SECONDS = 0.02
+
+
+def check_peer_links(
+    job: Job, ids: Mapping[str, int], joining: str = ""
+) -> NotYet | None:
+    """Return the first missing connection among the members that have an ID in `ids`.
+
+    With `joining`, only the connections of that member count.
+    """
+    names = [member.name for member in job.spec.peers if ids.get(member.name)]
+    if not names[1:] or job.spec.tls.peer_scheme != "https":
+        return None
+    etcd = job.etcd
+    with ThreadPoolExecutor(max_workers=len(names)) as threads:
+        found = threads.map(lambda name: etcd.metrics(name, PROBE_TIMEOUT), names)
+        pages = dict(zip(names, found, strict=True))
+    if silent := [name for name, page in pages.items() if not page]:
+        reason = say("{name} does not answer yet", name=silent[0])
+        return NotYet(why=reason, retry_in=POLL_SECONDS)
+    active = {name: parse_active_peers(page) for name, page in pages.items()}
+    for source, target in permutations(names, 2):
+        peers = active[source]
+        is_missing = peers is not None and ids[target] not in peers
+        if is_missing and joining in {"", source, target}:
+            return NotYet(why=_no_connection(source, target), retry_in=POLL_SECONDS)
+    return None
+
+
+def link_failure(outcome: NotYet, seconds: int) -> Failed | None:
+    """Return the failure of a step that timed out because a connection is missing."""
+    if outcome.why.template != _no_connection("", "").template:
+        return None
+    return Failed(
+        code="peer_link_broken",
+        why=say("After {seconds} s: {why}", seconds=seconds, why=outcome.why),
+        advice=say(
+            "Every member must reach the peer port of every other. Check the firewalls "
+            "in both directions, and that the machines' clocks agree."
+        ),
+    )
+
+
+def _no_connection(source: str, target: str) -> Text:
+    return say("{source} cannot connect to {target}", source=source, target=target)
