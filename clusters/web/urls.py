@@ -13,7 +13,14 @@ from clusters.web.backups import (
     snapshots,
     upload,
 )
-from clusters.web.clusters import adoption, credentials, detail, overview, tabs
+from clusters.web.clusters import (
+    adoption,
+    certificates,
+    credentials,
+    detail,
+    overview,
+    tabs,
+)
 from clusters.web.compose import import_cluster
 from clusters.web.discovery import create_store, stores, tokens
 from clusters.web.hosts import changes as host_changes
@@ -81,6 +88,17 @@ urlpatterns = [
         "clusters/<slug:name>/credentials/remove/",
         credentials.remove_credentials,
         name="cluster_login_forget",
+    ),
+    path("clusters/<slug:name>/ca.crt", certificates.download_ca, name="cluster_ca"),
+    path(
+        "clusters/<slug:name>/certificates/new/",
+        certificates.issue,
+        name="certificate_issue",
+    ),
+    path(
+        "clusters/<slug:name>/certificates/<slug:serial>/revoke/",
+        certificates.revoke,
+        name="certificate_revoke",
     ),
     *changes.action_routes(CLUSTER_ACTIONS),
     path(

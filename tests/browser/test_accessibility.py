@@ -18,7 +18,8 @@ from django.test import Client
 from clusters import actions
 from clusters.actions.accounts.users import password_link
 from clusters.core.text import say
-from clusters.models import ApiToken, Check, Place
+from clusters.models import ApiToken, Check, Cluster, Place
+from clusters.models.authorities import create_authority
 from clusters.queries.exports import FORMATS
 from clusters.web.old_paths import OLD_PATHS
 from tests import builders
@@ -77,6 +78,10 @@ def samples(root, docker, tmp_path):
     for name in ("demo", "etcd-discovery"):
         Place.objects.create(name=name, where={"address": "s3://backups"})
         builders.host_row(name, "systemd", address=f"ssh://{name}@127.0.0.1:1")
+        authority = create_authority(Cluster.objects.get(name=name), 1)
+        authority.client_certificates.create(
+            name="app", serial="1f", expires_at=authority.expires_at
+        )
     actions.create_token("root", "script")
     other = User.objects.create_user("other")
     number, link = password_link(builders.make_actor(root), other.pk)
@@ -85,6 +90,7 @@ def samples(root, docker, tmp_path):
         "member": ["etcd1"],
         "operation_id": [running.operation.pk, failed.pk],
         "check_id": [Check.objects.create(spec={}).pk],
+        "serial": ["1f"],
         "form": list(FORMATS),
         "token_id": [tokens[0].pk],
         "key": [ApiToken.objects.get().token_key],

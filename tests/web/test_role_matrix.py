@@ -128,6 +128,9 @@ MATRIX = {
     },
     "clusters/<slug:name>/adopt/": POST,
     "clusters/<slug:name>/accept-id/": POST,
+    "clusters/<slug:name>/ca.crt": READ,
+    "clusters/<slug:name>/certificates/new/": FORM,
+    "clusters/<slug:name>/certificates/<slug:serial>/revoke/": FORM,
     "clusters/<slug:name>/credentials/": FORM,
     "clusters/<slug:name>/credentials/remove/": POST,
     # Snapshots

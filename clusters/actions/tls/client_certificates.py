@@ -1,6 +1,6 @@
 """Issue and revoke client certificates."""
 
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -9,6 +9,7 @@ from django.utils import timezone
 
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.submission import Actor, authorize
+from clusters.actions.tls.delivery import request_delivery
 from clusters.core.errors import ConflictError, SpecError
 from clusters.core.text import say
 from clusters.core.tls.client_certificates import (
@@ -21,7 +22,7 @@ from clusters.core.tls.client_certificates import (
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.authorities import TlsKeysLostError, signing_pair
 from clusters.queries.tls.client_certificates import (
-    CertificateRow,
+    IssuedCertificate,
     build_row,
     ca_bundle,
     find_certificate,
@@ -30,15 +31,6 @@ from clusters.queries.tls.client_certificates import (
 
 if TYPE_CHECKING:
     from clusters.pki.certificates import KeyPair
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class IssuedCertificate(CertificateRow):
-    """A new certificate with its files as PEM. This is the only copy of the key."""
-
-    ca: str
-    certificate: str
-    key: str = field(repr=False)
 
 
 def issue_certificate(
@@ -94,7 +86,8 @@ def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
         cluster = find_cluster(cluster_name)
         row = find_certificate(cluster, serial)
         unrevoked = ClientCertificate.objects.filter(pk=row.pk, revoked_at=None)
-        unrevoked.update(revoked_at=timezone.now(), revoked_by=actor.name)
+        if unrevoked.update(revoked_at=timezone.now(), revoked_by=actor.name):
+            request_delivery(cluster)
 
 
 def _find_issuer(cluster: Cluster, generation: int | None) -> CertificateAuthority:

@@ -12,6 +12,7 @@ from clusters.core.observed import MemberReport
 from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
+from clusters.core.tls.client_files import etcdctl_command
 
 NEARLY_FULL = 0.8
 SPACE_CODES = frozenset(
@@ -186,10 +187,9 @@ def _etcdctl(
 ) -> str:
     """Return an etcdctl command for the serving members, with the leader last."""
     names = sorted(serving, key=lambda n: _is_leader(serving[n]))
-    endpoints = ",".join(spec.endpoint(spec.member(name)) for name in names)
+    endpoints = [spec.published_client(spec.member(name)) for name in names]
     wants_login = any(report.wants_login for report in serving.values())
-    user = " --user=root" if wants_login else ""
-    return f"etcdctl --endpoints={endpoints}{user} {arguments}"
+    return f"{etcdctl_command(endpoints, wants_login=wants_login)} {arguments}"
 
 
 def _is_leader(report: MemberReport) -> bool:

@@ -7,6 +7,7 @@ from clusters.core.health.status import MemberStatus
 from clusters.core.observed import ObservedCluster, ObservedVolume
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
+from clusters.core.tls.client_files import etcdctl_command
 
 CODE = "member_lost"
 DATA_REMOVED = "data_removed"
@@ -122,7 +123,8 @@ def describe_removed_data(spec: ClusterSpec, member: MemberSpec) -> Text:
 
 
 def save_snapshot_advice(spec: ClusterSpec, member: MemberSpec) -> Text:
+    etcdctl = etcdctl_command([spec.published_client(member)])
     return say(
         "Save a snapshot while it runs ({command}), and do not restart it.",
-        command=f"etcdctl --endpoints={spec.endpoint(member)} snapshot save backup.db",
+        command=f"{etcdctl} snapshot save backup.db",
     )

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import reduce
 
+from clusters.core.etcd.access import Endpoint
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec
@@ -97,9 +98,15 @@ def find_partition_issues(
             "The members reconnect by themselves, so the panel restarts nothing."
         ),
         commands=tuple(
-            f"curl --max-time 3 {spec.published_peer(target).url}/version"
-            f"  # on {source.host}"
+            f"{_connection_test(spec.published_peer(target))}  # on {source.host}"
             for pair in by_hosts.values()
             for source, target in (pair, pair[::-1])
         ),
     )
+
+
+def _connection_test(peer: Endpoint) -> str:
+    """Return a command that tests the port; with TLS, only members get a response."""
+    if peer.scheme == "https":
+        return f"nc -vz -w 3 {peer.host} {peer.port}"
+    return f"curl --max-time 3 {peer.url}/version"

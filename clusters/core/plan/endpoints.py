@@ -1,9 +1,8 @@
 """The endpoints that clients lose and gain, and the steps that wait for clients."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from clusters.core.etcd.access import Endpoint
 from clusters.core.plan import Step, StepKind
 from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT, ClusterSpec
 from clusters.core.text import say
@@ -29,7 +28,7 @@ def compare_endpoints(before: ClusterSpec, after: ClusterSpec) -> EndpointChange
     kept = staying if before.bind_address == ANY_ADDRESS else ()
     closed = (url for url, name in old.items() if url not in new and name not in kept)
     names = (
-        Endpoint(host=member.name, port=CLIENT_PORT).url
+        replace(before.published_client(member), host=member.name, port=CLIENT_PORT).url
         for member in before.peers
         if member.counts and before.peers_by_name(member) and member.name not in staying
     )

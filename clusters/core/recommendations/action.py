@@ -6,6 +6,7 @@ from enum import StrEnum
 from clusters.core.health.status import MemberStatus
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text
+from clusters.core.tls.client_files import etcdctl_command
 
 # Automatic repair stops after this many attempts in ten minutes.
 MAX_REPAIRS = 3
@@ -106,5 +107,5 @@ class ClusterSituation:
 
     def etcdctl(self, voter: ObservedVoter, arguments: str) -> str:
         """Return an etcdctl command line addressed to one member."""
-        user = " --user=root" if self.wants_login else ""
-        return f"etcdctl --endpoints={self.spec.endpoint(voter.spec)}{user} {arguments}"
+        endpoints = [self.spec.published_client(voter.spec)]
+        return f"{etcdctl_command(endpoints, wants_login=self.wants_login)} {arguments}"

@@ -1,4 +1,4 @@
-"""etcdctl commands that put and get a key, ready to paste into a shell."""
+"""Commands and code that put and get a key, ready to paste."""
 
 import shlex
 import shutil
@@ -9,9 +9,22 @@ from pathlib import Path
 from clusters.core.health.status import MemberStatus
 from clusters.core.spec import HostKind
 from clusters.core.text import say
+from clusters.core.tls.client_files import etcdctl_command, format_endpoints
+from clusters.core.tls.snippets import Target, client_snippets
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.detail import ClusterPage
 from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class SnippetView:
+    """The lines for one client other than etcdctl."""
+
+    key: str
+    title: str
+    text: str
+    help: str
+    uses_gateway: bool
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -28,36 +41,74 @@ class ClientCommands:
     docker: str = ""
     docker_host: str = ""
     note: str = ""
+    endpoints: str = ""
+    has_tls: bool = False
+    snippets: tuple[SnippetView, ...] = ()
 
 
 def client_commands(cluster: ClusterPage) -> ClientCommands:
-    """Return the commands; with authentication enabled, they prompt for a password."""
-    user = " --user=root" if cluster.verdict.wants_login else ""
-    etcdctl = f"{_executable(cluster)} --endpoints={','.join(cluster.endpoints)}{user}"
+    """Return the commands; with a password instead of TLS, they prompt for it."""
+    endpoints, wants_login = cluster.client_endpoints, cluster.verdict.wants_login
+    user = " --user=root" if wants_login else ""
+    etcdctl = etcdctl_command(
+        endpoints, wants_login=wants_login, program=_executable(cluster)
+    )
     docker, host = "", ""
     if cluster.from_containers.etcdctl:
         container, host = _running_container(cluster)
         terminal = " -it" if user else ""  # for the password prompt
-        docker = _put_and_get(f"docker exec{terminal} {container} etcdctl{user}")
+        docker = put_and_get(f"docker exec{terminal} {container} etcdctl{user}")
     return ClientCommands(
-        etcdctl=_put_and_get(etcdctl),
+        etcdctl=put_and_get(etcdctl),
         member_list=f"{etcdctl} member list -w table",
         docker=docker,
         docker_host=host,
         note=_describe_loopback(cluster),
+        endpoints=format_endpoints(endpoints),
+        has_tls=_has_tls(cluster),
+        snippets=_snippets(cluster) if endpoints else (),
     )
 
 
 def member_list_for_terminal(cluster: ClusterPage) -> str:
     """Return `cluster.etcdctl`, with the bundled etcdctl if the PATH has none.
 
-    A command that works only on another machine follows a line that says so.
+    Lines before it say if it needs a certificate, or works only on another machine.
     """
-    if cluster.etcdctl and cluster.loopback_hosts:
-        return f"{_describe_loopback(cluster)}\n{cluster.etcdctl}"
-    if not cluster.etcdctl or shutil.which("etcdctl"):
-        return cluster.etcdctl
-    return _bundled_etcdctl() + cluster.etcdctl.removeprefix("etcdctl")
+    command = cluster.etcdctl
+    if not command:
+        return ""
+    if not cluster.loopback_hosts and not shutil.which("etcdctl"):
+        command = _bundled_etcdctl() + command.removeprefix("etcdctl")
+    needs_files = say(
+        "Clients need a certificate (issue-certificate {name} app). In its folder:",
+        name=cluster.name,
+    )
+    note = translate(needs_files) if _has_tls(cluster) else ""
+    return "\n".join(filter(None, (_describe_loopback(cluster), note, command)))
+
+
+def _has_tls(cluster: ClusterPage) -> bool:
+    return any(url.startswith("https://") for url in cluster.client_urls)
+
+
+def _snippets(cluster: ClusterPage) -> tuple[SnippetView, ...]:
+    advertised = {url for member in cluster.members for url in member.client_urls}
+    target = Target(
+        endpoints=cluster.client_endpoints,
+        wants_login=cluster.verdict.wants_login,
+        advertises_them=advertised.issuperset(cluster.client_urls),
+    )
+    return tuple(
+        SnippetView(
+            key=snippet.key,
+            title=snippet.title,
+            text=snippet.text,
+            help=translate(snippet.help),
+            uses_gateway=snippet.uses_gateway,
+        )
+        for snippet in client_snippets(target)
+    )
 
 
 def _describe_loopback(cluster: ClusterPage) -> str:
@@ -87,7 +138,7 @@ def _bundled_etcdctl() -> str:
     return shlex.quote(str(bundled)) if bundled.is_file() else "etcdctl"
 
 
-def _put_and_get(etcdctl: str) -> str:
+def put_and_get(etcdctl: str) -> str:
     # Joined by && so that a password prompt does not read the second line as its input.
     return f"{etcdctl} put hello world &&\n{etcdctl} get hello"
 

@@ -31,21 +31,25 @@ class ContainerAccess:
 
 
 def container_access(
-    spec: ClusterSpec, endpoints: tuple[str, ...] | None = None
+    spec: ClusterSpec, urls: tuple[str, ...] | None = None
 ) -> ContainerAccess:
     """Return access via the members' network, or the host network for processes.
 
-    Published members need neither. `endpoints`, which are used without a network,
+    Published members need neither. `urls`, which are used without a network,
     exclude any ports held by foreign processes.
     """
-    if endpoints is None:
-        endpoints = tuple(spec.endpoint(member) for member in spec.voters)
+    if urls is None:
+        urls = tuple(spec.published_client(member).url for member in spec.voters)
     if all(map(spec.peers_by_name, spec.members)):
-        aliases = dict.fromkeys(alias for m in spec.voters for alias in m.aliases)
+        aliases = dict.fromkeys(
+            f"{spec.tls_of(member).client_scheme}://{alias}:{CLIENT_PORT}"
+            for member in spec.voters
+            for alias in member.aliases
+        )
         return ContainerAccess(
             network=spec.network_name,
             urls=tuple(spec.client_url(member) for member in spec.voters),
-            aliases=tuple(f"http://{alias}:{CLIENT_PORT}" for alias in aliases),
+            aliases=tuple(aliases),
             compose=dump_compose(join_network_snippet(spec.network_name, {APP: ()})),
             etcdctl=_etcdctl(spec),
         )
@@ -54,7 +58,7 @@ def container_access(
     )
     return ContainerAccess(
         network="",
-        urls=tuple(f"http://{endpoint}" for endpoint in endpoints),
+        urls=urls,
         aliases=(),
         compose=lines,
         etcdctl=_etcdctl(spec) if spec.capabilities.containers else "",
@@ -62,7 +66,12 @@ def container_access(
 
 
 def _etcdctl(spec: ClusterSpec) -> str:
-    """Return an example command, or "" for an image not known to have etcdctl."""
+    """Return an example command, or "" for an image not known to have etcdctl.
+
+    With TLS there is none either: a member's container has no client certificate.
+    """
+    if spec.has_certificates:
+        return ""
     if spec.image and not looks_like_etcd(parse_service_image(spec.image)):
         return ""
     return f"docker exec {spec.instance(spec.voters[0])} etcdctl put hello world"

@@ -3,8 +3,10 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
+from urllib.parse import urlsplit
 
 from clusters.core.discovery.dns import build_zone, zone_lines
+from clusters.core.etcd.access import Endpoint
 from clusters.core.etcd.ids import as_hex_or_empty
 from clusters.core.etcd.topology import failures_left, failures_survived, quorum
 from clusters.core.health.issue import IssueCode
@@ -13,6 +15,7 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.network.urls import is_loopback
 from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.spec import ClusterSpec, HostKind, OldData
+from clusters.core.tls.client_files import etcdctl_command
 from clusters.models import Cluster
 from clusters.queries.cluster_rows import (
     ClusterRow,
@@ -60,7 +63,8 @@ class ClusterPage(ClusterRow):
     `can_align` means that etcd's member list was changed by hand. `replace_after` is in
     minutes and `free_space_days` in days, None for never. `old_data` is the data of
     replaced members, kept for a day. `loopback_hosts` are the SSH hosts whose members
-    accept clients only from their own machine.
+    accept clients only from their own machine. `client_urls` are the `endpoints` with
+    their scheme.
     """
 
     generation: int
@@ -94,6 +98,20 @@ class ClusterPage(ClusterRow):
     operations: tuple[OperationRow, ...]
     host_losses: tuple[HostLossView, ...] = ()
     loopback_hosts: tuple[str, ...] = ()
+    client_urls: tuple[str, ...] = ()
+
+    @property
+    def client_endpoints(self) -> tuple[Endpoint, ...]:
+        """Return the endpoints with TLS, or all if none has it; clients cannot mix."""
+        found = [
+            Endpoint(
+                scheme="https" if url.scheme == "https" else "http",
+                host=url.hostname or "",
+                port=url.port or 0,
+            )
+            for url in map(urlsplit, self.client_urls)
+        ]
+        return tuple([one for one in found if one.scheme == "https"] or found)
 
     @property
     def addresses(self) -> tuple[str, ...]:
@@ -126,6 +144,7 @@ def cluster_page(name: str) -> ClusterPage:
     spec = cluster.to_spec(cluster.members.all())
     members = member_rows(cluster, spec)
     endpoints = _endpoints(spec, members)
+    urls = tuple(endpoint.url for endpoint in endpoints)
     active = active_operations({name})
     (row,) = row_fields([cluster], active)
     return ClusterPage(
@@ -150,9 +169,10 @@ def cluster_page(name: str) -> ClusterPage:
         went_back=RevisionWatermark.from_facts(observed_facts(cluster)).went_back,
         quorum=quorum(cluster.size),
         failures_survived=_failures_tolerated(cluster),
-        endpoints=endpoints,
+        endpoints=tuple(endpoint.address for endpoint in endpoints),
+        client_urls=urls,
         etcdctl=_etcdctl(endpoints),
-        from_containers=container_access(spec, endpoints),
+        from_containers=container_access(spec, urls),
         serves=spec.serves,
         drift=tuple(
             translate_stored(line) for line in observed_facts(cluster).get("drift", ())
@@ -173,12 +193,14 @@ def _found_id(cluster: Cluster) -> str:
     return found if found != cluster.etcd_id else ""
 
 
-def _endpoints(spec: ClusterSpec, members: tuple[MemberRow, ...]) -> tuple[str, ...]:
+def _endpoints(
+    spec: ClusterSpec, members: tuple[MemberRow, ...]
+) -> tuple[Endpoint, ...]:
     """Return the voters' endpoints, except ports held by a foreign process."""
     taken = {
         member.name for member in members if member.cause == IssueCode.FOREIGN_PROCESS
     }
-    return tuple(spec.endpoint(m) for m in spec.voters if m.name not in taken)
+    return tuple(spec.published_client(m) for m in spec.voters if m.name not in taken)
 
 
 def _loopback_hosts(cluster: Cluster, spec: ClusterSpec) -> tuple[str, ...]:
@@ -187,10 +209,10 @@ def _loopback_hosts(cluster: Cluster, spec: ClusterSpec) -> tuple[str, ...]:
     return tuple(sorted(remote & closed))
 
 
-def _etcdctl(endpoints: tuple[str, ...]) -> str:
+def _etcdctl(endpoints: tuple[Endpoint, ...]) -> str:
     if not endpoints:
         return ""
-    return f"etcdctl --endpoints={','.join(endpoints)} member list -w table"
+    return f"{etcdctl_command(endpoints)} member list -w table"
 
 
 def build_discovery_view(spec: ClusterSpec) -> DiscoveryView:

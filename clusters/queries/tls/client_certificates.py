@@ -1,6 +1,6 @@
 """A cluster's client certificates, and the CA certificates that its clients trust."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
 
@@ -40,6 +40,15 @@ class CertificateRow:
     revoked_by: str
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class IssuedCertificate(CertificateRow):
+    """A new certificate with its files as PEM. This is the only copy of the key."""
+
+    ca: str
+    certificate: str
+    key: str = field(repr=False)
+
+
 def certificate_list(name: str) -> tuple[CertificateRow, ...]:
     """Return the cluster's client certificates, newest first."""
     cluster = find_cluster(name)
@@ -68,12 +77,23 @@ def find_certificate(cluster: Cluster, serial: str) -> ClientCertificate:
 
 def ca_bundle(name: str) -> str:
     """Return the certificates that verify the members, as PEM."""
-    cluster = find_cluster(name)
+    cluster = require_tls(name)
     trusted = trusted_generations(cluster)
-    if not trusted:
-        raise tls_not_enabled_error(name)
     rows = CertificateAuthority.objects.filter(cluster=cluster, generation__in=trusted)
     return "".join(rows.values_list("client_certificate", flat=True))
+
+
+def bundle_name(cluster_name: str, client_name: str) -> str:
+    """Return the name of the zip or folder with a client's files."""
+    return f"{cluster_name}-{client_name}".replace(":", "-")
+
+
+def require_tls(name: str) -> Cluster:
+    """Return the cluster; ConflictError if none of its members has TLS."""
+    cluster = find_cluster(name)
+    if not trusted_generations(cluster):
+        raise tls_not_enabled_error(name)
+    return cluster
 
 
 def tls_not_enabled_error(name: str) -> ConflictError:

@@ -18,6 +18,7 @@ from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
 from clusters.web.backups import snapshots
+from clusters.web.clusters import certificates
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
 from clusters.web.parameters import operation_cursor
 from clusters.web.responses import handle_panel_errors, is_partial_request
@@ -118,6 +119,7 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
 def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "credentials": queries.cluster_credentials(cluster.name),
+        **certificates.card_context(cluster.name),
     }
 
 

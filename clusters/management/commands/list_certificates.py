@@ -1,0 +1,34 @@
+"""List a cluster's client certificates on the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.certificates import certificate_table, pending_lines
+from clusters.queries.tls.client_certificates import certificate_list
+
+
+class Command(PanelCommand):
+    """Prints a line per certificate, newest first."""
+
+    help = gettext_noop("List the client certificates of a cluster.")
+    examples = ("shop",)
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the cluster"))
+
+    def run(self, args: Namespace) -> ExitCode:
+        rows = certificate_list(args.name)
+        if args.json:
+            self.print_json([asdict(row) for row in rows])
+            return ExitCode.DONE
+        lines = certificate_table(rows) if rows else [_("No client certificates.")]
+        if any(row.revoked_at for row in rows):
+            lines += pending_lines(args.name)
+        for line in lines:  # never shortened: serial numbers are copied from here
+            self.print_line(line)
+        return ExitCode.DONE

@@ -1,0 +1,137 @@
+"""Pages to issue and revoke client certificates, and to download the CA."""
+
+import io
+import time
+import zipfile
+from collections.abc import Mapping
+from typing import Any
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.utils.http import content_disposition_header
+from django.utils.translation import gettext as _
+from django.views.decorators.debug import sensitive_variables
+from django.views.decorators.http import require_http_methods, require_safe
+
+from clusters.actions.submission import authorize
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
+)
+from clusters.core.errors import SpecError
+from clusters.core.quantities import DAY, parse_duration
+from clusters.core.tls.client_certificates import DEFAULT_DAYS, MAX_DAYS
+from clusters.core.tls.client_files import CA_FILE
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.texts import translate
+from clusters.queries.tls.client_bundle import client_bundle
+from clusters.queries.tls.client_certificates import (
+    CertificateStatus,
+    bundle_name,
+    ca_bundle,
+    certificate_list,
+    certificate_row,
+    require_tls,
+)
+from clusters.queries.tls.delivery import pending_members
+from clusters.web.responses import error_status, get_actor, handle_panel_errors
+
+# Of the certificates that are no longer valid, the card shows the newest.
+_MAX_INVALID_ROWS = 10
+_PRIVATE_FILE_MODE = 0o100600
+_LIFETIMES = {"default_days": DEFAULT_DAYS, "max_days": MAX_DAYS}
+
+
+def card_context(name: str) -> dict[str, Any]:
+    """Return the context of the Security tab's card."""
+    rows = certificate_list(name)
+    valid = [row for row in rows if row.status == CertificateStatus.VALID]
+    invalid = [row for row in rows if row.status != CertificateStatus.VALID]
+    has_revoked = any(row.revoked_at for row in invalid)
+    return {
+        "clients": {
+            "rows": valid + invalid[:_MAX_INVALID_ROWS],
+            "omitted": len(invalid[_MAX_INVALID_ROWS:]),
+            "pending": pending_members(find_cluster(name)) if has_revoked else (),
+            **_LIFETIMES,
+        }
+    }
+
+
+@sensitive_variables()
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def issue(request: HttpRequest, name: str) -> HttpResponse:
+    """Show the form, or respond to it with a zip that holds the key's only copy."""
+    authorize(get_actor(request))
+    if request.method != "POST":
+        require_tls(name)
+        return _render_form(request, name)
+    days = request.POST.get("days", "").strip() or str(DEFAULT_DAYS)
+    try:
+        issued = issue_certificate(
+            get_actor(request),
+            name,
+            name=request.POST.get("name", ""),
+            for_gateway=bool(request.POST.get("for_gateway")),
+            days=parse_duration(days, DAY) or 0,
+        )
+    except SpecError as error:
+        return _render_form(request, name, error)
+    content = _zip(client_bundle(name, issued))
+    return _attachment(
+        content, f"{bundle_name(name, issued.name)}.zip", "application/zip"
+    )
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def revoke(request: HttpRequest, name: str, serial: str) -> HttpResponse:
+    authorize(get_actor(request))
+    certificate = certificate_row(name, serial)
+    if request.method != "POST":
+        context = {"name": name, "certificate": certificate}
+        return render(request, "clusters/security/revoke.html", context)
+    revoke_certificate(get_actor(request), name, serial)
+    message = _("Revoked the certificate %s. Open connections stay open.")
+    messages.success(request, message % certificate.name)
+    return redirect("cluster_security", name=name)
+
+
+@require_safe
+@handle_panel_errors
+def download_ca(_request: HttpRequest, name: str) -> HttpResponse:
+    return _attachment(ca_bundle(name).encode(), CA_FILE, "application/x-pem-file")
+
+
+def _render_form(
+    request: HttpRequest, name: str, error: SpecError | None = None
+) -> HttpResponse:
+    problems = error.problems if error else ()
+    context = {
+        "name": name,
+        "clients": {
+            "entered": request.POST,
+            "notes": {problem.field: translate(problem.text) for problem in problems},
+            **_LIFETIMES,
+        },
+    }
+    status = error_status(error) if error else 200
+    return render(request, "clusters/security/issue.html", context, status=status)
+
+
+def _zip(files: Mapping[str, str]) -> bytes:
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        for name, text in files.items():
+            entry = zipfile.ZipInfo(name, time.localtime()[:6])
+            entry.external_attr = _PRIVATE_FILE_MODE << 16
+            archive.writestr(entry, text)
+    return buffer.getvalue()
+
+
+def _attachment(content: bytes, filename: str, content_type: str) -> HttpResponse:
+    disposition = content_disposition_header(as_attachment=True, filename=filename)
+    headers = {"Content-Disposition": disposition, "Cache-Control": "no-store"}
+    return HttpResponse(content, content_type=content_type, headers=headers)
