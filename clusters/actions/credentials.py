@@ -1,28 +1,25 @@
 """Set or remove the panel's credentials for a cluster with authentication."""
 
-import threading
-import time
 from collections.abc import Iterator, Sequence
-from functools import partial
-
-from django.db import transaction
 
 from clusters.actions.enqueue import enqueue_credentials_test
-from clusters.actions.lookup import cluster_not_found_error, find_cluster
+from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
-from clusters.core.errors import Problem, SpecError
+from clusters.actions.worker_requests import ask_worker
+from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import Text, say
+from clusters.core.tls.state import TlsMode, TlsState
 from clusters.models import Cluster, LoginTrial
 from clusters.models.credential_test import CredentialTestState
-from clusters.models.credentials import encrypt_login
+from clusters.models.credentials import LoginLostError, encrypt_login
 
 # A member may need a second to check a password, longer on a busy machine.
 MAX_WAIT_SECONDS = 10.0
 UNTESTED = "login_untested"
+REPLACES_GENERATED = "replaces_panel_password"
 _MAX_LENGTH = 1000
-_POLL_SECONDS = 0.05
 # Errors that belong to the user field rather than the password field.
 _USER_FIELD_CODES = frozenset({"login_too_weak", "login_not_wanted"})
 
@@ -39,6 +36,16 @@ def set_login(
     if problems := tuple(_validate_credentials(user, password)):
         raise SpecError(problems)
     cluster = find_cluster(name)
+    if _is_only_copy(cluster) and REPLACES_GENERATED not in accept:
+        text = say(
+            "These credentials replace the password that the panel generated for "
+            "itself. After restoring a snapshot that lacks this user, you will need "
+            "the password of one that it has."
+        )
+        warning = Problem(
+            field="accept", code=REPLACES_GENERATED, text=text, can_accept=True
+        )
+        raise SpecError([warning])
     encrypted = encrypt_login(EtcdLogin(user=user, password=password))
     problem = _test_credentials(cluster, encrypted)
     if problem is None:
@@ -51,7 +58,27 @@ def set_login(
 def forget_login(actor: Actor, name: str) -> None:
     """Remove the credentials, leaving the panel only unauthenticated access."""
     authorize(actor)
-    Cluster.objects.filter(pk=find_cluster(name).pk).update(sealed_login="")
+    cluster = find_cluster(name)
+    if _is_only_copy(cluster):
+        raise ConflictError(
+            say(
+                "Only the panel knows this password. Without it, the panel would be "
+                "locked out of the cluster, or of the snapshots that need it."
+            ),
+            code="needed_by_panel",
+            advice=say("Set other etcd credentials, or enable TLS first."),
+        )
+    Cluster.objects.filter(pk=cluster.pk).update(sealed_login="")
+
+
+def _is_only_copy(cluster: Cluster) -> bool:
+    """Return whether the panel depends on a password that nobody else knows."""
+    try:
+        login = cluster.login
+    except LoginLostError:
+        return False
+    has_certificate = TlsState.from_json(cluster.tls).mode == TlsMode.ON
+    return login is not None and login.is_generated and not has_certificate
 
 
 def _validate_credentials(user: str, password: str) -> Iterator[Problem]:
@@ -65,24 +92,9 @@ def _validate_credentials(user: str, password: str) -> Iterator[Problem]:
 
 
 def _test_credentials(cluster: Cluster, encrypted: str) -> Problem | None:
-    """Have a worker test the credentials; return None if it stored them.
-
-    Web requests never contact members themselves.
-    """
-    with transaction.atomic():
-        attempt = LoginTrial.objects.create(cluster=cluster, sealed_login=encrypted)
-        transaction.on_commit(partial(enqueue_credentials_test, attempt.pk))
-    deadline = time.monotonic() + MAX_WAIT_SECONDS
-    rows = LoginTrial.objects.filter(pk=attempt.pk)
-    waiting = rows.filter(state=CredentialTestState.ASKED)
-    while waiting.exists() and time.monotonic() < deadline:
-        threading.Event().wait(_POLL_SECONDS)
-    # A late worker must not store them, since the user would not be notified.
-    waiting.update(state=CredentialTestState.REFUSED)
-    found = rows.first()
-    if found is None:  # deleted with its cluster
-        raise cluster_not_found_error(cluster.name)
-    rows.delete()
+    """Have a worker test the credentials; return None if it stored them."""
+    attempt = LoginTrial(cluster=cluster, sealed_login=encrypted)
+    found = ask_worker(attempt, enqueue_credentials_test, MAX_WAIT_SECONDS)
     return None if found.state == CredentialTestState.KEPT else _build_problem(found)
 
 

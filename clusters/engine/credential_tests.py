@@ -1,4 +1,4 @@
-"""Test etcd credentials that users entered, and store those that etcd accepts."""
+"""Answer waiting requests: test etcd credentials, read and change users and roles."""
 
 import uuid
 from datetime import timedelta
@@ -7,19 +7,18 @@ from django.db import transaction
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
-from clusters.core.errors import BackendError, Unavailable
-from clusters.core.etcd.credentials import EtcdLogin
-from clusters.core.spec import ClusterSpec
-from clusters.core.text import say
-from clusters.engine import routing, wiring
-from clusters.engine.health.cluster_id import exclude_foreign_reports
-from clusters.engine.probes import probe_members
-from clusters.engine.steps.authentication import no_quorum_auth_error
+from clusters.core.auth.change import ChangeKind
+from clusters.core.error_json import error_to_json
+from clusters.core.errors import BackendError, PanelError
+from clusters.engine import routing
+from clusters.engine.auth import changes
+from clusters.engine.auth.members import connect_to_serving_member
 from clusters.models import Cluster, LoginTrial
 from clusters.models.credential_test import LIFETIME, CredentialTestState
 
 # After this long, the sweep assumes that the task message was lost.
 _MESSAGE_GRACE_PERIOD = timedelta(seconds=1)
+_CHANGES = [kind.value for kind in ChangeKind if kind != ChangeKind.READ]
 
 
 def get_pending_credential_tests() -> list[uuid.UUID]:
@@ -31,21 +30,40 @@ def get_pending_credential_tests() -> list[uuid.UUID]:
 
 
 def run_credential_test(trial_id: uuid.UUID) -> None:
-    """Test credentials and store them only if etcd accepts them. Idempotent."""
-    rows = _own_tests().select_related("cluster")
-    attempt = rows.filter(pk=trial_id, state=CredentialTestState.ASKED).first()
-    if attempt is None:
+    """Answer a request, unless another worker has. Idempotent."""
+    pending = _own_tests().select_related("cluster")
+    pending = pending.filter(state=CredentialTestState.ASKED)
+    request = pending.filter(pk=trial_id).first()
+    if request is None:
         return
+    if not request.change:
+        _test_credentials(request)
+    elif request.change["kind"] == ChangeKind.READ:
+        _answer(request)
+    else:
+        # A cluster's changes run one at a time; this worker also takes those that
+        # arrive in the meantime.
+        queue = pending.filter(cluster=request.cluster, change__kind__in=_CHANGES)
+        while (waiting := queue.first()) and waiting.begin():
+            _answer(waiting)
+
+
+def _answer(request: LoginTrial) -> None:
     try:
-        _authenticate(attempt.cluster.to_spec(), attempt.login)
+        state = changes.answer(request)
+    except PanelError as error:
+        request.end(CredentialTestState.REFUSED, error_to_json(error))
+    else:
+        request.end(CredentialTestState.KEPT, result=state.as_json())
+
+
+def _test_credentials(attempt: LoginTrial) -> None:
+    """Store the credentials only if etcd accepts them."""
+    try:
+        connection, member = connect_to_serving_member(attempt.cluster.to_spec())
+        connection.try_login(member, attempt.login)
     except BackendError as error:
-        problem = {
-            "code": error.code,
-            "text": error.text.as_json(),
-            "advice": error.advice.as_json(),
-            "is_away": isinstance(error, Unavailable),
-        }
-        attempt.end(CredentialTestState.REFUSED, problem)
+        attempt.end(CredentialTestState.REFUSED, error_to_json(error))
         return
     with transaction.atomic():
         if attempt.end(CredentialTestState.KEPT):
@@ -55,16 +73,3 @@ def run_credential_test(trial_id: uuid.UUID) -> None:
 
 def _own_tests() -> QuerySet[LoginTrial]:
     return LoginTrial.objects.exclude(routing.on_foreign_host("cluster"))
-
-
-def _authenticate(spec: ClusterSpec, login: EtcdLogin) -> None:
-    backends = wiring.build_backends(spec)
-    reports = exclude_foreign_reports(spec, probe_members(spec, backends))
-    reachable = [m for m in spec.voters if reports[m.name].reachable]
-    if not reachable:
-        text = say("No member of {name} answers.", name=spec.name)
-        raise Unavailable(text, code="no_member")
-    serving = [member for member in reachable if reports[member.name].serves]
-    if not serving:
-        raise no_quorum_auth_error()
-    backends.etcd(spec).try_login(serving[0].name, login)

@@ -13,6 +13,7 @@ from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, MemberReport
 from clusters.etcd import peers
 from clusters.etcd.auth_detection import is_auth_enabled
+from clusters.etcd.auth_store import AuthStore, EtcdAuthStore
 from clusters.etcd.certificates import read_served_certificate, system_roots
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.http import http_get
@@ -89,6 +90,10 @@ class Connection(ABC):
         """Raise BackendError unless etcd accepts the user and it has the root role."""
 
     @abstractmethod
+    def auth_store(self, member: str) -> AuthStore:
+        """Return a client that reads and changes users and roles."""
+
+    @abstractmethod
     def membership(self, member: str) -> Membership:
         """Return a client that changes the member list through this member."""
 
@@ -161,6 +166,9 @@ class EtcdConnection(Connection):
 
         address, _, trust = _client_arguments(self.access(member))
         try_login(address, login, _LOGIN_SECONDS, trust)
+
+    def auth_store(self, member: str) -> AuthStore:
+        return EtcdAuthStore(*_client_arguments(self.access(member)))
 
     def membership(self, member: str) -> Membership:
         return EtcdMembership(*_client_arguments(self.access(member)))

@@ -11,7 +11,9 @@ from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.health.write_blockers import NOSPACE, Alarm
 from clusters.core.observed import ListedMember, MemberReport, MemberVersions
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED
+from clusters.etcd.auth_store import AuthStore
 from clusters.etcd.connection import Connection, Port
+from clusters.etcd.fake_auth_store import FakeAuthStore
 from clusters.etcd.fake_client import call_fake
 from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
@@ -78,6 +80,9 @@ class FakeConnection(Connection):
     def try_login(self, member: str, login: EtcdLogin) -> None:
         socket_path, address = self._target(member)
         call_fake(socket_path, "member_login", login.user, login.password, address)
+
+    def auth_store(self, member: str) -> AuthStore:
+        return FakeAuthStore(*self._target(member))
 
     def membership(self, member: str) -> Membership:
         return FakeMembership(*self._target(member))

@@ -1,6 +1,7 @@
 """Database models: desired state, operations in progress, and observed state."""
 
 from clusters.models.api_token import ApiToken
+from clusters.models.auth import AuthEvent, AuthObservation
 from clusters.models.certificate import (
     CertificateAuthority,
     ClientCertificate,
@@ -29,6 +30,8 @@ from clusters.models.transition import StateTransition
 
 __all__ = [
     "ApiToken",
+    "AuthEvent",
+    "AuthObservation",
     "CertificateAuthority",
     "Check",
     "ClientCertificate",

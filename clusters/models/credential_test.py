@@ -1,10 +1,10 @@
-"""etcd credentials that a user entered, held until a worker has tested them."""
+"""Requests about etcd's authentication, held until a worker has answered them."""
 
 import uuid
 from datetime import timedelta
 from typing import ClassVar
 
-from django.db import models
+from django.db import IntegrityError, models, transaction
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
@@ -13,21 +13,24 @@ from clusters.models.cluster import Cluster
 from clusters.models.credentials import LoginLostError, decrypt_login
 
 # By then the request has stopped waiting for the result.
-LIFETIME = timedelta(minutes=1)
+LIFETIME = timedelta(minutes=2)
 
 
 class CredentialTestState(models.TextChoices):
-    """The states of a credential test."""
+    """The states of a request. Only changes to users and roles are ever `running`."""
 
     ASKED = "asked", _("requested")
+    RUNNING = "running", _("running")
     KEPT = "kept", _("saved")
     REFUSED = "refused", _("refused")
 
 
 class LoginTrial(models.Model):
-    """One credential test, deleted once the request has read its result.
+    """One request to a worker, deleted once the requester has read its result.
 
-    `problem` says why it failed.
+    Without `change`, it is a test of the credentials in `sealed_login`. Otherwise that
+    holds the password of the `core.auth.change.AuthChange`, and `result` is the
+    AuthState after it. `problem` says why it failed.
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
@@ -39,6 +42,8 @@ class LoginTrial(models.Model):
         choices=CredentialTestState.choices,
         default=CredentialTestState.ASKED,
     )
+    change = models.JSONField(default=dict)
+    result = models.JSONField(default=dict)
     problem = models.JSONField(default=dict)
     created_at = models.DateTimeField(_("requested at"), default=timezone.now)
 
@@ -46,6 +51,13 @@ class LoginTrial(models.Model):
         ordering: ClassVar = ["created_at"]
         verbose_name = _("credentials test")
         verbose_name_plural = _("credentials tests")
+        constraints: ClassVar = [
+            models.UniqueConstraint(
+                fields=["cluster"],
+                condition=models.Q(state="running"),
+                name="one_running_auth_change_for_a_cluster",
+            ),
+        ]
 
     def __str__(self) -> str:
         return f"{self.id}: {self.state}"
@@ -58,7 +70,23 @@ class LoginTrial(models.Model):
             raise LoginLostError
         return found
 
-    def end(self, state: CredentialTestState, problem: object = None) -> bool:
-        """Store the result; return False if the test was finished or abandoned."""
+    def begin(self) -> bool:
+        """Claim a change; False if it is taken or its cluster has a running one."""
         pending = LoginTrial.objects.filter(pk=self.pk, state=CredentialTestState.ASKED)
-        return pending.update(state=state, problem=problem or {}) > 0
+        try:
+            with transaction.atomic():
+                return pending.update(state=CredentialTestState.RUNNING) > 0
+        except IntegrityError:
+            return False
+
+    def is_still_running(self) -> bool:
+        rows = LoginTrial.objects.filter(pk=self.pk)
+        return rows.filter(state=CredentialTestState.RUNNING).exists()
+
+    def end(
+        self, state: CredentialTestState, problem: object = None, result: object = None
+    ) -> bool:
+        """Store the result; return False if the request was finished or abandoned."""
+        unfinished = (CredentialTestState.ASKED, CredentialTestState.RUNNING)
+        rows = LoginTrial.objects.filter(pk=self.pk, state__in=unfinished)
+        return rows.update(state=state, problem=problem or {}, result=result or {}) > 0

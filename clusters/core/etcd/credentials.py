@@ -5,7 +5,11 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class EtcdLogin:
-    """An etcd user and password; the password is never printed."""
+    """An etcd user and password; the password is never printed.
+
+    If it `is_generated`, the panel chose the password and nobody else knows it.
+    """
 
     user: str
     password: str = field(repr=False)
+    is_generated: bool = field(default=False, compare=False)

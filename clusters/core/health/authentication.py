@@ -22,6 +22,9 @@ def find_auth_issues(
     if protected and has_login and not is_refused:
         what = say("Authentication is enabled, and the panel has etcd credentials.")
         yield HealthIssue(code=IssueCode.LOGGED_IN, what=what, is_threat=False)
+    elif any(report.is_authenticated for report in protected) and not is_refused:
+        what = say("Authentication is enabled. The panel uses its own certificate.")
+        yield HealthIssue(code=IssueCode.LOGGED_IN, what=what, is_threat=False)
     elif protected:
         what, do = _no_access_messages(
             is_refused=is_refused, is_undecryptable=is_undecryptable

@@ -33,6 +33,7 @@ def bootstrap(flags: list[str]) -> Data | str:
 def dump_snapshot(data: Data) -> str:
     """Serialize the data as a snapshot without a checksum."""
     known = (data.revision, data.compacted, data.other_hash, data.users)
+    known += (data.auth,) if data.auth else ()
     return json.dumps(known).encode().hex()
 
 
@@ -43,7 +44,10 @@ def restore_snapshot(flags: list[str], copy: str) -> Data:
         raise FakeEngineError("restore_failed", "expected another sha256")
     data = bootstrap(flags)
     assert isinstance(data, Data), data
-    data.revision, data.compacted, data.other_hash, data.users = json.loads(content)
+    data.revision, data.compacted, data.other_hash, data.users, *auth = json.loads(
+        content
+    )
+    data.auth = auth[0] if auth else {}
     return data
 
 

@@ -105,6 +105,14 @@ class MembershipLayer(DiscoveryLayer):
         if users.get(user) != password:
             raise FakeEngineError("login_refused", "invalid user ID or password")
 
+    def member_auth(self, endpoint: str) -> list[dict[str, Any]]:
+        data = self._asked(endpoint)
+        return [data.auth, data.users]
+
+    def member_set_auth(self, auth: dict, users: dict, endpoint: str) -> None:
+        for one in self._all_data(self._asked(endpoint)):
+            one.auth, one.users = auth, users
+
     def member_alarms(self, endpoint: str) -> list[int]:
         return self._asked(endpoint).alarmed
 
@@ -145,6 +153,7 @@ class MembershipLayer(DiscoveryLayer):
                 formed=True,
                 revision=data.revision,
                 users=data.users,
+                auth=data.auth,
             )
             return None
         return NO_CLUSTER_INFO

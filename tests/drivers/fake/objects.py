@@ -33,6 +33,7 @@ class Data:
     other_hash: int = 0  # set if the data diverged
     leader: int = 0  # preferred leader, while it runs
     users: dict[str, str] = field(default_factory=dict)  # non-empty enables auth
+    auth: dict = field(default_factory=dict)  # see FakeAuthStore
 
     @property
     def voters(self) -> int:

@@ -1,0 +1,86 @@
+"""Turn etcd's authentication on and off, and read and change its users and roles."""
+
+from clusters.actions.enqueue import enqueue_credentials_test
+from clusters.actions.health.refresh import refresh_observation
+from clusters.actions.lookup import find_cluster
+from clusters.actions.submission import AccessLevel, Actor, authorize, require_idle
+from clusters.actions.worker_requests import ask_worker
+from clusters.core.auth.change import AuthChange, ChangeKind, validate_change
+from clusters.core.auth.state import AuthState
+from clusters.core.error_json import error_from_json
+from clusters.core.errors import BackendError, ConflictError, PanelError, SpecError
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.text import say
+from clusters.models import Cluster, LoginTrial
+from clusters.models.auth import blocking_operation, unconfirmed_error
+from clusters.models.credential_test import CredentialTestState
+from clusters.models.credentials import encrypt_login
+
+# Long enough for the sweep to find a request whose task message was lost.
+MAX_WAIT_SECONDS = 15.0
+# A page shows the last known state rather than wait any longer.
+BRIEF_WAIT_SECONDS = 1.5
+
+
+def read_auth(actor: Actor, name: str, *, briefly: bool = False) -> AuthState:
+    """Return what etcd reports now; ConflictError if it cannot be asked."""
+    authorize(actor, AccessLevel.VIEW)
+    seconds = BRIEF_WAIT_SECONDS if briefly else MAX_WAIT_SECONDS
+    return _ask(actor, find_cluster(name), AuthChange(kind=ChangeKind.READ), seconds)
+
+
+def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
+    """Make the change and return the new state.
+
+    Raises SpecError for invalid input and unaccepted warnings, and ConflictError if the
+    change would lock the panel out or cannot be made now.
+    """
+    authorize(actor)
+    cluster = find_cluster(name)
+    if problems := tuple(validate_change(change)):
+        raise SpecError(problems)
+    if change.kind == ChangeKind.ENABLE and cluster.serves:
+        text = say(
+            "{name} is a discovery store. With authentication on, the members of other "
+            "clusters could not register in it.",
+            name=name,
+        )
+        raise ConflictError(text, code="store_needs_anonymous_access")
+    if blocking_operation(cluster, change.kind):
+        require_idle(name)
+    state = _ask(actor, cluster, change, MAX_WAIT_SECONDS)
+    if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:
+        refresh_observation(name)  # for the status and the snippets on the next page
+    return state
+
+
+def _ask(
+    actor: Actor, cluster: Cluster, change: AuthChange, seconds: float
+) -> AuthState:
+    request = LoginTrial(
+        cluster=cluster,
+        change=change.as_json() | {"actor_name": actor.name, "via": actor.via.value},
+    )
+    if change.password:
+        login = EtcdLogin(user=change.name, password=change.password)
+        request.sealed_login = encrypt_login(login)
+    withdraw = change.kind != ChangeKind.READ
+    found = ask_worker(request, enqueue_credentials_test, seconds, withdraw=withdraw)
+    if found.state == CredentialTestState.KEPT:
+        return AuthState.from_json(found.result)
+    error = _find_error(found)
+    if isinstance(error, BackendError):  # about the cluster, not about the caller
+        raise ConflictError(error.text, code=error.code, advice=error.advice)
+    raise error
+
+
+def _find_error(request: LoginTrial) -> PanelError:
+    if request.state == CredentialTestState.RUNNING:
+        return unconfirmed_error()
+    if request.problem:
+        return error_from_json(request.problem)
+    return ConflictError(
+        say("No worker responded in time."),
+        code="no_worker_answer",
+        advice=say("Nothing was changed. Try again in a moment."),
+    )

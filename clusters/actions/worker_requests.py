@@ -1,0 +1,56 @@
+"""Have a worker answer a request about authentication, and wait for it.
+
+Web requests never contact members themselves.
+"""
+
+import threading
+import time
+import uuid
+from collections.abc import Callable
+from functools import partial
+
+from django.db import transaction
+from django.db.models import QuerySet
+
+from clusters.actions.lookup import cluster_not_found_error
+from clusters.models import LoginTrial
+from clusters.models.credential_test import CredentialTestState
+
+# For a change that a worker has begun; with the wait before, below the row's lifetime.
+MAX_RUNNING_SECONDS = 40.0
+_POLL_SECONDS = 0.05
+
+
+def ask_worker(
+    request: LoginTrial,
+    enqueue: Callable[[uuid.UUID], None],
+    seconds: float,
+    *,
+    withdraw: bool = True,
+) -> LoginTrial:
+    """Store the request, and return it in the state in which the wait ended.
+
+    An unanswered request is withdrawn, since nobody would learn of a late result. One
+    that only reads may stay, for the worker to store what it finds.
+    """
+    with transaction.atomic():
+        request.save()
+        transaction.on_commit(partial(enqueue, request.pk))
+    rows = LoginTrial.objects.filter(pk=request.pk)
+    waiting = rows.filter(state=CredentialTestState.ASKED)
+    _wait_while(waiting, seconds)
+    if withdraw:
+        waiting.update(state=CredentialTestState.REFUSED)
+    _wait_while(rows.filter(state=CredentialTestState.RUNNING), MAX_RUNNING_SECONDS)
+    found = rows.first()
+    if found is None:  # deleted with its cluster
+        raise cluster_not_found_error(request.cluster.name)
+    if found.state != CredentialTestState.ASKED:
+        rows.delete()
+    return found
+
+
+def _wait_while(rows: QuerySet[LoginTrial], seconds: float) -> None:
+    deadline = time.monotonic() + seconds
+    while rows.exists() and time.monotonic() < deadline:
+        threading.Event().wait(_POLL_SECONDS)

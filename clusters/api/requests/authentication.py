@@ -1,0 +1,130 @@
+"""Request serializers for etcd's authentication, users and roles."""
+
+from typing import Any
+
+from django.utils.translation import gettext
+from rest_framework import serializers
+
+from clusters.api.fields import (
+    StrictBooleanField,
+    StrictCharField,
+    StrictSerializer,
+    StringListField,
+)
+from clusters.core.auth.change import MAX_KEY_BYTES, MAX_NAME_LENGTH
+from clusters.core.auth.permissions import Access, Permission, build_permission
+
+_MAX_ITEMS = 50
+_ACCEPT_HELP = "Codes of the warnings to accept."
+
+
+def _password(help_text: str) -> StrictCharField:
+    return StrictCharField(
+        required=False, allow_blank=True, write_only=True, help_text=help_text
+    )
+
+
+def _key(help_text: str, **options: Any) -> StrictCharField:
+    return StrictCharField(
+        allow_blank=True, max_length=4 * MAX_KEY_BYTES, help_text=help_text, **options
+    )
+
+
+def _roles(help_text: str) -> serializers.ListField:
+    return serializers.ListField(
+        child=StrictCharField(), max_length=_MAX_ITEMS, default=(), help_text=help_text
+    )
+
+
+class AcceptQuery(StrictSerializer):
+    """The warning to accept for a removal."""
+
+    accept = StrictCharField(
+        default="", help_text="`certificates_refused`, to accept that warning."
+    )
+
+
+class DisableAuthBody(StrictSerializer):
+    """Turn authentication off."""
+
+    accept = StringListField(default=(), help_text=_ACCEPT_HELP)
+
+
+class EnableAuthBody(DisableAuthBody):
+    """Turn authentication on."""
+
+    create_users = StrictBooleanField(
+        default=False,
+        help_text="Give each client certificate that would be refused a user with the "
+        "role `all-keys`, which may read and write every key.",
+    )
+    root_password = _password(
+        "A password for the user root, which the panel does not keep. It replaces an "
+        "existing one."
+    )
+
+
+class NewEtcdUserBody(StrictSerializer):
+    """A new etcd user."""
+
+    name = StrictCharField(
+        max_length=MAX_NAME_LENGTH,
+        help_text="For a client with a certificate, the certificate's name.",
+    )
+    password = _password("At most 72 bytes. Required unless `no_password` is true.")
+    no_password = StrictBooleanField(
+        default=False, help_text="The user authenticates only by a client certificate."
+    )
+    roles = _roles("Roles to grant.")
+
+
+class EtcdUserChangeBody(StrictSerializer):
+    """Changes to an etcd user."""
+
+    password = _password("A new password.")
+    grant = _roles("Roles to grant.")
+    revoke = _roles("Roles to revoke.")
+    accept = StringListField(default=(), help_text=_ACCEPT_HELP)
+
+
+class PermissionBody(StrictSerializer):
+    """Access to a key, a prefix or a range."""
+
+    access = serializers.ChoiceField(
+        choices=[access.value for access in Access],
+        default=Access.READWRITE.value,
+        help_text="What is allowed. Ignored when revoking.",
+    )
+    key = _key("UTF-8 text, with `\\xNN` for any byte and `\\\\` for a backslash.")
+    prefix = StrictBooleanField(
+        default=False, help_text="All keys that begin with `key`, which may be empty."
+    )
+    range_end = _key("The first key after the range; `\\x00` for none.", default="")
+
+    def validate(self, attrs: dict[str, Any]) -> Permission:
+        if attrs["prefix"] and attrs["range_end"]:
+            message = gettext("Give either a prefix or the end of a range.")
+            raise serializers.ValidationError({"range_end": [message]})
+        end = attrs.pop("range_end")
+        return build_permission(**attrs, end=end)
+
+
+def _permissions(help_text: str) -> serializers.ListField:
+    return serializers.ListField(
+        child=PermissionBody(), max_length=_MAX_ITEMS, default=(), help_text=help_text
+    )
+
+
+class NewEtcdRoleBody(StrictSerializer):
+    """A new etcd role."""
+
+    name = StrictCharField(max_length=MAX_NAME_LENGTH, help_text="Name of the role.")
+    permissions = _permissions("Permissions to grant.")
+
+
+class EtcdRoleChangeBody(StrictSerializer):
+    """Changes to an etcd role."""
+
+    grant = _permissions("Permissions to grant; each replaces one on the same keys.")
+    revoke = _permissions("Permissions to revoke.")
+    accept = StringListField(default=(), help_text=_ACCEPT_HELP)

@@ -1,0 +1,103 @@
+"""The known clients of a cluster, and which of them authentication would refuse."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from clusters.core.auth.state import AuthState
+from clusters.core.errors import Problem
+from clusters.core.text import Text, say
+from clusters.core.tls.state import TlsMode
+
+_MAX_LISTED = 20
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Clients:
+    """How a cluster's clients connect.
+
+    `names` and `gateway_names` are those of its valid certificates with and without a
+    common name. `panel_user` is the user of the panel's stored credentials, if any.
+    """
+
+    tls: TlsMode
+    names: tuple[str, ...] = ()
+    gateway_names: tuple[str, ...] = ()
+    has_supplied_ca: bool = False
+    panel_user: str = ""
+
+    def without_access(self, state: AuthState) -> tuple[str, ...]:
+        """Return the certificate names that are no user, or one with no permission."""
+        return tuple(name for name in self.names if not state.has_access(name))
+
+
+def enabling_warnings(clients: Clients, state: AuthState) -> Iterator[Problem]:
+    """Yield a warning for each kind of client that enabling would affect."""
+    if refused := clients.without_access(state):
+        yield refused_certificates_warning(refused)
+    if clients.gateway_names:
+        text = say(
+            "Clients with these gateway certificates will be refused until they log "
+            "in with a user and a password: {names}.",
+            names=_join(clients.gateway_names),
+        )
+        yield warning("gateway_needs_password", text)
+    if refused or clients.gateway_names:
+        text = say(
+            "Go clients that are already connected with a password, and whose "
+            "certificate does not name a user, get “permission denied” until they "
+            "restart."
+        )
+        yield warning("go_clients_must_restart", text)
+    if clients.has_supplied_ca:
+        text = say(
+            "The panel does not know certificates that your CA issued elsewhere. They "
+            "will be refused unless their common name is a user with a role."
+        )
+        yield warning("unknown_certificates", text)
+    if clients.tls != TlsMode.ON:
+        text = say(
+            "Every client that connects over http without a user and a password will "
+            "be refused. The panel cannot tell which clients these are."
+        )
+        yield warning("anonymous_clients_refused", text)
+        text = say(
+            "Over http, passwords and tokens travel in clear text. Enable TLS to "
+            "protect them."
+        )
+        yield warning("passwords_in_clear_text", text)
+
+
+def refused_certificates_warning(names: Sequence[str]) -> Problem:
+    text = say(
+        "Clients with these certificates will be refused, because the name is not a "
+        "user or the user has no permissions: {names}.",
+        names=_join(names),
+    )
+    return warning("certificates_refused", text)
+
+
+def no_root_password_warning() -> Problem:
+    text = say(
+        "The user root will have no password, so only this panel can administer the "
+        "cluster and clusters restored from its snapshots. Set a root password to "
+        "keep access without the panel."
+    )
+    return warning("no_root_password", text)
+
+
+def disabling_warning(clients: Clients) -> Problem:
+    text = say("Anyone who can reach the cluster can then read and write every key.")
+    if clients.tls == TlsMode.ON:
+        text = say(
+            "Anyone with a client certificate can then read and write every key."
+        )
+    return warning("disables_authentication", text)
+
+
+def warning(code: str, text: Text) -> Problem:
+    return Problem(field="accept", code=code, text=text, can_accept=True)
+
+
+def _join(names: Sequence[str]) -> str:
+    rest = len(names) - _MAX_LISTED
+    return ", ".join(names[:_MAX_LISTED]) + (f", … (+{rest})" if rest > 0 else "")

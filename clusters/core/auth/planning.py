@@ -1,0 +1,257 @@
+"""Turn a change into calls to etcd, unless it would lock the panel out.
+
+Only missing calls are planned, so repeating an interrupted change completes it.
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+
+from clusters.core.auth.calls import AuthCall, Method, predict
+from clusters.core.auth.change import AuthChange, ChangeKind
+from clusters.core.auth.clients import (
+    Clients,
+    disabling_warning,
+    enabling_warnings,
+    no_root_password_warning,
+    refused_certificates_warning,
+)
+from clusters.core.auth.descriptions import describe_keys
+from clusters.core.auth.permissions import FULL_ACCESS
+from clusters.core.auth.state import ALL_KEYS_ROLE, ROOT, AuthState
+from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.text import Text, say
+
+
+@dataclass(frozen=True, slots=True)
+class Situation:
+    """What a change is planned against.
+
+    `panel_login` is the user to create for the panel when enabling without TLS.
+    """
+
+    state: AuthState
+    clients: Clients
+    panel_login: EtcdLogin | None = None
+
+
+def plan_calls(change: AuthChange, now: Situation) -> tuple[AuthCall, ...]:
+    """Return the calls in order; raise PanelError, also for unaccepted warnings."""
+    calls = tuple(_PLANNERS[change.kind](change, now))
+    found = _warnings(change, now, predict(now.state, *calls))
+    if problems := [problem for problem in found if problem.code not in change.accept]:
+        raise SpecError(problems)
+    return calls
+
+
+def _warnings(
+    change: AuthChange, now: Situation, after: AuthState
+) -> Iterator[Problem]:
+    before, clients = now.state, now.clients
+    if after.enabled and not before.enabled:
+        yield from enabling_warnings(clients, after)
+        if now.panel_login and not change.password and ROOT not in before.users:
+            yield no_root_password_warning()
+    elif before.enabled and not after.enabled:
+        yield disabling_warning(clients)
+    elif after.enabled:
+        refused = clients.without_access(after)
+        if newly := [name for name in refused if before.has_access(name)]:
+            yield refused_certificates_warning(newly)
+
+
+def _enable(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    state = now.state
+    if state.enabled:
+        return
+    if ROOT not in state.roles:
+        yield AuthCall(Method.ADD_ROLE, role=ROOT)
+    if change.password or ROOT not in state.users:
+        yield from _recreate_admin(state, ROOT, change.password or "")
+    elif ROOT not in state.users[ROOT]:
+        yield AuthCall(Method.GRANT_ROLE, ROOT, ROOT)
+    if login := now.panel_login:
+        yield from _recreate_admin(state, login.user, login.password)
+    if change.create_users:
+        yield from _admit_certificates(now)
+    yield AuthCall(Method.ENABLE)
+
+
+def _recreate_admin(state: AuthState, user: str, password: str) -> Iterator[AuthCall]:
+    """Replace the user: one that was added without a password ignores a new one."""
+    if user in state.users:
+        yield AuthCall(Method.DELETE_USER, user)
+    yield AuthCall(Method.ADD_USER, user, password=password)
+    yield AuthCall(Method.GRANT_ROLE, user, ROOT)
+
+
+def _admit_certificates(now: Situation) -> Iterator[AuthCall]:
+    state, role = now.state, ALL_KEYS_ROLE
+    if not (names := now.clients.without_access(state)):
+        return
+    if role not in state.roles:
+        yield AuthCall(Method.ADD_ROLE, role=role)
+    if not state.roles.get(role):
+        yield AuthCall(Method.GRANT_PERMISSION, role=role, permission=FULL_ACCESS)
+    elif FULL_ACCESS not in state.roles[role]:
+        text = say(
+            "The role {role} exists with other permissions. Remove it, or add the "
+            "users yourself.",
+            role=role,
+        )
+        raise _invalid("create_users", "role_exists", text)
+    for name in names:
+        if name not in state.users:
+            yield AuthCall(Method.ADD_USER, name)
+        yield AuthCall(Method.GRANT_ROLE, name, role)
+
+
+def _disable(_change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    if now.state.enabled:
+        yield AuthCall(Method.DISABLE)
+
+
+def _add_user(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    if change.name in now.state.users:
+        text = say("The user {name} already exists.", name=change.name)
+        raise _invalid("name", "user_exists", text)
+    yield AuthCall(Method.ADD_USER, change.name, password=change.password or "")
+    yield from _grant_roles(change, now.state)
+
+
+def _change_user(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    user, granted = change.name, _roles_of(now.state, change.name)
+    if ROOT in change.revoke_roles:
+        _refuse_if_needed(user, now.clients)
+    if change.password:
+        if user == now.clients.panel_user:
+            raise _panel_user_error(user)
+        yield AuthCall(Method.CHANGE_PASSWORD, user, password=change.password)
+    yield from _grant_roles(change, now.state)
+    for role in dict.fromkeys(change.revoke_roles):
+        if role in granted:
+            yield AuthCall(Method.REVOKE_ROLE, user, role)
+        elif role not in now.state.roles:
+            raise _invalid("roles", "no_such_role", _no_such_role(role))
+
+
+def _grant_roles(change: AuthChange, state: AuthState) -> Iterator[AuthCall]:
+    for role in dict.fromkeys(change.grant_roles):
+        if role != ROOT and role not in state.roles:
+            raise _invalid("roles", "no_such_role", _no_such_role(role))
+        if role not in state.users.get(change.name, ()):
+            yield AuthCall(Method.GRANT_ROLE, change.name, role)
+
+
+def _remove_user(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    _roles_of(now.state, change.name)
+    _refuse_if_needed(change.name, now.clients)
+    yield AuthCall(Method.DELETE_USER, change.name)
+
+
+def _add_role(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    if change.name in now.state.roles:
+        text = say("The role {name} already exists.", name=change.name)
+        raise _invalid("name", "role_exists", text)
+    added = AuthCall(Method.ADD_ROLE, role=change.name)
+    yield added
+    if change.grant:
+        after = Situation(predict(now.state, added), now.clients)
+        yield from _change_role(change, after)
+
+
+def _change_role(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    role = change.name
+    _require_ordinary_role(now.state, role)
+    held = now.state.roles[role]
+    ranges = [permission.keys for permission in held]
+    for permission in {p.keys: p for p in change.grant}.values():
+        keys = permission.keys
+        if permission in held and ranges.count(keys) == 1:
+            continue
+        # etcd updates only the first permission with this key, and may otherwise add a
+        # second one for the range, which leaves the old access in force.
+        if keys in ranges and sum(other.key == keys.key for other in ranges) > 1:
+            yield AuthCall(Method.REVOKE_PERMISSION, role=role, permission=permission)
+        yield AuthCall(Method.GRANT_PERMISSION, role=role, permission=permission)
+        ranges.append(keys)
+    for permission in {p.keys: p for p in change.revoke}.values():
+        if permission.keys not in ranges:
+            text = say(
+                "The role has no permission on exactly {keys}.",
+                keys=describe_keys(permission.keys),
+            )
+            raise _invalid("key", "no_such_permission", text)
+        yield AuthCall(Method.REVOKE_PERMISSION, role=role, permission=permission)
+
+
+def _remove_role(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+    _require_ordinary_role(now.state, change.name)
+    yield AuthCall(Method.DELETE_ROLE, role=change.name)
+
+
+def _roles_of(state: AuthState, user: str) -> tuple[str, ...]:
+    if user not in state.users:
+        raise no_such_user_error(user)
+    return state.users[user]
+
+
+def no_such_user_error(user: str) -> NotFoundError:
+    text = say("etcd has no user named {name}.", name=user)
+    return NotFoundError(text, code="no_such_etcd_user")
+
+
+def no_such_role_error(role: str) -> NotFoundError:
+    return NotFoundError(_no_such_role(role), code="no_such_role")
+
+
+def _no_such_role(role: str) -> Text:
+    return say("etcd has no role named {name}.", name=role)
+
+
+def _require_ordinary_role(state: AuthState, role: str) -> None:
+    if role == ROOT:
+        text = say("The role root allows everything. It cannot be changed or removed.")
+        raise ConflictError(text, code="needed_by_panel")
+    if role not in state.roles:
+        raise no_such_role_error(role)
+
+
+def _refuse_if_needed(user: str, clients: Clients) -> None:
+    if user == ROOT:
+        text = say("etcd and the panel need the user root with the role root.")
+        raise ConflictError(text, code="needed_by_panel")
+    if user == clients.panel_user:
+        raise _panel_user_error(user)
+
+
+def _panel_user_error(user: str) -> ConflictError:
+    return ConflictError(
+        say(
+            "The panel logs in as {user}, so this change would lock it out.",
+            user=user,
+        ),
+        code="needed_by_panel",
+        advice=say(
+            "Set other etcd credentials for the panel first. With TLS, you can remove "
+            "its credentials instead."
+        ),
+    )
+
+
+def _invalid(field: str, code: str, text: Text) -> SpecError:
+    return SpecError([Problem(field=field, code=code, text=text)])
+
+
+_PLANNERS: Mapping[
+    ChangeKind, Callable[[AuthChange, Situation], Iterable[AuthCall]]
+] = {
+    ChangeKind.ENABLE: _enable,
+    ChangeKind.DISABLE: _disable,
+    ChangeKind.ADD_USER: _add_user,
+    ChangeKind.CHANGE_USER: _change_user,
+    ChangeKind.REMOVE_USER: _remove_user,
+    ChangeKind.ADD_ROLE: _add_role,
+    ChangeKind.CHANGE_ROLE: _change_role,
+    ChangeKind.REMOVE_ROLE: _remove_role,
+}

@@ -1,0 +1,137 @@
+"""Carry out one request about authentication, on the state that etcd reports now."""
+
+import secrets
+
+from django.db import transaction
+from django.utils import timezone
+
+from clusters.core.auth.calls import AuthCall, Method, predict
+from clusters.core.auth.change import AuthChange, ChangeKind
+from clusters.core.auth.descriptions import describe_call
+from clusters.core.auth.planning import Situation, plan_calls
+from clusters.core.auth.state import PANEL_USER, AuthState
+from clusters.core.errors import (
+    BackendError,
+    ConflictError,
+    Problem,
+    SpecError,
+    Unavailable,
+)
+from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.text import say
+from clusters.engine.auth.members import connect_to_serving_member
+from clusters.etcd.auth_store import AuthStore
+from clusters.models import AuthEvent, AuthObservation, Cluster, LoginTrial
+from clusters.models.auth import blocking_operation, known_clients, unconfirmed_error
+from clusters.models.credentials import LoginLostError, encrypt_login
+
+_PASSWORD_BYTES = 32
+
+
+def answer(request: LoginTrial) -> AuthState:
+    """Make the requested change, if any, and return the resulting state."""
+    cluster = request.cluster
+    password = request.login.password if request.sealed_login else None
+    change = AuthChange.from_json(request.change, password)
+    store = _open_store(cluster)
+    state = _observe(cluster, store)
+    if change.kind == ChangeKind.READ:
+        return state
+    needs_login = change.kind == ChangeKind.ENABLE and not state.enabled
+    has_tls = cluster.to_spec().tls.has_certificates
+    login = _panel_login(cluster) if needs_login and not has_tls else None
+    calls = plan_calls(change, Situation(state, known_clients(cluster), login))
+    if login is not None:
+        # Before any call: whenever this worker dies, the panel has the password.
+        with transaction.atomic():
+            _require_current(request, change)
+            rows = Cluster.objects.filter(pk=cluster.pk)
+            rows.update(sealed_login=encrypt_login(login))
+        store = _open_store(cluster)
+    for call in calls:
+        _require_current(request, change)
+        _apply(request, store, call)
+        state = predict(state, call)
+        _store_state(cluster, state)
+        _verify_password(store, state, call)
+    return state
+
+
+def _open_store(cluster: Cluster) -> AuthStore:
+    connection, member = connect_to_serving_member(cluster.to_spec(), as_panel=True)
+    return connection.auth_store(member)
+
+
+def _observe(cluster: Cluster, store: AuthStore) -> AuthState:
+    state = store.read()
+    _store_state(cluster, state)
+    return state
+
+
+def _store_state(cluster: Cluster, state: AuthState) -> None:
+    values = {"state": state.as_json(), "seen_at": timezone.now()}
+    with transaction.atomic():
+        # The lock keeps a delete from removing the cluster in between.
+        if Cluster.objects.filter(pk=cluster.pk).select_for_update().first():
+            AuthObservation.objects.update_or_create(cluster=cluster, defaults=values)
+
+
+def _panel_login(cluster: Cluster) -> EtcdLogin:
+    """Return the panel's own user, with the password that earlier snapshots have."""
+    try:
+        stored = cluster.login
+    except LoginLostError:
+        stored = None
+    if stored is not None and stored.user == PANEL_USER:
+        return stored
+    password = secrets.token_urlsafe(_PASSWORD_BYTES)
+    return EtcdLogin(user=PANEL_USER, password=password, is_generated=True)
+
+
+def _require_current(request: LoginTrial, change: AuthChange) -> None:
+    """Stop if the requester has given up, or an operation such as a restore began."""
+    if not request.is_still_running():
+        raise unconfirmed_error()
+    if operation := blocking_operation(request.cluster, change.kind):
+        raise ConflictError(
+            say(
+                "The change was stopped, because {who} started {kind} of {cluster}.",
+                who=operation.actor_name,
+                kind=operation.kind,
+                cluster=operation.cluster_name,
+            ),
+            code="operation_running",
+            advice=say("Wait for that operation to finish, or cancel it."),
+            extra={"operation": str(operation.pk), "kind": operation.kind},
+        )
+
+
+def _apply(request: LoginTrial, store: AuthStore, call: AuthCall) -> None:
+    event = AuthEvent.objects.create(
+        cluster=request.cluster,
+        text=describe_call(call).as_json(),
+        actor_name=request.change["actor_name"],
+        via=request.change["via"],
+    )
+    events = AuthEvent.objects.filter(pk=event.pk)
+    try:
+        store.apply(call)
+    except Unavailable as error:
+        raise unconfirmed_error() from error
+    except BackendError:
+        events.delete()
+        raise
+    events.update(is_confirmed=True)
+
+
+def _verify_password(store: AuthStore, state: AuthState, call: AuthCall) -> None:
+    """Raise if etcd ignored a new password, as it does for a user without one."""
+    if call.method != Method.CHANGE_PASSWORD or not state.enabled:
+        return
+    if not store.accepts(EtcdLogin(user=call.user, password=call.password)):
+        text = say(
+            "{user} was added without a password, and etcd cannot give it one. Add "
+            "another user with a password instead.",
+            user=call.user,
+        )
+        raise SpecError([Problem(field="password", code="certificate_only", text=text)])

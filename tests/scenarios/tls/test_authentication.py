@@ -1,0 +1,167 @@
+"""Authentication, users and roles through a real panel, with etcdctl as the client."""
+
+import json
+from functools import partial
+
+import pytest
+
+from tests import dependencies
+from tests.continuous_writer import ContinuousWriter
+from tests.etcd_auth import add_user, disable_auth, enable_auth
+from tests.scenarios.panels import ports
+from tests.tls_clients import etcdctl, issue
+from tests.up.panels import until
+
+VERSIONS = {"3.4": "3.4.23", "3.5": "3.5.36", "3.6": "3.6.17", "3.7": "3.7.4"}
+ROOT_LOGIN = "--user=root:secret of root"
+each_line = pytest.mark.parametrize("line", VERSIONS)
+one_line = pytest.mark.sampled(one_of=["line"])
+
+
+def create(panel, name, line, size, **fields):
+    """Create a cluster of processes and return its client URLs."""
+    dependencies.etcd_dir(line)
+    wanted = {"size": size, "version": VERSIONS[line], **ports(size), **fields}
+    panel.succeeded(panel.create(name, "local", **wanted))
+    return [member["client_urls"][0] for member in panel.started(name)]
+
+
+def warnings_of(panel, method, path, body=None):
+    status, answer = panel.ask(method, path, body)
+    assert status == 400, answer
+    return {found["code"]: found["message"] for found in answer["errors"]["accept"]}
+
+
+def refusal(panel, method, path, body=None):
+    status, answer = panel.ask(method, path, body)
+    return status, answer["code"]
+
+
+def is_denied(done):
+    return done.returncode != 0 and "permission denied" in done.stderr
+
+
+def succeeds(done):
+    assert done.returncode == 0, done.stderr
+    return done.stdout
+
+
+def await_note(panel, name, words):
+    def has_note():
+        return words in json.dumps(panel.get(f"/clusters/{name}/"))
+
+    until(has_note, explain=lambda: panel.get(f"/clusters/{name}/"))
+
+
+def take_snapshot(panel, name):
+    status, answer = panel.ask("POST", f"/clusters/{name}/snapshots/", {})
+    assert status == 202, answer
+    panel.succeeded(answer["operation"])
+    return panel.get(f"/clusters/{name}/snapshots/")["results"][0]["id"]
+
+
+@one_line
+@each_line
+def test_certificate_holders_keep_writing_while_it_is_enabled(embedded, name, line):
+    urls, base = create(embedded, name, line, 3, tls=True), f"/clusters/{name}"
+    app, other = issue(embedded, name, "app"), issue(embedded, name, "other")
+    gateway = issue(embedded, name, "patroni", for_gateway=True)
+    add_user(embedded, name, "app", prefix="key-")
+    found = warnings_of(embedded, "POST", f"{base}/enable-auth/", {})
+    assert found.pop("certificates_refused").endswith(": other.")
+    assert set(found) == {"gateway_needs_password", "go_clients_must_restart"}
+    assert embedded.get(f"{base}/auth/")["enabled"] is False
+
+    with ContinuousWriter(urls, app.trust).going_on() as writer:
+        until(lambda: writer.kept)
+        assert enable_auth(embedded, name)["certificates_without_access"] == []
+        before = len(writer.kept)
+        until(lambda: len(writer.kept) > before + 3)
+    assert "etcdserver" not in writer.last_error
+    assert is_denied(etcdctl(line, urls, app, "put", "elsewhere", "1"))
+    stored = succeeds(etcdctl(line, urls, other, "get", "key-", "--prefix"))
+    assert set(writer.kept) <= set(stored.split())
+    assert etcdctl(line, urls, gateway, "get", "key-1").returncode != 0
+    for user in ("root", "other"):  # neither has the empty password
+        login = (f"--user={user}:",)
+        assert etcdctl(line, urls, gateway, *login, "get", "key-1").returncode != 0
+    add_user(embedded, name, "patroni", "first", prefix="/service/")
+    succeeds(etcdctl(line, urls, gateway, "--user=patroni:first", "get", "/service/a"))
+    await_note(embedded, name, "The panel uses its own certificate.")
+    assert embedded.get(f"{base}/credentials/")["user"] == ""
+
+    users = f"{base}/auth/users"
+    assert refusal(embedded, "PATCH", f"{users}/app/", {"password": "x"}) == (
+        400,
+        "certificate_only",
+    )
+    assert "certificates_refused" in warnings_of(embedded, "DELETE", f"{users}/other/")
+    path = f"{users}/other/?accept=certificates_refused"
+    assert embedded.ask("DELETE", path)[0] == 204
+    assert is_denied(etcdctl(line, urls, other, "get", "key-1"))
+    assert disable_auth(embedded, name)["enabled"] is False
+    succeeds(etcdctl(line, urls, other, "get", "key-1"))
+
+
+@one_line
+@each_line
+def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
+    urls, base = create(embedded, name, line, 1), f"/clusters/{name}"
+    run, users = partial(etcdctl, line, urls, None), f"{base}/auth/users"
+    assert set(warnings_of(embedded, "POST", f"{base}/enable-auth/", {})) == {
+        "anonymous_clients_refused",
+        "passwords_in_clear_text",
+        "no_root_password",
+    }
+    enable_auth(embedded, name, root_password="secret of root")
+    assert "user name is empty" in run("put", "a", "1").stderr
+    assert embedded.get(f"{base}/credentials/")["user"] == "etcdpanel"
+    for method, path, body in (
+        ("DELETE", f"{users}/etcdpanel/", None),
+        ("PATCH", f"{users}/etcdpanel/", {"password": "x"}),
+        ("PATCH", f"{users}/root/", {"revoke": ["root"]}),
+        ("DELETE", f"{base}/credentials/", None),
+    ):
+        assert refusal(embedded, method, path, body) == (409, "needed_by_panel")
+
+    add_user(embedded, name, "team/app", "first", prefix="/app/")
+    assert embedded.ask("PATCH", f"{users}/team/app/", {"password": "密码"})[0] == 200
+    assert run("--user=team/app:first", "put", "/app/a", "1").returncode != 0
+    succeeds(run("--user=team/app:密码", "put", "/app/a", "1"))
+    check_permissions(embedded, f"{base}/auth/roles/team/app/", run)
+
+    snapshot = take_snapshot(embedded, name)
+    disable_auth(embedded, name)
+    succeeds(run("user", "delete", "team/app"))
+    assert "team/app" not in [
+        user["name"] for user in enable_auth(embedded, name)["users"]
+    ]
+    body = {"in_place": True, "confirm": name}
+    status, answer = embedded.ask("POST", f"/snapshots/{snapshot}/restore/", body)
+    assert status == 202, answer
+    embedded.succeeded(answer["operation"])
+    assert embedded.get(f"{users}/team/app/")["roles"] == ["team/app"]
+    assert embedded.ask("DELETE", f"{users}/team/app/")[0] == 204
+    assert succeeds(run(ROOT_LOGIN, "user", "list")).split() == ["etcdpanel", "root"]
+
+
+def check_permissions(panel, role, run):
+    """Permissions from etcdctl are shown exactly, and can be narrowed and revoked."""
+    grant = (ROOT_LOGIN, "role", "grant-permission", "team/app")
+    succeeds(run(*grant, "readwrite", "/app/", "/b"))
+    succeeds(run(*grant, "write", "\udcff\\\n"))
+    succeeds(run(*grant, "read", "z", "--from-key"))
+    shown = panel.get(role)["permissions"]
+    assert {(p["scope"], p["key"], p["range_end"], p["access"]) for p in shown} == {
+        ("prefix", "/app/", "/app0", "readwrite"),
+        ("range", "/app/", "/b", "readwrite"),
+        ("key", r"\xff\\\x0a", "", "write"),
+        ("from_key", "z", r"\x00", "read"),
+    }
+    ranges = [{"key": p["key"], "range_end": p["range_end"]} for p in shown]
+    narrowed = [keys | {"access": "read"} for keys in ranges]
+    assert panel.ask("PATCH", role, {"grant": narrowed})[0] == 200
+    assert [p["access"] for p in panel.get(role)["permissions"]] == ["read"] * 4
+    assert is_denied(run("--user=team/app:密码", "put", "/app/a", "2"))
+    assert panel.ask("PATCH", role, {"revoke": ranges})[0] == 200
+    assert panel.get(role)["permissions"] == []
