@@ -32,6 +32,7 @@ class ProvisioningCommand(OperationStartCommand):
         page = queries.cluster_page(progress.cluster)
         return {
             "endpoints": page.endpoints,
+            "client_urls": page.client_urls,
             "members": [asdict(member) for member in page.members],
         }
 

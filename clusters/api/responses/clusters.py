@@ -286,6 +286,9 @@ class ClusterAnswer(ClusterRowAnswer):
         many=True, help_text="Empty while the cluster is not known to have a quorum."
     )
     endpoints = ListField(child=CharField())
+    client_urls = ListField(
+        child=CharField(), help_text="The endpoints as URLs, with http or https."
+    )
     etcdctl = CharField(help_text="An etcdctl command that works on the host.")
     loopback_hosts = ListField(
         child=CharField(),
