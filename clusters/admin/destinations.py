@@ -1,4 +1,6 @@
-"""Backup destination admin: view their status and trigger a sync."""
+"""Backup destination admin: view their status, sync and approve them."""
+
+from functools import partial
 
 from django.contrib import admin
 from django.db.models import QuerySet
@@ -16,12 +18,15 @@ from clusters.models import Place
 class DestinationAdmin(ReadOnlyAdmin):
     """Read-only admin; destinations are added and removed in the web UI."""
 
-    list_display = ("name", "address", "is_encrypted", "looked_at", "why")
-    fields = (
-        *("name", "address", "is_encrypted", "looked_at", "why", "todo"),
-        *("created_by", "created_at"),
+    list_display = (
+        *("name", "address", "is_encrypted", "approved_for_keys"),
+        *("looked_at", "why"),
     )
-    actions = ("look",)
+    fields = (
+        *("name", "address", "is_encrypted", "approved_for_keys"),
+        *("looked_at", "why", "todo", "created_by", "created_at"),
+    )
+    actions = ("look", "approve", "withdraw")
 
     def has_look_permission(self, request: HttpRequest) -> bool:
         return request.user.has_perm("clusters.change_place")
@@ -34,6 +39,17 @@ class DestinationAdmin(ReadOnlyAdmin):
 
         apply_to_each(request, queryset, apply)
 
+    def has_approve_permission(self, request: HttpRequest) -> bool:
+        return bool(getattr(request.user, "is_superuser", False))
+
+    @admin.action(permissions=["approve"], description=_("Approve for CA keys"))
+    def approve(self, request: HttpRequest, queryset: QuerySet[Place]) -> None:
+        apply_to_each(request, queryset, partial(_approve, request, approved=True))
+
+    @admin.action(permissions=["approve"], description=_("Withdraw approval"))
+    def withdraw(self, request: HttpRequest, queryset: QuerySet[Place]) -> None:
+        apply_to_each(request, queryset, partial(_approve, request, approved=False))
+
     @admin.display(description=_("address"))
     def address(self, destination: Place) -> str:
         return destination.address.address
@@ -45,3 +61,8 @@ class DestinationAdmin(ReadOnlyAdmin):
     @admin.display(description=_("what to do"))
     def todo(self, destination: Place) -> str:
         return format_stored_text(destination.cure)
+
+
+def _approve(request: HttpRequest, destination: Place, *, approved: bool) -> str:
+    actions.approve_destination(get_actor(request), destination.name, approved=approved)
+    return gettext("Checking the destination %s.") % destination

@@ -106,6 +106,11 @@ _ROUTES = [
         name="place",
     ),
     path(
+        "destinations/<str:name>/key-approval/",
+        destinations.KeyApproval.as_view(),
+        name="place_approval",
+    ),
+    path(
         "destinations/<str:name>/check/",
         destinations.SyncDestination.as_view(),
         name="look_at_place",

@@ -38,7 +38,7 @@ class SnapshotContents:
     """A summary of a snapshot.
 
     `version` is its cluster's version, such as 3.5.0, or empty if none is recorded.
-    `members` are the member names.
+    `members` are the member names. With `has_tls`, they serve clients over https.
     """
 
     revision: int
@@ -48,6 +48,7 @@ class SnapshotContents:
     members: tuple[str, ...]
     authentication: bool
     raft_term: int
+    has_tls: bool = False
 
 
 def read_contents(path: Path) -> SnapshotContents:
@@ -82,6 +83,7 @@ def _contents(database: Database) -> SnapshotContents:
         members=tuple(filter(None, map(_member_name, members.values()))),
         authentication=auth.get(b"authEnabled") == b"\x01",
         raft_term=_read_int(meta, b"term"),
+        has_tls=any(map(_serves_https, members.values())),
     )
 
 
@@ -108,6 +110,11 @@ def _member_name(member: bytes) -> str:
     except (ValueError, AttributeError, RecursionError) as error:
         raise DamagedDatabaseError from error
     return str(name)[:_MAX_NAME_LENGTH]
+
+
+def _serves_https(member: bytes) -> bool:
+    urls = json.loads(member).get("clientURLs")
+    return isinstance(urls, list) and any(str(u).startswith("https://") for u in urls)
 
 
 def _scan_history(database: Database, bucket: int) -> tuple[int, int]:

@@ -2,7 +2,8 @@
 
 The layout matches the panel's own folder: CLUSTER-UUID/TIME-rREVISION.db and .json,
 with `.age` appended if encrypted. `etcdpanel.json` marks the location as a destination.
-The manifest is written last, so a copy without one is unfinished.
+The manifest is written last, so a copy without one is unfinished. A cluster's TLS keys
+are in CLUSTER-UUID/tls-keys.age, which exists only in encrypted form.
 """
 
 import json
@@ -45,6 +46,9 @@ _DATA_SUFFIX, _MANIFEST_SUFFIX, _ENCRYPTED_SUFFIX = ".db", ".json", ".age"
 _MIN_PART_BYTES, _MAX_PARTS = 5 << 20, 9_900
 _READ_BYTES = 1 << 20
 _MAX_MANIFEST_BYTES = 1 << 20
+_TLS_KEYS_FILE = "tls-keys.age"
+# Enough for the records of about 50,000 client certificates.
+_MAX_TLS_KEYS_BYTES = 64 << 20
 _ABANDONED_AFTER = timedelta(days=1)
 # Matches only names that the panel creates; other files on the disk or bucket are not
 # its own. In a folder, the client writes to NAME#1 and then renames the file.
@@ -231,11 +235,38 @@ class SnapshotDestination:
     def remove(self, key: str) -> None:
         """Delete a copy if it exists; the manifest goes first to unlist it."""
         for suffix in (_MANIFEST_SUFFIX, _DATA_SUFFIX):
-            with (
-                translate_store_errors(),
-                suppress(obstore_errors.NotFoundError, FileNotFoundError),
-            ):
-                obstore.delete(self._store, f"{key}{self._suffix(suffix)}")
+            self._delete(f"{key}{self._suffix(suffix)}")
+
+    def key_file_times(self) -> dict[str, datetime]:
+        """Map each cluster UUID that has a TLS key file to its modification time."""
+        if not self._identity:
+            return {}
+        return {
+            name.partition("/")[0]: modified
+            for name, modified in self._list_files().items()
+            if KEY.fullmatch(name) and name.endswith(f"/{_TLS_KEYS_FILE}")
+        }
+
+    def read_keys(self, cluster_uuid: str) -> dict[str, Any]:
+        """Return the JSON of a TLS key file, or {} if it is missing or damaged."""
+        return self._read_json(f"{cluster_uuid}/{_TLS_KEYS_FILE}", _MAX_TLS_KEYS_BYTES)
+
+    def save_keys(self, cluster_uuid: str, content: dict[str, Any]) -> None:
+        """Replace a cluster's TLS key file; refuse unless it will be encrypted."""
+        if not self._identity:
+            text = say("The copies at this destination are not encrypted.")
+            raise BackendError(text, code="place_open")
+        self._write_json(f"{cluster_uuid}/{_TLS_KEYS_FILE}", content)
+
+    def remove_keys(self, cluster_uuid: str) -> None:
+        self._delete(f"{cluster_uuid}/{_TLS_KEYS_FILE}")
+
+    def _delete(self, name: str) -> None:
+        with (
+            translate_store_errors(),
+            suppress(obstore_errors.NotFoundError, FileNotFoundError),
+        ):
+            obstore.delete(self._store, name)
 
     def _list_files(self) -> dict[str, datetime]:
         """Map each file name to its modification time."""
@@ -251,7 +282,11 @@ class SnapshotDestination:
 
     def _read_manifest(self, key: str) -> dict[str, Any]:
         """Return a manifest's JSON, or {} if it is missing or damaged."""
-        found = self._read_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}")
+        name = f"{key}{self._suffix(_MANIFEST_SUFFIX)}"
+        return self._read_json(name, _MAX_MANIFEST_BYTES)
+
+    def _read_json(self, name: str, limit: int) -> dict[str, Any]:
+        found = self._read_small(name, limit)
         if found is None:
             return {}
         with suppress(ValueError, BackendError):
@@ -265,8 +300,11 @@ class SnapshotDestination:
         return {}
 
     def _write_manifest(self, key: str, content: dict[str, Any]) -> None:
+        self._write_json(f"{key}{self._suffix(_MANIFEST_SUFFIX)}", content)
+
+    def _write_json(self, name: str, content: dict[str, Any]) -> None:
         chunks = self._encrypt_if_enabled([json.dumps(content, indent=2).encode()])
-        self._write_small(f"{key}{self._suffix(_MANIFEST_SUFFIX)}", b"".join(chunks))
+        self._write_small(name, b"".join(chunks))
 
     def _encrypt_if_enabled(self, chunks: Iterable[bytes]) -> Iterable[bytes]:
         return encrypt_stream(chunks, self._identity) if self._identity else chunks
@@ -292,13 +330,13 @@ class SnapshotDestination:
             raise BackendError(text, code="place_key_missing")
         return unlock_identity(locked, passphrase)
 
-    def _read_small(self, name: str) -> bytes | None:
+    def _read_small(self, name: str, limit: int = _MAX_MANIFEST_BYTES) -> bytes | None:
         with translate_store_errors():
             try:
                 found = obstore.get(self._store, name)
             except (obstore_errors.NotFoundError, FileNotFoundError):
                 return None
-            if found.meta["size"] > _MAX_MANIFEST_BYTES:
+            if found.meta["size"] > limit:
                 return None
             return bytes(found.bytes())
 

@@ -90,6 +90,8 @@ class ClusterRequest:
     preferred_ports: tuple[tuple[int, int], ...] = ()
     # Continue above the revisions of the snapshot's deleted cluster.
     raise_revision: bool = False
+    # Use the CAs of the snapshot's cluster, from a backup destination.
+    keeps_cas: bool = False
     tls: bool = False
     server_names: tuple[str, ...] = ()
     ca_certificate: str = field(default="", repr=False)
@@ -109,6 +111,7 @@ class ClusterRequest:
             "labels",
             "snapshot",
             "raise_revision",
+            "keeps_cas",
             "tls",
             "server_names",
             "ca_certificate",

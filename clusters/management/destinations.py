@@ -11,6 +11,7 @@ from clusters import queries
 from clusters.management.stores import usable_label
 from clusters.management.tables import format_table
 from clusters.queries import DestinationRow
+from clusters.queries.backups.destinations import clusters_without_key_copy
 
 SYNC_TIMEOUT_SECONDS = 60.0
 _POLL_SECONDS = 0.2
@@ -51,6 +52,19 @@ def disk_warnings(destinations: Sequence[DestinationRow]) -> list[str]:
         for destination in destinations
         if destination.on_panel_disk
     ]
+
+
+def key_notes(destinations: Sequence[DestinationRow]) -> list[str]:
+    """Name the destinations approved for CA keys, and the clusters without a copy."""
+    approved = _("%(name)s is approved for CA keys. Clusters with keys: %(count)s.")
+    lines = [
+        approved % {"name": destination.name, "count": destination.key_copies}
+        for destination in destinations
+        if destination.approved_for_keys
+    ]
+    if names := ", ".join(clusters_without_key_copy()):
+        lines.append(_("No destination has the current CA keys of: %s.") % names)
+    return lines
 
 
 def wait_for_sync(name: str) -> DestinationRow:

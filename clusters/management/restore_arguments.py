@@ -1,6 +1,6 @@
 """Command-line arguments for restore, undo and recovery."""
 
-from argparse import Namespace
+from argparse import BooleanOptionalAction, Namespace
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -39,6 +39,21 @@ def add_settings_arguments(parser: CommandParser) -> None:
         metavar="KEY=VALUE",
         help=_("an etcd option to change; KEY= removes it (repeatable)"),
     )
+    group.add_argument(
+        "--tls",
+        action=BooleanOptionalAction,
+        help=_("use TLS (default: if the old cluster did)"),
+    )
+    group.add_argument(
+        "--new-cas",
+        action="store_true",
+        help=_("create new CAs even if a destination has the old ones"),
+    )
+    group.add_argument(
+        "--dry-run",
+        action="store_true",
+        help=_("show the new cluster and its CAs, and create nothing"),
+    )
 
 
 def parse_restore_settings(args: Namespace) -> RestoreSettings:
@@ -46,6 +61,8 @@ def parse_restore_settings(args: Namespace) -> RestoreSettings:
     return RestoreSettings(
         version=args.version,
         size=args.size,
+        tls=args.tls,
+        new_cas=args.new_cas,
         client_ports=args.client_port,
         peer_ports=args.peer_port,
         options={name: None if value == "" else value for name, value in options},

@@ -143,6 +143,11 @@ urlpatterns = [
     path("destinations/", destinations.destination_list, name="places"),
     path("destinations/new/", destinations.add, name="place_new"),
     path("destinations/<slug:name>/key/", destinations.change_key, name="place_key"),
+    path(
+        "destinations/<slug:name>/key-approval/",
+        destinations.approval,
+        name="place_approval",
+    ),
     path("destinations/<slug:name>/check/", destinations.sync, name="place_look"),
     path("destinations/<slug:name>/remove/", destinations.remove, name="place_remove"),
     path("clusters/<slug:name>/undo-restore/", restore.undo, name="undo_restore"),

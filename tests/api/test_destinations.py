@@ -76,3 +76,21 @@ def test_remote_only_snapshot_can_be_fetched(api, offsite, settings, tmp_path):
         *(False, True),
         ["offsite"],
     )
+
+
+def test_only_an_admin_decides_about_a_destination_for_keys(api, offsite, user):
+    path = "/destinations/offsite/"
+    assert (
+        api.send("PUT", f"{path}key-approval/", {"approved": True}).status_code == 403
+    )
+    user.is_superuser = True
+    user.save()
+    assert api.send("PUT", f"{path}key-approval/", {}).status_code == 400
+    approved = api.send("PUT", f"{path}key-approval/", {"approved": True})
+    assert approved.json()["approved_for_keys"] is True
+
+    user.is_superuser = False
+    user.save()
+    assert api.send("PATCH", path, KEY).status_code == 403
+    assert api.send("DELETE", f"{path}?confirm=offsite").status_code == 403
+    assert Place.objects.get().secrets.access_key == "id"

@@ -49,3 +49,12 @@ def test_snapshot_folder_cannot_be_a_destination(
     done = manage("add_place", "inner", str(tmp_path / folder))
     assert (done.code, Place.objects.count()) == (2, 0)
     assert "own snapshot folder" in done.err
+
+
+def test_destination_is_approved_for_keys_only_if_encrypted(manage, db):
+    Place.objects.create(name="nas", where={"address": "/mnt/nas"})
+    assert manage("approve_destination", "nas").code == 2
+    Place.objects.update(is_encrypted=True)
+    assert "nas is approved for CA keys" in manage("approve_destination", "nas").out
+    withdrawn = manage("approve_destination", "nas", "--withdraw", "--json").json()
+    assert withdrawn["approved_for_keys"] is False

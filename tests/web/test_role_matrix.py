@@ -147,6 +147,7 @@ MATRIX = {
     "destinations/new/": FORM,
     "destinations/<slug:name>/key/": FORM,
     "destinations/<slug:name>/check/": {"post": VIEWER},
+    "destinations/<slug:name>/key-approval/": USERS,
     "destinations/<slug:name>/remove/": FORM,
     "clusters/<slug:name>/undo-restore/": FORM,
     "clusters/<slug:name>/recover/": FORM,
@@ -258,6 +259,7 @@ MATRIX = {
         "patch": Probe(OPERATOR, {"access_key": "a", "secret_key": "a"}),
         "delete": Probe(OPERATOR, query="?confirm=a"),
     },
+    "api/v1/destinations/<str:name>/key-approval/": {"put": ADMIN},
     "api/v1/places/<str:name>/look/": {"post": VIEWER},
     "api/v1/clusters/<str:name>/undo-restore/": {
         "post": Probe(OPERATOR, {"confirm": "a"})

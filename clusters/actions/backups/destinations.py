@@ -17,7 +17,7 @@ from clusters.core.backups.destinations import (
     key_problems,
 )
 from clusters.core.backups.manifest import FOLDER
-from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.errors import NotFoundError, PanelError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Place, Snapshot
 from clusters.models.encryption import DecryptionError
@@ -68,8 +68,7 @@ def _reject_snapshot_folder(request: DestinationRequest) -> None:
 
 def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Place:
     """Replace the access key of a bucket, e.g. after it has expired."""
-    authorize(actor)
-    destination = find_destination(name)
+    destination = _find_to_change(actor, name)
     try:
         known = destination.secrets
     except DecryptionError as error:
@@ -89,6 +88,46 @@ def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Pla
     return _sync_now(destination)
 
 
+def approve_destination(actor: Actor, name: str, *, approved: bool = True) -> Place:
+    """Allow an encrypted destination to store CA keys, or have them deleted there."""
+    authorize_key_approval(actor)
+    with transaction.atomic():
+        destination = find_destination(name)
+        if approved and not destination.is_encrypted:
+            text = say(
+                "{name} is not encrypted, so it cannot store CA keys. Add a "
+                "destination with a passphrase.",
+                name=destination.name,
+            )
+            problem = Problem(field="approved", code="not_encrypted", text=text)
+            raise SpecError([problem])
+        Place.objects.filter(pk=destination.pk).update(approved_for_keys=approved)
+        own = destination.key_copies.filter(is_foreign=False)
+        own.update(is_withdrawn=not approved, is_written=False)
+        return _sync_now(destination)
+
+
+def authorize_key_approval(actor: Actor) -> None:
+    """Raise PanelError unless the actor may decide where CA keys are stored."""
+    try:
+        authorize(actor, AccessLevel.MANAGE_HOSTS)
+    except PanelError as error:
+        if error.code != "superuser_needed":
+            raise
+        text = say("Only an admin can approve or change a destination for CA keys.")
+        raise PanelError(text, code=error.code) from error
+
+
+def _find_to_change(actor: Actor, name: str) -> Place:
+    """Return a destination; only an admin may stop the updates of its key files."""
+    authorize(actor)
+    destination = find_destination(name)
+    is_withdrawing = destination.key_copies.filter(is_withdrawn=True).exists()
+    if destination.approved_for_keys or is_withdrawing:
+        authorize_key_approval(actor)
+    return destination
+
+
 def check_destination(actor: Actor, name: str) -> Place:
     """Have a worker list and sync the destination now."""
     authorize(actor, AccessLevel.VIEW)
@@ -97,8 +136,7 @@ def check_destination(actor: Actor, name: str) -> Place:
 
 def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
     """Remove a destination from the panel, leaving its files in place."""
-    authorize(actor)
-    destination = find_destination(name)
+    destination = _find_to_change(actor, name)
     if confirm != destination.name:
         text = say("Type {name} to confirm.", name=destination.name)
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])

@@ -2,26 +2,18 @@
 
 import uuid
 from collections.abc import Sequence
-from dataclasses import replace
 
 from django.db import transaction
 
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor, authorize
-from clusters.core.backups.manifest import Manifest
 from clusters.core.backups.restore_settings import (
     UNCHANGED,
     RestoreSettings,
-    snapshot_problems,
 )
-from clusters.core.errors import SpecError
-from clusters.core.hosts.default_host import with_default_host
-from clusters.core.provisioning.versions import with_full_version
-from clusters.core.request import ClusterRequest
 from clusters.models import Cluster, Operation, Snapshot
-from clusters.queries.backups.restore_request import request_from_snapshot
+from clusters.queries.backups.restore_preview import build_restore_request
 from clusters.queries.backups.snapshots import get_snapshot
-from clusters.queries.hosts.candidates import host_candidates
 
 
 def restore_as_new(
@@ -39,25 +31,11 @@ def restore_as_new(
     """
     authorize(actor)
     row = get_snapshot(snapshot_id)
-    default = request_from_snapshot(row, name, hosts, accept)
-    request = _resolve_version(settings, default).apply(default)
-    if problems := tuple(snapshot_problems(request, Manifest.from_json(row.manifest))):
-        raise SpecError(problems)
+    request = build_restore_request(row, name, hosts, accept, settings)
     with transaction.atomic():
         operation = create_cluster(actor, request)
         _copy_credentials(operation, row)
     return operation
-
-
-def _resolve_version(
-    settings: RestoreSettings, default: ClusterRequest
-) -> RestoreSettings:
-    """Resolve a version such as 3.6, so that it can be compared with the snapshot's."""
-    candidates = host_candidates()
-    with_hosts = with_default_host(
-        replace(default, version=settings.version), candidates
-    )
-    return replace(settings, version=with_full_version(with_hosts, candidates).version)
 
 
 def _copy_credentials(operation: Operation, row: Snapshot) -> None:

@@ -154,7 +154,7 @@ def _build_manifest(
         raft_term=found.raft_term,
         etcd_version=found.version,
         authentication=found.authentication,
-        create={"name": name, "size": 3},
+        create={"name": name, "size": 3} | ({"tls": True} if found.has_tls else {}),
         operation="",
         size=incoming.size,
         sha256=incoming.sha256,

@@ -1,6 +1,7 @@
 """Verify an uploaded snapshot on a host that could run a cluster from it."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -38,7 +39,8 @@ def verify_uploaded_snapshot(actor: Actor, row: Snapshot) -> Operation:
 
 
 def _start(actor: Actor, row: Snapshot, request: Mapping[str, Any]) -> Operation:
-    cluster_request = request_from_snapshot(row, row.cluster_name, (), ())
+    default = request_from_snapshot(row, row.cluster_name, (), ())
+    cluster_request = replace(default, tls=False)  # there is no cluster to have CAs
     spec = build_spec(cluster_request, host_candidates(), discovery_resources())
     with transaction.atomic():
         operation = start_operation(

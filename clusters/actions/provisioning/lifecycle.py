@@ -5,6 +5,7 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 
+from clusters.actions.backups.restored_keys import restore_authorities
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.cancellation import request_cancellation
 from clusters.actions.operations.preemption import start_preempting
@@ -88,6 +89,8 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
     cluster = _save_cluster(actor, spec, request)
     if spec.has_certificates:
         create_authority(cluster, spec.tls.issuer, ca)
+    if request.keeps_cas:
+        restore_authorities(cluster, request)
     operation = start_operation(actor, OperationKind.CREATE, cluster, request.as_json())
     if with_hosts != request:
         # The request hash covers what was sent; a retry uses the chosen hosts.

@@ -4,7 +4,12 @@ from typing import Any
 
 from rest_framework import serializers
 
-from clusters.api.fields import StrictCharField, StrictSerializer, body_fields
+from clusters.api.fields import (
+    StrictBooleanField,
+    StrictCharField,
+    StrictSerializer,
+    body_fields,
+)
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS, SECRET_FIELDS
 from clusters.core.backups.destinations import (
     DestinationRequest,
@@ -33,6 +38,14 @@ class KeyBody(StrictSerializer):
     access_key = StrictCharField(max_length=200, help_text="Access key ID.")
     secret_key = StrictCharField(
         max_length=500, write_only=True, help_text="Stored encrypted, never shown."
+    )
+
+
+class KeyApprovalBody(StrictSerializer):
+    """The approval of a destination for CA keys."""
+
+    approved = StrictBooleanField(
+        help_text="False withdraws the approval and deletes the keys there."
     )
 
 

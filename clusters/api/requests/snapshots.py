@@ -86,6 +86,15 @@ class RestoreBody(StrictSerializer):
         help_text="etcd options that differ from the old cluster's; null for etcd's "
         "default.",
     )
+    tls = StrictBooleanField(
+        required=False,
+        help_text="TLS for the new cluster. Default: on if the old one had it; only an "
+        "uploaded snapshot can then do without.",
+    )
+    new_cas = StrictBooleanField(
+        required=False,
+        help_text="Create new CAs even if a destination has the original ones.",
+    )
     accept = StringListField(
         default=(),
         help_text="Codes of warnings to accept, such as `size_even`, or in place "

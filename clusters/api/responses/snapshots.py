@@ -73,6 +73,10 @@ class PlaceAnswer(Answer):
     is_encrypted = BooleanField(
         help_text="The copies are encrypted with the destination's passphrase."
     )
+    approved_for_keys = BooleanField(
+        help_text="An admin approved it for the clusters' CA keys."
+    )
+    key_copies = IntegerField(help_text="Number of clusters whose CA keys it stores.")
     on_panel_disk = BooleanField(
         help_text="A folder on the same file system as the panel's own snapshots."
     )
@@ -87,6 +91,20 @@ class PlaceAnswer(Answer):
     waiting = IntegerField(help_text="Number of snapshots waiting to be copied.")
     looked_at = DateTimeField(allow_null=True)
     created_at = DateTimeField()
+
+
+class RestorePreviewAnswer(Answer):
+    """The cluster that a restore would create."""
+
+    name = CharField()
+    size = IntegerField()
+    version = CharField()
+    hosts = ListField(child=CharField())
+    cas = CharField(
+        help_text="`same`: existing client certificates work. `new`: clients need new "
+        "ones. `none`: no TLS."
+    )
+    tls_note = CharField(help_text="The reason, and the effect on clients.")
 
 
 class ScheduleAnswer(Answer):

@@ -10,9 +10,15 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.backups.destinations import authorize_key_approval
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
-from clusters.api.requests.destinations import KeyBody, PlaceBody, PlaceDeleteQuery
+from clusters.api.requests.destinations import (
+    KeyApprovalBody,
+    KeyBody,
+    PlaceBody,
+    PlaceDeleteQuery,
+)
 from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.snapshots import PlaceAnswer, SnapshotAnswer
 from clusters.api.schema import page_serializer
@@ -89,6 +95,26 @@ class DestinationDetail(ApiView):
         query = parse_query(request, PlaceDeleteQuery)
         actions.remove_destination(self.get_actor(), name, **query)
         return Response(status=status.HTTP_204_NO_CONTENT)
+
+
+class KeyApproval(ApiView):
+    """A destination's approval for CA keys."""
+
+    @extend_schema(
+        operation_id="approve_destination",
+        summary="Approve an encrypted destination for CA keys",
+        description="Requires the Admin role. The CA keys and revocations of every "
+        "cluster with TLS are then stored there.",
+        request=KeyApprovalBody,
+        responses=PlaceAnswer,
+    )
+    def put(self, request: Request, name: str) -> Response:
+        authorize_key_approval(self.get_actor())
+        parse_query(request, NoQuery)
+        body = KeyApprovalBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        actions.approve_destination(self.get_actor(), name, **body.validated_data)
+        return Response(serialize(PlaceAnswer, queries.destination_row(name)))
 
 
 class SyncDestination(ApiView):

@@ -28,7 +28,11 @@ from clusters.api.requests.snapshots import (
 )
 from clusters.api.responses.base import serialize, serialize_many
 from clusters.api.responses.recovery import RecoveryAnswer, RecoveryDryRunAnswer
-from clusters.api.responses.snapshots import ScheduleAnswer, SnapshotAnswer
+from clusters.api.responses.snapshots import (
+    RestorePreviewAnswer,
+    ScheduleAnswer,
+    SnapshotAnswer,
+)
 from clusters.api.schema import page_serializer
 from clusters.api.views.changes import (
     ACCEPTED,
@@ -38,7 +42,9 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
+from clusters.core.backups.restore_settings import new_cluster_only
 from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.queries.backups.restore_preview import preview_restore
 
 _CHUNK_BYTES = 1 << 18
 _PAGE = page_serializer(SnapshotAnswer)
@@ -188,24 +194,34 @@ class Restore(ApiView):
         summary="Restore a snapshot",
         description="As a new cluster (`name`), or in place, replacing the source "
         "cluster's current data (`in_place` and `confirm`).",
-        parameters=[IDEMPOTENCY_KEY],
+        parameters=[DryRunQuery, IDEMPOTENCY_KEY],
         request=RestoreBody,
-        responses={202: ACCEPTED},
+        responses={
+            202: ACCEPTED,
+            200: OpenApiResponse(RestorePreviewAnswer, "The plan of a dry run."),
+        },
     )
     def post(self, request: Request, snapshot_id: uuid.UUID) -> Response:
-        parse_query(request, NoQuery)
+        is_dry_run = parse_query(request, DryRunQuery)["dry_run"]
         body = RestoreBody(data=request.data)
         body.is_valid(raise_exception=True)
         params = body.validated_data
         actor = self.get_actor(idempotency_key(request))
         settings = body.new_cluster_settings()
         if params["in_place"]:
+            if is_dry_run:
+                raise SpecError([new_cluster_only("dry_run")])
             names = ("confirm", "raise_revision", "accept")
             chosen = {name: params[name] for name in names}
             return accepted_response(
                 actions.restore_in_place(actor, snapshot_id, **chosen)
             )
         chosen = {name: params[name] for name in ("hosts", "accept")}
+        if is_dry_run:
+            found = preview_restore(
+                snapshot_id, params["name"], settings=settings, **chosen
+            )
+            return Response(serialize(RestorePreviewAnswer, found))
         return accepted_response(
             actions.restore_as_new(
                 actor, snapshot_id, params["name"], settings=settings, **chosen

@@ -195,6 +195,8 @@ def build_create_body(spec: ClusterSpec) -> dict[str, Any]:
     body |= {name: value for name, value in settings.items() if value}
     if spec.bind_address != LOOPBACK:
         body["bind_address"] = spec.bind_address
+    if spec.has_certificates:
+        body |= {"tls": True, "server_names": list(spec.server_names)}
     return body
 
 

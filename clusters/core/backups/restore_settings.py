@@ -35,6 +35,8 @@ class RestoreSettings:
     peer_ports: Sequence[int] = ()
     options: OptionChanges = field(default_factory=dict)
     raise_revision: bool = True
+    tls: bool | None = None
+    new_cas: bool = False
 
     @classmethod
     def from_values(cls, values: Mapping[str, Any]) -> Self:
@@ -47,6 +49,7 @@ class RestoreSettings:
         if unknown := {name: "" for name in options if name not in OPTIONS}:
             raise SpecError(tuple(option_problems(unknown, None)))
         version = self.version or request.version
+        tls = (request.tls or self.new_cas) if self.tls is None else self.tls
         return replace(
             request,
             version=version,
@@ -56,19 +59,30 @@ class RestoreSettings:
             client_ports=tuple(self.client_ports),
             peer_ports=tuple(self.peer_ports),
             options=apply_option_changes(request.options, options),
+            tls=tls,
+            keeps_cas=request.keeps_cas and not self.new_cas,
         )
+
+    def require_tls(self, default: ClusterRequest, manifest: Manifest) -> None:
+        """Raise SpecError if TLS is turned off for a snapshot of a TLS cluster."""
+        if self.tls is False and default.tls and not manifest.uploaded:
+            text = say("A snapshot of a cluster with TLS is restored with TLS.")
+            raise SpecError([Problem(field="tls", code="tls_required", text=text)])
 
     def refuse_in_place(self) -> None:
         """Raise SpecError for settings that an in-place restore would ignore."""
-        text = say("This applies to a new cluster only, not to a restore in place.")
         own = (f.name for f in fields(self) if f.name != "raise_revision")
-        if names := [name for name in own if getattr(self, name)]:
-            raise SpecError(
-                [Problem(field=n, code="new_cluster_only", text=text) for n in names]
-            )
+        names = [name for name in own if getattr(self, name)]
+        if names := names + ["tls"] * (self.tls is False):
+            raise SpecError(list(map(new_cluster_only, names)))
 
 
 UNCHANGED = RestoreSettings()
+
+
+def new_cluster_only(name: str) -> Problem:
+    text = say("This applies to a new cluster only, not to a restore in place.")
+    return Problem(field=name, code="new_cluster_only", text=text)
 
 
 def _image_for(image: str, version: str) -> str:

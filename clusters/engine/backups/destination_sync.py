@@ -22,6 +22,7 @@ from clusters.engine.backups.copier import (
 )
 from clusters.engine.backups.copy_index import unwritten_pins
 from clusters.engine.backups.interruption import Interrupted, Interrupter
+from clusters.engine.backups.key_sync import has_pending_keys, index_keys, write_keys
 from clusters.engine.error_isolation import ignore_errors_if_deleted
 from clusters.engine.lease.owner import current_owner, is_dead
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
@@ -67,7 +68,11 @@ def _is_due(destination: Place, now: datetime) -> bool:
         pending_deletions(destination),
         unwritten_pins(destination),
     )
-    return _is_listing_stale(destination) or any(queryset.exists() for queryset in work)
+    return (
+        _is_listing_stale(destination)
+        or any(queryset.exists() for queryset in work)
+        or has_pending_keys(destination)
+    )
 
 
 def _may_fetch(destination: Place, now: datetime) -> bool:
@@ -152,7 +157,7 @@ def _sync_with_fallback(
 
 
 class _Sync:
-    """One sync: downloads first, then the index, deletions, pins and uploads.
+    """One sync: downloads first, then the index, TLS keys, deletions, pins, uploads.
 
     A failed part does not stop the next; the first error is raised at the end. An
     earlier failure stays on the destination until a copy succeeds or all work is done.
@@ -200,10 +205,14 @@ class _Sync:
 
     def _update(self, files: SnapshotDestination, copier: SnapshotCopier) -> None:
         began = timezone.now()
+        # Before the snapshots, so that none is offered for a restore without its keys.
+        index_keys(self._destination, files)
         copier.index.refresh()
         _update_destination(self._destination, listed_at=began)
         with self._collect_errors():
             files.clean_up()
+        with self._collect_errors():
+            write_keys(self._destination, files)
         if not self._destination.failures and not self._errors:
             # `add-destination` does not wait for the copies.
             _record_success(self._destination)
@@ -216,6 +225,8 @@ class _Sync:
                 return
             for row in rows:
                 self._copy(copier, row)
+            with self._collect_errors():  # a revocation must not wait for a backlog
+                write_keys(self._destination, files)
 
     def _next_round(self) -> list[Snapshot]:
         """Return each cluster's newest missing snapshot, smallest first."""

@@ -18,8 +18,10 @@ from clusters.models import (
     Member,
     Observation,
     Operation,
+    Place,
     StepRecord,
 )
+from clusters.models.key_backups import queue_key_copies
 from clusters.models.operation import OperationKind
 
 # Observations of the old member do not apply to the new one.
@@ -57,7 +59,10 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
     Each change increments the generation, so earlier readers must reload.
     """
     if record.kind == StepKind.FORGET_CLUSTER:
-        Cluster.objects.filter(operations=operation).delete()
+        clusters = Cluster.objects.filter(operations=operation)
+        # Destinations must still get its last revocations.
+        queue_key_copies(Place.objects.all(), clusters)
+        clusters.delete()
     elif record.kind == StepKind.AWAIT_CLIENTS:
         rows = Operation.objects.filter(pk=operation.pk, pause_actor="")
         rows.update(pause_actor=operation.actor_name)

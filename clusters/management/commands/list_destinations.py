@@ -8,7 +8,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import queries
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.destinations import destination_table, disk_warnings
+from clusters.management.destinations import destination_table, disk_warnings, key_notes
 
 
 class Command(PanelCommand):
@@ -28,7 +28,7 @@ class Command(PanelCommand):
             )
             return ExitCode.DONE
         self.print_table(destination_table(destinations))
-        for line in disk_warnings(destinations):
+        for line in (*disk_warnings(destinations), *key_notes(destinations)):
             self.print_line(line)
         for destination in destinations:
             if destination.reason:

@@ -1,7 +1,8 @@
 """Restore a snapshot from the command line."""
 
 from argparse import Namespace
-from dataclasses import replace
+from dataclasses import asdict, replace
+from uuid import UUID
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -9,6 +10,9 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
 from clusters.actions import Actor
+from clusters.core.backups.restore_settings import RestoreSettings, new_cluster_only
+from clusters.core.errors import SpecError
+from clusters.core.request import ClusterRequest
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
@@ -20,7 +24,11 @@ from clusters.management.restore_arguments import (
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
+from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
+from clusters.queries.backups.restore_tls import tls_of_request
+from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.lookup import find_snapshot
+from clusters.queries.texts import translate
 
 
 class Command(OperationStartCommand):
@@ -71,20 +79,11 @@ class Command(OperationStartCommand):
         found = find_snapshot(args.snapshot)
         settings = parse_restore_settings(args)
         if args.new_name:
-            operation = with_accepted_warnings(
-                self,
-                args,
-                lambda codes: actions.restore_as_new(
-                    actor,
-                    found,
-                    args.new_name,
-                    hosts=args.host,
-                    accept=codes,
-                    settings=replace(settings, raise_revision=not args.keep_revision),
-                ),
-            )
-            return self.report_operation(args, operation)
+            settings = replace(settings, raise_revision=not args.keep_revision)
+            return self._restore_as_new(args, actor, found, settings)
         settings.refuse_in_place()
+        if args.dry_run:
+            raise SpecError([new_cluster_only("dry-run")])
         question = _("Type %s to restore it to this snapshot: ")
         name = queries.snapshot_row(found).cluster
         confirm = read_confirmation(self, args, name, question)
@@ -101,6 +100,44 @@ class Command(OperationStartCommand):
             _("Do it anyway? [y/N] "),
         )
         return self.report_operation(args, operation)
+
+    def _restore_as_new(
+        self,
+        args: Namespace,
+        actor: Actor,
+        found: UUID | str,
+        settings: RestoreSettings,
+    ) -> ExitCode:
+        if args.dry_run:
+            chosen = {"hosts": args.host, "accept": args.accept, "settings": settings}
+            self._print_preview(args, preview_restore(found, args.new_name, **chosen))
+            return ExitCode.DONE
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda codes: actions.restore_as_new(
+                actor,
+                found,
+                args.new_name,
+                hosts=args.host,
+                accept=codes,
+                settings=settings,
+            ),
+        )
+        request = ClusterRequest.from_json(operation.request)
+        if request.tls and not args.json:
+            tls = tls_of_request(get_snapshot(found), request)
+            self.print_line(translate(tls.reason))
+        return self.report_operation(args, operation)
+
+    def _print_preview(self, args: Namespace, preview: RestorePreview) -> None:
+        if args.json:
+            self.print_json(asdict(preview))
+            return
+        values = asdict(preview) | {"hosts": ", ".join(preview.hosts)}
+        template = _("%(name)s: size %(size)s, etcd %(version)s, on %(hosts)s.")
+        self.print_line(template % values)
+        self.print_line(preview.tls_note)
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("%s serves the data of the snapshot.") % progress.cluster)

@@ -4,11 +4,12 @@ import uuid
 from dataclasses import dataclass
 from datetime import datetime
 
-from django.db.models import Count, Sum
+from django.db.models import Count, Q, Sum
 
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
-from clusters.models import Host, Place, Snapshot
+from clusters.core.tls.state import TlsMode
+from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate_stored
 
@@ -18,6 +19,7 @@ class DestinationRow:
     """One backup destination.
 
     `usable` is None until the first sync; `waiting` counts snapshots not yet copied.
+    `key_copies` counts the clusters whose CA keys it stores.
     """
 
     name: str
@@ -36,10 +38,13 @@ class DestinationRow:
     looked_at: datetime | None
     created_at: datetime
     on_panel_disk: bool = False
+    approved_for_keys: bool = False
+    key_copies: int = 0
+    created_by: str = ""
 
 
 def destination_list() -> tuple[DestinationRow, ...]:
-    return tuple(_row(destination) for destination in Place.objects.order_by("name"))
+    return tuple(map(_row, Place.objects.select_related("created_by").order_by("name")))
 
 
 def destination_row(name: str) -> DestinationRow:
@@ -52,6 +57,19 @@ def is_on_one_machine(cluster: str) -> bool:
         return False
     hosts = Host.objects.filter(members__cluster__name=cluster)
     return not any(map(machine_key, hosts))
+
+
+def clusters_without_key_copy(name: str = "") -> tuple[str, ...]:
+    """Return the TLS clusters whose CA keys no approved destination stores."""
+    clusters = Cluster.objects.filter(tls__mode__in=[TlsMode.MIXED, TlsMode.ON])
+    found = dict(
+        (clusters.filter(name=name) if name else clusters).values_list("pk", "name")
+    )
+    if not found:
+        return ()
+    copies = KeyCopy.objects.filter(place__approved_for_keys=True, is_written=True)
+    saved = set(copies.values_list("cluster_uuid", flat=True))
+    return tuple(cluster for pk, cluster in found.items() if str(pk) not in saved)
 
 
 def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
@@ -88,7 +106,7 @@ def _row(destination: Place) -> DestinationRow:
         copies__place=destination, deleted_at=None
     ).aggregate(count=Count("pk"), size=Sum("size"))
     local = Snapshot.objects.filter(is_here=True, deleted_at=None)
-    location = destination.address
+    location, creator = destination.address, destination.created_by
     return DestinationRow(
         name=destination.name,
         address=location.address,
@@ -97,6 +115,11 @@ def _row(destination: Place) -> DestinationRow:
         is_bucket=location.is_bucket,
         is_encrypted=destination.is_encrypted,
         on_panel_disk=destination.on_panel_disk,
+        approved_for_keys=destination.approved_for_keys,
+        key_copies=destination.key_copies.filter(
+            Q(is_written=True) | Q(is_withdrawn=True)
+        ).count(),
+        created_by=creator.get_username() if creator else "",
         usable=None if destination.looked_at is None else not destination.code,
         code=destination.code,
         reason=translate_stored(destination.reason),

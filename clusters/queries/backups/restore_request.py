@@ -12,6 +12,7 @@ from clusters.core.hosts.default_host import choose_default_host
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec
 from clusters.models import Cluster, Host, Operation, Snapshot
+from clusters.queries.backups.restore_tls import RestoredCas, default_tls
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
 
@@ -49,6 +50,7 @@ def request_from_snapshot(
     elif version := known_version(str(manifest.etcd_version)):
         # A snapshot taken before an upgrade has the upgrade's target in `create`.
         inherited["version"] = str(version)
+    tls = default_tls(row, name)
     stamp = row.key.rpartition("/")[2]
     return ClusterRequest(
         **{
@@ -60,6 +62,9 @@ def request_from_snapshot(
             "snapshot": row.key,
             "preferred_ports": _old_ports(row),
             "raise_revision": _is_deleted(row) and not manifest.uploaded,
+            "tls": tls.cas != RestoredCas.NONE,
+            "keeps_cas": tls.cas == RestoredCas.SAME,
+            "server_names": tls.server_names,
         }
     )
 

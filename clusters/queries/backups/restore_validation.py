@@ -10,6 +10,7 @@ from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
+from clusters.core.tls.state import TlsMode
 from clusters.models import Cluster, Host, Snapshot
 from clusters.queries.cluster_rows import observed_facts
 
@@ -60,6 +61,12 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
             "reach {name} can read and write every key.",
             name=spec.name,
         )
+        if spec.tls.mode == TlsMode.ON:
+            text = say(
+                "Authentication is off in this snapshot. After the restore, any client "
+                "certificate of {name} can read and write every key.",
+                name=spec.name,
+            )
         yield Problem(
             field="accept", code="disables_authentication", text=text, can_accept=True
         )

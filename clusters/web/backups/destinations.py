@@ -14,6 +14,7 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
+from clusters.actions.backups.destinations import authorize_key_approval
 from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
 from clusters.web.backups.destination_forms import (
@@ -116,6 +117,25 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
         )
     message = _("Removed {name} from the panel.").replace("{name}", name)
     messages.success(request, message)
+    return redirect("places")
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def approval(request: HttpRequest, name: str) -> HttpResponse:
+    """Explain the approval for CA keys, and give or withdraw it."""
+    authorize_key_approval(get_actor(request))
+    context: dict[str, object] = {"place": queries.destination_row(name)}
+    choice = request.POST.get("approved")
+    if choice not in {"yes", "no"}:
+        return render(request, "destinations/approval.html", context)
+    try:
+        actions.approve_destination(get_actor(request), name, approved=choice == "yes")
+    except SpecError as error:
+        context["wrong"] = error_context(error)["what"]
+        status = error_status(error)
+        return render(request, "destinations/approval.html", context, status=status)
+    messages.success(request, _("Saved. Updating the destination now."))
     return redirect("places")
 
 

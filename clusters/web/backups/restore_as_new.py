@@ -19,6 +19,8 @@ from clusters.core.text import say
 from clusters.forms import request_fields
 from clusters.models import Operation
 from clusters.queries.backups.restore_request import default_request
+from clusters.queries.backups.restore_tls import RestoredCas, default_tls
+from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.texts import translate
 from clusters.web.option_forms import PREFIX, BaseOptionsForm
@@ -51,7 +53,12 @@ class RestoreForm(BaseOptionsForm):
         options = {
             name: None if value == "" else value for name, value in submitted.items()
         }
-        return RestoreSettings.from_values({**values, "options": options})
+        tls = {
+            # A checkbox that is not shown keeps the default.
+            "tls": "tls" in self.data if "tls_shown" in self.data else None,
+            "new_cas": "new_cas" in self.data,
+        }
+        return RestoreSettings.from_values({**values, "options": options, **tls})
 
     @property
     def has_option_errors(self) -> bool:
@@ -97,6 +104,7 @@ def form_context(
         "client_ports": ", ".join(str(pair[0]) for pair in default.preferred_ports),
         "peer_ports": ", ".join(str(pair[1]) for pair in default.preferred_ports),
         "hosts": _host_choices(request, default),
+        "tls": _tls_choices(request, snapshot),
     }
     if not _was_sent(request):
         return {**context, "form": RestoreForm(values), "raised_quota": quota}
@@ -108,6 +116,19 @@ def form_context(
     warnings = {problem.code: False for problem in problems if problem.can_accept}
     warnings |= dict.fromkeys(request.POST.getlist("accept"), True)
     return {**context, "form": form, "warnings": list(warnings.items())}
+
+
+def _tls_choices(request: HttpRequest, snapshot: queries.SnapshotRow) -> dict[str, Any]:
+    """Return the CAs that the new cluster gets, and what the user may change."""
+    tls = default_tls(get_snapshot(snapshot.id), "")
+    has_tls = tls.cas != RestoredCas.NONE
+    return {
+        "note": translate(tls.reason),
+        "is_optional": snapshot.uploaded or not has_tls,
+        "is_on": "tls" in request.POST if _was_sent(request) else has_tls,
+        "keeps_cas": tls.cas == RestoredCas.SAME,
+        "new_cas": "new_cas" in request.POST,
+    }
 
 
 def _host_choices(

@@ -16,7 +16,10 @@ from django.views.decorators.http import (
 from clusters import actions, queries
 from clusters.actions.submission import authorize
 from clusters.core.errors import NotFoundError
-from clusters.queries.backups.destinations import deletion_warnings
+from clusters.queries.backups.destinations import (
+    clusters_without_key_copy,
+    deletion_warnings,
+)
 from clusters.queries.backups.snapshots import verification_failure
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
@@ -37,6 +40,7 @@ def card_context(name: str, limit: int = _CARD_LIMIT) -> dict[str, Any]:
         "failed_test": verification_failure(cluster),
         "verified": queries.last_verification(cluster),
         "is_on_one_machine": queries.is_on_one_machine(name),
+        "lacks_key_copy": bool(clusters_without_key_copy(name)),
     }
 
 

@@ -150,3 +150,18 @@ def test_deleting_another_panels_copy_needs_acceptance(
                 call_command("delete_snapshot", str(row.pk), f"--accept={code}")
         row.refresh_from_db()
         assert bool(row.deleted_at) == bool(code)
+
+
+def test_an_admin_approves_an_encrypted_destination_for_keys(visitor, ann):
+    ann.is_superuser = True
+    ann.save()
+    visitor.post("/destinations/new/", **FOLDER, passphrase="correct horse")
+    path = "/destinations/nas/key-approval/"
+    assert path in visitor.get("/destinations/").html
+    assert "The passphrase was entered by ann." in visitor.get(path).text
+    assert visitor.post(path, approved="yes").redirect_url == "/destinations/"
+    assert "approved for CA keys" in visitor.get("/destinations/").text
+    visitor.post(path, approved="no")
+    Place.objects.update(is_encrypted=False)
+    assert "cannot store CA keys" in visitor.post(path, approved="yes").text
+    assert not Place.objects.get().approved_for_keys

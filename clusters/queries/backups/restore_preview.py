@@ -1,0 +1,87 @@
+"""The validated request for a restore as a new cluster, and its preview."""
+
+import uuid
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.restore_settings import RestoreSettings, snapshot_problems
+from clusters.core.errors import SpecError
+from clusters.core.hosts.default_host import with_default_host
+from clusters.core.provisioning.builder import build_spec
+from clusters.core.provisioning.versions import with_full_version
+from clusters.core.request import ClusterRequest
+from clusters.models import Snapshot
+from clusters.queries.backups.restore_request import request_from_snapshot
+from clusters.queries.backups.restore_tls import tls_of_request
+from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.discovery.resources import discovery_resources
+from clusters.queries.hosts.candidates import host_candidates
+from clusters.queries.provisioning.names import name_problems
+from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestorePreview:
+    """The cluster that a restore would create. `cas` is a RestoredCas."""
+
+    name: str
+    size: int
+    version: str
+    hosts: tuple[str, ...]
+    cas: str
+    tls_note: str
+
+
+def build_restore_request(
+    row: Snapshot,
+    name: str,
+    hosts: Sequence[str],
+    accept: Sequence[str],
+    settings: RestoreSettings,
+) -> ClusterRequest:
+    """Return the create request; raise SpecError if it does not fit the snapshot."""
+    default = request_from_snapshot(row, name, hosts, accept)
+    manifest = Manifest.from_json(row.manifest)
+    settings.require_tls(default, manifest)
+    request = _resolve_version(settings, default).apply(default)
+    if problems := tuple(snapshot_problems(request, manifest)):
+        raise SpecError(problems)
+    return request
+
+
+def preview_restore(
+    snapshot_id: uuid.UUID | str,
+    name: str,
+    *,
+    hosts: Sequence[str],
+    accept: Sequence[str],
+    settings: RestoreSettings,
+) -> RestorePreview:
+    """Describe the new cluster; raise SpecError if the restore would be refused."""
+    row, candidates = get_snapshot(snapshot_id), host_candidates()
+    request = build_restore_request(row, name, hosts, accept, settings)
+    with_hosts = with_default_host(request, candidates)
+    spec = build_spec(with_hosts, candidates, discovery_resources())
+    if problems := name_problems(spec.name):
+        raise SpecError(problems)
+    tls = tls_of_request(row, request)
+    return RestorePreview(
+        name=spec.name,
+        size=spec.size,
+        version=spec.version,
+        hosts=spec.hosts,
+        cas=tls.cas.value,
+        tls_note=translate(tls.reason),
+    )
+
+
+def _resolve_version(
+    settings: RestoreSettings, default: ClusterRequest
+) -> RestoreSettings:
+    """Resolve a version such as 3.6, so that it can be compared with the snapshot's."""
+    candidates = host_candidates()
+    with_hosts = with_default_host(
+        replace(default, version=settings.version), candidates
+    )
+    return replace(settings, version=with_full_version(with_hosts, candidates).version)

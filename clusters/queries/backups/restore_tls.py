@@ -1,0 +1,133 @@
+"""The TLS settings of a new cluster that is restored from a snapshot."""
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Any
+
+from django.utils import timezone
+
+from clusters.core.backups.key_backup import KeyBackup
+from clusters.core.request import ClusterRequest
+from clusters.core.text import Text, say
+from clusters.core.tls.state import TlsState
+from clusters.models import CertificateAuthority, Cluster, KeyCopy, Snapshot
+from clusters.models.authorities import TlsKeysLostError
+
+
+class RestoredCas(StrEnum):
+    """The CAs of a restored cluster."""
+
+    NONE = "none"
+    NEW = "new"
+    SAME = "same"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoreTls:
+    """The CAs that a restore uses, and why. `backup` is set if they stay the same."""
+
+    cas: RestoredCas
+    reason: Text
+    server_names: tuple[str, ...] = ()
+    backup: KeyBackup | None = None
+
+
+def default_tls(row: Snapshot, name: str) -> RestoreTls:
+    """Return what a cluster of this name gets, unless the user chooses otherwise.
+
+    A snapshot from before TLS was enabled gets TLS too, like a restore in place.
+    """
+    named = Cluster.objects.filter(name=row.cluster_name)
+    live = next((one for one in named if str(one.pk) == row.cluster_uuid), None)
+    if live is not None and TlsState.from_json(live.tls).has_certificates:
+        return _new_cas(_in_use(live.name), live.server_names)
+    newest = Snapshot.objects.filter(cluster_uuid=row.cluster_uuid).first() or row
+    create = next(filter(None, map(_tls_definition, (newest, row))), None)
+    copies = KeyCopy.objects.filter(is_withdrawn=False).select_related("place")
+    own = copies.filter(cluster_uuid=row.cluster_uuid).order_by("-saved_at")
+    if create is None:  # only keys from after the last snapshot show that TLS is on
+        own = own.none() if live else own.filter(saved_at__gt=newest.taken_at)
+    for copy, backup in _decrypted(own):
+        others = (other for _copy, other in _decrypted(copies))
+        return _from_backup(copy, backup.with_records_of(others), name)
+    if create is None:
+        return _chosen_tls(has_tls=False)
+    names = create.get("server_names")
+    reason = say("No backup destination has the CA keys of this snapshot's cluster.")
+    return _new_cas(reason, map(str, names) if isinstance(names, list) else ())
+
+
+def tls_of_request(row: Snapshot, request: ClusterRequest) -> RestoreTls:
+    """Return what the request gets, after the user's choices."""
+    default = default_tls(row, request.name)
+    is_default = (
+        request.keeps_cas
+        if default.cas == RestoredCas.SAME
+        else request.tls == (default.cas == RestoredCas.NEW)
+    )
+    return default if is_default else _chosen_tls(has_tls=request.tls)
+
+
+def _chosen_tls(*, has_tls: bool) -> RestoreTls:
+    if has_tls:
+        return RestoreTls(cas=RestoredCas.NEW, reason=_new_cas_message())
+    return RestoreTls(cas=RestoredCas.NONE, reason=say("The new cluster has no TLS."))
+
+
+def _tls_definition(row: Snapshot) -> dict[str, Any] | None:
+    """Return the create request in the untrusted manifest, if it has TLS."""
+    create = row.manifest.get("create")
+    return create if isinstance(create, dict) and create.get("tls") is True else None
+
+
+def _decrypted(copies: Iterable[KeyCopy]) -> Iterator[tuple[KeyCopy, KeyBackup]]:
+    for copy in copies:
+        with suppress(TlsKeysLostError):
+            yield copy, copy.backup
+
+
+def _from_backup(copy: KeyCopy, backup: KeyBackup, name: str) -> RestoreTls:
+    from clusters.pki.inspection import chain_expiry
+
+    # The cluster of this name is excluded, so that a repeated request is the same.
+    users = CertificateAuthority.objects.exclude(cluster__name=name).filter(
+        peer_certificate__in=[keys.peer_certificate for keys in backup.authorities]
+    )
+    if user := users.values_list("cluster__name", flat=True).first():
+        return _new_cas(_in_use(user), backup.server_names)
+    issuer = next(k for k in backup.authorities if k.generation == backup.issuer)
+    chain = issuer.client_certificate + issuer.peer_certificate
+    if chain_expiry(chain) <= timezone.now():
+        return _new_cas(say("The original CAs have expired."), backup.server_names)
+    reason = say(
+        "The new cluster gets TLS with the original CAs, as saved to {destination} on "
+        "{when} UTC. Existing client certificates work, and those revoked by then stay "
+        "refused. If the original cluster still runs, choose new CAs instead.",
+        destination=copy.place.name,
+        when=f"{copy.saved_at:%Y-%m-%d %H:%M}",
+    )
+    return RestoreTls(
+        cas=RestoredCas.SAME,
+        reason=reason,
+        server_names=backup.server_names,
+        backup=backup,
+    )
+
+
+def _in_use(cluster: str) -> Text:
+    return say("{name} still uses the original CAs.", name=cluster)
+
+
+def _new_cas(cause: Text, server_names: Iterable[str]) -> RestoreTls:
+    reason = say("{first} {then}", first=cause, then=_new_cas_message())
+    return RestoreTls(
+        cas=RestoredCas.NEW, reason=reason, server_names=tuple(server_names)
+    )
+
+
+def _new_cas_message() -> Text:
+    return say(
+        "The new cluster gets TLS with new CAs, so its clients need new certificates."
+    )

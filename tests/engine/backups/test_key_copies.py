@@ -1,0 +1,225 @@
+"""CA keys go only to approved destinations, and a restore gets the right CAs."""
+
+import json
+import shutil
+
+import pytest
+
+from clusters import actions, queries
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
+)
+from clusters.backups import destination
+from clusters.backups.encryption import decrypt_stream, encrypt_stream
+from clusters.core.backups.destinations import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
+from clusters.core.backups.restore_settings import RestoreSettings
+from clusters.core.errors import SpecError
+from clusters.core.tls.state import TlsMode, TlsState
+from clusters.engine import wiring
+from clusters.models import ClientCertificate, Cluster, KeyCopy, Place, Snapshot
+from clusters.models.authorities import create_authority
+from clusters.queries.backups.destinations import clusters_without_key_copy
+from clusters.queries.backups.restore_preview import preview_restore
+from tests.engine.backups.test_destination_sync import sync_destinations
+from tests.engine.conftest import ACTOR
+
+pytestmark = pytest.mark.guarantee
+
+
+@pytest.fixture
+def add(monkeypatch, settings, tmp_path):
+    """Return a function that adds a folder, without the slow key derivation."""
+    settings.PANEL_HOME = tmp_path / "home"
+    monkeypatch.setattr(destination, "lock_identity", lambda key, _: key.encode())
+    monkeypatch.setattr(destination, "unlock_identity", lambda key, _: key.decode())
+
+    def add_folder(name, passphrase="correct horse"):
+        (folder := tmp_path / name).mkdir(exist_ok=True)
+        request = DestinationRequest(
+            name=name,
+            where=DestinationAddress(address=str(folder)),
+            secrets=DestinationSecrets(passphrase=passphrase),
+        )
+        actions.add_destination(ACTOR, request)
+        return folder
+
+    return add_folder
+
+
+@pytest.fixture
+def taken(add, create, finish):
+    started = create("a", tls=True, server_names=("lb.test",))
+    assert finish(started).state == "succeeded"
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    return Snapshot.objects.get()
+
+
+@pytest.fixture
+def vault(add, taken):
+    folder = add("vault")
+    actions.approve_destination(ACTOR, "vault")
+    sync_destinations()
+    return folder
+
+
+@pytest.fixture
+def delete(finish):
+    def delete_cluster(name):
+        done = finish(actions.delete_cluster(ACTOR, name, confirm=name))
+        assert done.state == "succeeded"
+
+    return delete_cluster
+
+
+def key_files(folder):
+    return list(folder.glob("*/tls-keys.age"))
+
+
+def identity():
+    return Place.objects.get(name="vault").secrets.identity
+
+
+def saved(folder):
+    (file,) = key_files(folder)
+    return json.loads(b"".join(decrypt_stream([file.read_bytes()], identity())))
+
+
+def cas(name):
+    rows = Cluster.objects.get(name=name).authorities
+    return list(rows.values_list("client_certificate", "peer_certificate"))
+
+
+def preview(row, name="b", **settings):
+    chosen = RestoreSettings(**settings)
+    return preview_restore(row.pk, name, hosts=(), accept=(), settings=chosen).cas
+
+
+def revoked(name):
+    rows = ClientCertificate.objects.filter(authority__cluster__name=name)
+    return set(rows.exclude(revoked_at=None).values_list("serial", flat=True))
+
+
+def test_keys_reach_only_approved_destinations_and_stay_current(add, taken, tmp_path):
+    plain, other, vault = add("plain", ""), add("other"), add("vault")
+    with pytest.raises(SpecError) as refused:
+        actions.approve_destination(ACTOR, "plain")
+    assert refused.value.code == "not_encrypted"
+    sync_destinations()
+    assert clusters_without_key_copy() == ("a",)
+
+    actions.approve_destination(ACTOR, "vault")
+    sync_destinations()
+    assert clusters_without_key_copy() == ()
+    assert queries.destination_row("vault").key_copies == 1
+    serial = issue_certificate(ACTOR, "a", name="app").serial
+    sync_destinations()
+    (record,) = saved(vault)["authorities"][0]["issued"]
+    assert (record["serial"], record["revoked_at"]) == (serial, "")
+    revoke_certificate(ACTOR, "a", serial)
+    sync_destinations()
+    assert saved(vault)["authorities"][0]["issued"][0]["revoked_at"]
+    assert key_files(plain) == key_files(other) == []
+    everything = [path.read_bytes() for path in tmp_path.rglob("*") if path.is_file()]
+    assert not any(b"PRIVATE KEY" in content for content in everything)
+    assert "PRIVATE KEY" not in str(list(KeyCopy.objects.values()))
+
+    key_files(vault)[0].unlink()
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+    assert saved(vault)["cluster"] == "a"
+
+    actions.approve_destination(ACTOR, "vault", approved=False)
+    sync_destinations()
+    assert (key_files(vault), KeyCopy.objects.count()) == ([], 0)
+
+
+def test_a_copy_beside_a_cluster_never_shares_its_cas(vault, taken, finish, delete):
+    original = cas("a")
+    assert preview(taken) == "new"
+    with pytest.raises(SpecError) as refused:
+        preview(taken, tls=False)
+    assert refused.value.code == "tls_required"
+    copy = finish(actions.restore_as_new(ACTOR, taken.pk, "b"))
+    assert (copy.state, copy.cluster.server_names) == ("succeeded", ["lb.test"])
+    assert set(cas("b")[0]).isdisjoint(original[0])
+
+    delete("a")
+    assert (preview(taken, "c"), preview(taken, "c", new_cas=True)) == ("same", "new")
+    assert finish(actions.restore_as_new(ACTOR, taken.pk, "c")).state == "succeeded"
+    assert cas("c") == original
+    assert preview(taken, "d") == "new"
+
+
+def test_no_revocation_is_lost_with_a_deleted_cluster(vault, taken, finish, delete):
+    """Neither one that was not copied yet, nor one of a successor with the same CAs."""
+    first, second = (issue_certificate(ACTOR, "a", name=n).serial for n in "xy")
+    revoke_certificate(ACTOR, "a", first)
+    delete("a")
+    assert finish(actions.restore_as_new(ACTOR, taken.pk, "b")).state == "succeeded"
+    assert revoked("b") == {first}
+    revoke_certificate(ACTOR, "b", second)
+    delete("b")
+    sync_destinations()
+    actions.restore_as_new(ACTOR, taken.pk, "c")
+    assert revoked("c") == {first, second}
+
+
+def test_keys_are_read_from_the_destination_alone(vault, add, taken, delete, settings):
+    create_authority(Cluster.objects.get(), 2)
+    rotating = TlsState(mode=TlsMode.ON, trusted=(1, 2), issuer=1)
+    Cluster.objects.update(tls=rotating.as_json())
+    original = cas("a")
+    delete("a")
+    sync_destinations()
+    actions.remove_destination(ACTOR, "vault", confirm="vault")
+    assert preview(taken) == "new"
+    shutil.rmtree(settings.PANEL_HOME / "snapshots" / taken.cluster_uuid)
+    wiring.get_snapshot_catalog().maintain()
+
+    add("vault")
+    sync_destinations()
+    restored = actions.restore_as_new(ACTOR, taken.pk, "b").cluster
+    assert (cas("b"), restored.to_spec().tls) == (original, rotating)
+
+
+def test_a_damaged_key_file_leads_to_new_cas(vault, add, taken, delete):
+    good, key, (file,) = saved(vault), identity(), key_files(vault)
+    delete("a")
+    (first,) = good["authorities"]
+    for content in (
+        [],
+        good | {"format": 2},
+        good | {"issuer": 7},
+        good | {"saved_at": None},
+        good | {"cluster_uuid": "other"},
+        good | {"authorities": ["text"]},
+        good | {"authorities": [first | {"client_key": first["peer_key"]}]},
+        good | {"authorities": [first | {"issued": [{"serial": 1}]}]},
+    ):
+        actions.remove_destination(ACTOR, "vault", confirm="vault")
+        file.write_bytes(b"".join(encrypt_stream([json.dumps(content).encode()], key)))
+        add("vault")
+        sync_destinations()
+        assert preview(taken) == "new"
+
+
+def test_keys_are_deleted_with_the_last_snapshot(vault, taken, delete):
+    delete("a")
+    actions.delete_snapshot(ACTOR, taken.pk)
+    sync_destinations()
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+    assert key_files(vault) == []
+
+
+def test_a_snapshot_from_before_tls_is_restored_with_tls(taken):
+    del taken.manifest["create"]["tls"]
+    taken.save()
+    assert preview(taken) == "new"
+    Cluster.objects.update(tls={})
+    assert (preview(taken), preview(taken, tls=True)) == ("none", "new")
