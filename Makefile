@@ -51,7 +51,7 @@ bench: $(TOOLS) ## print the figures, each beside what it is compared with
 # docs/internals/sequence-test.md explains the variables.
 soak: $(TOOLS) ## run 300 random operations and faults on real etcd, then some with 500 MB
 	@exec $(PYTHON) -m tests.sequences $(if $(ON),--on '$(ON)') $(if $(STEPS),--steps '$(STEPS)') \
-	  $(if $(SEED),--seed '$(SEED)') $(if $(MB),--mb '$(MB)') \
+	  $(if $(SEED),--seed '$(SEED)') $(if $(MB),--mb '$(MB)') $(if $(TLS),--tls '$(TLS)') \
 	  $(if $(SEQUENCE),--sequence '$(SEQUENCE)') $(if $(CHECKOUT),--checkout '$(CHECKOUT)')
 
 # DATABASE=postgres: on PostgreSQL and Redis; ETCDPANEL_SEED repeats an earlier run.

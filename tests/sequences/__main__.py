@@ -55,6 +55,7 @@ def _runs() -> list[Run]:
     add("--steps", type=count, help=f"random steps ({STEPS}; 0 after a sequence)")
     add("--seed", type=int, default=secrets.randbelow(10**6))
     add("--mb", type=count, help="data to load first (0; 500 for `large`)")
+    add("--tls", choices=("yes", "no"), help="begin with TLS and authentication on")
     add("--checkout", type=Path, default=ROOT, help="run the panel from there")
     options = parser.parse_args()
     large = LARGE.replace("upgrade", "snapshot") if options.on == "packaged" else LARGE
@@ -70,6 +71,7 @@ def _runs() -> list[Run]:
     same = {
         "host": options.on,
         "seed": options.seed,
+        "tls": options.tls == "yes",
         "checkout": options.checkout.resolve(),
     }
     steps = 0 if sequence else STEPS

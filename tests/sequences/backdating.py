@@ -14,6 +14,7 @@ SNAPSHOTS = (
 )
 # After three repairs in ten minutes, the panel assumes a crash loop and stops.
 REPAIRS = (("clusters_operation", "created_at", "kind = 'repair'"),)
+MEMBER_CERTIFICATES = (("clusters_membercertificate", "expires_at", "TRUE"),)
 
 
 def backdate(panel: Panel, times: tuple[tuple[str, str, str], ...], hours: int) -> None:

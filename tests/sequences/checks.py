@@ -1,6 +1,6 @@
 """Invariants that are checked after every step."""
 
-from tests.sequences.etcd import WRITES, Connection, call
+from tests.sequences.etcd import WRITES, Connection, call, is_refused
 from tests.sequences.failures import GuaranteeError, SequenceError, summarize_keys
 from tests.sequences.world import World
 from tests.up.panels import until
@@ -72,3 +72,5 @@ def _check_members(world: World) -> None:
         version = call(endpoint, Connection.status).version
         if version != world.version:
             raise SequenceError(f"{member} runs {version}, not {world.version}")
+        if world.refused and not is_refused(endpoint, world.refused):
+            raise SequenceError(f"{member} accepts a certificate that it must refuse")

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from clusters.etcd.compat import etcdrpc, grpc
-from tests.sequences.etcd import WRITES, Connection, prefix_range
+from tests.sequences.etcd import WRITES, Connection, Endpoint, prefix_range
 from tests.sequences.key_model import KeyModel, Keys, Write
 
 PAUSE = 0.1
@@ -17,7 +17,7 @@ SECONDS = 3.0
 class Client:
     """A thread that works with one member, and with the next after an error."""
 
-    def __init__(self, endpoints: Callable[[], list[str]]) -> None:
+    def __init__(self, endpoints: Callable[[], list[Endpoint]]) -> None:
         self.error = ""
         self._endpoints = endpoints
         self._turns = itertools.count()
@@ -59,7 +59,7 @@ class Writer(Client):
     """Puts new keys, one at a time, and records each acknowledgement."""
 
     def __init__(
-        self, endpoints: Callable[[], list[str]], known_keys: KeyModel
+        self, endpoints: Callable[[], list[Endpoint]], known_keys: KeyModel
     ) -> None:
         super().__init__(endpoints)
         self.paused = threading.RLock()
@@ -98,7 +98,7 @@ class Watcher(Client):
     when etcd reports the revision as compacted. A missed event stays in the cache.
     """
 
-    def __init__(self, endpoints: Callable[[], list[str]]) -> None:
+    def __init__(self, endpoints: Callable[[], list[Endpoint]]) -> None:
         super().__init__(endpoints)
         self.cache: Keys = {}
         self.revision = 0

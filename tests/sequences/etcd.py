@@ -1,11 +1,12 @@
 """A gRPC client of etcd that shares no logic with the panel."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 from clusters.etcd.compat import etcdrpc, grpc
 from tests.sequences.key_model import Keys
+from tests.tls_clients import ClientFiles
 from tests.up.panels import until
 
 Result = TypeVar("Result")
@@ -18,6 +19,24 @@ _OPTIONS = (
     ("grpc.enable_http_proxy", 0),
     ("grpc.max_receive_message_length", -1),
 )
+
+
+@dataclass(frozen=True)
+class Endpoint:
+    """A member's HOST:PORT, and the client's certificate if it connects with TLS."""
+
+    address: str
+    files: ClientFiles | None = None
+
+    def __str__(self) -> str:
+        return self.address
+
+    def open_channel(self) -> Any:
+        if self.files is None:
+            return grpc.insecure_channel(self.address, _OPTIONS)
+        pem = (self.files.ca, self.files.key, self.files.certificate)
+        credentials = grpc.ssl_channel_credentials(*(p.read_bytes() for p in pem))
+        return grpc.secure_channel(self.address, credentials, _OPTIONS)
 
 
 @dataclass(frozen=True)
@@ -38,8 +57,8 @@ def prefix_range(prefix: str) -> dict[str, bytes]:
 class Connection:
     """Connection to one member, authenticated if needed. Discard it after an error."""
 
-    def __init__(self, endpoint: str, seconds: float) -> None:
-        self.channel = grpc.insecure_channel(endpoint, _OPTIONS)
+    def __init__(self, endpoint: Endpoint, seconds: float) -> None:
+        self.channel = endpoint.open_channel()
         self.kv = etcdrpc.KVStub(self.channel)
         self.auth = etcdrpc.AuthStub(self.channel)
         self.cluster = etcdrpc.ClusterStub(self.channel)
@@ -79,7 +98,16 @@ class Connection:
         return list(self.cluster.MemberList(request, **self.options).members)
 
 
-def call(endpoint: str, work: Callable[[Connection], Result]) -> Result:
+def is_refused(endpoint: Endpoint, files: ClientFiles) -> bool:
+    """Return whether a member that serves refuses connections with this certificate."""
+    try:
+        Connection(replace(endpoint, files=files), 30.0).close()
+    except grpc.RpcError as error:
+        return error.code() == grpc.StatusCode.UNAVAILABLE
+    return False
+
+
+def call(endpoint: Endpoint, work: Callable[[Connection], Result]) -> Result:
     """Retry `work` until the member responds; it may be starting or electing."""
     errors = []
 

@@ -35,6 +35,7 @@ class Outcome:
     code: str = ""
     text: str = ""
     can_skip_snapshot: bool = False
+    warnings: tuple[str, ...] = ()  # the codes that a refused request must accept
 
     @property
     def succeeded(self) -> bool:
@@ -88,7 +89,9 @@ class Rest(PanelClient):
             raise SequenceError(f"{method} {path} answered {status}: {answer}")
         if status >= 400:
             text = f"{answer['detail']} {answer['errors'] or ''}"
-            return Outcome("refused", answer["code"], text)
+            problems = [p for row in (answer["errors"] or {}).values() for p in row]
+            warnings = tuple(p["code"] for p in problems if p["can_accept"])
+            return Outcome("refused", answer["code"], text, warnings=warnings)
         if status != 202:
             return Outcome("succeeded")
         # A drain starts one operation per cluster, and a sequence has one cluster.

@@ -16,6 +16,7 @@ from tests.sequences.hosts import Docker, Packaged, Processes
 from tests.sequences.machine_hosts import Engines, Machines
 from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
+from tests.sequences.steps.authentication import auth
 from tests.sequences.table import TABLE, choose, parse
 from tests.sequences.world import World
 from tests.up.panels import Panel
@@ -39,10 +40,12 @@ class Run:
     seed: int = 0
     megabytes: int = 0
     checkout: Path = ROOT
+    tls: bool = False  # begin with TLS and authentication on
 
     def replay(self, steps: Iterable[Step]) -> str:
         words = " ".join(map(str, steps))
-        return f"make soak ON={self.host} MB={self.megabytes} SEQUENCE='{words}'"
+        tls = " TLS=yes" if self.tls else ""
+        return f"make soak ON={self.host}{tls} MB={self.megabytes} SEQUENCE='{words}'"
 
 
 def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
@@ -99,7 +102,9 @@ def _world(run: Run, folder: Path) -> Iterator[World]:
         stack.callback(panel.end)
         world = World(Rest(panel.start()), host, folder, prefix)
         host.register(world.rest)
-        world.create(run.megabytes)
+        world.create(run.megabytes, tls=run.tls)
+        if run.tls:
+            auth(world, "on")
         stack.enter_context(world.writer.running())
         stack.enter_context(world.watcher.running())
         yield world

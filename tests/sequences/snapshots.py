@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.ports import free_ports
-from tests.sequences.etcd import Connection, Contents, call
+from tests.sequences.etcd import Connection, Contents, Endpoint, call
 from tests.sequences.failures import GuaranteeError, summarize_keys
 from tests.sequences.key_model import Keys, missing
 from tests.sequences.rest import Rest
@@ -98,7 +98,8 @@ class Snapshots:
             ]
             with subprocess.Popen(serve, env={}, stderr=subprocess.DEVNULL) as etcd:
                 try:
-                    return call(client.removeprefix("http://"), Connection.read)
+                    endpoint = Endpoint(client.removeprefix("http://"))
+                    return call(endpoint, Connection.read)
                 finally:
                     etcd.kill()
 

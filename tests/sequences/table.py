@@ -16,8 +16,9 @@ from tests.sequences.steps import (
     recoveries,
     restores,
     space,
+    tls,
 )
-from tests.sequences.world import AWAY, World
+from tests.sequences.world import AWAY, MIXED, OFF, ON, ROTATING, World
 
 Condition = Callable[[World], object]
 Arguments = Callable[[World], Sequence[object]]
@@ -69,6 +70,10 @@ def has_space(world: World) -> bool:
 
 def redundant(world: World) -> bool:
     return len(world.members) >= 3
+
+
+def tls_is(*states: str) -> Condition:
+    return lambda world: world.tls in states
 
 
 def positions(world: World) -> range:
@@ -181,7 +186,7 @@ STEP_DEFINITIONS = (
     StepDefinition(
         authentication.failing_snapshot,
         "delete upgrade resize",
-        (*HEALTHY, lambda w: w.has_authentication),
+        (*HEALTHY, tls_is(OFF), lambda w: w.has_authentication),
         changes_with_snapshot,
         3,
     ),
@@ -247,6 +252,26 @@ STEP_DEFINITIONS = (
         weight=1,
         promises_writes=True,
     ),
+    *(
+        StepDefinition(
+            stage, stage.__name__, (*HEALTHY, when), weight=weight, interruptions=WORKER
+        )
+        for stage, when, weight in (
+            (
+                tls.enable_tls,
+                tls_is(OFF),
+                0,
+            ),  # by name only: random runs keep their mode
+            (tls.finish_tls, tls_is(MIXED), 4),
+            (tls.undo_tls, tls_is(MIXED), 1),
+            (tls.rotate_ca, tls_is(ON), 3),
+            (tls.finish_rotation, tls_is(ROTATING), 4),
+            (tls.undo_rotation, tls_is(ROTATING), 1),
+            (tls.replace_ca, tls_is(ON), 1),
+        )
+    ),
+    StepDefinition(tls.revoke, "", (all_up, tls_is(ON, ROTATING)), weight=3),
+    StepDefinition(tls.renew, "", (all_up, tls_is(ON, ROTATING))),
 )
 TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}
 

@@ -12,6 +12,12 @@ RUNS = {
         sequence="snapshot replace:2 restore:1 restore:1+reboot@70 resize:1 upgrade "
         "undo upload:7 restore:3 age:144 auth:on failing-snapshot:delete delete",
     ),
+    "TLS and authentication": Run(
+        host="processes",
+        tls=True,
+        sequence="snapshot revoke replace:2 upgrade resize:5 prove:1 restore:1 "
+        "recover:running",
+    ),
     "recovery and a full quota": Run(
         host="processes",
         sequence="recover-lagging fill clear-alarms recover:killed quota:raise",
@@ -38,12 +44,20 @@ def test_a_sequence_keeps_the_guarantees(name, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("host", "sequence"),
+    "run",
     [
-        ("machines", "power-off:1 snapshot reconnect drain:1 partition:2 reconnect"),
-        ("engines", "reboot-machine:1 disconnect:2 reconnect move:3"),
+        Run(
+            host="machines",
+            sequence="power-off:1 snapshot reconnect drain:1 partition:2 reconnect",
+        ),
+        Run(
+            host="engines",
+            tls=True,
+            sequence="reboot-machine:1 disconnect:2 reconnect move:3",
+        ),
     ],
+    ids=lambda run: run.host,
 )
-def test_a_sequence_on_several_machines_keeps_the_guarantees(host, sequence, tmp_path):
-    acknowledged = execute(Run(host=host, sequence=sequence), tmp_path, print)
+def test_a_sequence_on_several_machines_keeps_the_guarantees(run, tmp_path):
+    acknowledged = execute(run, tmp_path, print)
     assert acknowledged > 0

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.sequences.clients import Watcher, Writer
-from tests.sequences.etcd import BULK, WRITES, Connection, Contents, call
+from tests.sequences.etcd import BULK, WRITES, Connection, Contents, Endpoint, call
 from tests.sequences.failures import GuaranteeError
 from tests.sequences.hosts import Processes
 from tests.sequences.interruptions import Interrupter
@@ -15,11 +15,14 @@ from tests.sequences.key_model import KeyModel, Keys
 from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
 from tests.sequences.snapshots import Snapshot, Snapshots
+from tests.tls_clients import ClientFiles, issue
 from tests.up.panels import until
 
 MB = 1024**2
 HEADROOM = 24 * MB
 AWAY = "away"  # the member's machine is off or cut off
+# TLS states. MIXED and ROTATING last from the first stage of a change to the second.
+OFF, MIXED, ON, ROTATING = "off", "mixed", "on", "rotating"
 
 
 class World:
@@ -34,13 +37,17 @@ class World:
         self.number, self.step = 0, Step("create")
         self.outcome = Outcome("succeeded")  # of the step's last operation
         self.version = next(iter(host.releases))
-        self.members: dict[str, str] = {}  # endpoints by name
+        self.members: dict[str, str] = {}  # HOST:PORT by name
         self.member_hosts: dict[str, str] = {}
         self.down: dict[str, str] = {}  # "stopped", "frozen", "lost" or AWAY, by name
         self.quota = self.first_quota = 0
         self.is_full = False
         self.has_authentication = False
-        self.has_destination = False
+        self.has_destination = self.has_key_copies = False
+        self.tls = OFF
+        self.files: ClientFiles | None = None  # the clients' certificate
+        self.before_rotation: ClientFiles | None = None
+        self.refused: ClientFiles | None = None  # revoked, or of a CA that was dropped
         self.cluster_id = 0
         self.source = ""  # the ID of the snapshot that was last restored
         self.undo: Snapshot | None = None
@@ -50,7 +57,7 @@ class World:
         self.watcher = Watcher(self.endpoints)
         self.snapshots = Snapshots(rest, folder, host.releases)
 
-    def create(self, megabytes: int) -> None:
+    def create(self, megabytes: int, *, tls: bool = False) -> None:
         self.quota = self.first_quota = HEADROOM + megabytes * MB * 5 // 4
         body = {
             **self.host.placement(),
@@ -61,8 +68,12 @@ class World:
             "version": self.version,
             "options": {"quota_backend_bytes": self.quota},
         }
+        body |= {"tls": True} if tls else {}
         self.rest.run("POST", "/clusters/", body).require_success()
         self.adopt(self.name)
+        if tls:
+            self.tls = ON
+            self.issue_certificate()
         self.write(4 * megabytes, BULK, os.urandom(MB // 4))
 
     def adopt(self, name: str) -> None:
@@ -73,6 +84,10 @@ class World:
         path = self.path("snapshots/schedule/")
         self.rest.run("PATCH", path, rule).require_success()
         self.refresh()
+
+    def issue_certificate(self) -> None:
+        """Issue the certificate that the clients use from their next connection on."""
+        self.files = issue(self.rest, self.name)
 
     def refresh(self) -> None:
         cluster = self.rest.get(self.path())
@@ -94,11 +109,16 @@ class World:
     def instance(self, member: str) -> str:
         return f"{self.name}-{member}"
 
-    def serving(self) -> dict[str, str]:
-        return {name: at for name, at in self.members.items() if name not in self.down}
+    def endpoint(self, member: str) -> Endpoint:
+        return Endpoint(self.members[member], self.files)
 
-    def endpoints(self) -> list[str]:
-        return list((self.serving() or self.members).values())
+    def serving(self) -> dict[str, Endpoint]:
+        up = ((name, at) for name, at in self.members.items() if name not in self.down)
+        return {name: Endpoint(at, self.files) for name, at in up}
+
+    def endpoints(self) -> list[Endpoint]:
+        everyone = [Endpoint(at, self.files) for at in self.members.values()]
+        return list(self.serving().values()) or everyone
 
     def read(self) -> Contents:
         return call(self.endpoints()[0], Connection.read)
@@ -125,6 +145,14 @@ class World:
     ) -> bool:
         """POST an action to the cluster and return whether it succeeded."""
         return self.expect(self.request("POST", self.path(action), body), may_fail)
+
+    def change_accepting(self, action: str, body: dict[str, Any]) -> None:
+        """POST an action, and repeat it with its warnings accepted if it has any."""
+        outcome = self.request("POST", self.path(action), body)
+        if outcome.warnings:
+            accept = [*body.get("accept", ()), *outcome.warnings]
+            outcome = self.request("POST", self.path(action), body | {"accept": accept})
+        outcome.require_success()
 
     def expect(self, outcome: Outcome, may_fail: Iterable[str] = ()) -> bool:
         """Require success, one of these codes, or the cancel that the step sent."""

@@ -6,7 +6,7 @@ from clusters.etcd.compat import etcdrpc, grpc
 from tests.sequences.etcd import PASSWORD, USER, Connection, call
 from tests.sequences.failures import GuaranteeError
 from tests.sequences.steps.members import adjacent_release, downtime_consent
-from tests.sequences.world import World
+from tests.sequences.world import OFF, World
 
 # PASSWORD at bcrypt's lowest cost. At etcd's default, logins that time out on a loaded
 # machine are repeated faster than the members can check them.
@@ -14,16 +14,27 @@ HASH = b64encode(b"$2a$04$sequencetestsequencetecP/B8.kbrHEApFMKQRX20loM/ayUxFy"
 
 
 def auth(world: World, state: str) -> None:
-    """Turn authentication on or off. The panel keeps its credentials when it is off."""
-    world.has_authentication = state == "on"
-    call(world.endpoints()[0], _enable if world.has_authentication else _disable)
-    if world.has_authentication:
+    """Turn authentication on or off: with TLS through the panel, otherwise in etcd.
+
+    The panel keeps its credentials when it is off.
+    """
+    world.has_authentication = is_on = state == "on"
+    if is_on:
+        call(world.endpoints()[0], _add_root)
+    if world.tls == OFF:
+        call(world.endpoints()[0], _enable if is_on else _disable)
+    else:
+        world.change_accepting("enable-auth/" if is_on else "disable-auth/", {})
+    if is_on:
         for endpoint in world.endpoints():  # until every member has applied it
             call(endpoint, Connection.read)
         set_login(world)
 
 
 def set_login(world: World) -> None:
+    """Give the panel root's password. With TLS it must do without."""
+    if world.tls != OFF:
+        return
     body = {"user": USER, "password": PASSWORD}
     world.rest.run("PUT", world.path("login/"), body).require_success()
 
@@ -56,7 +67,7 @@ def failing_snapshot(world: World, change: str) -> None:
         raise GuaranteeError(4, f"the failed {change} changed the cluster")
 
 
-def _enable(etcd: Connection) -> None:
+def _add_root(etcd: Connection) -> None:
     calls = (
         (etcd.auth.UserAdd, etcdrpc.AuthUserAddRequest(name=USER, password=PASSWORD)),
         (
@@ -68,7 +79,6 @@ def _enable(etcd: Connection) -> None:
             etcd.auth.UserGrantRole,
             etcdrpc.AuthUserGrantRoleRequest(user=USER, role="root"),
         ),
-        (etcd.auth.AuthEnable, etcdrpc.AuthEnableRequest()),
     )
     for method, request in calls:
         try:
@@ -76,6 +86,10 @@ def _enable(etcd: Connection) -> None:
         except grpc.RpcError as error:
             if "already exists" not in error.details():
                 raise
+
+
+def _enable(etcd: Connection) -> None:
+    etcd.auth.AuthEnable(etcdrpc.AuthEnableRequest(), **etcd.options)
 
 
 def _disable(etcd: Connection) -> None:

@@ -44,14 +44,21 @@ def upload(world: World, step: str) -> None:
 
 
 def add_destination(world: World, _: str) -> None:
-    """Add a destination; a background job then makes and deletes copies."""
+    """Add a destination; a background job then makes and deletes copies.
+
+    With TLS, it is encrypted and approved for CA keys.
+    """
     folder = world.folder / "destination"
     folder.mkdir()
     body = {"name": "second-disk", "address": str(folder)}
+    body |= {"passphrase": "a sequence test"} if world.files else {}
     status, answer = world.rest.ask("POST", "/places/", body)
     if status >= 400:
         raise SequenceError(f"the destination is refused: {answer}")
-    world.has_destination = True
+    world.has_destination, world.has_key_copies = True, "passphrase" in body
+    if world.has_key_copies:
+        path = "/destinations/second-disk/key-approval/"
+        world.rest.run("PUT", path, {"approved": True}).require_success()
 
 
 def age(world: World, hours: str) -> None:

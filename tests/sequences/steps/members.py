@@ -37,7 +37,7 @@ def align(world: World, _: str) -> None:
     leader = call(world.endpoints()[0], Connection.status).leader
     listed = call(world.endpoints()[0], Connection.members)
     removed = next(member for member in listed if leader != member.ID)
-    other = next(at for name, at in world.members.items() if name != removed.name)
+    other = world.endpoint(next(name for name in world.members if name != removed.name))
 
     def remove_member(etcd: Connection) -> None:
         if removed.ID in [member.ID for member in etcd.members()]:

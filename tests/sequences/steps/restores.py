@@ -2,14 +2,15 @@
 
 from typing import Any
 
-from tests.sequences.etcd import Connection, Contents, call
+from tests.sequences.etcd import Connection, Contents, Endpoint, call
 from tests.sequences.failures import GuaranteeError, SequenceError
 from tests.sequences.key_model import Keys
 from tests.sequences.rest import Outcome
 from tests.sequences.snapshots import Snapshot, minor_version
 from tests.sequences.steps.authentication import set_login
 from tests.sequences.steps.space import BLOCKED
-from tests.sequences.world import MB, World
+from tests.sequences.world import MB, ON, World
+from tests.tls_clients import issue
 
 
 def restore(world: World, step: str, **more: Any) -> None:
@@ -29,10 +30,14 @@ def clone(world: World, step: str) -> None:
     """Restore as a new cluster, compare it, and delete it."""
     source = world.snapshots.by_step[int(step)]
     name = _restore_as_new(world, source)
+    files = issue(world.rest, name) if _has_tls(world, name) else None
+    if world.files and not files:
+        raise SequenceError("the new cluster has no TLS")
     for member in world.rest.members(name):
-        if call(member["endpoint"], Connection.read).keys != source.contents.keys:
+        endpoint = Endpoint(member["endpoint"], files)
+        if call(endpoint, Connection.read).keys != source.contents.keys:
             raise GuaranteeError(5, "the new cluster differs from its snapshot")
-        call(member["endpoint"], lambda etcd: etcd.put("probe", b"1"))
+        call(endpoint, lambda etcd: etcd.put("probe", b"1"))
     world.rest.run("DELETE", f"/clusters/{name}/?confirm={name}").require_success()
 
 
@@ -44,6 +49,10 @@ def delete(world: World, _: str) -> None:
     last = world.require_snapshot(before)
     with world.writer.paused:
         world.adopt(_restore_as_new(world, last))
+        # With the same CAs, the clients' certificate must still work.
+        if _has_tls(world, world.name) and not world.has_key_copies:
+            world.tls = ON
+            world.issue_certificate()
         switch_model(world, last.contents, may_go_down=True)
     if world.has_authentication:
         set_login(world)
@@ -115,6 +124,10 @@ def _restore(world: World, path: str, body: dict[str, Any], source: Snapshot) ->
         world.undo = Snapshot(source.row, contents, is_manual=False, was_full=False)
     world.undo.require(replaced, 1)
     world.is_full = "exceeds_quota" in accept
+
+
+def _has_tls(world: World, name: str) -> bool:
+    return world.rest.members(name)[0]["client_urls"][0].startswith("https://")
 
 
 def _restore_as_new(world: World, source: Snapshot) -> str:
