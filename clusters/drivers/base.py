@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import NamedTuple, Protocol, runtime_checkable
 
 from clusters.core.errors import BackendError
-from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.observed import (
     HostFacts,
@@ -97,7 +96,6 @@ class VolumeRestoreSpec:
     `snapshot` is a file on the panel's machine. `flags` give etcdutl the identity of
     the member and its peers. `version` is the member's etcd version; `image` provides
     etcdutl, which etcd 3.4 lacks. Processes use the newest etcdutl on their machine.
-    `login` is for a test restore of a snapshot that has authentication enabled.
     """
 
     volume: str
@@ -106,7 +104,6 @@ class VolumeRestoreSpec:
     version: str
     flags: tuple[str, ...]
     image: str = ""
-    login: EtcdLogin | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -114,7 +111,7 @@ class RestoredState:
     """The state of a member that was started on a snapshot and accepted a write.
 
     `hash_kv` and `compact_revision` are taken at the requested revision.
-    `authentication` is true if the member required credentials.
+    `authentication` is true if the snapshot has authentication enabled.
     """
 
     revision: int
@@ -260,7 +257,7 @@ class RestoreDriver(Protocol):
         """Verify a snapshot by a test restore.
 
         Restores it to a temporary location, starts an isolated member on it, and
-        returns that member's state.
+        returns that member's state. Needs no credentials.
         """
         ...
 

@@ -9,7 +9,6 @@ from clusters.core.errors import BackendError, Unavailable
 from clusters.core.health.diagnosis import explain_log
 from clusters.core.health.diagnosis.log_lines import read_line
 from clusters.core.text import Text, quote, say
-from clusters.etcd.auth_errors import CREDENTIALS_REJECTED
 from clusters.etcd.wal import DamagedLogError
 
 ETCDUTL_NAME = "etcdutl"
@@ -47,27 +46,6 @@ def restore_failed_error(lines: Iterable[str]) -> BackendError:
 
 def restore_stopped_error() -> Unavailable:
     return Unavailable(say("The restore was stopped."), code="restore_stopped")
-
-
-@contextmanager
-def explain_snapshot_credentials() -> Iterator[None]:
-    """Explain rejected credentials: a snapshot has the passwords of its own time."""
-    try:
-        yield
-    except BackendError as error:
-        if error.code != CREDENTIALS_REJECTED:
-            raise
-        raise BackendError(
-            say(
-                "The panel's etcd credentials do not work for this snapshot, which "
-                "contains the users and passwords from when it was taken."
-            ),
-            code=CREDENTIALS_REJECTED,
-            advice=say(
-                "Verify a newer snapshot. To verify this one, first set the "
-                "credentials that were valid then."
-            ),
-        ) from error
 
 
 def verification_failed_error() -> BackendError:

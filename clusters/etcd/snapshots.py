@@ -152,7 +152,9 @@ class EtcdSnapshots:
         return BackendError(text, code="snapshot_refused")
 
 
-def accepts_writes(endpoint: str, login: EtcdLogin | None = None) -> bool:
+def accepts_writes(
+    endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
+) -> bool:
     """Return whether a member can write, by granting a lease (no new revision).
 
     etcd 3.4 and 3.5 also start on partly restored data, and then serve reads but no
@@ -163,7 +165,7 @@ def accepts_writes(endpoint: str, login: EtcdLogin | None = None) -> bool:
     from clusters.etcd.compat import etcdrpc, grpc
 
     host, _, port = endpoint.rpartition(":")
-    client = open_member(host, int(port), _WRITE_SECONDS, login)
+    client = open_member(host, int(port), _WRITE_SECONDS, login, trust)
     try:
         request = etcdrpc.LeaseGrantRequest(TTL=1)
         client.leasestub.LeaseGrant(request, timeout=_WRITE_SECONDS)

@@ -68,21 +68,23 @@ def shared_connection(shared_machine: Machine) -> Iterator[SshConnection]:
 @pytest.fixture(params=HOST_IDS)
 def host_setup(request: pytest.FixtureRequest) -> Iterator[HostSetup]:
     kind, _, which = request.param.partition("-")
+    tools = [NEWEST] if which == "3.4" else []  # 3.4 has no etcdutl
     with ExitStack() as stack:
         match kind:
             case "memory":
                 yield fake_host(request.getfixturevalue("world"))
             case "process":
                 line = NEWEST if which == "newest" else which
-                yield process_host(request.getfixturevalue("tmp_path"), line)
+                yield process_host(request.getfixturevalue("tmp_path"), line, *tools)
             case "systemd":
                 line = NEWEST if which == "newest" else which
                 machine = request.getfixturevalue("shared_machine")
                 connect = request.getfixturevalue("shared_connection")
                 home = request.getfixturevalue("tmp_path")
-                yield systemd_host(machine, connect, home, line)
+                yield systemd_host(machine, connect, home, line, *tools)
             case _:
-                yield docker_host(which, stack)
+                engine, _, version = which.partition("-")
+                yield docker_host(engine, stack, version or "3.6.17")
 
 
 def fake_host(world: World) -> HostSetup:
@@ -98,25 +100,25 @@ def fake_host(world: World) -> HostSetup:
     )
 
 
-def process_host(folder: Path, line: str) -> HostSetup:
-    binaries = dependencies.etcd_dir(line)
+def process_host(folder: Path, line: str, *other_lines: str) -> HostSetup:
+    binaries, *others = map(dependencies.etcd_dir, (line, *other_lines))
     return HostSetup(
         kind=HostKind.PROCESS,
         version=binaries.name,
         folder=folder / "host",
-        open=lambda: ProcessDriver(folder / "host", [binaries]),
+        open=lambda: ProcessDriver(folder / "host", [binaries, *others]),
         write=put,
     )
 
 
-def docker_host(which: str, stack: ExitStack) -> HostSetup:
+def docker_host(which: str, stack: ExitStack, version: str = "3.6.17") -> HostSetup:
     dependencies.engine(which)
     from tests.drivers.docker_world import EngineConnection, docker_driver
 
     return HostSetup(
         kind=HostKind.DOCKER,
-        version="3.6.17",
-        image=f"{REPOSITORY}:v3.6.17",
+        version=version,
+        image=f"{REPOSITORY}:v{version}",
         name_server=COREDNS,
         open=lambda: stack.enter_context(docker_driver(which)),
         write=put_by_etcdctl,
@@ -131,15 +133,15 @@ def connect_to(machine: Machine, user: str = "admin") -> SshConnection:
 
 
 def systemd_host(
-    machine: Machine, ssh: SshConnection, home: Path, line: str
+    machine: Machine, ssh: SshConnection, home: Path, line: str, *other_lines: str
 ) -> HostSetup:
     """Return a machine to which the etcd of this minor version has been uploaded."""
-    binaries = dependencies.etcd_dir(line)
+    binaries, *others = map(dependencies.etcd_dir, (line, *other_lines))
     host_setup = HostSetup(
         kind=HostKind.SYSTEMD,
         version=binaries.name,
         machine=machine,
-        open=lambda: SystemdDriver(ssh, ReleaseCache(home, ""), [binaries]),
+        open=lambda: SystemdDriver(ssh, ReleaseCache(home, ""), [binaries, *others]),
         write=put,
     )
     host_setup.open().pull_image(binaries.name, lambda _: None, lambda: False)

@@ -23,8 +23,9 @@ from tests.ports import free_ports
 
 PROBE = """
 import pickle, sys
-from clusters.etcd.status import probe
-sys.stdout.buffer.write(pickle.dumps(probe(sys.argv[1], float(sys.argv[2]))))
+from clusters.etcd.connection import EtcdConnection
+access, timeout = pickle.load(sys.stdin.buffer)
+pickle.dump(EtcdConnection(lambda _: access).probe("", timeout), sys.stdout.buffer)
 """
 
 
@@ -80,9 +81,11 @@ class EngineConnection(EtcdConnection):
         """Use a subprocess there: gRPC's threads stay in their first namespace."""
         if _network_namespace() == INITIAL_NETWORK_NAMESPACE:
             return super().probe(member, timeout)
-        endpoint = self.access(member).client.address
-        command = [sys.executable, "-c", PROBE, endpoint, str(timeout)]
-        answer = subprocess.run(command, stdout=subprocess.PIPE, check=True)
+        request = pickle.dumps((self.access(member), timeout))
+        command = [sys.executable, "-c", PROBE]
+        answer = subprocess.run(
+            command, input=request, stdout=subprocess.PIPE, check=True
+        )
         return pickle.loads(answer.stdout)
 
 

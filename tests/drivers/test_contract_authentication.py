@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from clusters.backups.contents import read_contents
-from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.drivers.base import OfflineSnapshotSpec
@@ -23,7 +22,6 @@ pytestmark = [
 ]
 # Special characters that neither a shell nor etcdctl may interpret.
 ROOT = EtcdLogin(user="root", password="a:b $c 'd'")
-WRONG = replace(ROOT, password="x")
 
 
 def enable_authentication(endpoint):
@@ -47,9 +45,7 @@ def locked(site, member):
     return revision
 
 
-def test_verification_uses_the_credentials_in_the_snapshot(
-    site, member, locked, tmp_path
-):
+def test_verification_needs_no_credentials(site, member, locked, tmp_path):
     access = replace(site.access(member.name), credentials=Credentials(login=ROOT))
     etcd = site.host_setup.connect(lambda _: access)
     etcd.try_login(member.name, ROOT)
@@ -60,17 +56,9 @@ def test_verification_uses_the_credentials_in_the_snapshot(
     request = build_restore_request(
         site, file, f"{site.spec.name}-trial", STANDALONE_FLAGS
     )
-    state = site.driver.try_snapshot(replace(request, login=ROOT), locked, never)
+    state = site.driver.try_snapshot(request, locked, never)
     assert (state.authentication, state.keys) == (True, 1)
     assert state.hash_kv == live.hash_kv
-    for login, code, message in (
-        (None, "login_needed", "the panel has no etcd credentials"),
-        (WRONG, "login_refused", "the users and passwords from when it was taken"),
-    ):
-        with pytest.raises(BackendError) as refusal:
-            site.driver.try_snapshot(replace(request, login=login), locked, never)
-        assert refusal.value.code == code
-        assert message in str(refusal.value)
 
 
 def test_offline_snapshot_needs_no_credentials(site, member, locked, tmp_path):

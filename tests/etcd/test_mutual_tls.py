@@ -98,13 +98,12 @@ def test_every_call_works_by_certificate_directly_and_tunneled(site, tunneled):
         assert etcd.await_peer_answer(NAME, TIMEOUT)
         assert etcd.probe_proxy(NAME, TIMEOUT) is False
         for port in ("client", "peer"):
-            assert (
-                "127.0.0.1" in describe(etcd.served_certificate(NAME, port, 20)).names
-            )
+            served = etcd.served_certificate(NAME, port, TIMEOUT)
+            assert ("localhost" in describe(served).names) == (port == "client")
 
         members = etcd.membership(NAME)
         members.update_peer_url(report.member_id, access.peer.url)
-        members.add_learner("https://127.0.0.1:9")
+        members.add_learner(f"https://127.0.0.1:{revision}")  # a new ID each time
         members.remove(next(one.id for one in members.listed() if one.is_learner))
         members.disarm(report.member_id)
         assert (members.listed(), members.alarmed()) == (report.members, frozenset())

@@ -65,12 +65,11 @@ def pack_private(files: Files, uid: int) -> bytes:
 
 
 def pack_stream(
-    name: str, file: Path, progress: ProgressCallback, stop: StopCheck
+    name: str, file: Path, uid: int, progress: ProgressCallback, stop: StopCheck
 ) -> Iterator[bytes]:
     """Stream an archive of one local file without loading it into memory."""
-    entry = tarfile.TarInfo(name)
+    entry = _entry(name, tarfile.REGTYPE, 0o600, uid)
     total = entry.size = file.stat().st_size
-    entry.mode = 0o600
     yield entry.tobuf()
     current = 0
     with file.open("rb") as opened:

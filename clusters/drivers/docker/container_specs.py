@@ -33,10 +33,14 @@ from clusters.drivers.restore_support import (
     NO_QUOTA,
     STANDALONE_FLAGS,
 )
+from clusters.drivers.temporary_tls import member_tls_flags
 
 # The snapshot's location in a restore container, outside the data directory.
 SNAPSHOT_DIR, SNAPSHOT_FILE = "/snapshot", "snapshot.db"
 ETCDUTL, ETCDCTL = "/usr/local/bin/etcdutl", "/usr/local/bin/etcdctl"
+FILES_DIR = f"{DATA_DIR}/{archives.FILES_FOLDER}"
+# A verification member listens at etcdctl's default endpoint, and for root over TLS.
+_ANONYMOUS_URL, ROOT_URL = "http://127.0.0.1:2379", "https://127.0.0.1:2381"
 _NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.-]*")
 # Docker network modes rather than networks; none of them resolves member names.
 _NETWORK_MODES = frozenset({"host", "none", "bridge", "default"})
@@ -161,8 +165,14 @@ def build_restore_body(request: VolumeRestoreSpec) -> dict[str, Any]:
 
 def build_verification_body(request: VolumeRestoreSpec) -> dict[str, Any]:
     """Return the body for a verification member, reachable only through exec."""
+    command = [
+        *_STANDALONE_COMMAND,
+        f"--listen-client-urls={_ANONYMOUS_URL},{ROOT_URL}",
+        f"--advertise-client-urls={_ANONYMOUS_URL}",
+        *member_tls_flags(FILES_DIR),
+    ]
     return build_isolated_body(
-        request.image, _STANDALONE_COMMAND, _data_mount(request.volume, request.labels)
+        request.image, command, _data_mount(request.volume, request.labels)
     )
 
 

@@ -6,38 +6,34 @@ from typing import Any
 import docker.errors
 
 from clusters.core.errors import BackendError
-from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import quote, say
 from clusters.drivers.docker import container_specs
 from clusters.drivers.docker.client import Client
-from clusters.etcd.auth_errors import is_auth_required, translate_auth_error
+from clusters.drivers.temporary_tls import etcdctl_tls_flags
+from clusters.etcd.auth_errors import is_auth_required
 
 # Hashing a large database takes about a second.
 _TIMEOUT_SECONDS = 60
+_AS_ROOT = (
+    f"--endpoints={container_specs.ROOT_URL}",
+    *etcdctl_tls_flags(container_specs.FILES_DIR),
+)
 
 
 class Etcdctl:
-    """Runs etcdctl without credentials first, and with the panel's if required.
+    """Runs etcdctl anonymously, and with root's certificate once that is refused."""
 
-    The password is passed in the environment because command lines are world-readable.
-    """
-
-    def __init__(self, client: Client, container: str, login: EtcdLogin | None) -> None:
+    def __init__(self, client: Client, container: str) -> None:
         self.wants_login = False
         self._client = client
         self._container = container
-        self._login = login
 
     def run(self, *command: str) -> tuple[int, str]:
-        """Return the exit code and output; raise BackendError if authentication
-        fails.
-        """
+        """Return the exit code and output."""
         code, output = self._run(command)
-        if code and is_auth_required(output) and self._login and not self.wants_login:
+        if code and is_auth_required(output) and not self.wants_login:
             self.wants_login = True
-            code, output = self._run(command)
-        if code and (auth_error := translate_auth_error(output, self._login)):
-            raise auth_error
+            return self._run(command)
         return code, output
 
     def is_responding(self) -> bool:
@@ -63,12 +59,7 @@ class Etcdctl:
         argv = [
             container_specs.ETCDCTL,
             f"--command-timeout={_TIMEOUT_SECONDS}s",
+            *(_AS_ROOT if self.wants_login else ()),
             *command,
         ]
-        environment = {}
-        if self._login and self.wants_login:
-            environment["ETCDCTL_USER"] = self._login.user
-            environment["ETCDCTL_PASSWORD"] = self._login.password
-        return self._client.exec_command(
-            self._container, argv, _TIMEOUT_SECONDS, environment
-        )
+        return self._client.exec_command(self._container, argv, _TIMEOUT_SECONDS, {})

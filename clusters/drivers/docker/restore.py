@@ -25,7 +25,12 @@ from clusters.drivers.base import (
     StopCheck,
     VolumeRestoreSpec,
 )
-from clusters.drivers.docker import archives, container_specs, data_directory
+from clusters.drivers.docker import (
+    archives,
+    container_specs,
+    container_user,
+    data_directory,
+)
 from clusters.drivers.docker.client import Client
 from clusters.drivers.docker.etcdctl import Etcdctl
 from clusters.drivers.docker.inspection import DockerInspector
@@ -33,11 +38,11 @@ from clusters.drivers.restore_support import (
     DATABASE_PATH,
     START_SECONDS,
     copy_start_error,
-    explain_snapshot_credentials,
     restore_failed_error,
     restore_stopped_error,
     verification_failed_error,
 )
+from clusters.drivers.temporary_tls import create_temporary_tls
 from clusters.etcd import wal
 
 _POLL_SECONDS = 0.1
@@ -61,8 +66,9 @@ class RestoreMixin(DockerInspector):
                 client, container_specs.build_restore_body(request), name
             )
             try:
+                uid = container_user.get_uid(client, container_id)
                 packed = archives.pack_stream(
-                    container_specs.SNAPSHOT_FILE, request.snapshot, progress, stop
+                    container_specs.SNAPSHOT_FILE, request.snapshot, uid, progress, stop
                 )
                 client.put_archive(container_id, container_specs.SNAPSHOT_DIR, packed)
                 client.start(container_id)
@@ -81,11 +87,13 @@ class RestoreMixin(DockerInspector):
                 container_id = _create(
                     client, container_specs.build_verification_body(request), name
                 )
+                uid = container_user.get_uid(client, container_id)
+                files = archives.pack_private(create_temporary_tls().files, uid)
+                client.put_archive(container_id, DATA_DIR, files)
                 client.start(container_id)
-                etcdctl = Etcdctl(client, container_id, request.login)
-                with explain_snapshot_credentials():
-                    _wait_until_writable(client, container_id, etcdctl, stop)
-                    return _read_state(etcdctl, revision)
+                etcdctl = Etcdctl(client, container_id)
+                _wait_until_writable(client, container_id, etcdctl, stop)
+                return _read_state(etcdctl, revision)
             finally:
                 _remove(client, name, request.volume)
 
@@ -214,7 +222,7 @@ def _wait_until_ready(client: Client, container_id: str, stop: StopCheck) -> boo
     etcd serves clients only after it has applied its WAL and elected a leader.
     """
     deadline = time.monotonic() + START_SECONDS
-    while not Etcdctl(client, container_id, None).is_responding():
+    while not Etcdctl(client, container_id).is_responding():
         if stop():
             raise restore_stopped_error()
         has_exited = not client.inspect_container(container_id)["State"]["Running"]

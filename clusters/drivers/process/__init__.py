@@ -62,7 +62,6 @@ from clusters.drivers.restore_support import (
     DATABASE_PATH,
     FORCE_NEW_CLUSTER,
     copy_start_error,
-    explain_snapshot_credentials,
     verification_failed_error,
 )
 from clusters.etcd.wal import Position
@@ -240,14 +239,10 @@ class ProcessDriver:
 
         folder = self._temporary_member_folder(request.labels)
         member = restore.temporary_member(folder, binary.path, fill, _environment())
-        with (
-            translate_os_errors(self._root),
-            explain_snapshot_credentials(),
-            member as endpoint,
-        ):
-            if not restore.wait_until_ready(endpoint, folder, stop):
+        with translate_os_errors(self._root), member as access:
+            if not restore.wait_until_ready(access, folder, stop):
                 raise verification_failed_error()
-            return restore.read_member_state(endpoint, request.login, revision)
+            return restore.read_member_state(access, revision)
 
     def etcdutl_versions(self) -> tuple[str, ...]:
         return tuple(
@@ -274,8 +269,8 @@ class ProcessDriver:
         member = restore.temporary_member(
             folder, etcd, fill, _environment(), FORCE_NEW_CLUSTER
         )
-        with translate_os_errors(self._root), member as endpoint:
-            if not restore.wait_until_ready(endpoint, folder, stop):
+        with translate_os_errors(self._root), member as access:
+            if not restore.wait_until_ready(access, folder, stop):
                 raise copy_start_error(last_lines(folder, LINES_TO_READ))
             with control.stopped(folder, STOP_SECONDS):
                 """A graceful shutdown flushes the database."""

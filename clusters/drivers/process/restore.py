@@ -11,7 +11,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from clusters.core.errors import BackendError
-from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.etcd.access import Credentials, Endpoint, MemberAccess
 from clusters.core.spec import LOOPBACK
 from clusters.core.text import say
 from clusters.drivers.base import (
@@ -34,12 +34,15 @@ from clusters.drivers.restore_support import (
     restore_stopped_error,
     verification_failed_error,
 )
-from clusters.etcd.membership import EtcdMembership
-from clusters.etcd.snapshots import EtcdSnapshots, accepts_writes
+from clusters.drivers.temporary_tls import create_temporary_tls, member_tls_flags
+from clusters.etcd.connection import EtcdConnection
+from clusters.etcd.snapshots import accepts_writes
 from clusters.etcd.status import probe
 
 _POLL_SECONDS = 0.05
 _PROBE_SECONDS = 1.0
+_REPORT_SECONDS = 30.0
+_NAME = "trial"
 
 
 def filter_with_etcdutl(binaries: Sequence[Binary]) -> list[Binary]:
@@ -135,9 +138,10 @@ def temporary_member(
     fill: Callable[[Path], None],
     environment: dict[str, str],
     *flags: str,
-) -> Iterator[str]:
-    """Run a standalone member on data written by `fill`, and yield its endpoint.
+) -> Iterator[MemberAccess]:
+    """Run a standalone member on data written by `fill`, and yield the access to it.
 
+    Both ports demand a certificate, because every local user can reach them.
     `folder` holds one member at a time. One left by a killed worker is stopped and
     removed first.
     """
@@ -146,17 +150,23 @@ def temporary_member(
     data.mkdir(mode=0o700, parents=True)
     try:
         fill(data)
-        client = f"{LOOPBACK}:{free_port()}"
+        tls = create_temporary_tls()
+        for name, content in tls.files.items():
+            (folder / name).touch(mode=0o600)
+            (folder / name).write_text(content)
+        client = Endpoint(scheme="https", host=LOOPBACK, port=free_port())
         argv = [
-            *(str(etcd), "--name=trial", f"--data-dir={data}", NO_QUOTA),
-            f"--listen-client-urls=http://{client}",
-            f"--advertise-client-urls=http://{client}",
-            f"--listen-peer-urls=http://{LOOPBACK}:{free_port()}",
+            *(str(etcd), f"--name={_NAME}", f"--data-dir={data}", NO_QUOTA),
+            f"--listen-client-urls={client.url}",
+            f"--advertise-client-urls={client.url}",
+            f"--listen-peer-urls=https://{LOOPBACK}:{free_port()}",
+            *member_tls_flags(str(folder)),
+            *member_tls_flags(str(folder), "peer-"),
             *(flag for flag in STANDALONE_FLAGS if "initial" in flag),
             *("--initial-cluster-state=existing", *FAST_ELECTION, *flags),
         ]
         control.start(folder, argv, environment)
-        yield client
+        yield MemberAccess(client=client, credentials=Credentials(trust=tls.trust))
     finally:
         remove_temporary_member(folder)
 
@@ -168,13 +178,14 @@ def remove_temporary_member(folder: Path) -> None:
             shutil.rmtree(folder, ignore_errors=True)
 
 
-def wait_until_ready(endpoint: str, folder: Path, stop: StopCheck) -> bool:
+def wait_until_ready(access: MemberAccess, folder: Path, stop: StopCheck) -> bool:
     """Return whether the member responds before it exits or the timeout passes.
 
     etcd serves clients only after it has applied its WAL and elected a leader.
     """
     deadline = time.monotonic() + START_SECONDS
-    while not probe(endpoint, _PROBE_SECONDS).reachable:
+    address, trust = access.client.address, access.credentials.trust
+    while not probe(address, _PROBE_SECONDS, trust=trust).reachable:
         if stop():
             raise restore_stopped_error()
         if control.get_status(folder).process is None or time.monotonic() > deadline:
@@ -183,21 +194,17 @@ def wait_until_ready(endpoint: str, folder: Path, stop: StopCheck) -> bool:
     return True
 
 
-def read_member_state(
-    endpoint: str, login: EtcdLogin | None, revision: int = 0
-) -> RestoredState:
+def read_member_state(access: MemberAccess, revision: int = 0) -> RestoredState:
     """Test a write and return the member's state at a revision (0: the latest)."""
+    etcd = EtcdConnection(lambda _: access)
     # Alarms are stored in the database and would block the test write.
-    members = EtcdMembership(endpoint, login)
+    members = etcd.membership(_NAME)
     with suppress(BackendError):  # the write reports any problem
         for member_id in members.alarmed():
             members.disarm(member_id)
-    if not accepts_writes(endpoint, login):
+    if not accepts_writes(access.client.address, trust=access.credentials.trust):
         raise verification_failed_error()
-    snapshot_client, report = (
-        EtcdSnapshots(endpoint, login),
-        probe(endpoint, _PROBE_SECONDS, login),
-    )
+    snapshot_client, report = etcd.snapshots(_NAME), etcd.probe(_NAME, _REPORT_SECONDS)
     revision = revision or report.revision
     hashed = snapshot_client.hashed(revision)
     return RestoredState(

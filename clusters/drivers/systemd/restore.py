@@ -16,7 +16,6 @@ from pathlib import Path
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.health.diagnosis import LINES_TO_READ
 from clusters.core.hosts.systemd_layout import program_path
 from clusters.core.text import quote, say
@@ -38,7 +37,6 @@ from clusters.drivers.restore_support import (
     NO_QUOTA,
     STANDALONE_FLAGS,
     START_SECONDS,
-    explain_snapshot_credentials,
     restore_stopped_error,
     verification_failed_error,
     wal_errors,
@@ -55,13 +53,26 @@ from clusters.drivers.systemd.shell import (
     Values,
 )
 from clusters.drivers.systemd.unit_file import HARDENING
+from clusters.drivers.temporary_tls import (
+    CA_FILE,
+    LEAF_FILE,
+    create_temporary_tls,
+    etcdctl_tls_flags,
+    member_tls_flags,
+)
 from clusters.etcd import wal
-from clusters.etcd.auth_errors import is_auth_required, translate_auth_error
+from clusters.etcd.auth_errors import is_auth_required
 
 _TIMEOUT_SECONDS = 3600.0
 # etcd preallocates two WAL segments of 64 MB.
 _WAL_BYTES = 128 * 1024**2
 _CLIENT_URL = "unix://client:0"
+# For the root user, over TLS. etcdctl expects the socket's name in the certificate.
+_ROOT_URL = "unixs://localhost:0"
+_ROOT_FLAGS = shlex.join(
+    (f"--listen-client-urls={_CLIENT_URL},{_ROOT_URL}", *member_tls_flags("."))
+)
+_AS_ROOT = " ".join((f"--endpoints={_ROOT_URL}", *etcdctl_tls_flags(".")))
 _PROPERTIES = shlex.join(
     f"--property={value}"
     for value in (
@@ -120,7 +131,7 @@ start_member() {{
     confined "$temporary" "$etcd" {_MEMBER_FLAGS} "$@"
     read_uptime
     deadline=$((${{now#0}} + {START_SECONDS * 100:.0f}))
-    until grep -q 'ready to serve client requests' "$work/log"; do
+    until grep -q 'serving client traffic' "$work/log"; do
         fence
         [ "$now" -lt $deadline ] && systemctl -q is-active "$temporary" || return 1
         sleep 0.05
@@ -150,19 +161,25 @@ _VERIFY = Script(
     + volumes.LOCK
     + f"""
 restore "$@"
-start_member || fail_with_log verification_failed
+# give NAME TEXT
+give() {{
+    (umask 077; write "$work/$1" "$2")
+    chown $user: "$work/$1"
+    mv -T "$work/$1" "$run/$1"
+}}
+give {CA_FILE} "$ca"
+give {LEAF_FILE} "$leaf"
+start_member {_ROOT_FLAGS} || fail_with_log verification_failed
 cd "$run"
+target=--endpoints={_CLIENT_URL}
 ask() {{
     key=$1
     shift
-    answer=$("$etcdctl" --endpoints={_CLIENT_URL} --command-timeout=60s "$@" 2>&1) ||
-        key=${{key}}_error
+    answer=$("$etcdctl" $target --command-timeout=60s "$@" 2>&1) || key=${{key}}_error
     printf '%s\\n' "$answer" | tail -n 1 | report_lines "$key"
     [ "$key" = "${{key%_error}}" ]
 }}
-if ! ask anonymous get etcdpanel --keys-only --limit=1 && [ -n "$login" ]; then
-    export ETCDCTL_USER="$login" ETCDCTL_PASSWORD="$password"
-fi
+ask anonymous get etcdpanel --keys-only --limit=1 || target='{_AS_ROOT}'
 ask disarm alarm disarm || :
 ask write lease grant 1 || exit 0
 ask count get '' --from-key --keys-only --limit=1 "--rev=$revision" -w json || exit 0
@@ -231,18 +248,17 @@ class Restorer:
         self, request: VolumeRestoreSpec, revision: int, stop: StopCheck
     ) -> RestoredState:
         self._releases.ensure(request.version, stop=stop)
-        login = request.login
+        files = create_temporary_tls().files
         values: Values = {
             **self._restore_values(request, stop),
             "etcd": program_path(request.version),
             "etcdctl": self._releases.provide_tool("etcdctl", request.version, stop),
             "revision": revision,
-            "login": login.user if login else "",
-            "password": login.password if login else "",
+            "ca": files[CA_FILE],
+            "leaf": files[LEAF_FILE],
         }
         transfer = Transfer(upload=request.snapshot, stop=stop)
-        with explain_snapshot_credentials():
-            return _parse_state(self._run(_VERIFY, values, transfer), login)
+        return _parse_state(self._run(_VERIFY, values, transfer))
 
     def wal_position(self, request: OfflineSnapshotSpec) -> wal.Position | None:
         with self._newest_segment(request.volume, None) as (output, segment):
@@ -304,11 +320,8 @@ class Restorer:
             raise restore_stopped_error() from error
 
 
-def _parse_state(output: Output, login: EtcdLogin | None) -> RestoredState:
+def _parse_state(output: Output) -> RestoredState:
     failures = [output.one(f"{key}_error") for key in ("write", "count", "hash")]
-    for failure in failures:
-        if auth_error := translate_auth_error(failure, login):
-            raise auth_error
     if not output.all("write"):
         raise verification_failed_error()
     counted = _parse_json(output.one("count"), failures)

@@ -188,7 +188,6 @@ def _build_restore_request(
         version=job.spec.version,
         flags=flags,
         image=ensure_etcdutl(job, job.step.host),
-        login=job.backends.login,
     )
 
 

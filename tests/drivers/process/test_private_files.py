@@ -1,8 +1,13 @@
 """Private files of a member on a process host."""
 
+from dataclasses import replace
+
 import pytest
 
 from clusters.core.errors import BackendError
+from clusters.drivers.process import control, restore
+from clusters.etcd.http import http_get
+from tests import dependencies
 
 
 @pytest.fixture
@@ -49,3 +54,20 @@ def test_one_invalid_name_writes_no_files(process_site, member):
     with pytest.raises(BackendError):
         process_site.driver.put_files(known, {"ca.pem": "", "../key.pem": ""})
     assert not list(process_site.host_setup.folder.rglob("*.pem"))
+
+
+def test_a_temporary_member_demands_a_certificate_on_both_ports(tmp_path):
+    etcd, folder = dependencies.etcd_dir("3.7") / "etcd", tmp_path / "trial"
+    new = "--initial-cluster-state=new"
+    with restore.temporary_member(folder, etcd, lambda _: None, {}, new) as access:
+        assert restore.wait_until_ready(access, folder, lambda: False)
+        trust = access.credentials.trust
+        flags = dict(flag.partition("=")[::2] for flag in control.last_command(folder))
+        for port in ("client", "peer"):
+            address = flags[f"--listen-{port}-urls"].removeprefix("https://")
+            assert "etcdserver" in http_get(address, "/version", 20, trust).text
+            for refused in (None, replace(trust, cert="", key="")):
+                with pytest.raises(OSError):  # noqa: PT011 (an alert or a reset)
+                    http_get(address, "/version", 20, refused)
+        assert {file.stat().st_mode & 0o777 for file in folder.glob("*.pem")} == {0o600}
+    assert not folder.exists()

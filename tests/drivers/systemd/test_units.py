@@ -178,6 +178,8 @@ def test_values_stay_text_and_secrets_stay_private(site, member, machine):
     environment = machine.run(f"{as_member} {process}/environ").split("\0")
     assert f"ETCD_DISCOVERY_PASSWORD={secret}" in environment
     assert machine.run(f"{as_member} {site.driver.files_dir(name)}/key.pem") == secret
+    key_file = f"{site.driver.files_dir(name)}/key.pem"
+    assert machine.run(f"stat -c '%a %U' {key_file}").strip() == "600 etcdpanel-member"
     folders = f"/etc/systemd/system {instance_dir(name)} /var/lib/etcdpanel"
     assert not machine.run(f"runuser -u guest -- grep -rs s3cret {folders} || true")
     assert "s3cret" not in machine.run(
