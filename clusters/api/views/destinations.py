@@ -100,6 +100,8 @@ class DestinationDetail(ApiView):
 class KeyApproval(ApiView):
     """A destination's approval for CA keys."""
 
+    http_method_names = ("put",)
+
     @extend_schema(
         operation_id="approve_destination",
         summary="Approve an encrypted destination for CA keys",
