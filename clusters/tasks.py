@@ -18,6 +18,7 @@ from clusters.engine.backups import destination_sync, scheduler, sync_process
 from clusters.engine.discovery import store_monitor, token_requests
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
+from clusters.engine.tls import delivery
 from clusters.engine.worker_identity import is_home_queue
 from clusters.models import (
     Check,
@@ -73,13 +74,15 @@ def watch_hosts(*, forwarded: bool = False) -> None:
 
 @shared_task
 def watch_clusters() -> None:
-    """Check all clusters and discovery stores.
+    """Check all clusters, their TLS files and the discovery stores.
 
-    A worker skips the clusters that a health monitor has claimed.
+    A worker leaves to the health monitors what they claim in time.
     """
     if _is_delivered(watch_clusters):
         sweep.check_unclaimed()
+        delivery.deliver_due(delivery.MONITOR_GRACE)
     else:
+        delivery.deliver_due()
         sweep.check_clusters()
     store_monitor.observe_stores()
 
@@ -230,6 +233,7 @@ def reconcile(
         token_requests.process_token(token_id)
     for trial_id in credential_tests.get_pending_credential_tests():
         credential_tests.run_credential_test(trial_id)
+    delivery.deliver_due()
     (sweep.check_unclaimed if background_copies else sweep.check_clusters)()
     store_monitor.observe_stores()
     _maintain_snapshots()

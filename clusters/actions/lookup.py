@@ -3,7 +3,9 @@
 from clusters.core.errors import ConflictError, NotFoundError
 from clusters.core.members import outdated
 from clusters.core.text import say
+from clusters.core.tls import lost_keys
 from clusters.models import Cluster, Observation
+from clusters.models.authorities import are_keys_lost
 
 
 def find_cluster(name: str) -> Cluster:
@@ -21,13 +23,24 @@ def cluster_not_found_error(name: str) -> NotFoundError:
 
 
 def require_current_definition(cluster: Cluster, kind: str) -> None:
-    """Raise ConflictError if the last check found the definition outdated.
+    """Raise ConflictError if the last check found the definition outdated, or the
+    operation needs TLS keys that are lost.
 
     The worker checks again before it changes anything.
     """
     found = Observation.outdated(cluster)
     if found is not None and found.blocks(kind):
         raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
+    if lost_keys.needs_keys(kind):
+        require_tls_keys(cluster)
+
+
+def require_tls_keys(cluster: Cluster) -> None:
+    """Raise ConflictError if the cluster's TLS keys cannot be decrypted."""
+    if are_keys_lost(cluster):
+        raise ConflictError(
+            lost_keys.CAUSE, code=lost_keys.CODE, advice=lost_keys.ADVICE
+        )
 
 
 def require_generation(cluster: Cluster, generation: int | None) -> None:

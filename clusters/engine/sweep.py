@@ -44,6 +44,7 @@ from clusters.models import (
     Operation,
     StateTransition,
 )
+from clusters.models.authorities import are_keys_lost
 from clusters.models.check import CheckState
 from clusters.models.discovery_token import TokenState
 from clusters.models.event import LogLine
@@ -208,7 +209,7 @@ def _map_in_threads(
 
 def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
     """Start the repair or maintenance that is due; return whether one was started."""
-    if cluster.hands_off or Observation.outdated(cluster):
+    if cluster.hands_off or Observation.outdated(cluster) or are_keys_lost(cluster):
         return False
     spec = cluster.to_spec()
     if names := _find_members_to_restart(cluster, spec, observed):

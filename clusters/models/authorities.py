@@ -67,6 +67,16 @@ def decrypt_keys(encrypted: str) -> dict[str, str]:
         raise TlsKeysLostError from error
 
 
+def are_keys_lost(cluster: Cluster) -> bool:
+    """Return whether the cluster uses TLS with CA keys that cannot be decrypted."""
+    try:
+        for encrypted in cluster.authorities.values_list("encrypted_keys", flat=True):
+            decrypt_keys(encrypted)
+    except TlsKeysLostError:
+        return cluster.to_spec().has_certificates
+    return False
+
+
 def certificate_of(authority: CertificateAuthority, purpose: Purpose) -> str:
     """Return one of the two CA certificates, followed by its issuers."""
     if purpose == "client":

@@ -22,6 +22,7 @@ from clusters.core.recommendations.members import (
     recommend_snapshot,
 )
 from clusters.core.text import Text, say
+from clusters.core.tls import lost_keys
 
 
 def recommend_action(situation: ClusterSituation) -> RecommendedAction | None:
@@ -58,6 +59,10 @@ def _remedy(situation: ClusterSituation) -> RecommendedAction | None:
         does = say("Removes the cluster's remaining resources and their data.")
         return RecommendedAction(
             offer=ActionKind.RETRY, words=say("Retry the delete"), does=does
+        )
+    if situation.code == lost_keys.CODE:
+        return RecommendedAction(
+            offer=ActionKind.NOTHING, words=say("Restore the previous secret key")
         )
     return (
         _raise_quota(situation)

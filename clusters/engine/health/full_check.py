@@ -77,6 +77,7 @@ from clusters.engine.hosts import inspection
 from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
 from clusters.engine.job import Backends
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
+from clusters.engine.tls import lost_keys
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster, Member, Observation, Operation
 from clusters.models.credentials import LoginLostError
@@ -139,7 +140,10 @@ def observe_cluster(
         members = _members(cluster)
         spec = cluster.to_spec(members)
     check = Check(cluster, spec, members, backends.drivers, start)
-    results.store([evaluate(check, observed, probes)], wait=True)
+    result = evaluate(check, observed, probes)
+    if spec.has_certificates:
+        result = lost_keys.explain_refusals(result)
+    results.store([result], wait=True)
     return observed
 
 

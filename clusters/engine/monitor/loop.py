@@ -26,6 +26,7 @@ from clusters.engine.hosts import ownership
 from clusters.engine.hosts.listings import Listing, ListingCache
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.quick import Baseline, DueCluster
+from clusters.engine.tls import delivery
 from clusters.etcd.channels import ChannelPool
 from clusters.models import Cluster, Host, Observation, StateTransition, Store
 
@@ -40,6 +41,10 @@ HEALTHY_POOL = Limits(
 )
 GENERAL_POOL = Limits(
     running_per_key=48, active_per_key=3, active=4, active_seconds=2.0
+)
+# Writes TLS files. Each host has one key for pending files and one for routine checks.
+DELIVERY_POOL = Limits(
+    running_per_key=4, active_per_key=2, active=3, active_seconds=1.0
 )
 
 _POLL_SECONDS = 1.0
@@ -69,6 +74,7 @@ class Monitor:
         self._listings = ListingCache()
         self._healthy_pool = KeyedThreadPool(HEALTHY_POOL)
         self._general_pool = KeyedThreadPool(GENERAL_POOL)
+        self._delivery_pool = KeyedThreadPool(DELIVERY_POOL)
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
         self._periodic: set[uuid.UUID] = set()
@@ -96,6 +102,7 @@ class Monitor:
             self._start_due(
                 store_monitor.own_stores(), STORE_SECONDS, self._check_store
             )
+            self._start_due_deliveries()
         self._start_due_clusters()
         self._healthy_pool.wait(max(ends - time.monotonic(), 0))
         self._store_results()
@@ -104,7 +111,8 @@ class Monitor:
 
     def finish(self, timeout: float) -> bool:
         """Wait for the running checks and store them; return False on a timeout."""
-        is_done = self._healthy_pool.wait(timeout) and self._general_pool.wait(timeout)
+        pools = (self._healthy_pool, self._general_pool, self._delivery_pool)
+        is_done = all(pool.wait(timeout) for pool in pools)
         self._store_results()
         return is_done
 
@@ -225,6 +233,14 @@ class Monitor:
                 self._running.add(subject)
                 job = partial(check, row, vars(row)["now"])
                 self._general_pool.submit(subject, partial(self._run, subject, job))
+
+    def _start_due_deliveries(self) -> None:
+        columns = ("pk", "member__host", "pending_since")
+        for pk, host_id, since in delivery.due_deliveries().values_list(*columns):
+            if (subject := ("delivery", pk)) not in self._running:
+                self._running.add(subject)
+                job = partial(self._run, subject, partial(delivery.deliver, pk))
+                self._delivery_pool.submit((host_id, since is None), job)
 
     def _check_host(self, host: Host, now: datetime) -> None:
         def list_host(driver: Driver, installation: str) -> Listing | None:

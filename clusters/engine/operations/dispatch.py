@@ -18,6 +18,7 @@ from clusters.engine.operations import transitions
 from clusters.engine.operations.journal import Journal
 from clusters.engine.operations.planning import freeze_plan
 from clusters.engine.operations.step_runner import StepRunner
+from clusters.engine.tls import lost_keys
 from clusters.models import Operation
 from clusters.models.operation import ACTIVE_STATES, OperationState
 
@@ -90,6 +91,9 @@ def _advance(journal: Journal) -> None:
 def _work(journal: Journal) -> None:
     if journal.operation.crashes >= MAX_CRASHES:
         transitions.end_after_crashes(journal)
+        return
+    if lost_keys.is_blocked(journal.operation):  # a rollback would need the keys too
+        transitions.end_outdated(journal, lost_keys.FAILURE)
         return
     guard = DefinitionGuard(journal.operation)
     guard.check()

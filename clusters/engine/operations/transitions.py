@@ -9,6 +9,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
+from django.db.models import F
 from django.db.models.functions import Now
 
 from clusters.core.health.write_blockers import WRITES_BLOCKED
@@ -52,7 +53,7 @@ from clusters.engine.operations.restore_rollback import (
     may_have_served,
 )
 from clusters.engine.operations.upgrade_rollback import is_upgrade_irreversible
-from clusters.models import Cluster, Operation, StepRecord
+from clusters.models import Cluster, Operation, StepRecord, TlsDelivery
 from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import StepState, get_rolling_progress, is_applied, reset_turn
 
@@ -136,7 +137,7 @@ def end_incompatible_plan(journal: Journal) -> None:
 
 
 def end_outdated(journal: Journal, problem: Failed) -> None:
-    """End without a rollback because the definition is outdated."""
+    """End without a rollback because the definition is outdated or keys are lost."""
 
     def build_entry(row: Operation) -> JournalEntry:
         state = (
@@ -248,6 +249,9 @@ def _build_end_entry(
         token_lifecycle.release_token(row, state)
         discard_new_members(row)
         release_unused_ports(row)
+        # The delivery job follows the definition again, which may have changed.
+        deliveries = TlsDelivery.objects.filter(member__cluster__operations=row)
+        deliveries.update(due_at=Now(), version=F("version") + 1)
 
     ended = {"owner": "", "lease_until": None, "finished_at": Now()}
     line = log_lines.operation_ended(row, state, reason)

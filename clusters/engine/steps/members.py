@@ -22,7 +22,6 @@ from clusters.engine.job import Job
 from clusters.engine.steps.base import StepHandler, name_conflict_failure
 from clusters.engine.steps.lost_hosts import is_known_unusable, member_has_left
 from clusters.engine.tls.files import write_member_files
-from clusters.models.authorities import TlsKeysLostError
 
 # After this time the other members start, even if the first one does not answer yet.
 HEAD_START_SECONDS = 1.5
@@ -81,7 +80,7 @@ class StartMember(MemberHandler):
         if observed is not None and job.owns(observed):
             if store_files := job.backends.discovery_context.access.files:
                 job.driver.put_files(observed.id, store_files)
-            _write_tls_files(job, observed)
+            write_member_files(job.spec, job.member, job.driver, observed.id)
             job.driver.start_instance(observed.id)
             _await_first_member(job)
 
@@ -245,15 +244,6 @@ def _describe_exit(member: str, observed: ObservedInstance) -> Text:
     return say(
         "{member} has stopped. {how}", member=member, how=describe_exit(observed)
     )
-
-
-def _write_tls_files(job: Job, observed: ObservedInstance) -> None:
-    """Write the TLS files. If their keys are lost, a member restarts with its own."""
-    try:
-        write_member_files(job.spec, job.member, job.driver, observed.id)
-    except TlsKeysLostError:
-        if observed.state == RunState.CREATED:
-            raise
 
 
 def _await_first_member(job: Job) -> None:

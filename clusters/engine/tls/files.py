@@ -8,10 +8,11 @@ from collections.abc import Mapping
 from datetime import timedelta
 
 from django.db import transaction
-from django.db.models.functions import Now
+from django.db.models.functions import Coalesce, Now
 
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.tls.files import SERVER_FILE
+from clusters.core.tls.state import TlsState
 from clusters.drivers.base import Driver
 from clusters.models import Member, TlsDelivery
 from clusters.models.member_files import member_files
@@ -40,10 +41,12 @@ def write_member_files(
         row = TlsDelivery.objects.get(member=member_id)
     files = member_files(spec, member)
     driver.put_files(instance_id, files)
-    record_write(row, files)
+    record_write(row, state, files)
 
 
-def record_write(row: TlsDelivery, files: Mapping[str, str | bytes]) -> bool:
+def record_write(
+    row: TlsDelivery, state: TlsState, files: Mapping[str, str | bytes]
+) -> bool:
     """Record files that were built after `row.version`; False if it is outdated."""
     from clusters.pki.inspection import chain_expiry, describe
 
@@ -51,11 +54,13 @@ def record_write(row: TlsDelivery, files: Mapping[str, str | bytes]) -> bool:
     serial = describe(server).serial
     is_latest = TlsDelivery.objects.filter(pk=row.pk, version=row.version).update(
         pending_since=None,
+        state=state.as_json(),
         serial=serial,
         expires_at=chain_expiry(server),
         delivered_at=Now(),
         confirmed_at=row.confirmed_at if serial == row.serial else None,
-        due_at=Now() + CHECK_INTERVAL,
+        # A delivery job that has claimed the member may yet write, or die.
+        due_at=Coalesce("lease_until", Now() + CHECK_INTERVAL),
         failures=0,
         failure={},
     )

@@ -19,6 +19,7 @@ from clusters.models import Cluster, Host, Installation, Operation, Place, Snaps
 from clusters.models.folder_identity import ForeignFolderError
 from clusters.queries.health.superseded import superseded_warnings
 from clusters.queries.texts import translate
+from clusters.queries.tls.warnings import certificate_warnings
 
 # A scheduled snapshot waits for a running operation, and takes time itself.
 BACKUP_GRACE = timedelta(hours=1)
@@ -53,6 +54,7 @@ def cluster_warnings(
         *_paused_operations(clusters, running),
         *_unusable_hosts(remaining),
         *_superseded_members(remaining),
+        *_certificate_problems(remaining),
         *_overdue_backups(remaining),
         *_storage_problems(remaining),
         *_destination_problems(remaining),
@@ -95,6 +97,12 @@ def _superseded_members(clusters: Sequence[Cluster]) -> WarningIterator:
     for row, found in superseded_warnings(Q(cluster__in=affected)):
         if row.cluster_id is not None:
             yield affected[row.cluster_id], _from_host_warning(found)
+
+
+def _certificate_problems(clusters: Sequence[Cluster]) -> WarningIterator:
+    by_id = {cluster.pk: cluster for cluster in clusters}
+    for cluster_id, found in certificate_warnings(clusters):
+        yield by_id[cluster_id], _from_host_warning(found)
 
 
 def host_warnings(host: Host) -> tuple[ClusterWarning, ...]:
