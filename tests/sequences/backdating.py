@@ -14,7 +14,10 @@ SNAPSHOTS = (
 )
 # After three repairs in ten minutes, the panel assumes a crash loop and stops.
 REPAIRS = (("clusters_operation", "created_at", "kind = 'repair'"),)
-MEMBER_CERTIFICATES = (("clusters_membercertificate", "expires_at", "TRUE"),)
+MEMBER_CERTIFICATES = (
+    ("clusters_membercertificate", "expires_at", "TRUE"),
+    ("clusters_tlsdelivery", "due_at", "TRUE"),
+)
 
 
 def backdate(panel: Panel, times: tuple[tuple[str, str, str], ...], hours: int) -> None:

@@ -8,9 +8,7 @@ from typing import Any
 from django.db import transaction
 
 from clusters.actions.submission import Actor, run_idempotent, start_operation
-from clusters.core.errors import ConflictError
 from clusters.core.provisioning.builder import build_spec
-from clusters.core.text import say
 from clusters.models import Operation, Snapshot
 from clusters.models.operation import OperationKind
 from clusters.queries.backups.restore_request import request_from_snapshot
@@ -21,17 +19,8 @@ from clusters.queries.hosts.candidates import host_candidates
 def verify_uploaded_snapshot(actor: Actor, row: Snapshot) -> Operation:
     """Start a test restore of a snapshot that has no cluster.
 
-    Raises SpecError if no host fits, ConflictError if its data needs credentials.
+    Raises SpecError if no host fits.
     """
-    if row.manifest["authentication"]:
-        raise ConflictError(
-            say(
-                "This snapshot has authentication enabled, and the panel has no etcd "
-                "credentials."
-            ),
-            code="login_on",
-            advice=say("Restore it as a new cluster, and log in there."),
-        )
     request = {"name": row.cluster_name, "snapshot": row.key}
     return run_idempotent(
         actor, OperationKind.PROVE, request, partial(_start, actor, row, request)

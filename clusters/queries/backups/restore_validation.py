@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from clusters.core.auth.state import AuthState
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.etcd.releases import Version
@@ -12,6 +13,7 @@ from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
 from clusters.core.tls.state import TlsMode
 from clusters.models import Cluster, Host, Snapshot
+from clusters.models.auth import AuthObservation
 from clusters.queries.cluster_rows import observed_facts
 
 
@@ -52,10 +54,7 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
             name=spec.name,
         )
         yield Problem(field="accept", code="exceeds_quota", text=text, can_accept=True)
-    has_auth = observed_facts(cluster).get("authentication")
-    if not manifest.authentication and (
-        cluster.sealed_login if has_auth is None else has_auth
-    ):
+    if not manifest.authentication and _may_have_authentication(cluster):
         text = say(
             "Authentication is off in this snapshot. After the restore, anyone who can "
             "reach {name} can read and write every key.",
@@ -70,6 +69,22 @@ def in_place_problems(cluster: Cluster, row: Snapshot) -> Iterator[Problem]:
         yield Problem(
             field="accept", code="disables_authentication", text=text, can_accept=True
         )
+
+
+def _may_have_authentication(cluster: Cluster) -> bool:
+    """Return whether authentication is on, or seems to be if no member serves.
+
+    With TLS the panel stores no password, so the last known state decides.
+    """
+    if (observed := observed_facts(cluster).get("authentication")) is not None:
+        return bool(observed)
+    if cluster.sealed_login or not cluster.tls:
+        return bool(cluster.sealed_login)
+    newest = Snapshot.objects.filter(cluster_uuid=str(cluster.pk)).first()
+    known = AuthObservation.objects.filter(cluster=cluster).first()
+    if known and (newest is None or known.seen_at > newest.taken_at):
+        return AuthState.from_json(known.state).enabled
+    return newest is not None and bool(newest.manifest["authentication"])
 
 
 def restore_problems(spec: ClusterSpec, data_version: str) -> Iterator[Problem]:

@@ -67,8 +67,9 @@ def recover_from_snapshot(world: World, _: str) -> None:
     row = newest_snapshot(world)
     contents, world.source = world.snapshots.read(row), row["id"]
     body = {"accept": ["from_snapshot", *restore_warnings(world, row, contents)]}
-    if world.rest.get(world.path("login/"))["user"] and not contents.has_authentication:
-        # With no member to query, stored credentials imply that authentication is on.
+    has_access = world.files or world.rest.get(world.path("login/"))["user"]
+    if has_access and not contents.has_authentication:
+        # With no member to query, the panel may assume that authentication is on.
         body["accept"] = sorted({*body["accept"], "disables_authentication"})
     world.is_full = "exceeds_quota" in body["accept"]
     _recover(world, body)

@@ -37,14 +37,13 @@ def test_upload_redirects_to_the_restore_page(visitor, local):
     assert Operation.objects.get(kind="create").request["snapshot"] == row.key
 
 
-def test_snapshot_with_authentication_cannot_be_verified(visitor, local):
+def test_snapshot_with_authentication_can_be_verified(visitor, local):
     page = visitor.post(PATH, name="", file=named(sample("3.6-login")))
     text = visitor.get(page.redirect_url).text
-    assert "so the panel cannot verify it." in text
-    assert "Verify now" not in text
-    refused = visitor.post(f"/snapshots/{Snapshot.objects.get().pk}/prove/")
-    assert (refused.status, Operation.objects.count()) == (409, 0)
-    assert "has authentication enabled" in refused.text
+    assert "keeps the original users and passwords" in text
+    assert "Verify now" in text
+    visitor.post(f"/snapshots/{Snapshot.objects.get().pk}/prove/")
+    assert Operation.objects.get().kind == "prove"
 
 
 def test_the_list_calls_it_uploaded_and_not_deleted(visitor):
