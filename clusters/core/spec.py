@@ -176,6 +176,7 @@ class ClusterSpec:
     - `moves`: each member that moves, with the new member that succeeds it
     - `publishes`: each member that changes its `published_address`, with the new one
     - `waits_for_clients`: the operation pauses before an endpoint closes
+    - `tls_rounds`: the TLS states that all members get in turn
     """
 
     name: str
@@ -212,6 +213,7 @@ class ClusterSpec:
     waits_for_clients: bool = False
     tls: TlsState = NO_TLS
     server_names: tuple[str, ...] = ()
+    tls_rounds: tuple[TlsState, ...] = ()
 
     @property
     def voters(self) -> tuple[MemberSpec, ...]:
@@ -412,6 +414,8 @@ class ClusterSpec:
         for name in ("moves", "publishes", "waits_for_clients", "server_names"):
             if not values[name]:
                 del values[name]
+        if not self.tls_rounds:
+            del values["tls_rounds"]
         if self.tls == NO_TLS:
             del values["tls"]
         for member in values["members"]:
@@ -444,6 +448,7 @@ class ClusterSpec:
             "moves": tuple(map(tuple, stored.get("moves", ()))),
             "publishes": tuple(map(tuple, stored.get("publishes", ()))),
             "tls": TlsState.from_json(stored.get("tls", {})),
+            "tls_rounds": tuple(map(TlsState.from_json, stored.get("tls_rounds", ()))),
             "server_names": tuple(stored.get("server_names", ())),
         }
         return cls(**{**stored, **enums, "members": members})

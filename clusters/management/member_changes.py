@@ -17,6 +17,7 @@ from clusters.core.members.fault_tolerance import QuorumState
 from clusters.core.provisioning.fields import CONTAINER_FIELDS, FieldKind
 from clusters.management.arguments import (
     add_argument,
+    parse_fields,
     parse_label_pairs,
     parse_option_pairs,
     rewrite_etcd_flags,
@@ -31,6 +32,7 @@ from clusters.management.provisioning import ProvisioningCommand
 from clusters.management.tables import format_table
 from clusters.models.operation import OperationKind, Via
 from clusters.queries import MemberChange, Replacement
+from clusters.queries.members.changes import TLS_KINDS
 from clusters.queries.texts import translate
 
 
@@ -141,6 +143,8 @@ def _add_argument(parser: CommandParser, argument: Argument) -> None:
 
 def _value(args: Namespace, argument: Argument) -> Any:
     value = getattr(args, argument.dest)
+    if argument.is_pem:
+        return parse_fields(args, {argument.name: argument})[argument.name]
     return not value if argument.is_negated else value
 
 
@@ -189,8 +193,11 @@ def show_change(
 def change_json(preview: MemberChange | Replacement) -> dict[str, Any]:
     """Serialize the preview without its internal fields."""
     internal = {"newcomers", "request", "places", "fingerprint"}
-    if isinstance(preview, MemberChange) and preview.kind != OperationKind.MOVE:
-        internal |= {"moves", "endpoints"}
+    if isinstance(preview, MemberChange) and preview.kind in TLS_KINDS:
+        internal |= {"moves"}
+    elif isinstance(preview, MemberChange):
+        is_move = preview.kind == OperationKind.MOVE
+        internal |= {"client_notes", *(() if is_move else ("moves", "endpoints"))}
     problems = [
         {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
         for p in preview.problems
@@ -219,6 +226,7 @@ def change_lines(
     yield from (f"{each.name}: {each.old} -> {each.new}" for each in preview.settings)
     if isinstance(preview, MemberChange):
         yield from move_lines(preview)
+        yield from preview.client_notes
     elif preview.risk:
         yield preview.risk
     for problem in preview.problems if with_problems else ():

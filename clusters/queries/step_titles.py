@@ -61,6 +61,8 @@ STEP_TITLES: Mapping[str, str | Promise] = {
     StepKind.COMMIT_ADDRESS: _("Save the new address of {name}"),
     StepKind.UPDATE_PEER_URL: _("Update the peer URL of {name}"),
     StepKind.COMMIT_MOVE: _("Check that the successor of {name} serves"),
+    StepKind.COMMIT_TLS: _("Save the TLS settings of {name}"),
+    StepKind.INSTALL_TLS: _("Install and verify the certificates of {name}"),
     StepKind.START_PROXY: _("Start the proxy {name}"),
     StepKind.AWAIT_PROXY: _("Wait until the proxy {name} reaches the members"),
     StepKind.DETACH_STORE: _("Disconnect {name} from the cluster's network"),

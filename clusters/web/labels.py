@@ -175,6 +175,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "published_beyond_loopback": _("ports that other machines can reach"),
     "loopback_unreachable": _("that I forward the ports myself"),
     "no_tls": _("traffic between machines without TLS"),
+    "closes_http": _("that clients without TLS are refused"),
+    "drops_certificates": _("that these certificates stop working"),
     "lowers_tolerance": _("less fault tolerance"),
     "store_stays": _("a discovery store that stays on the host"),
     "clock_differs": _("a wrong clock"),

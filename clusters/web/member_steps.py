@@ -11,6 +11,7 @@ from clusters.queries.provisioning.previews import PlannedStep
 
 # The first entry whose step kinds all occur describes the member's change.
 _SUMMARIES = (
+    ({StepKind.COMMIT_TLS}, _("Change the TLS settings of {name}")),
     ({StepKind.UPDATE_PEER_URL}, _("Change the address of {name}")),
     ({StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}, _("Replace {name}")),
     ({StepKind.JOIN_CLUSTER}, _("Add {name}")),

@@ -66,6 +66,8 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.COMMIT_ADDRESS: gettext_lazy("Members"),
     StepKind.UPDATE_PEER_URL: gettext_lazy("Members"),
     StepKind.COMMIT_MOVE: gettext_lazy("Members"),
+    StepKind.COMMIT_TLS: gettext_lazy("Members"),
+    StepKind.INSTALL_TLS: gettext_lazy("Members"),
     StepKind.START_PROXY: gettext_lazy("Proxies"),
     StepKind.AWAIT_PROXY: gettext_lazy("Proxies"),
     StepKind.DETACH_STORE: gettext_lazy("Final steps"),

@@ -87,6 +87,8 @@ CHANGE_BY_STEP = {
     StepKind.COMMIT_ADDRESS: "move",
     StepKind.UPDATE_PEER_URL: "move",
     StepKind.COMMIT_MOVE: "move",
+    StepKind.COMMIT_TLS: "finish_rotation",
+    StepKind.INSTALL_TLS: "finish_rotation",
 }
 # These leave snapshot files on disk, which the state cache does not restore.
 CHANGES_WITH_FILES = {
@@ -120,6 +122,7 @@ READ_ONLY_STEPS = {
     StepKind.AWAIT_CLIENTS,
     StepKind.COMMIT_ADDRESS,
     StepKind.COMMIT_MOVE,
+    StepKind.COMMIT_TLS,
     StepKind.AWAIT_DNS,
     StepKind.AWAIT_REGISTRATION,
     StepKind.AWAIT_PROXY,
@@ -224,6 +227,7 @@ class FailpointRuns:
         self.kind, self.world, self.folder = kind, world, folder
         self.arrange, self.create, self.create_store, self.finish, self.delete = helpers
         self.is_move = CHANGE_BY_STEP.get(kind) == "move"
+        self.is_rotation = CHANGE_BY_STEP.get(kind) == "finish_rotation"
         if self.is_move:
             self.finish = run_through_pauses
         self.course = get_scenario_key(kind)
@@ -251,7 +255,10 @@ class FailpointRuns:
         """Return the calls that a clean run makes twice.
 
         A member that moves is removed for its new address, and again when it leaves.
+        In a rotation, each gets its files while it runs, and again when it restarts.
         """
+        if self.is_rotation:
+            return Counter(("put_files", f"…-etcd{n}", "done") for n in (1, 2, 3))
         return Counter([("remove_instance", "…-etcd1", "done")] if self.is_move else [])
 
     @contextmanager
@@ -392,12 +399,15 @@ class FailpointRuns:
             third = int(queries.cluster_page(name).members[2].id, 16)
             self.world.raise_alarm(f"{name}-etcd1", third)
             return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
+        if wanted == "finish_rotation":
+            first = actions.change_members(ACTOR, name, ChangeRequest(kind="rotate_ca"))
+            self._finish(first)
         if wanted == "configure":
             change_request = ChangeRequest(
                 kind=wanted, options={"snapshot_count": 5000}
             )
             return actions.change_members(ACTOR, name, change_request)
-        if wanted in {"upgrade", "downgrade"}:
+        if wanted in {"upgrade", "downgrade", "finish_rotation"}:
             return actions.change_members(ACTOR, name, ChangeRequest(kind=wanted))
         change_request, accept = (
             ChangeRequest(kind=wanted, member="etcd3"),
@@ -417,7 +427,7 @@ class FailpointRuns:
             return {"version": NEWEST}
         if self.is_move:
             return {"version": OLD, "size": 1}
-        return {"version": OLD}
+        return {"version": OLD, "tls": self.is_rotation}
 
     # Fault injection and recovery
 

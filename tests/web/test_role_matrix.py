@@ -68,7 +68,7 @@ OPERATION_ACTIONS = ("cancel", "pause", "resume", "take-back", "retry", "dismiss
 # Actions applied to all members of a cluster in turn.
 ROLLING_ACTIONS = (
     *("restart", "compact", "defragment", "clear-alarms", "free-space"),
-    *("upgrade", "downgrade"),
+    *("upgrade", "downgrade", "enable-tls", "rotate-ca"),
 )
 MATRIX = {
     "healthz": {

@@ -20,6 +20,7 @@ from clusters.actions.submission import (
     get_active_operation,
     run_idempotent,
 )
+from clusters.actions.tls.stages import create_new_authority, require_supplied_ca_stored
 from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.spec import MemberSpec
@@ -140,11 +141,14 @@ def serialize_change_request(
         request["source"] = change_request.source
     if change_request.wait_for_clients:
         request["wait_for_clients"] = True
+    if change_request.ca_digest:
+        request["supplied_ca"] = change_request.ca_digest
     return request
 
 
 def get_change_request(operation: Operation) -> ChangeRequest:
-    """Rebuild the change request of an operation."""
+    """Rebuild the change request of an operation; ConflictError if its CA is gone."""
+    require_supplied_ca_stored(operation)
     request = operation.request
     return ChangeRequest(
         kind=OperationKind(operation.kind),
@@ -187,7 +191,9 @@ def _change(
         _require_confirmation(found, found.word if is_same else confirm)
         try:
             with transaction.atomic():
-                return start_change(actor, cluster, found, request)
+                operation = start_change(actor, cluster, found, request)
+                create_new_authority(cluster, change_request, found.request)
+                return operation
         except IntegrityError:  # a port was taken concurrently
             continue
     raise concurrent_change_error(request["name"])

@@ -25,7 +25,7 @@ class ActionCall:
     action: ClusterAction
     cluster: str
     member: str = ""
-    values: Mapping[str, Any] = field(default_factory=dict)
+    values: Mapping[str, Any] = field(default_factory=dict, repr=False)
     options: OptionChanges = field(default_factory=dict)
     container: ContainerChanges = field(default_factory=dict)
 
@@ -38,8 +38,10 @@ class ActionCall:
             each.attribute or each.name: each.convert(self.values[each.name])
             for each in self.action.arguments
         }
+        kinds = self.action.kinds_by_flag
+        chosen = (kind for flag, kind in kinds.items() if self.values[flag])
         return ChangeRequest(
-            kind=OperationKind(self.action.kind),
+            kind=OperationKind(next(chosen, self.action.kind)),
             member=self.member,
             options=self.options,
             container=self.container,

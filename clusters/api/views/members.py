@@ -28,6 +28,7 @@ from clusters.api.responses.plans import (
     MemberChangeAnswer,
     ReplacementAnswer,
 )
+from clusters.api.responses.tls_changes import JudgedTlsChangeAnswer, TlsChangeAnswer
 from clusters.api.schema import page_serializer
 from clusters.api.views.changes import (
     ACCEPTED,
@@ -43,6 +44,8 @@ from clusters.models.operation import OperationKind
 _PLAN_ANSWERS: dict[str, tuple[type[Answer], type[Answer]]] = {
     OperationKind.REPLACE: (ReplacementAnswer, JudgedReplacementAnswer),
     OperationKind.MOVE: (MoveAnswer, JudgedMoveAnswer),
+    OperationKind.ENABLE_TLS: (TlsChangeAnswer, JudgedTlsChangeAnswer),
+    OperationKind.ROTATE_CA: (TlsChangeAnswer, JudgedTlsChangeAnswer),
 }
 
 

@@ -12,6 +12,7 @@ from clusters.core.members.declaration import Argument, ClusterAction, PageText
 from clusters.core.members.move_arguments import WAIT_FOR_CLIENTS, parse_host_names
 from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import say
+from clusters.core.tls.cluster_actions import TLS_ACTIONS
 
 _DATA_KEPT = say("Any remaining data is kept for a day.")
 _MOVED_DATA_KEPT = say("The data of a member that has moved is kept for a day.")
@@ -540,5 +541,6 @@ CLUSTER_ACTIONS = (
             icon="bell",
         ),
     ),
+    *TLS_ACTIONS,
 )
 ACTION_BY_COMMAND = {action.command: action for action in CLUSTER_ACTIONS}

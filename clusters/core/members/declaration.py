@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from clusters.core.provisioning.fields import FieldKind, RequestField
+from clusters.core.provisioning.fields import PEM_KINDS, FieldKind, RequestField
 from clusters.core.text import NOTHING, Text
 
 
@@ -21,6 +21,10 @@ class Argument(RequestField):
     convert: Callable[[Any], Any] = lambda value: value
     positional: bool = False
     required: bool = False
+
+    @property
+    def is_pem(self) -> bool:
+        return self.kind in PEM_KINDS
 
     @property
     def is_negated(self) -> bool:
@@ -64,6 +68,7 @@ class ClusterAction:
     label: its entry in the admin site's menu.
     summary, details, examples: its help on the command line and in the API reference.
     pages_by_flag: other page text for when a flag, given by name, is set.
+    kinds_by_flag: the kind of operation that such a flag starts instead.
     body_name: of its request body in the OpenAPI schema, which clients depend on.
     permission: the `Right` needed to run it. Every user may preview it.
     edits_settings: whether it takes etcd options and container settings.
@@ -81,6 +86,7 @@ class ClusterAction:
     details: Text = NOTHING
     arguments: tuple[Argument, ...] = ()
     pages_by_flag: Mapping[str, PageText] = field(default_factory=dict)
+    kinds_by_flag: Mapping[str, str] = field(default_factory=dict)
     rest_path: str = ""
     method: Literal["post", "delete"] = "post"
     body_name: str = ""

@@ -60,6 +60,13 @@ from clusters.core.plan.space import (
     plan_defragment,
     plan_free_space,
 )
+from clusters.core.plan.tls import (
+    plan_ca_replacement,
+    plan_tls_change,
+    plan_tls_rollback,
+    tls_rollback_target,
+    with_tls_rounds,
+)
 from clusters.core.plan.turns import RolloutProgress, Turn
 from clusters.core.plan.upgrade import (
     plan_downgrade,
@@ -178,6 +185,30 @@ class OperationRules:
         """Describe how many members have been changed so far."""
         done, total = len(progress.changed), len(progress.members)
         return replace(self.progress_message, params={"done": done, "total": total})
+
+
+def _tls_stage(title: Callable[[str], Text], success: Text) -> OperationRules:
+    """Return the rules for a rolling stage of enabling TLS or of a CA rotation."""
+    return OperationRules(
+        planner=plan_tls_change,
+        target=with_tls_rounds,
+        deadline_minutes=60,
+        permission=ClusterPermission.CHANGE,
+        title=title,
+        watch_label=say("Watch the members restart"),
+        success=success,
+        has_data=True,
+        rollback=RollbackRules(
+            planner=plan_tls_rollback,
+            target=tls_rollback_target,
+            cancelled_advice=say(
+                "Members were rolled back to the last TLS settings that they all had."
+            ),
+            failed_advice=say("Fix the cause, then try again."),
+        ),
+        progress_message=say("Members with the new TLS settings: {done} of {total}."),
+        pauses_health_checks=False,
+    )
 
 
 OPERATIONS: dict[str, OperationRules] = {
@@ -370,6 +401,41 @@ OPERATIONS: dict[str, OperationRules] = {
         rollback=replace(_VERSION_ROLLBACK, planner=plan_downgrade_rollback),
         progress_message=say("Members on the older version: {done} of {total}."),
         pauses_health_checks=False,
+    ),
+    "enable_tls": _tls_stage(
+        lambda name: say("Enable TLS on {name}", name=name),
+        say("Members serve http and https. Switch the clients to https, then finish."),
+    ),
+    "finish_tls": _tls_stage(
+        lambda name: say("Finish enabling TLS on {name}", name=name),
+        say("Members require TLS from clients and from each other."),
+    ),
+    "undo_tls": _tls_stage(
+        lambda name: say("Undo enabling TLS on {name}", name=name),
+        say("Members serve only http."),
+    ),
+    "rotate_ca": _tls_stage(
+        lambda name: say("Rotate the CAs of {name}", name=name),
+        say("Members trust both CAs. Give the clients new certificates, then finish."),
+    ),
+    "finish_rotation": _tls_stage(
+        lambda name: say("Finish rotating the CAs of {name}", name=name),
+        say("Certificates of the old CAs no longer work."),
+    ),
+    "undo_rotation": _tls_stage(
+        lambda name: say("Undo rotating the CAs of {name}", name=name),
+        say("Members trust only the old CAs."),
+    ),
+    "replace_ca": OperationRules(
+        planner=plan_ca_replacement,
+        target=with_tls_rounds,
+        deadline_minutes=30,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Replace the CAs of {name}", name=name),
+        watch_label=say("Watch the members restart"),
+        success=say("Members use the new CAs. Issue new certificates for all clients."),
+        has_data=True,
+        can_cancel_once_begun=False,
     ),
     "compact": OperationRules(
         planner=plan_compact,

@@ -54,6 +54,8 @@ class StepKind(StrEnum):
     COMMIT_ADDRESS = "commit_address"
     UPDATE_PEER_URL = "update_peer_url"
     COMMIT_MOVE = "commit_move"
+    COMMIT_TLS = "commit_tls"
+    INSTALL_TLS = "install_tls"
     START_PROXY = "start_proxy"
     AWAIT_PROXY = "await_proxy"
     SET_RESTART_POLICY = "set_restart_policy"

@@ -7,6 +7,8 @@ from typing import Any
 from clusters.core.etcd.topology import MAX_SIZE
 from clusters.core.plan import Step, StepKind
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
+from clusters.core.tls.stages import with_cluster_state, with_member_state
+from clusters.core.tls.state import TlsState
 
 _RETURNS_MEMBER_FIELDS = {
     StepKind.JOIN_CLUSTER,
@@ -34,9 +36,17 @@ def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> Clus
     if step.kind == StepKind.COMMIT_OPTIONS:
         following = min(step.turn, len(spec.rounds) - 1)
         return replace(spec, options=spec.rounds[following])
+    if step.kind == StepKind.COMMIT_TLS:
+        return _with_tls(spec, step, result)
     if step.kind == StepKind.REMOVE_OLD_DATA:
         remaining = (old for old in spec.old_data if old.volume != step.target)
         return replace(spec, old_data=tuple(remaining))
+    return _after_member_step(spec, step, result)
+
+
+def _after_member_step(
+    spec: ClusterSpec, step: Step, result: Mapping[str, Any]
+) -> ClusterSpec:
     member = next((m for m in spec.members if m.name == step.target), None)
     if member is None:
         return spec
@@ -45,6 +55,15 @@ def apply_step(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> Clus
     return with_computed_size(
         with_member(spec, _member_after_step(spec, member, step, result))
     )
+
+
+def _with_tls(spec: ClusterSpec, step: Step, result: Mapping[str, Any]) -> ClusterSpec:
+    state = TlsState.from_json(result["tls"])
+    if not step.host:
+        return with_cluster_state(spec, state)
+    member = spec.member(step.target)
+    member = replace(member, etcd_id=result.get("etcd_id", member.etcd_id))
+    return with_member_state(with_member(spec, member), member.name, state)
 
 
 def _member_after_step(

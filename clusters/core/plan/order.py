@@ -102,6 +102,8 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.COMMIT_ADDRESS: (),
     StepKind.UPDATE_PEER_URL: (),
     StepKind.COMMIT_MOVE: (),
+    StepKind.COMMIT_TLS: (),
+    StepKind.INSTALL_TLS: (),
     StepKind.LEAVE_CLUSTER: (
         (StepKind.CHECK_MEMBER, Scope.EVERY),
         (StepKind.REMOVE_MEMBER, Scope.SAME_TARGET),

@@ -19,8 +19,8 @@ ADVICE = say(
 )
 MEMBER_CAUSE = say("The panel cannot check this member without the TLS keys.")
 
-# These operations neither connect to the members nor issue certificates.
-_NEED_NO_KEYS = frozenset({"delete", "clean_up", "prove"})
+# These operations neither connect to the members nor sign with the stored keys.
+_NEED_NO_KEYS = frozenset({"delete", "clean_up", "prove", "replace_ca"})
 
 
 def needs_keys(kind: str) -> bool:

@@ -23,6 +23,7 @@ from clusters.models import (
 )
 from clusters.models.key_backups import queue_key_copies
 from clusters.models.operation import OperationKind
+from clusters.models.unused_authorities import delete_unused_authorities
 
 # Observations of the old member do not apply to the new one.
 _RESETS_OBSERVATION = {StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}
@@ -39,6 +40,7 @@ _CHANGES_DEFINITION = {
     StepKind.COMMIT_ADDRESS,
     StepKind.UPDATE_PEER_URL,
     StepKind.COMMIT_MOVE,
+    StepKind.COMMIT_TLS,
     StepKind.FORGET_MEMBER,
     StepKind.REMOVE_OLD_DATA,
 }
@@ -76,6 +78,13 @@ def discard_new_members(operation: Operation) -> None:
     if names and not operation.touched:
         rows = Member.objects.filter(cluster__operations=operation, name__in=names)
         rows.filter(counts=False, etcd_id="").delete()
+
+
+def discard_unused_authorities(operation: Operation) -> None:
+    """Delete the CAs that a change of the TLS state dropped or never put to use."""
+    if "tls_then" in operation.request:
+        for cluster in Cluster.objects.filter(operations=operation):
+            delete_unused_authorities(cluster)
 
 
 def _save_definition(
@@ -116,11 +125,13 @@ def _save_definition(
     cluster.version, cluster.image = spec.version, spec.image
     cluster.memory, cluster.cpus = spec.memory, spec.cpus
     cluster.labels = dict(spec.labels)
+    cluster.tls = spec.tls.as_json() if spec.tls.has_certificates else {}
     cluster.generation = F("generation") + 1
     cluster.save(
         update_fields=[
             *("old_data", "etcd_id", "size", "options", "version", *SETTINGS),
             *("token", "snapshot", "earlier", "bind_address", "ticket", "generation"),
+            "tls",
         ]
     )
 
@@ -202,6 +213,7 @@ def _save_member(
         changed: dict[str, Any] = {
             name: getattr(after, name) for name in _MEMBER_FIELDS
         }
+        changed["tls"] = after.tls and after.tls.as_json()
         if after.is_stopped != before.is_stopped:
             changed["stopped_by"] = operation.actor_name
             changed["stopped_at"] = timezone.now() if after.is_stopped else None

@@ -39,7 +39,11 @@ from clusters.engine.health import full_check
 from clusters.engine.health.repair_report import summarize_repair
 from clusters.engine.hosts.inspection import inspect_hosts
 from clusters.engine.operations import log_lines
-from clusters.engine.operations.definition import discard_new_members, get_planned_spec
+from clusters.engine.operations.definition import (
+    discard_new_members,
+    discard_unused_authorities,
+    get_planned_spec,
+)
 from clusters.engine.operations.journal import (
     Journal,
     JournalEntry,
@@ -248,6 +252,7 @@ def _build_end_entry(
         cancel_open_steps(row)
         token_lifecycle.release_token(row, state)
         discard_new_members(row)
+        discard_unused_authorities(row)
         release_unused_ports(row)
         # The delivery job follows the definition again, which may have changed.
         deliveries = TlsDelivery.objects.filter(member__cluster__operations=row)

@@ -15,6 +15,7 @@ from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.health.reachability import HostWarning
 from clusters.core.health.status import ClusterState
 from clusters.core.text import Text, say
+from clusters.core.tls.stage_notes import describe_unfinished
 from clusters.models import Cluster, Host, Installation, Operation, Place, Snapshot
 from clusters.models.folder_identity import ForeignFolderError
 from clusters.queries.health.superseded import superseded_warnings
@@ -55,6 +56,7 @@ def cluster_warnings(
         *_unusable_hosts(remaining),
         *_superseded_members(remaining),
         *_certificate_problems(remaining),
+        *_unfinished_tls_changes(remaining, running),
         *_overdue_backups(remaining),
         *_storage_problems(remaining),
         *_destination_problems(remaining),
@@ -113,6 +115,18 @@ def host_warnings(host: Host) -> tuple[ClusterWarning, ...]:
 
 def _from_host_warning(found: HostWarning) -> ClusterWarning:
     return _warning(found.code, found.label, found.what, found.do)
+
+
+def _unfinished_tls_changes(
+    clusters: Sequence[Cluster], running: Mapping[str, Operation]
+) -> WarningIterator:
+    for cluster in clusters:
+        operation, members = running.get(cluster.name), cluster.members.all()
+        if operation is not None and "tls_then" in operation.request:
+            continue
+        has_tls = cluster.tls or any(member.tls for member in members)
+        if has_tls and (found := describe_unfinished(cluster.to_spec(members))):
+            yield cluster, _warning(found.code, found.label, found.what, found.do)
 
 
 def _overdue_backups(clusters: Sequence[Cluster]) -> WarningIterator:

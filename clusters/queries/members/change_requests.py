@@ -1,5 +1,6 @@
 """A requested change to a cluster's members, and its validation context."""
 
+import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -29,6 +30,9 @@ class ChangeRequest:
     A move takes `member`, or all members on the host `source`, to `hosts`; with
     neither, it spreads the members over them. `wait_for_clients` pauses it before each
     endpoint closes.
+
+    `finish`, `undo` and `at_once` chose the kind of a TLS change. Its first stage may
+    bring the user's own CA, which is never stored with the request.
     """
 
     kind: OperationKind
@@ -45,6 +49,19 @@ class ChangeRequest:
     no_snapshot: bool = False
     source: str = ""
     wait_for_clients: bool = False
+    finish: bool = False
+    undo: bool = False
+    at_once: bool = False
+    ca_certificate: str = field(default="", repr=False)
+    ca_key: str = field(default="", repr=False)
+
+    @property
+    def ca_digest(self) -> str:
+        """Return a hash that tells supplied CAs apart; "" without one."""
+        if not (self.ca_certificate.strip() or self.ca_key.strip()):
+            return ""
+        text = "".join(self.ca_certificate.split())
+        return hashlib.sha256(text.encode(errors="replace")).hexdigest()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -30,6 +30,7 @@ from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.reconfiguration.options import apply_option_changes
 from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
+from clusters.core.tls.stages import Stage
 from clusters.models import Cluster, Observation
 from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import (
@@ -55,6 +56,7 @@ from clusters.queries.members.validation import (
     target_version,
 )
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
+from clusters.queries.tls.stages import build_stage_request, stage_fields
 
 _EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
 _MEMBERSHIP_KINDS = {
@@ -64,6 +66,12 @@ _MEMBERSHIP_KINDS = {
     OperationKind.ALIGN,
 }
 _RELEASE_KINDS = {OperationKind.UPGRADE, OperationKind.DOWNGRADE}
+TLS_KINDS = frozenset(map(OperationKind, Stage))
+_NEEDS_NO_QUORUM = {OperationKind.START, OperationKind.REPLACE_CA}
+_REQUEST_BUILDERS = {
+    OperationKind.MOVE: build_move_request,
+    **dict.fromkeys(TLS_KINDS, build_stage_request),
+}
 # With fewer members, a single failed disk can lose the data.
 _SAFE_SIZE = 3
 _RUNNING_STATUSES = {
@@ -82,7 +90,8 @@ class MemberChange:
     members; `newcomers` are not in the definition yet. `runs` is the current release
     and `marks` its advisories; `version` is the target release, and `way` the path to
     it and on to the newest. `fingerprint` identifies the plan that a user confirms.
-    Only a move has `moves` and `endpoints`.
+    Only a move has `moves`, and only a TLS change `client_notes`; both have
+    `endpoints`.
     """
 
     cluster: str
@@ -109,6 +118,7 @@ class MemberChange:
     fingerprint: str = ""
     moves: tuple[MemberMove, ...] = ()
     endpoints: EndpointChange = field(default_factory=EndpointChange)
+    client_notes: tuple[str, ...] = ()
 
     @property
     def word(self) -> str:
@@ -163,7 +173,7 @@ def member_change(
     tolerance = compute_fault_tolerance(spec, target, observed_members.serving, steps)
     if steps:
         found = quorum_problems(tolerance, can_accept=not is_membership)
-        needs_no_quorum = change_request.kind == OperationKind.START
+        needs_no_quorum = change_request.kind in _NEEDS_NO_QUORUM
         problems += () if needs_no_quorum else tuple(found)
     named = tuple(request["members"])
     joining = [m for m in target.peers if not m.counts and m.name not in named]
@@ -198,6 +208,8 @@ def member_change(
     if change_request.kind == OperationKind.MOVE:
         fields = move_fields(context, is_planned=is_planned)
         return replace(change, leaving=named, **fields)
+    if change_request.kind in TLS_KINDS and is_planned:
+        return replace(change, **stage_fields(context))
     return change
 
 
@@ -254,8 +266,8 @@ def _build_request(
     """Return the new members and the request for the operation."""
     if context.change_request.kind == OperationKind.ALIGN:
         return _align_request(context)
-    if context.change_request.kind == OperationKind.MOVE:
-        new, request = build_move_request(context)
+    if build := _REQUEST_BUILDERS.get(context.change_request.kind):
+        new, request = build(context)
         return new, {**_EMPTY_REQUEST, **request}
     if context.change_request.kind == OperationKind.CONFIGURE:
         settings = with_settings(context.spec, context.change_request.container)

@@ -50,6 +50,11 @@ def validate_move(context: ChangeContext) -> Iterator[Problem]:
         running = active_operations({context.spec.name}).get(context.spec.name)
         problems = (busy_problem(running),) if running else problems
     yield from problems
+    yield from credential_problems(context)
+
+
+def credential_problems(context: ChangeContext) -> Iterator[Problem]:
+    """Refuse a change whose calls to etcd need a login that the panel lacks."""
     if context.needs_credentials:
         text = say(
             "{name} requires authentication, and the panel has no etcd credentials "

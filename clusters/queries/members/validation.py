@@ -32,9 +32,12 @@ from clusters.core.reconfiguration.upgrades import (
 )
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
+from clusters.core.tls.stage_validation import mixed_release_problems
+from clusters.core.tls.stages import Stage
 from clusters.models.operation import OperationKind
 from clusters.queries.members.change_requests import ChangeContext
 from clusters.queries.members.moves import validate_move
+from clusters.queries.tls.stages import validate_stage
 
 
 def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:
@@ -149,6 +152,7 @@ def _validate_downgrade(context: ChangeContext) -> Iterator[Problem]:
     yield from downgrade_problems(
         context.spec, goal, context.change_request.image, context.observed.releases
     )
+    yield from mixed_release_problems(context.spec, goal)
     yield from _validate_release_change(context, goal)
 
 
@@ -207,6 +211,7 @@ VALIDATORS: Mapping[OperationKind, Callable[[ChangeContext], Iterator[Problem]]]
     OperationKind.CONFIGURE: _validate_configure,
     OperationKind.UPGRADE: _validate_upgrade,
     OperationKind.DOWNGRADE: _validate_downgrade,
+    **dict.fromkeys(map(OperationKind, Stage), validate_stage),
     OperationKind.COMPACT: lambda _context: iter(()),
     OperationKind.DEFRAGMENT: _validate_rolling,
     OperationKind.CLEAR_ALARMS: lambda _context: iter(()),

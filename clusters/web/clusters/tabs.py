@@ -17,6 +17,7 @@ from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
+from clusters.queries.tls.status import tls_status
 from clusters.web.backups import snapshots
 from clusters.web.clusters import certificates
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
@@ -118,6 +119,7 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
 
 def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
+        "tls_status": tls_status(cluster.name),
         "credentials": queries.cluster_credentials(cluster.name),
         **certificates.card_context(cluster.name),
     }

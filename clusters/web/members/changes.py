@@ -12,6 +12,7 @@ from uuid import uuid4
 from django.http import HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import redirect, render
 from django.urls import URLPattern, path
+from django.views.decorators.debug import sensitive_post_parameters
 from django.views.decorators.http import require_http_methods
 
 from clusters import queries
@@ -53,6 +54,7 @@ class ActionField:
     value: Any
     is_flag: bool
     is_offered: bool
+    is_pem: bool
 
 
 def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
@@ -67,6 +69,7 @@ def action_routes(actions: Iterable[ClusterAction]) -> list[URLPattern]:
     ]
 
 
+@sensitive_post_parameters("ca_certificate", "ca_key")
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
 def action_page(
@@ -74,7 +77,10 @@ def action_page(
 ) -> HttpResponse:
     """Show the plan of an action, or submit the action when it is confirmed."""
     data = request.POST if request.method == "POST" else request.GET
-    values = {each.name: _value(data, each) for each in action.arguments}
+    values = {
+        each.name: _value(request.POST if each.is_pem else data, each)
+        for each in action.arguments
+    }
     if values.get("size") == 0 and request.method != "POST":
         now = queries.cluster_row(name).size
         values["size"] = next((each for each in SIZES if each > now), SIZES[-2])
@@ -96,6 +102,8 @@ def action_page(
 
 def _value(data: QueryDict, argument: Argument) -> Any:
     """Return the JSON value of a form field. The action validates it."""
+    if argument.is_pem:
+        return data.get(argument.dest, "")[: argument.max_length]
     match argument.kind:
         case FieldKind.FLAG:
             return (data.get(argument.dest) == "on") != argument.is_negated
@@ -150,6 +158,9 @@ def _unattached_problems(
 def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionField:
     value = call.values[argument.name]
     value = not value if argument.is_negated else value
+    has_key = argument.is_pem and "PRIVATE KEY" in value
+    if has_key or argument.kind == FieldKind.PRIVATE_KEY:
+        value = ""  # a key is never sent back
     # Hide the option to skip the snapshot if the plan takes none.
     has_nothing_to_skip = (
         argument.name == "snapshot" and not value and not _takes_snapshot(plan)
@@ -160,6 +171,7 @@ def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionFiel
         help=translate(argument.help),
         value=value,
         is_flag=argument.kind == FieldKind.FLAG,
+        is_pem=argument.is_pem,
         # A flag that selects the page's text is set by the link to the page.
         is_offered=not has_nothing_to_skip
         and argument.name not in call.action.pages_by_flag,
@@ -196,6 +208,8 @@ def _render_change(
     inputs = [field for field in fields if not field.is_flag]
     if isinstance(plan, Replacement) and not call.values["host"]:
         inputs = inputs if set(plan.places) - {plan.old_host} else []
+    if call.values.get("finish") or call.values.get("undo"):
+        inputs = []  # only a first stage takes a CA
     context = {
         "change": plan,
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),

@@ -1,0 +1,27 @@
+"""Response serializers for the plans that enable TLS or rotate the CAs."""
+
+from rest_framework.serializers import CharField, DictField, ListField
+
+from clusters.api.responses.base import FoundAnswer
+from clusters.api.responses.moves import EndpointChangeAnswer
+from clusters.api.responses.plans import MemberChangeAnswer
+
+
+class TlsChangeAnswer(MemberChangeAnswer):
+    """The plan for one stage."""
+
+    kind = CharField(
+        help_text="enable_tls, finish_tls, undo_tls, rotate_ca, finish_rotation, "
+        "undo_rotation or replace_ca."
+    )
+    client_notes = ListField(child=CharField(), help_text="What clients must do.")
+    endpoints = EndpointChangeAnswer()
+
+
+class JudgedTlsChangeAnswer(TlsChangeAnswer):
+    """The plan and its validation errors. Nothing was changed."""
+
+    errors = DictField(  # type: ignore[assignment]
+        child=FoundAnswer(many=True),
+        help_text="The errors that the real request would return.",
+    )

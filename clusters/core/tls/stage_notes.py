@@ -1,0 +1,133 @@
+"""What clients must do before and after a stage of enabling TLS or of a rotation."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from clusters.core.plan.endpoints import EndpointChange
+from clusters.core.spec import BootstrapMode, ClusterSpec
+from clusters.core.text import Text, say
+from clusters.core.tls.stages import (
+    Stage,
+    incoming_generation,
+    member_states,
+    with_cluster_state,
+)
+from clusters.core.tls.state import INITIAL_TLS, NO_TLS, TlsMode
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UnfinishedChange:
+    """The texts of a cluster warning."""
+
+    code: str
+    label: Text
+    what: Text
+    do: Text
+
+
+_MIXED = UnfinishedChange(
+    code="tls_unfinished",
+    label=say("http still open"),
+    what=say("TLS is not required yet: anyone can still connect over http."),
+    do=say("Switch all clients to https, then finish enabling TLS."),
+)
+_ROTATING = UnfinishedChange(
+    code="rotation_unfinished",
+    label=say("CA rotation unfinished"),
+    what=say("Members trust both the old and the new CAs."),
+    do=say("Give all clients new certificates, then finish the rotation."),
+)
+_INTERRUPTED = UnfinishedChange(
+    code="tls_change_interrupted",
+    label=say("TLS change interrupted"),
+    what=say("A stage of enabling TLS or of a CA rotation is only partly applied."),
+    do=say("Run the stage again, from the Security tab or with the same command."),
+)
+
+_NOTES: Mapping[Stage, tuple[Text, ...]] = {
+    Stage.ENABLE_TLS: (
+        say("Nothing beforehand: http keeps working, on the same ports."),
+        say(
+            "Afterwards, issue a certificate for each client and switch it to https. "
+            "Then finish; until then anyone can connect over http."
+        ),
+        say(
+            "Members advertise https from now on. A client that takes its endpoints "
+            "from the member list (auto-sync, Patroni) needs fixed endpoints first."
+        ),
+    ),
+    Stage.FINISH_TLS: (
+        say("Every client must already use https with a certificate of this cluster."),
+        say("That includes monitoring, which reads /metrics and /health."),
+    ),
+    Stage.UNDO_TLS: (say("Every client must use http again."),),
+    Stage.ROTATE_CA: (
+        say("Nothing beforehand: existing certificates keep working."),
+        say(
+            "Afterwards, issue a new certificate for each client and install it with "
+            "the new ca.crt, which has both CAs. Then finish."
+        ),
+    ),
+    Stage.FINISH_ROTATION: (
+        say(
+            "Every client must already have a certificate and a ca.crt that were "
+            "issued after the first stage."
+        ),
+        say("The old CAs and their keys are deleted."),
+    ),
+    Stage.UNDO_ROTATION: (
+        say("Every client must use a certificate of the old CA again."),
+        say("The new CAs and their keys are deleted."),
+    ),
+    Stage.REPLACE_CA: (
+        say(
+            "All clients are disconnected. Each needs a certificate and a ca.crt of "
+            "the new CA, which you issue afterwards."
+        ),
+        say("The old CAs and their keys are deleted."),
+    ),
+}
+
+
+def client_notes(
+    spec: ClusterSpec, stage: Stage, *, has_authentication: bool
+) -> Iterator[Text]:
+    yield from _NOTES[stage]
+    if stage == Stage.ENABLE_TLS and has_authentication:
+        yield say(
+            "Passwords keep working. A certificate that is named like an etcd user "
+            "logs in as that user; clients of the HTTP gateway need a gateway "
+            "certificate."
+        )
+    has_external_zone = spec.bootstrap == BootstrapMode.DNS_SRV and not spec.has_own_dns
+    if has_external_zone and stage in {Stage.ENABLE_TLS, Stage.FINISH_TLS}:
+        yield say(
+            "In the zone {domain}, add -ssl to the _etcd-client records once clients "
+            "have certificates, and to the _etcd-server records after finishing.",
+            domain=spec.ticket.domain,
+        )
+
+
+def endpoint_change(spec: ClusterSpec, stage: Stage) -> EndpointChange:
+    """Return the client URLs that the stage opens or closes."""
+    http, https = (
+        tuple(one.published_client(member).url for member in one.peers)
+        for one in (with_cluster_state(spec, tls) for tls in (NO_TLS, INITIAL_TLS))
+    )
+    changes = {
+        Stage.ENABLE_TLS: EndpointChange(gained=https, after=(*http, *https)),
+        Stage.FINISH_TLS: EndpointChange(lost=http, after=https),
+        Stage.UNDO_TLS: EndpointChange(lost=https, after=http),
+    }
+    return changes.get(stage, EndpointChange())
+
+
+def describe_unfinished(spec: ClusterSpec) -> UnfinishedChange | None:
+    """Return the warning for a change of which only a part is applied."""
+    if not incoming_generation(spec):
+        return None
+    is_rotation = spec.tls.mode == TlsMode.ON
+    states = member_states(spec) | {spec.tls}
+    if len(states) > 1 or (is_rotation and spec.tls.issuer == max(spec.tls.trusted)):
+        return _INTERRUPTED
+    return _ROTATING if is_rotation else _MIXED

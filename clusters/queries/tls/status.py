@@ -1,0 +1,38 @@
+"""A cluster's TLS state and the stages that can follow, for display."""
+
+from dataclasses import dataclass
+
+from clusters.core.tls.stage_notes import describe_unfinished
+from clusters.core.tls.stage_validation import stage_problems
+from clusters.core.tls.stages import Stage, available_stages
+from clusters.core.tls.state import TlsMode
+from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.texts import translate
+from clusters.queries.tls.stages import unusable_ca_reason
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class TlsStatus:
+    """`stages` can be requested now; `reason` says why the usual ones cannot."""
+
+    mode: str
+    is_unfinished: bool
+    stages: tuple[str, ...]
+    reason: str = ""
+
+
+def tls_status(name: str) -> TlsStatus:
+    spec = find_cluster(name).to_spec()
+    stages = available_stages(spec)
+    is_on = spec.tls.mode == TlsMode.ON
+    reason = unusable_ca_reason(name, spec.tls.issuer) if is_on else None
+    if reason:
+        stages = (Stage.REPLACE_CA,)
+    elif problem := next(stage_problems(spec, stages[0]), None):
+        stages, reason = stages[1:], problem.text
+    return TlsStatus(
+        mode=spec.tls.mode.value,
+        is_unfinished=describe_unfinished(spec) is not None,
+        stages=tuple(map(str, stages)),
+        reason=translate(reason) if reason else "",
+    )
