@@ -6,6 +6,7 @@ import os
 import secrets
 import shutil
 import sys
+import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -74,6 +75,19 @@ def write_json(path: Path, content: Mapping[str, Any], *, durable: bool) -> None
         with suppress(OSError):
             temp_path.unlink()
         raise
+
+
+def write_secret(path: Path, text: str) -> None:
+    """Replace a file atomically and durably with one that only its owner can read."""
+    with tempfile.NamedTemporaryFile("w", dir=path.parent, delete=False) as file:
+        try:
+            file.write(text)
+            file.flush()
+            os.fsync(file.fileno())
+            Path(file.name).replace(path)
+        finally:
+            Path(file.name).unlink(missing_ok=True)
+    sync_folder(path.parent)
 
 
 def start_writeback(file: int, start: int, end: int) -> None:

@@ -34,6 +34,10 @@ USER_COMMANDS = {
 }
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
+    _("Security"): {
+        *("tls", "ca", "certificate", "certificates", "server", "secret"),
+        *("auth", "etcd"),
+    },
     _("Users"): {"api", "role"},
     _("Discovery"): {"discovery", "store", "stores"},
     _("Backups"): {
@@ -51,7 +55,7 @@ SUBJECTS = {
 }
 SUBJECT_ORDER = (
     *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups"),
-    *("Hosts and operations", "Discovery", "Users"),
+    *("Security", "Hosts and operations", "Discovery", "Users"),
 )
 
 

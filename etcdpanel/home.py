@@ -21,6 +21,15 @@ class Home:
         return self.path / "secret_key"
 
     @property
+    def previous_keys(self) -> Path:
+        """The file with the secret keys that were rotated out, one per line."""
+        return self.path / "secret_key.previous"
+
+    @property
+    def lock(self) -> Path:
+        return self.run / "lock"
+
+    @property
     def database(self) -> Path:
         return self.path / "panel.sqlite3"
 
@@ -92,6 +101,14 @@ def write_private(path: Path, content: str) -> None:
         temporary.replace(path)
     finally:  # also after a full disk
         temporary.unlink(missing_ok=True)
+
+
+def read_lines(path: Path) -> list[str]:
+    """Return the lines of a file; none if this process cannot read it."""
+    try:
+        return path.read_text(encoding="utf-8").splitlines()
+    except OSError:
+        return []
 
 
 def get_or_create_secret(path: Path) -> str:

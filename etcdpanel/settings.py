@@ -67,8 +67,13 @@ if not SECRET_KEY and HTTPS:
         "ETCDPANEL_SECRET_KEY (or ETCDPANEL_SECRET_KEY_FILE) must be set when "
         "ETCDPANEL_HTTPS is True: every web, worker and beat process shares it"
     )
+PANEL_SECRET_KEY_FILE = None if SECRET_KEY else HOME.secret_key
 SECRET_KEY = SECRET_KEY or home.get_or_create_secret(HOME.secret_key)
 SECRET_KEY_FALLBACKS = env.secret("ETCDPANEL_SECRET_KEY_FALLBACKS").split()
+# These only decrypt. Unlike fallbacks, they keep no session valid.
+PANEL_PREVIOUS_KEYS_FILE = HOME.previous_keys
+PANEL_PREVIOUS_KEYS = home.read_lines(HOME.previous_keys)
+PANEL_LOCK_FILE = HOME.lock
 
 # Django
 

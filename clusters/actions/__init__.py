@@ -69,6 +69,7 @@ from clusters.actions.operations.reconcile import reconcile_once
 from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
 from clusters.actions.provisioning.preflight import start_check
 from clusters.actions.retry import retry_operation
+from clusters.actions.secret_key import rotate_secret_key
 from clusters.actions.submission import Actor
 from clusters.compat.keywords import accept_released_keywords
 
@@ -132,6 +133,7 @@ __all__ = [
     "retry_operation",
     "revoke_api_token",
     "roll_back_member",
+    "rotate_secret_key",
     "set_hands_off",
     "set_login",
     "set_repair_paused",

@@ -1,11 +1,13 @@
 """Encryption of the secrets that are stored in the database.
 
-The key derives from the panel's secret key, which is not in the database. Older keys in
-SECRET_KEY_FALLBACKS can still decrypt.
+The key derives from the panel's secret key, which is not in the database. Older keys
+can still decrypt. The name of a column with such values begins with `encrypted_`, so
+that a rotation of the key finds it.
 """
 
 import base64
 import json
+from collections.abc import Iterable
 from typing import Any
 
 from cryptography.fernet import Fernet, InvalidToken, MultiFernet
@@ -40,7 +42,7 @@ def encrypt_fields(secrets: dict[str, Any]) -> str:
     """Encrypt the secrets into a string; empty if all values are empty."""
     if not any(secrets.values()):
         return ""
-    return _build_fernet().encrypt(json.dumps(secrets).encode()).decode()
+    return build_fernet(known_keys()).encrypt(json.dumps(secrets).encode()).decode()
 
 
 def decrypt_fields(encrypted: str) -> dict[str, Any]:
@@ -48,15 +50,22 @@ def decrypt_fields(encrypted: str) -> dict[str, Any]:
     if not encrypted:
         return {}
     try:
-        fields: dict[str, Any] = json.loads(_build_fernet().decrypt(encrypted.encode()))
+        plain = build_fernet(known_keys()).decrypt(encrypted.encode())
     except InvalidToken as error:
         raise DecryptionError from error
+    fields: dict[str, Any] = json.loads(plain)
     return fields
 
 
-def _build_fernet() -> MultiFernet:
-    known = [settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS]
-    return MultiFernet([Fernet(_derive_key(str(key))) for key in known])
+def known_keys() -> list[str]:
+    """Return the secret key, followed by the older ones."""
+    older = (*settings.SECRET_KEY_FALLBACKS, *settings.PANEL_PREVIOUS_KEYS)
+    return [str(key) for key in (settings.SECRET_KEY, *older)]
+
+
+def build_fernet(keys: Iterable[str]) -> MultiFernet:
+    """Return a cipher that encrypts with the first key and decrypts with any."""
+    return MultiFernet([Fernet(_derive_key(key)) for key in keys])
 
 
 def _derive_key(secret: str) -> bytes:

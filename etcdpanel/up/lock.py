@@ -44,7 +44,7 @@ class HomeLock:
 
 
 def lock_file(home: Home) -> Path:
-    return home.run / "lock"
+    return home.lock
 
 
 def get_holder(home: Home) -> LockHolder | None:

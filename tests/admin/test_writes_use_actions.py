@@ -32,6 +32,7 @@ ACTION_NAMES = (
     "check_host",
     "remove_host",
     "replace_panel_key",
+    "rotate_secret_key",
     "add_place",
     "add_destination",
     "adopt_members",
