@@ -75,13 +75,18 @@ def copy_file(source: Path, target: Path) -> None:
         raise SpecError([problem]) from error
 
 
-def write_files(folder: str, files: tuple[tuple[str, str], ...]) -> list[Path]:
+def write_files(
+    folder: str, files: tuple[tuple[str, str], ...], *, is_private: bool = False
+) -> list[Path]:
     """Write the files into a folder, creating it if needed; return their paths."""
     written = []
     try:
         Path(folder).mkdir(parents=True, exist_ok=True)
         for name, content in files:
             path = Path(folder) / name
+            if is_private:
+                path.unlink(missing_ok=True)
+                path.touch(mode=0o600, exist_ok=False)
             path.write_text(content, encoding="utf-8")
             written.append(path)
     except OSError as error:

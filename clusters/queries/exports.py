@@ -10,6 +10,7 @@ from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.exports.shell import export_commands
 from clusters.core.exports.standalone import describe_machine
 from clusters.core.exports.systemd import export_units
+from clusters.core.exports.tls_files import script_name, tls_notice
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.models import Cluster
@@ -31,7 +32,8 @@ class Export:
     """The named files of an export and their shared media type.
 
     `keeps_data` is true only if the export reuses the members' data. `hosts` maps each
-    file that belongs on one of several machines to its host.
+    file that belongs on one of several machines to its host. `key_scripts` names the
+    scripts that install the members' TLS files; see `actions.tls.key_export`.
     """
 
     format: str
@@ -39,6 +41,7 @@ class Export:
     files: tuple[tuple[str, str], ...]
     keeps_data: bool = True
     hosts: Mapping[str, str] = field(default_factory=dict)
+    key_scripts: tuple[str, ...] = ()
 
     @property
     def files_with_hosts(self) -> list[tuple[str, str, str]]:
@@ -79,6 +82,9 @@ def export_cluster(name: str, format_name: str) -> Export:
         keeps_data=spec.capabilities.containers
         or (spec.capabilities.units and format_name != "compose"),
         hosts=hosts,
+        key_scripts=tuple(script_name(spec, host) for host in spec.hosts)
+        if spec.has_certificates and format_name != "zone"
+        else (),
     )
 
 
@@ -121,7 +127,12 @@ def _comments(spec: ClusterSpec, command: str) -> tuple[str, ...]:
             "cluster, then stop the processes."
         )
     )
-    return translate(title), f"  {command}", *wrap(translate(before), _COLUMNS)
+    return (
+        translate(title),
+        f"  {command}",
+        *wrap(translate(before), _COLUMNS),
+        *tls_notice(spec, "compose"),
+    )
 
 
 def _commands(spec: ClusterSpec, repository: str, host: str) -> _Files:

@@ -5,8 +5,9 @@ from django.shortcuts import render
 from django.views.decorators.http import require_safe
 
 from clusters import queries
+from clusters.actions.tls.key_export import export_keys
 from clusters.queries.exports import FORMATS, export_cluster
-from clusters.web.responses import handle_panel_errors
+from clusters.web.responses import get_actor, handle_panel_errors
 
 
 @require_safe
@@ -23,12 +24,15 @@ def show(request: HttpRequest, name: str, form: str) -> HttpResponse:
 
 @require_safe
 @handle_panel_errors
-def download(request: HttpRequest, name: str, form: str, file: str) -> HttpResponse:  # noqa: ARG001 (every view gets it)
-    """Download one file of an export."""
+def download(request: HttpRequest, name: str, form: str, file: str) -> HttpResponse:
+    """Download one file of an export, or one of its key scripts."""
     exported = export_cluster(name, form)
+    if file in exported.key_scripts:
+        exported = export_keys(get_actor(request), name, form)
     text = dict(exported.files).get(file)
     if text is None:
         raise Http404
     response = HttpResponse(text, content_type=f"{exported.media}; charset=utf-8")
     response["Content-Disposition"] = f'attachment; filename="{file}"'
+    response["Cache-Control"] = "no-store"
     return response

@@ -79,7 +79,7 @@ class DiscoveryPanel:
         ports = sorted(free_ports(20))
         body |= {"client_ports": ports[:count], "peer_ports": ports[count : 2 * count]}
         if "discovery" not in wanted:
-            body["discovery"] = self.discovery(mode, host, body)
+            body["discovery"] = self.discovery(mode, host, body | wanted)
         return body | wanted
 
     def discovery(self, mode: str, host: str, body: dict[str, Any]) -> dict[str, Any]:
@@ -98,7 +98,7 @@ class DiscoveryPanel:
         domain = f"{body['name']}.{DOMAIN}"
         for number, port in enumerate(body["peer_ports"][: body["size"]], 1):
             target = f"etcd{number}.{domain}"
-            name = f"_etcd-server._tcp.{domain}"
+            name = f"_etcd-server{'-ssl' if body.get('tls') else ''}._tcp.{domain}"
             self.servers.records += [
                 SrvRecord(name=name, target=target, port=port),
                 AddressRecord(name=target, address="127.0.0.1"),

@@ -15,7 +15,8 @@ from clusters.actions.submission import (
 )
 from clusters.core.errors import ConflictError
 from clusters.core.hosts.container_settings import SETTINGS
-from clusters.core.members.outdated import OutdatedDefinition
+from clusters.core.members.adoption import has_unknown_ca
+from clusters.core.members.outdated import UNKNOWN_CA, OutdatedDefinition
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Observation, PortLease
@@ -67,6 +68,15 @@ def _get_confirmed_differences(
             code="changed_meanwhile",
             advice=say("Reload the cluster, then try again."),
         )
+    if has_unknown_ca(outdated.spec):
+        raise ConflictError(
+            UNKNOWN_CA,
+            code="ca_unknown",
+            advice=say(
+                "Restore a backup of the panel that has these CAs, or restore a "
+                "snapshot as a new cluster."
+            ),
+        )
     return outdated
 
 
@@ -76,6 +86,7 @@ def _save_member(cluster: Cluster, member: MemberSpec, ordinal: int) -> Member:
         "host": Host.objects.get(name=member.host),
         "address": member.address or None,
         "published_address": member.published_address or None,
+        "tls": member.tls.as_json() if member.tls else None,
     }
     if not member.is_stopped:
         values |= {"stopped_at": None, "stopped_by": ""}
@@ -94,6 +105,7 @@ def _save_cluster(cluster: Cluster, outdated: OutdatedDefinition) -> None:
     spec, now = outdated.spec, timezone.now().isoformat()
     for name in _CLUSTER_FIELDS:
         setattr(cluster, name, getattr(spec, name))
+    cluster.tls = spec.tls.as_json() if spec.tls.has_certificates else {}
     cluster.earlier = None  # the recorded restore may not be the latest one
     cluster.etcd_id = outdated.cluster_id
     cluster.old_data = [asdict(replace(old, since=now)) for old in spec.old_data]

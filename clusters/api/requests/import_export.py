@@ -17,6 +17,11 @@ class ExportQuery(StrictSerializer):
         default="compose",
         help_text="Compose file, shell commands, systemd units or DNS records.",
     )
+    keys = serializers.BooleanField(
+        default=False,
+        help_text="Return the scripts that install the members' TLS files for this "
+        "format instead. They contain private keys, so viewers are refused.",
+    )
 
 
 class ImportBody(StrictSerializer):

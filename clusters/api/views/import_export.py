@@ -16,6 +16,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.tls.key_export import export_keys
 from clusters.api.base import ApiView, parse_query
 from clusters.api.errors import group_by_field
 from clusters.api.requests.clusters import CreateQuery
@@ -42,6 +43,7 @@ from clusters.queries.exports import Export as Exported
 from clusters.queries.exports import export_cluster
 
 ZIP = "application/zip"
+_NO_STORE = {"Cache-Control": "no-store"}
 _FILE = OpenApiResponse(OpenApiTypes.STR, "The file.")
 # Only stores use these fields, and stores have their own endpoint.
 _STORE_ONLY_FIELDS = ("serves", "volume")
@@ -93,10 +95,14 @@ class Export(ClusterApiView):
         },
     )
     def get(self, request: Request, name: str) -> HttpResponseBase:
-        exported = export_cluster(name, parse_query(request, ExportQuery)["format"])
+        query = parse_query(request, ExportQuery)
+        if query["keys"]:
+            exported = export_keys(self.get_actor(), name, query["format"])
+        else:
+            exported = export_cluster(name, query["format"])
         if isinstance(request.accepted_renderer, JSONRenderer):
             body = {"format": exported.format, "files": dict(exported.files)}
-            return Response(serialize(FilesAnswer, body))
+            return Response(serialize(FilesAnswer, body), headers=_NO_STORE)
         return _download_response(name, exported)
 
 
@@ -169,7 +175,7 @@ def _download_response(name: str, exported: Exported) -> HttpResponse:
             _zip_files(exported),
             ZIP,
         )
-    headers = {"Content-Disposition": f'attachment; filename="{file}"'}
+    headers = {"Content-Disposition": f'attachment; filename="{file}"', **_NO_STORE}
     return HttpResponse(content, content_type=media, headers=headers)
 
 

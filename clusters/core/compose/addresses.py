@@ -137,8 +137,8 @@ def _url(
 ) -> Text | str:
     """Return a member's URL: by name in a container, by address for a process."""
     if notes.capabilities.networks:
-        return f"http://{host}:{inside}"
+        return f"{notes.scheme}://{host}:{inside}"
     address = LOOPBACK if ports.bind_address == ANY_ADDRESS else ports.bind_address
     if published:
-        return f"http://{address}:{published}"
+        return f"{notes.scheme}://{address}:{published}"
     return say("a port on {address}", address=address)

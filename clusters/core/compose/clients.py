@@ -80,6 +80,9 @@ class ClientServices:
         if must_join and body.get("network_mode"):
             text = say("Remove it: a service has either a mode or networks.")
             self.notes.note_changed(name, "network_mode", text)
+        if self.notes.has_tls:
+            text = say("It needs a new client certificate from the Security tab.")
+            self.notes.note_changed(name, "", text)
         self._note_dependencies(name, body)
         if reference is not None and sharing is None:
             self._note_port(name, reference)
@@ -128,7 +131,7 @@ class ClientServices:
                 url=self._published_url(reference.peer),
             )
             return text, False
-        url = f"http://{self._reachable_name(reference)}:{CLIENT_PORT}"
+        url = f"{self.notes.scheme}://{self._reachable_name(reference)}:{CLIENT_PORT}"
         known = {
             external_network_name(key, self.document)
             for key in service_network_keys(body)
@@ -162,7 +165,7 @@ class ClientServices:
         ports = self.request.client_ports
         if not ports:
             return say("a port on {address}", address=address)
-        return f"http://{address}:{ports[self.members.index(peer)]}"
+        return f"{self.notes.scheme}://{address}:{ports[self.members.index(peer)]}"
 
     def _note_port(self, name: str, reference: MemberReference) -> None:
         if (

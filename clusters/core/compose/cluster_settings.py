@@ -11,7 +11,7 @@ from clusters.core.compose.services import Service
 from clusters.core.compose.variables import interpolate
 from clusters.core.etcd.topology import FIRST_PORT, LAST_PORT
 from clusters.core.names import RESERVED, is_dns_label
-from clusters.core.spec import CLIENT_PORT, LOOPBACK, PEER_PORT
+from clusters.core.spec import ANY_ADDRESS, CLIENT_PORT, LOOPBACK, PEER_PORT
 from clusters.core.text import Text, say
 
 _MAX_NAME_LENGTH = 40
@@ -272,11 +272,16 @@ def _listen_port(service: Service, setting: str, default_port: int) -> int:
 
 
 def _bind_address(members: Sequence[Peer], notes: ImportNotes) -> str:
-    """Return the IPv4 address that all ports share, or else loopback."""
+    """Return the IPv4 address that all ports share.
+
+    Otherwise return all addresses if the file asks for them and has TLS, or loopback.
+    """
     found = {address for peer in members for address in _addresses(peer.service)}
     if not found:
         return LOOPBACK
     only = next(iter(found)) if len(found) == 1 else ""
+    if notes.has_tls and found <= {"", ANY_ADDRESS, "::", "[::]"}:
+        only = ANY_ADDRESS
     if only and ":" not in only:
         for peer in members:
             text = say("Ports will be published on {address}.", address=only)
@@ -285,19 +290,28 @@ def _bind_address(members: Sequence[Peer], notes: ImportNotes) -> str:
             notes.note_imported(peer.service.name, "ports", text)
         return only
     for peer in members:
-        text = say(
+        notes.note_changed(peer.service.name, "ports", _loopback_note(notes))
+    return LOOPBACK
+
+
+def _loopback_note(notes: ImportNotes) -> Text:
+    if notes.has_tls:
+        return say(
+            "Ports will be published only on {address}: the file does not give all of "
+            "them the same IPv4 address.",
+            address=LOOPBACK,
+        )
+    if notes.capabilities.networks:
+        return say(
             "Ports will be published only on {address}, not on every address of the "
             "host, because there is no TLS and no authentication.",
             address=LOOPBACK,
         )
-        if not notes.capabilities.networks:
-            text = say(
-                "Members listen only on {address}, not on every address of the host, "
-                "because there is no TLS and no authentication.",
-                address=LOOPBACK,
-            )
-        notes.note_changed(peer.service.name, "ports", text)
-    return LOOPBACK
+    return say(
+        "Members listen only on {address}, not on every address of the host, because "
+        "there is no TLS and no authentication.",
+        address=LOOPBACK,
+    )
 
 
 def _addresses(service: Service) -> set[str]:

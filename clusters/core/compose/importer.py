@@ -34,7 +34,7 @@ from clusters.core.compose.metadata import (
 )
 from clusters.core.compose.networks import network_keys
 from clusters.core.compose.notes import FIELD, ImportNote, ImportNotes, quote_value
-from clusters.core.compose.options import check_settings, read_options
+from clusters.core.compose.options import check_settings, read_options, uses_tls
 from clusters.core.compose.peers import Peer
 from clusters.core.compose.services import (
     Service,
@@ -232,6 +232,7 @@ class _Importer:
         codes = {problem.code for problem in self.notes.problems}
         if len(groups) > 1 and not codes & _SETTINGS_UNREAD:
             return _several_clusters(groups)
+        self.notes.has_tls = any(uses_tls(peer.service) for peer in members)
         release = read_release(members, self.version, self.notes)
         names = {peer.service.name for peer in members}
         others = [str(b.get("image")) for n, b in bodies.items() if n not in names]
@@ -300,6 +301,10 @@ class _Importer:
             serves=metadata.serves if metadata and is_store else "",
             volume=metadata.volume if metadata and is_store else "",
             member_aliases={} if is_store else aliases,
+            tls=self.notes.has_tls and not is_store,
+            server_names=metadata.server_names
+            if metadata and self.notes.has_tls
+            else (),
         )
         apps = ClientServices(self.document, members, request, self.notes).read(
             self.others

@@ -35,6 +35,7 @@ class ExportMetadata:
     image: str = ""
     serves: str = ""
     volume: str = ""
+    server_names: tuple[str, ...] = ()
 
 
 def build_export_metadata(spec: ClusterSpec) -> dict[str, Any]:
@@ -47,6 +48,7 @@ def build_export_metadata(spec: ClusterSpec) -> dict[str, Any]:
         "serves": spec.serves,
         "volume": spec.store_volume,
         "discovery": discovery,
+        "server_names": list(spec.server_names),
     }
     return {key: value for key, value in values.items() if value}
 
@@ -94,6 +96,7 @@ def read_export_metadata(
         image=_text(written, "image"),
         serves=_one_of(StoreProtocol, _text(written, "serves")),
         volume=volume if is_object_name(volume) else "",
+        server_names=_list(written.get("server_names")),
     )
 
 

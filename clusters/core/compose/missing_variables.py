@@ -13,7 +13,6 @@ INDEPENDENT_PROBLEMS = frozenset(
         "compose_extends",
         "compose_replicas",
         "compose_shell",
-        "compose_tls",
     }
 )
 

@@ -64,15 +64,22 @@ class ImportNotes:
     """Everything noted while a file is read.
 
     `capabilities` are those of the target hosts; they decide which notes apply.
+    `has_tls` is set once the members are known to use TLS.
     """
 
     def __init__(self, *, capabilities: HostCapabilities = DOCKER_HOST) -> None:
         self.capabilities = capabilities
+        self.has_tls = False
         self._understood = NoteList()
         self._changed = NoteList()
         self._not_understood = NoteList()
         self._problems: dict[str, Problem] = {}
         self._missing: dict[str, MissingVariable] = {}
+
+    @property
+    def scheme(self) -> str:
+        """Return the scheme of the imported cluster's URLs."""
+        return "https" if self.has_tls else "http"
 
     def note_imported(self, service: str, key: str, text: Text) -> None:
         self._understood.add(service, key, text)

@@ -18,6 +18,7 @@ _HANDLED = frozenset(
     {
         "advertise_client_urls",
         "data_dir",
+        "experimental_peer_skip_client_san_verification",
         "discovery",
         "discovery_endpoints",
         "discovery_fallback",
@@ -33,12 +34,15 @@ _HANDLED = frozenset(
         "log_outputs",
         "logger",
         "name",
+        "peer_skip_client_san_verification",
         "proxy",
         "root_password",
         "root_password_file",
     }
 )
-_TLS_FILES = frozenset({"cert_file", "key_file", "trusted_ca_file", "ca_file"})
+_TLS_FILES = frozenset(
+    {"cert_file", "key_file", "trusted_ca_file", "ca_file", "client_crl_file"}
+)
 _TLS_SWITCHES = frozenset({"auto_tls", "client_cert_auth"})
 _FALSE = frozenset({"", "0", "false", "no"})
 _URLS = (
@@ -81,7 +85,7 @@ def read_options(
 def check_settings(service: Service, notes: ImportNotes) -> None:
     """Add a note or a problem for each setting that is not imported."""
     settings = service.settings
-    _reject_tls(service, notes)
+    _note_tls(service, notes)
     for name, value in settings.values.items():
         key = _key(service, name)
         if name == "config_file" and value:
@@ -107,16 +111,24 @@ def check_settings(service: Service, notes: ImportNotes) -> None:
     _check_data_dir_and_urls(service, notes)
 
 
-def _reject_tls(service: Service, notes: ImportNotes) -> None:
-    """Report all TLS settings of a service as one problem."""
+def uses_tls(service: Service) -> bool:
+    """Return whether a service has a TLS flag or an https URL of its own."""
+    return any(_is_tls(*setting) for setting in service.settings.values.items())
+
+
+def _note_tls(service: Service, notes: ImportNotes) -> None:
+    """Report all TLS settings of a service in one note."""
+    if not notes.has_tls:
+        return
     settings = service.settings.values.items()
-    if keys := [_key(service, n) for n, value in settings if _is_tls(n, value)]:
-        text = say(
-            "TLS is not imported. To create the cluster without TLS, remove the TLS "
-            "settings and change https URLs to http."
-        )
-        location = ", ".join(key.removeprefix("environment: ") for key in keys)
-        notes.reject(service.name, location, "compose_tls", text)
+    keys = [_key(service, n) for n, value in settings if _is_tls(n, value)]
+    text = say(
+        "The cluster gets mutual TLS for clients and peers, with new certificates from "
+        "new CAs. The file's certificates are not used: issue a new one for each "
+        "client."
+    )
+    location = ", ".join(key.removeprefix("environment: ") for key in keys)
+    notes.note_changed(service.name, location, text)
 
 
 def _joins_existing(state: str) -> bool:
@@ -166,10 +178,11 @@ def _check_data_dir_and_urls(service: Service, notes: ImportNotes) -> None:
         ("listen_peer_urls", PEER_PORT),
     ):
         urls = urls_of(service, name)
-        if urls and urls != [f"http://0.0.0.0:{port}"]:
+        url = f"{notes.scheme}://0.0.0.0:{port}"
+        if urls and urls != [url]:
             text = say(
-                "In its container, it listens on http://0.0.0.0:{port}, not on {old}.",
-                port=port,
+                "In its container, it listens on {url}, not on {old}.",
+                url=url,
                 old=quote_value(urls),
             )
             notes.note_changed(service.name, _key(service, name), text)

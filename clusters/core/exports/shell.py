@@ -9,6 +9,7 @@ from clusters.core.exports.standalone import (
     network_subnet,
     static_flags,
 )
+from clusters.core.exports.tls_files import files_dir, tls_notice
 from clusters.core.hosts import systemd_layout as layout
 from clusters.core.hosts.container import (
     DATA_DIR,
@@ -39,7 +40,10 @@ def export_commands(
     With a `host`, the script is for its machine alone.
     """
     hosts = (host,) if host else spec.hosts
-    heading = (f"# Run this on {describe_machine(spec, host)}.",) if host else ()
+    heading: tuple[str, ...] = (
+        (f"# Run this on {describe_machine(spec, host)}.",) if host else ()
+    )
+    heading = (*heading, *(f"# {line}" for line in tls_notice(spec, "commands")))
     if spec.capabilities.containers:
         return *heading, *_docker_lines(spec, hosts, repository)
     if spec.capabilities.units:
@@ -71,7 +75,8 @@ def unit_properties(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
 def unit_command(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     """Return the command that runs a member on the data of the panel's unit."""
     data = layout.data_dir(spec.volume(member))
-    return layout.program_path(spec.version), *static_flags(spec, member, data)
+    files = files_dir(spec, member, "systemd")
+    return layout.program_path(spec.version), *static_flags(spec, member, data, files)
 
 
 def docker_run_args(container: Container) -> tuple[str, ...]:
@@ -162,5 +167,6 @@ def _process_lines(spec: ClusterSpec, hosts: Sequence[str]) -> Iterator[str]:
     yield "# folders below the one where it is started."
     yield from PROCESS_NOTICE
     for member in (m for m in spec.members if m.host in hosts):
-        flags = static_flags(spec, member, f"{spec.instance(member)}.etcd")
+        files = files_dir(spec, member, "commands")
+        flags = static_flags(spec, member, f"{spec.instance(member)}.etcd", files)
         yield shlex.join(("etcd", *flags))

@@ -9,7 +9,13 @@ from dataclasses import replace
 
 from clusters.core.etcd.images import full_reference
 from clusters.core.health.drift import RESTART_POLICY
-from clusters.core.hosts.container import DATA_DIR, ETCD, Container, network_aliases
+from clusters.core.hosts.container import (
+    DATA_DIR,
+    ETCD,
+    FILES_DIR,
+    Container,
+    network_aliases,
+)
 from clusters.core.hosts.flags import member_flags
 from clusters.core.spec import (
     CLIENT_PORT,
@@ -24,10 +30,12 @@ DEFAULT_REPOSITORY = "quay.io/coreos/etcd"
 
 
 def static_flags(
-    spec: ClusterSpec, member: MemberSpec, data_dir: str
+    spec: ClusterSpec, member: MemberSpec, data_dir: str, files_dir: str = FILES_DIR
 ) -> tuple[str, ...]:
-    """Return all etcd flags of an exported member."""
-    return member_flags(spec, member, data_dir, static_bootstrap(spec, member))
+    """Return all etcd flags of an exported member; `files_dir` has its TLS files."""
+    return member_flags(
+        spec, member, data_dir, static_bootstrap(spec, member), files_dir
+    )
 
 
 def static_bootstrap(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:

@@ -16,6 +16,7 @@ from clusters.core.exports.standalone import (
     describe_machine,
     static_flags,
 )
+from clusters.core.exports.tls_files import files_dir, tls_notice
 from clusters.core.hosts.container import ETCD, OPEN_FILES
 from clusters.core.spec import ClusterSpec, MemberSpec
 
@@ -50,6 +51,7 @@ def _unit(spec: ClusterSpec, member: MemberSpec, repository: str) -> str:
         needs, service = "Wants=network-online.target", _process_service(spec, member)
     lines = (
         *notes,
+        *(f"# {line}" for line in tls_notice(spec, "systemd")),
         "#",
         *_install_notes(spec, member),
         "[Unit]",
@@ -118,7 +120,8 @@ def _process_service(spec: ClusterSpec, member: MemberSpec) -> tuple[str, ...]:
     may have to wait for the other members, so the start has no timeout.
     """
     folder = spec.instance(member)
-    command = (ETCD, *static_flags(spec, member, f"/var/lib/{folder}"))
+    files = files_dir(spec, member, "systemd")
+    command = (ETCD, *static_flags(spec, member, f"/var/lib/{folder}", files))
     data: tuple[str, ...] = (
         "User=etcd",
         f"StateDirectory={folder}",

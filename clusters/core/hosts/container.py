@@ -10,6 +10,9 @@ from dataclasses import dataclass, field
 from clusters.core.spec import ClusterSpec, MemberSpec
 
 DATA_DIR = "/var/lib/etcd"
+# The folder with a member's certificates. It is on the volume, which exports reuse.
+FILES_FOLDER = "discovery"
+FILES_DIR = f"{DATA_DIR}/{FILES_FOLDER}"
 ETCD = "/usr/local/bin/etcd"
 # Open file limit of a process member; containers get their engine's default.
 OPEN_FILES = 65_536

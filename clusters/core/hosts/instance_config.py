@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from clusters.core.etcd.option_values import parse_flag_value
 from clusters.core.etcd.options import OPTIONS
+from clusters.core.tls.state import TlsMode
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -33,6 +34,14 @@ class InstanceConfig:
         """Return the URL that the member advertises to its peers; "" for a proxy."""
         values = dict(flag.partition("=")[::2] for flag in self.flags)
         return values.get("--initial-advertise-peer-urls", "")
+
+    @property
+    def tls_mode(self) -> TlsMode:
+        values = dict(flag.partition("=")[::2] for flag in self.flags)
+        if "--cert-file" not in values:
+            return TlsMode.OFF
+        has_http = "http://" in values.get("--listen-client-urls", "")
+        return TlsMode.MIXED if has_http else TlsMode.ON
 
     @property
     def options(self) -> dict[str, str | int | bool]:

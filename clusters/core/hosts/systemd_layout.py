@@ -7,6 +7,7 @@ INSTANCES_DIR = "/etc/etcdpanel"
 VOLUMES_DIR = "/var/lib/etcdpanel"
 RELEASES_DIR = "/opt/etcdpanel"
 UNIT_PREFIX = "etcdpanel-"
+FILES_FOLDER = "discovery"
 
 
 def unit_name(instance: str) -> str:
@@ -16,6 +17,10 @@ def unit_name(instance: str) -> str:
 def instance_dir(instance: str) -> str:
     """Return the folder with a member's secrets and certificates."""
     return f"{INSTANCES_DIR}/{instance}"
+
+
+def files_dir(instance: str) -> str:
+    return f"{instance_dir(instance)}/{FILES_FOLDER}"
 
 
 def volume_dir(volume: str) -> str:

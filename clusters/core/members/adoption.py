@@ -29,6 +29,7 @@ from clusters.core.spec import (
     OldData,
     Role,
 )
+from clusters.core.tls.state import NO_TLS, TlsMode, TlsState
 
 # Days for which unused volumes are retained after an adoption.
 UNUSED_VOLUME_DAYS = 7
@@ -37,13 +38,17 @@ _IPV4 = re.compile(r"\d+(\.\d+){3}")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class FoundMember:
-    """A member's container or process. `report` is None unless it answered."""
+    """A member's container or process. `report` is None unless it answered.
+
+    `has_unknown_ca` means that it serves a certificate of a CA that the panel lacks.
+    """
 
     host: str
     instance: ObservedInstance
     config: InstanceConfig
     is_recorded: bool
     report: MemberReport | None = None
+    has_unknown_ca: bool = False
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -108,7 +113,37 @@ def derive_running_spec(spec: ClusterSpec, found: FoundResources) -> ClusterSpec
     result = with_computed_size(
         replace(configured, members=tuple(_members(configured, found)))
     )
+    result = _with_tls(result, found)
     return replace(result, old_data=_unused_volumes(spec, result, found))
+
+
+def running_tls(spec: ClusterSpec, found: FoundMember) -> TlsState:
+    """Return the TLS state of an instance; without CAs if the panel lacks them."""
+    mode = found.config.tls_mode
+    if mode == TlsMode.OFF:
+        return NO_TLS
+    own = (m.tls for m in spec.members if m.name == found.instance.member)
+    states = (*own, spec.tls, *(member.tls for member in spec.members))
+    known = next((s for s in states if s and s.has_certificates), NO_TLS)
+    return replace(NO_TLS if found.has_unknown_ca else known, mode=mode)
+
+
+def has_unknown_ca(spec: ClusterSpec) -> bool:
+    """Return whether a derived definition has members whose CAs the panel lacks."""
+    states = map(spec.tls_of, spec.members)
+    return any(state.has_certificates and not state.trusted for state in states)
+
+
+def _with_tls(spec: ClusterSpec, found: FoundResources) -> ClusterSpec:
+    """Apply the members' TLS states; one that they all share is the cluster's."""
+    states = {name: running_tls(spec, one) for name, one in found.members.items()}
+    if all(states[m.name] == spec.tls_of(m) for m in spec.members if m.name in states):
+        return spec
+    first, *others = set(states.values())
+    shared = spec.tls if others else first
+    own = {name: state for name, state in states.items() if state != shared}
+    members = tuple(replace(m, tls=own.get(m.name)) for m in spec.members)
+    return replace(spec, tls=shared, members=members)
 
 
 def _published_address(
@@ -210,6 +245,7 @@ def _from_instance(
         member,
         role=Role.PROXY if defined.role == Role.PROXY else Role.VOTER,
         aliases=defined.aliases,
+        tls=defined.tls,
         is_stopped=defined.is_stopped and found.instance.state != RunState.RUNNING,
     )
 

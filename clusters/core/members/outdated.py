@@ -6,7 +6,11 @@ from typing import Any, Self
 
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.labels import spec_hash
-from clusters.core.members.adoption import UNUSED_VOLUME_DAYS, FoundResources
+from clusters.core.members.adoption import (
+    UNUSED_VOLUME_DAYS,
+    FoundResources,
+    has_unknown_ca,
+)
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
@@ -21,6 +25,10 @@ ADVICE = say(
     "then the panel does not repair or reconfigure this cluster."
 )
 OUTDATED_ISSUE = HealthIssue(code=IssueCode.DEFINITION_OUTDATED, what=CAUSE, do=ADVICE)
+UNKNOWN_CA = say(
+    "The members use TLS with CAs that the panel has no record of, so they cannot be "
+    "adopted."
+)
 # Operations that only read.
 ALWAYS_ALLOWED = frozenset({"snapshot", "prove"})
 _SETTINGS = ("version", "image", "memory", "cpus", "bind_address", "network")
@@ -94,10 +102,9 @@ def describe_differences(
             yield say("{name} is no longer a member.", name=member.name)
     if found.cluster_id not in {"", known_id}:
         yield _difference(say("The cluster ID"), found.cluster_id, known_id)
-    before, now = _settings(defined), _settings(running)
-    for name in sorted(before.keys() | now.keys()):
-        if before.get(name) != now.get(name):
-            yield _difference(name, now.get(name, ""), before.get(name, ""))
+    yield from _setting_differences(_settings(defined), _settings(running))
+    if has_unknown_ca(running):
+        yield UNKNOWN_CA
     if running.old_data:
         yield say(
             "Unused volumes are deleted {days} days after the adoption: {names}.",
@@ -135,6 +142,14 @@ def _member_differences(
         yield _difference(subject, _location(member), _location(before))
 
 
+def _setting_differences(
+    before: Mapping[str, str], now: Mapping[str, str]
+) -> Iterator[Text]:
+    for name in sorted(before.keys() | now.keys()):
+        if before.get(name) != now.get(name):
+            yield _difference(name, now.get(name, ""), before.get(name, ""))
+
+
 def _location(member: MemberSpec) -> str:
     address = f" ({member.published_address})" if member.published_address else ""
     return f"{member.host}:{member.client_port}/{member.peer_port}{address}"
@@ -143,6 +158,7 @@ def _location(member: MemberSpec) -> str:
 def _settings(spec: ClusterSpec) -> dict[str, str]:
     return {
         **{name: getattr(spec, name) for name in _SETTINGS},
+        "tls": "/".join(sorted({spec.tls_of(m).mode.value for m in spec.members})),
         **{name: str(value) for name, value in spec.options.items()},
         **{f"labels.{name}": value for name, value in spec.labels.items()},
     }

@@ -7,12 +7,10 @@ from pathlib import Path, PurePosixPath
 from typing import IO
 
 from clusters.core.errors import BackendError
+from clusters.core.hosts.container import FILES_FOLDER
 from clusters.core.text import quote, say
 from clusters.drivers.base import Files, ProgressCallback, StopCheck, encode_files
 from clusters.drivers.restore_support import restore_stopped_error
-
-# Inside the data directory, the only writable location that a member has.
-FILES_FOLDER = "discovery"
 
 _CHUNK_SIZE = 1024**2
 _STAGING_FILE = f"{FILES_FOLDER}/.new"

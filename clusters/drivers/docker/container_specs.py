@@ -14,6 +14,7 @@ from clusters.core.hosts.container import (
     DATA_DIR,
     DEFAULT_LIMITS,
     ETCD,
+    FILES_DIR,
     Container,
     ContainerLimits,
 )
@@ -38,7 +39,6 @@ from clusters.drivers.temporary_tls import member_tls_flags
 # The snapshot's location in a restore container, outside the data directory.
 SNAPSHOT_DIR, SNAPSHOT_FILE = "/snapshot", "snapshot.db"
 ETCDUTL, ETCDCTL = "/usr/local/bin/etcdutl", "/usr/local/bin/etcdctl"
-FILES_DIR = f"{DATA_DIR}/{archives.FILES_FOLDER}"
 # A verification member listens at etcdctl's default endpoint, and for root over TLS.
 _ANONYMOUS_URL, ROOT_URL = "http://127.0.0.1:2379", "https://127.0.0.1:2381"
 _NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.-]*")

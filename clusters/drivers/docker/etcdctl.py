@@ -6,6 +6,7 @@ from typing import Any
 import docker.errors
 
 from clusters.core.errors import BackendError
+from clusters.core.hosts.container import FILES_DIR
 from clusters.core.text import quote, say
 from clusters.drivers.docker import container_specs
 from clusters.drivers.docker.client import Client
@@ -16,7 +17,7 @@ from clusters.etcd.auth_errors import is_auth_required
 _TIMEOUT_SECONDS = 60
 _AS_ROOT = (
     f"--endpoints={container_specs.ROOT_URL}",
-    *etcdctl_tls_flags(container_specs.FILES_DIR),
+    *etcdctl_tls_flags(FILES_DIR),
 )
 
 

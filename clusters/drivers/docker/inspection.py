@@ -6,7 +6,7 @@ from typing import Any
 import docker.errors
 
 from clusters.core.etcd.images import split_reference
-from clusters.core.hosts.container import DATA_DIR
+from clusters.core.hosts.container import DATA_DIR, FILES_DIR
 from clusters.core.hosts.instance_config import InstanceConfig
 from clusters.core.names import LABEL
 from clusters.core.observed import (
@@ -20,7 +20,6 @@ from clusters.core.spec import CLIENT_PORT
 from clusters.drivers.base import WAL_DIR
 from clusters.drivers.docker import (
     architecture,
-    archives,
     facts,
     in_use,
     panel_container,
@@ -161,7 +160,7 @@ class DockerInspector:
         return DATA_DIR
 
     def files_dir(self, name: str) -> str:  # noqa: ARG002 (the same in every member)
-        return f"{DATA_DIR}/{archives.FILES_FOLDER}"
+        return FILES_DIR
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         with self._engine.use_client() as client:

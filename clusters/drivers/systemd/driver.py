@@ -153,7 +153,7 @@ class SystemdDriver(PathProbeMixin):
         return instances.holds_data(self.shell, instance_id)
 
     def files_dir(self, name: str) -> str:
-        return f"{layout.instance_dir(name)}/{instances.FILES_FOLDER}"
+        return layout.files_dir(name)
 
     def put_files(self, instance_id: str, files: Files) -> None:
         instances.put_files(self.shell, instance_id, files)

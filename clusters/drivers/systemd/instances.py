@@ -4,7 +4,12 @@ from base64 import b64encode
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.hosts.systemd_layout import data_dir, program_path, unit_name
+from clusters.core.hosts.systemd_layout import (
+    FILES_FOLDER,
+    data_dir,
+    program_path,
+    unit_name,
+)
 from clusters.core.text import say
 from clusters.drivers.base import STOP_SECONDS, WAL_DIR, Files, LaunchSpec, encode_files
 from clusters.drivers.systemd import names, unit_file
@@ -16,8 +21,6 @@ from clusters.drivers.systemd.shell import (
     Script,
     Values,
 )
-
-FILES_FOLDER = "discovery"
 
 _PATHS = """
 file=$units/$unit folder=$instances/$name link=$units/multi-user.target.wants/$unit

@@ -9,11 +9,13 @@ from urllib.parse import urlsplit
 from django.db.models import Q
 
 from clusters.core.errors import BackendError
+from clusters.core.etcd.tls_failure import TlsFailure
 from clusters.core.members.adoption import (
     FoundMember,
     FoundResources,
     FoundVolume,
     member_of_volume,
+    running_tls,
 )
 from clusters.core.observed import ObservedInstance, ObservedObject, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
@@ -156,6 +158,8 @@ class Inventory:
             return found
         spec = _build_single_member_spec(self.spec, found)
         report = probe_members(spec, wiring.build_backends(spec))[found.instance.member]
+        if TlsFailure.UNKNOWN_AUTHORITY in report.error and not found.is_recorded:
+            return replace(found, has_unknown_ca=True)
         return replace(found, report=report) if report.reachable else found
 
 
@@ -174,6 +178,7 @@ def _build_single_member_spec(spec: ClusterSpec, found: FoundMember) -> ClusterS
         client_port=found.config.client_port,
         peer_port=found.config.peer_port,
         published_address=_get_advertised_address(found) if spec.is_published else "",
+        tls=running_tls(spec, found),
     )
     return replace(spec, members=(member,), bind_address=found.config.bind_address)
 

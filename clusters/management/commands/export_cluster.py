@@ -6,8 +6,11 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions import Actor
+from clusters.actions.tls.key_export import export_keys
 from clusters.management.base import ExitCode, PanelCommand, choices_help
 from clusters.management.files import write_files
+from clusters.models.operation import Via
 from clusters.queries.exports import FORMATS, export_cluster
 
 
@@ -28,10 +31,26 @@ class Command(PanelCommand):
             metavar="FOLDER",
             help=_("write the files into this folder"),
         )
+        parser.add_argument(
+            "--keys",
+            action="store_true",
+            help=_(
+                "export the scripts that install the members' TLS files for this "
+                "format instead; they contain private keys"
+            ),
+        )
 
     def run(self, args: Namespace) -> ExitCode:
-        exported = export_cluster(args.name, args.format)
-        paths = write_files(args.to, exported.files) if args.to else []
+        if args.keys:
+            actor = Actor(user=None, via=Via.COMMAND)
+            exported = export_keys(actor, args.name, args.format)
+        else:
+            exported = export_cluster(args.name, args.format)
+        paths = (
+            write_files(args.to, exported.files, is_private=args.keys)
+            if args.to
+            else []
+        )
         if args.json:
             self.print_json({"format": exported.format, "files": dict(exported.files)})
         elif paths:

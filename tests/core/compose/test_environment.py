@@ -183,9 +183,9 @@ def test_consequences_of_a_missing_variable_are_not_reported():
 
 
 def test_unrelated_problems_are_reported_with_missing_variables():
-    messages = problems(ports=["${PORT}:2379"], command="etcd --cert-file=/x")
+    messages = problems(ports=["${PORT}:2379"], command="etcd --config-file=/x")
     assert "The variable PORT" in messages[0]
-    assert "TLS is not imported" in messages[1]
+    assert "from a configuration file" in messages[1]
 
 
 @pytest.mark.parametrize("item", ["ETCD_NAME: node0", {"ETCD_NAME": "node0"}])

@@ -35,10 +35,12 @@ def test_service_selects_its_whole_cluster():
     )
 
 
-def test_tls_is_refused_once_for_each_service():
+def test_tls_applies_only_to_the_cluster_that_has_its_flags():
     reading = read("b1")
-    assert codes(reading) == ["compose_tls"] * 3
-    assert "--cert-file, --key-file" in str(reading.problems[0].text)
+    assert reading.request.tls
+    (note,) = (line for line in format_lines(reading.changed) if "TLS" in line)
+    assert note.startswith("b1, b2, b3: --cert-file, --key-file")
+    assert not read("a1").request.tls
 
 
 def test_an_unknown_service_is_refused():

@@ -430,9 +430,12 @@ def test_every_contradiction_is_reported():
     )
 
 
-def test_tls_is_rejected_instead_of_dropped():
+def test_tls_flags_give_a_tls_cluster_with_new_certificates():
     reading = read("tls")
-    assert codes(reading) == ["compose_tls"]
+    assert reading.request.tls
+    changed = "\n".join(format_lines(reading.changed))
+    assert "with new certificates from new CAs" in changed
+    assert "http://" not in changed
     assert not any(
         "PEER_AUTO_TLS" in line for line in format_lines(reading.not_understood)
     )

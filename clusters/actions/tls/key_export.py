@@ -1,0 +1,40 @@
+"""Export the members' private keys, for an exported cluster that lacks them."""
+
+from dataclasses import replace
+
+from django.views.decorators.debug import sensitive_variables
+
+from clusters.actions.lookup import find_cluster
+from clusters.actions.submission import Actor, authorize
+from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.exports.tls_files import build_key_script, script_name
+from clusters.core.text import say
+from clusters.models.authorities import TlsKeysLostError
+from clusters.models.member_files import member_files
+from clusters.queries.exports import Export, export_cluster
+from clusters.queries.hosts.candidates import host_candidates
+
+
+@sensitive_variables()
+def export_keys(actor: Actor, name: str, format_name: str) -> Export:
+    """Return one script per host that installs the TLS files for an export format.
+
+    It has the members' keys, but not those of the CAs.
+    """
+    authorize(actor)
+    exported = export_cluster(name, format_name)
+    if not exported.key_scripts:
+        text = say("This export uses no TLS files, so it has no keys.")
+        raise SpecError([Problem(field="keys", code="no_keys_to_export", text=text)])
+    spec, hosts = find_cluster(name).to_spec(), host_candidates()
+    try:
+        files = {m.name: member_files(spec, m, keep_names=True) for m in spec.members}
+    except TlsKeysLostError as error:
+        raise ConflictError(error.text, code=error.code, advice=error.advice) from error
+    scripts = {
+        script_name(spec, host): build_key_script(
+            spec, host, format_name, files, hosts[host].image_repository
+        )
+        for host in spec.hosts
+    }
+    return replace(exported, media="text/x-shellscript", files=tuple(scripts.items()))
