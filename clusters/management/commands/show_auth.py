@@ -1,0 +1,26 @@
+"""Show a cluster's etcd users and roles on the command line."""
+
+from argparse import Namespace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.actions.authentication import read_auth
+from clusters.management.authentication import ACTOR, print_auth
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.queries.authentication import auth_view
+
+
+class Command(PanelCommand):
+    """Has a worker ask etcd, so the panel must be running."""
+
+    help = gettext_noop("List a cluster's etcd users, roles and permissions.")
+    examples = ("shop", "shop --json")
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the cluster"))
+
+    def run(self, args: Namespace) -> ExitCode:
+        print_auth(self, args, auth_view(args.name, read_auth(ACTOR, args.name)))
+        return ExitCode.DONE

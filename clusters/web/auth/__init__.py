@@ -1,0 +1,1 @@
+"""Pages for etcd's authentication, users and roles."""

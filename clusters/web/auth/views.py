@@ -1,0 +1,81 @@
+"""Show and submit the forms that change authentication. No password is sent back."""
+
+from dataclasses import replace
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect, render
+from django.urls import URLPattern, path
+from django.views.decorators.debug import sensitive_post_parameters
+from django.views.decorators.http import require_http_methods
+
+from clusters.actions.authentication import change_auth
+from clusters.actions.submission import authorize
+from clusters.core.errors import ConflictError, PanelError, SpecError
+from clusters.queries.texts import translate
+from clusters.web.auth import state
+from clusters.web.auth.forms import FORMS, AuthForm
+from clusters.web.responses import (
+    error_context,
+    error_status,
+    get_actor,
+    handle_panel_errors,
+)
+
+_PASSWORD_FIELDS = ("password", "root_password", "repeated")
+
+
+@sensitive_post_parameters(*_PASSWORD_FIELDS)
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def edit(request: HttpRequest, name: str, form: AuthForm) -> HttpResponse:
+    authorize(actor := get_actor(request))
+    if request.method != "POST":
+        return _render_form(request, name, form)
+    try:
+        change = form.parse(request.POST, request.GET.get("name", ""))
+        accept = tuple(request.POST.getlist("accept"))
+        change_auth(actor, name, replace(change, accept=accept))
+    except (SpecError, ConflictError) as error:
+        return _render_form(request, name, form, error)
+    messages.success(request, str(form.done))
+    return redirect("cluster_auth", name=name)
+
+
+def _render_form(
+    request: HttpRequest, name: str, form: AuthForm, error: PanelError | None = None
+) -> HttpResponse:
+    shown, subject = state.load_state(request, name), request.GET.get("name", "")
+    if form.needs_subject and not shown.is_known and error is None:
+        return redirect("cluster_auth", name=name)  # which says why
+    if form.needs_subject and not shown.is_known and error is not None:
+        raise error
+    context = form.context(name, shown, subject)
+    problems = error.problems if isinstance(error, SpecError) else ()
+    warnings = [*context.get("warnings", ()), *(p for p in problems if p.can_accept)]
+    entered = request.POST.copy()
+    had_password = [entered.pop(field, [""])[0] for field in _PASSWORD_FIELDS]
+    context |= {
+        "name": name,
+        "shown": shown,
+        "subject": subject,
+        "is_posted": request.method == "POST",
+        "had_password": any(had_password),
+        "entered": entered,
+        "chosen": dict(entered.lists()),
+        "notes": {p.field: translate(p.text) for p in problems if not p.can_accept},
+        "warnings": {p.code: translate(p.text) for p in warnings},
+        # The browser checks these, so that a password need not be entered again.
+        "required_warnings": [p.code for p in context.get("warnings", ())],
+        "conflict": error_context(error) if isinstance(error, ConflictError) else None,
+    }
+    status = error_status(error) if error else 200
+    return render(request, form.template, context, status=status)
+
+
+def routes() -> list[URLPattern]:
+    base = "clusters/<slug:name>/"
+    return [
+        path(f"{base}auth/", state.show, name="cluster_auth"),
+        *(path(base + f.path, edit, {"form": f}, name=f.url_name) for f in FORMS),
+    ]
