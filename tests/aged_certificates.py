@@ -35,3 +35,14 @@ def age(name: str, days_left: float) -> None:
 def make_due(name: str) -> None:
     """Skip the hours until the next check of the members' files."""
     TlsDelivery.objects.filter(member__cluster__name=name).update(due_at=Now())
+
+
+def start_stopped_members(name: str) -> None:
+    """Start members with the files that they have, as their host would."""
+    cluster = Cluster.objects.get(name=name)
+    spec = cluster.to_spec()
+    for row in cluster.members.all():
+        driver = wiring.driver_for(row.host)
+        instance = driver.find_instance(spec.instance(spec.member(row.name)))
+        assert instance is not None
+        driver.start_instance(instance.id)

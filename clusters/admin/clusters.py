@@ -145,6 +145,7 @@ class ClusterAdmin(ActionModelAdmin):
         *action_links(CLUSTER_ACTIONS, per_member=False),
         "take_snapshots",
         cluster_page_action("snapshot_schedule", _("Schedule snapshots…")),
+        cluster_page_action("cluster_server_names", _("Server names…")),
         cluster_page_action("cluster_login", _("etcd credentials…")),
     )
 

@@ -8,6 +8,7 @@ from django.urls import URLPattern, path, re_path
 from clusters.api.docs import Docs, Schema
 from clusters.api.events import Events
 from clusters.api.views import (
+    certificate_expiry,
     certificates,
     checks,
     clusters,
@@ -52,6 +53,11 @@ _ROUTES = [
             ("<str:serial>/", "certificate", certificates.Certificate),
             ("<str:serial>/revoke/", "revoke_certificate", certificates.Revoke),
         )
+    ),
+    path(
+        "clusters/<str:name>/member-certificates/",
+        certificate_expiry.MemberCertificates.as_view(),
+        name="member_certificates",
     ),
     path("clusters/<str:name>/space/", clusters.Space.as_view(), name="space"),
     path("clusters/<str:name>/export/", import_export.Export.as_view(), name="export"),

@@ -19,6 +19,7 @@ from clusters.web.clusters import (
     credentials,
     detail,
     overview,
+    server_names,
     tabs,
 )
 from clusters.web.compose import import_cluster
@@ -88,6 +89,11 @@ urlpatterns = [
         "clusters/<slug:name>/credentials/remove/",
         credentials.remove_credentials,
         name="cluster_login_forget",
+    ),
+    path(
+        "clusters/<slug:name>/server-names/",
+        server_names.change,
+        name="cluster_server_names",
     ),
     path("clusters/<slug:name>/ca.crt", certificates.download_ca, name="cluster_ca"),
     path(

@@ -129,6 +129,7 @@ MATRIX = {
     "clusters/<slug:name>/adopt/": POST,
     "clusters/<slug:name>/accept-id/": POST,
     "clusters/<slug:name>/ca.crt": READ,
+    "clusters/<slug:name>/server-names/": FORM,
     "clusters/<slug:name>/certificates/new/": FORM,
     "clusters/<slug:name>/certificates/<slug:serial>/revoke/": FORM,
     "clusters/<slug:name>/credentials/": FORM,
@@ -219,6 +220,7 @@ MATRIX = {
         "delete": OPERATOR,
     },
     "api/v1/clusters/<str:name>/ca/": READ,
+    "api/v1/clusters/<str:name>/member-certificates/": READ,
     "api/v1/clusters/<str:name>/certificates/": {
         "get": VIEWER,
         "post": Probe(OPERATOR, {"name": "app"}),

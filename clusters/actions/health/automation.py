@@ -3,10 +3,13 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from django.db import transaction
 from django.db.models import F
 
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.submission import Actor, authorize
+from clusters.actions.tls.delivery import request_delivery
+from clusters.actions.tls.server_names import validate_server_names
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Cluster
@@ -25,11 +28,11 @@ def set_repair_paused(
 def change_cluster(
     actor: Actor, name: str, changes: Mapping[str, Any], generation: int | None = None
 ) -> Cluster:
-    """Change a cluster's automation settings.
+    """Change a cluster's automation settings or extra server names.
 
     `hands_off` pauses automatic repair. `replace_after` is the minutes until a lost
     member is replaced, `free_space_days` the days between runs that free database
-    space. None means never.
+    space. None means never. `server_names` replaces the extra server names.
     """
     authorize(actor)
     if problems := tuple(_validate_changes(changes)):
@@ -37,8 +40,15 @@ def change_cluster(
     cluster = find_cluster(name)
     require_generation(cluster, generation)
     rows = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
-    if not rows.update(**changes, generation=F("generation") + 1):
-        require_generation(find_cluster(name), cluster.generation)
+    names = cluster.server_names
+    if "server_names" in changes:
+        names = validate_server_names(cluster, changes["server_names"])
+        changes = {**changes, "server_names": names}
+    with transaction.atomic():
+        if not rows.update(**changes, generation=F("generation") + 1):
+            require_generation(find_cluster(name), cluster.generation)
+        if names != cluster.server_names:
+            request_delivery(cluster)
     cluster.refresh_from_db()
     return cluster
 

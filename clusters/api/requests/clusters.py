@@ -25,6 +25,7 @@ from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.provisioning.fields import CLUSTER_FIELDS
 from clusters.core.quantities import DAY, MINUTE
 from clusters.core.request import ClusterRequest
+from clusters.core.tls.extra_names import MAX_NAME_LENGTH
 
 
 class CreateBody(StrictSerializer):
@@ -51,7 +52,8 @@ class CreateBody(StrictSerializer):
         return ClusterRequest.from_json(self.validated_data)
 
 
-_AUTOMATION_FIELDS = {"hands_off", "replace_after", "free_space_days"}
+# These take effect at once, without an operation.
+_IMMEDIATE_FIELDS = {"hands_off", "replace_after", "free_space_days", "server_names"}
 MEMBER_SETTING_FIELDS = {"options", *SETTINGS}
 
 
@@ -91,6 +93,12 @@ class ChangeBody(ContainerBody):
         help_text="Days between automatic compaction and defragmentation runs, at most "
         "365, or a duration such as 2w. Null: only on request.",
     )
+    server_names = StringListField(
+        max_item_length=MAX_NAME_LENGTH + 1,
+        required=False,
+        help_text="All extra names for the server certificates. Members get new "
+        "certificates within seconds, without a restart.",
+    )
     generation = StrictIntegerField(
         required=False,
         min_value=0,
@@ -111,7 +119,7 @@ class ChangeBody(ContainerBody):
             )
             raise ValidationError({name: [without_options] for name in extra})
         member_fields = sorted(attrs.keys() & MEMBER_SETTING_FIELDS)
-        if member_fields and attrs.keys() & _AUTOMATION_FIELDS:
+        if member_fields and attrs.keys() & _IMMEDIATE_FIELDS:
             not_alone = ErrorDetail(
                 str(_("Change the options in a request of their own.")), "not_alone"
             )

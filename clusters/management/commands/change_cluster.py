@@ -1,4 +1,4 @@
-"""Change a cluster's automation settings from the command line."""
+"""Change a cluster's automation settings or server names from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -19,8 +19,12 @@ from clusters.models.operation import Via
 class Command(PanelCommand):
     """Changes only the settings that are given."""
 
-    help = gettext_noop("Change a cluster's automatic repair and maintenance.")
-    examples = ("shop --replace-after 15m", "shop --repair off")
+    help = gettext_noop("Change automatic repair, maintenance or server names.")
+    examples = (
+        "shop --replace-after 15m",
+        "shop --repair off",
+        "shop --server-name etcd.example.com",
+    )
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -41,20 +45,28 @@ class Command(PanelCommand):
             metavar="DAYS",
             help=_("days between compaction and defragmentation runs, or `never`"),
         )
+        names = parser.add_mutually_exclusive_group()
+        names.add_argument(
+            "--server-name",
+            action="append",
+            dest="server_names",
+            metavar="NAME",
+            help=_("an extra server name; repeat it for all names to keep"),
+        )
+        names.add_argument(
+            "--no-server-names",
+            action="store_true",
+            help=_("remove all extra server names"),
+        )
 
     def run(self, args: Namespace) -> ExitCode:
-        changes: dict[str, Any] = {}
-        if args.repair:
-            changes["hands_off"] = args.repair == "off"
-        for name, value in (
-            ("replace_after", args.replace_after),
-            ("free_space_days", args.free_space),
-        ):
-            if value is not None:
-                changes[name] = None if value == NEVER else value
+        changes = _parse_changes(args)
         if not changes:
             raise CommandError(
-                _("Specify a change: --repair, --replace-after or --free-space."),
+                _(
+                    "Specify a change: --repair, --replace-after, --free-space or "
+                    "--server-name."
+                ),
                 returncode=ExitCode.BAD_INPUT,
             )
         actor = Actor(user=None, via=Via.COMMAND)
@@ -63,6 +75,9 @@ class Command(PanelCommand):
         if args.json:
             self.print_json(asdict(page))
             return ExitCode.DONE
+        if "server_names" in changes:
+            names = ", ".join(page.server_names) or _("none")
+            self.print_line(_("Extra server names: %s") % names)
         is_paused = page.hands_off
         self.print_line(
             _("Automatic repair is paused")
@@ -80,3 +95,18 @@ class Command(PanelCommand):
                 _("Compaction and defragmentation run every %s days") % days
             )
         return ExitCode.DONE
+
+
+def _parse_changes(args: Namespace) -> dict[str, Any]:
+    changes: dict[str, Any] = {}
+    if args.repair:
+        changes["hands_off"] = args.repair == "off"
+    for name, value in (
+        ("replace_after", args.replace_after),
+        ("free_space_days", args.free_space),
+    ):
+        if value is not None:
+            changes[name] = None if value == NEVER else value
+    if args.server_names or args.no_server_names:
+        changes["server_names"] = args.server_names or ()
+    return changes

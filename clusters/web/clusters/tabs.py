@@ -17,6 +17,7 @@ from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
+from clusters.queries.tls.expiry import certificate_expiry
 from clusters.queries.tls.status import tls_status
 from clusters.web.backups import snapshots
 from clusters.web.clusters import certificates
@@ -121,6 +122,7 @@ def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "tls_status": tls_status(cluster.name),
         "credentials": queries.cluster_credentials(cluster.name),
+        "expiry": certificate_expiry(cluster.name),
         **certificates.card_context(cluster.name),
     }
 
