@@ -8,6 +8,7 @@ from django.urls import URLPattern, path, re_path
 from clusters.api.docs import Docs, Schema
 from clusters.api.events import Events
 from clusters.api.views import (
+    authentication,
     certificate_expiry,
     certificates,
     checks,
@@ -36,6 +37,7 @@ _ROUTES = [
     path("clusters/import/", import_export.Import.as_view(), name="import"),
     path("clusters/<str:name>/", clusters.Cluster.as_view(), name="cluster"),
     *members.action_routes(CLUSTER_ACTIONS),
+    *authentication.routes(),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
     path(
         "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"
