@@ -5,6 +5,7 @@ from django.urls import path
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.web import exports, operations
 from clusters.web.accounts import account, preferences, users
+from clusters.web.auth import views as auth
 from clusters.web.backups import (
     destinations,
     recovery,
@@ -106,6 +107,7 @@ urlpatterns = [
         certificates.revoke,
         name="certificate_revoke",
     ),
+    *auth.routes(),
     *changes.action_routes(CLUSTER_ACTIONS),
     path(
         "clusters/<slug:name>/automatic-repair/",
