@@ -13,6 +13,7 @@ from clusters.actions.accounts.users import (
 )
 from clusters.actions.backups.destinations import (
     add_destination,
+    approve_destination,
     change_key,
     check_destination,
     fetch_snapshot,
@@ -84,6 +85,7 @@ __all__ = [
     "add_place",
     "adopt_members",
     "adopt_snapshot_folder",
+    "approve_destination",
     "authorize_host_changes",
     "cancel_operation",
     "change_cluster",

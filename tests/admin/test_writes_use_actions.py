@@ -35,6 +35,7 @@ ACTION_NAMES = (
     "rotate_secret_key",
     "add_place",
     "add_destination",
+    "approve_destination",
     "adopt_members",
     "adopt_snapshot_folder",
     "cancel_operation",
