@@ -27,6 +27,7 @@ from tests.bench.figures import (
     rolling,
     store,
     stream,
+    tls,
 )
 from tests.bench.outcome import MISSED, Outcome, table
 
@@ -45,6 +46,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "resize": resize.measure,
     "restart": rolling.restart,
     "upgrade": rolling.upgrade,
+    "tls": tls.measure,
     "backups": backups.measure,
     "majority": backups.measure_recovery,
     "machines-ssh": machines.measure_ssh,

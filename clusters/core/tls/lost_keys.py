@@ -14,8 +14,8 @@ CAUSE = say(
 )
 ADVICE = say(
     "Add the previous key to ETCDPANEL_SECRET_KEY_FALLBACKS and restart the panel. If "
-    "that key is gone, save a snapshot with etcdctl and a client certificate, upload "
-    "it, and restore it as a new cluster before the members' certificates expire."
+    "that key is gone, replace the CAs at once on the Security tab: the data stays, "
+    "and every client needs a new certificate."
 )
 MEMBER_CAUSE = say("The panel cannot check this member without the TLS keys.")
 

@@ -58,8 +58,8 @@ def _ca_warning(expires_at: datetime, *, is_rotating: bool) -> HostWarning:
                 date=_date(expires_at),
             ),
             do=say(
-                "Rotate the CAs on the Security tab, then issue new certificates for "
-                "all clients."
+                "Rotate the CAs at once, on the Security tab or with `rotate-ca "
+                "--at-once`. Then issue new certificates for all clients."
             ),
         )
     return HostWarning(
