@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, Phase, settings
 from schemathesis.checks import not_a_server_error
 from schemathesis.specs.openapi import checks
 
-from clusters.actions import credentials
+from clusters.actions import authentication, credentials
 from clusters.actions.discovery import tokens
 from clusters.api import throttles
 from clusters.api.schema import get_openapi_schema
@@ -72,7 +72,7 @@ def sample_operations(schema, test):
 @pytest.fixture
 def known(create, monkeypatch):
     """Create an object for every path parameter; return the parameter values."""
-    for waiting in (tokens, credentials):  # no worker runs
+    for waiting in (tokens, credentials, authentication):  # no worker runs
         monkeypatch.setattr(waiting, "MAX_WAIT_SECONDS", 0.0)
     log = create("shop").end("failed")
     check = Check.objects.create(spec={})
@@ -89,6 +89,8 @@ def known(create, monkeypatch):
     return {
         "name": "shop",
         "member": "etcd1",
+        "user": "app",
+        "role": "app",
         "operation_id": log.id,
         "check_id": str(check.pk),
         "token_id": str(token.pk),
