@@ -36,7 +36,7 @@ USER_COMMANDS = {
 SUBJECTS = {
     _("Security"): {
         *("tls", "ca", "certificate", "certificates", "server", "secret"),
-        *("auth", "etcd"),
+        *("auth", "etcd", "permission"),
     },
     _("Users"): {"api", "role"},
     _("Discovery"): {"discovery", "store", "stores"},
