@@ -19,6 +19,9 @@ _ENABLING = {Stage.ENABLE_TLS, Stage.FINISH_TLS, Stage.UNDO_TLS}
 def stage_problems(spec: ClusterSpec, stage: Stage) -> Iterator[Problem]:
     """Yield the reason why this stage cannot follow the cluster's TLS state."""
     is_on, available = spec.tls.mode == TlsMode.ON, available_stages(spec)
+    if stage == Stage.REPLACE_CA and spec.tls.mode == TlsMode.MIXED:
+        # A replacement keeps the members' flags, so these must be alike.
+        is_on = member_states(spec) == {spec.tls}
     if stage in _ENABLING and is_on:
         yield _problem("tls_on", say("{name} already requires TLS.", name=spec.name))
     elif stage not in _ENABLING and not is_on:

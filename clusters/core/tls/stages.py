@@ -74,6 +74,7 @@ def plan_rounds(spec: ClusterSpec, stage: Stage, new: int) -> tuple[TlsState, ..
         Stage.UNDO_TLS: NO_TLS,
         Stage.ROTATE_CA: replace(now, trusted=(now.issuer, new)),
         Stage.UNDO_ROTATION: replace(now, trusted=(now.issuer,)),
+        Stage.REPLACE_CA: replace(only_new, mode=now.mode),
     }
     return (states.get(stage, only_new),)
 

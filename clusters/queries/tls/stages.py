@@ -142,13 +142,13 @@ def _signs_current_ca(spec: ClusterSpec, chain: str) -> bool:
 
 def _rolling_problems(context: ChangeContext) -> Iterator[Problem]:
     spec, stage = context.spec, context.change_request.kind
-    reasons = (unusable_ca_reason(spec.name, n) for n in generations_in_use(spec))
-    if stage == Stage.UNDO_ROTATION:
-        reasons = (unusable_ca_reason(spec.name, n) for n in [spec.tls.issuer])
-    if stage != Stage.UNDO_TLS and (reason := next(filter(None, reasons), None)):
+    is_undo = stage == Stage.UNDO_ROTATION
+    needed = {spec.tls.issuer} if is_undo else generations_in_use(spec)
+    reasons = (unusable_ca_reason(spec.name, number) for number in needed)
+    if reason := next(filter(None, reasons), None):
         text = say(
             "{reason} Members cannot change one at a time. Replace the CAs at once "
-            "(at_once), or undo enabling TLS if that is unfinished.",
+            "(--at-once).",
             reason=reason,
         )
         yield Problem(field="tls", code="ca_unusable", text=text)

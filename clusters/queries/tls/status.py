@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from clusters.core.tls.stage_notes import describe_unfinished
 from clusters.core.tls.stage_validation import stage_problems
 from clusters.core.tls.stages import Stage, available_stages
-from clusters.core.tls.state import TlsMode
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
 from clusters.queries.tls.stages import unusable_ca_reason
@@ -24,8 +23,7 @@ class TlsStatus:
 def tls_status(name: str) -> TlsStatus:
     spec = find_cluster(name).to_spec()
     stages = available_stages(spec)
-    is_on = spec.tls.mode == TlsMode.ON
-    reason = unusable_ca_reason(name, spec.tls.issuer) if is_on else None
+    reason = unusable_ca_reason(name, spec.tls.issuer)
     if reason:
         stages = (Stage.REPLACE_CA,)
     elif problem := next(stage_problems(spec, stages[0]), None):

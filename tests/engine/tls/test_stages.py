@@ -284,8 +284,7 @@ def test_a_downgrade_between_the_stages_needs_a_release_with_both_schemes(
     assert "tls_needs_newer_etcd" in get_rejection_codes("downgrade", version="3.5.7")
 
 
-def test_an_expired_ca_is_replaced_at_once(form, succeed):
-    form(tls=True)
+def expire_ca():
     now = timezone.now()
     old = create_ca("expired", now - CA_LIFETIME - timedelta(days=1))
     CertificateAuthority.objects.update(
@@ -296,6 +295,21 @@ def test_an_expired_ca_is_replaced_at_once(form, succeed):
     )
     sweep.check_clusters()
     assert not queries.cluster_page("a").serving
+
+
+def test_a_ca_that_expires_while_tls_is_being_enabled_is_replaced(cluster, succeed):
+    succeed("enable_tls")
+    expire_ca()
+
+    succeed("replace_ca", **AT_ONCE)
+    succeed("finish_tls")
+
+    assert_state(ROTATED)
+
+
+def test_an_expired_ca_is_replaced_at_once(form, succeed):
+    form(tls=True)
+    expire_ca()
 
     assert get_rejection_codes("rotate_ca") == ["ca_unusable"]
     assert get_rejection_codes("replace_ca") == ["breaks_quorum"]
