@@ -71,11 +71,11 @@ def ensure_certificate(
     """
     from clusters.pki.certificates import generate_key
 
-    row = Member.objects.select_related("host__observation").get(
-        cluster_id=issuer.cluster_id, name=member.name
-    )
+    row = Member.objects.get(cluster_id=issuer.cluster_id, name=member.name)
+    # Not the row's host: a recovery starts a member elsewhere before that is stored.
+    host = Host.objects.select_related("observation").get(name=member.host)
     names = {
-        "server": list(server_names(spec, member, _machine_address(row.host))),
+        "server": list(server_names(spec, member, _machine_address(host))),
         "peer": list(peer_names(spec, member)),
     }
     found = MemberCertificate.objects.filter(member=row, authority=issuer).first()

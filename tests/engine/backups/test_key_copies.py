@@ -144,8 +144,8 @@ def test_a_copy_beside_a_cluster_never_shares_its_cas(vault, taken, finish, dele
     with pytest.raises(SpecError) as refused:
         preview(taken, tls=False)
     assert refused.value.code == "tls_required"
-    copy = finish(actions.restore_as_new(ACTOR, taken.pk, "b"))
-    assert (copy.state, copy.cluster.server_names) == ("succeeded", ["lb.test"])
+    assert finish(actions.restore_as_new(ACTOR, taken.pk, "b")).state == "succeeded"
+    assert Cluster.objects.get(name="b").server_names == ["lb.test"]
     assert set(cas("b")[0]).isdisjoint(original[0])
 
     delete("a")
