@@ -15,6 +15,7 @@ from clusters import queries
 from clusters.core.recommendations.action import ActionKind
 from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress
+from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
 from clusters.queries.tls.expiry import certificate_expiry
@@ -28,6 +29,7 @@ from clusters.web.responses import handle_panel_errors, is_partial_request
 Context = dict[str, Any]
 
 _RECENT_OPERATIONS = 4
+_RECENT_AUTH_EVENTS = 20
 # A member's detail row spans all columns of the member table.
 _MEMBER_COLUMNS = 9
 _REPLACE_AFTER_MINUTES = (5, 15, 30, 60, 240)
@@ -121,6 +123,7 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
 def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "tls_status": tls_status(cluster.name),
+        "is_auth_enabled": is_auth_enabled(cluster.name),
         "credentials": queries.cluster_credentials(cluster.name),
         "expiry": certificate_expiry(cluster.name),
         **certificates.card_context(cluster.name),
@@ -130,7 +133,8 @@ def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
 def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
     before = operation_cursor(request)
     rows, more = queries.operation_list(cluster_name=cluster.name, before=before)
-    return {"operations": rows, "more": more, "before": before}
+    events = () if before else auth_events(cluster.name, _RECENT_AUTH_EVENTS)
+    return {"operations": rows, "more": more, "before": before, "auth_events": events}
 
 
 def _settings(_request: HttpRequest, cluster: ClusterPage) -> Context:
