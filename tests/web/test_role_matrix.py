@@ -29,6 +29,8 @@ SAMPLE_UUID = uuid.UUID(int=1)
 SAMPLES = {
     "name": "a",
     "member": "etcd1",
+    "user": "app",
+    "role": "app",
     "operation_id": SAMPLE_UUID,
     "check_id": SAMPLE_UUID,
     "token_id": SAMPLE_UUID,
@@ -132,6 +134,13 @@ MATRIX = {
     "clusters/<slug:name>/server-names/": FORM,
     "clusters/<slug:name>/certificates/new/": FORM,
     "clusters/<slug:name>/certificates/<slug:serial>/revoke/": FORM,
+    "clusters/<slug:name>/auth/": READ,
+    **{f"clusters/<slug:name>/{way}-auth/": FORM for way in ("enable", "disable")},
+    **{
+        f"clusters/<slug:name>/auth/{action}{subject}/": FORM
+        for action in ("", "add-", "remove-")
+        for subject in ("user", "role")
+    },
     "clusters/<slug:name>/credentials/": FORM,
     "clusters/<slug:name>/credentials/remove/": POST,
     # Snapshots
@@ -218,6 +227,25 @@ MATRIX = {
         "get": VIEWER,
         "put": Probe(OPERATOR, {"user": "root", "password": "x"}),
         "delete": OPERATOR,
+    },
+    "api/v1/clusters/<str:name>/auth/": READ,
+    "api/v1/clusters/<str:name>/auth/changes/": READ,
+    "api/v1/clusters/<str:name>/enable-auth/": POST,
+    "api/v1/clusters/<str:name>/disable-auth/": POST,
+    **{
+        f"api/v1/clusters/<str:name>/auth/{subject}s/": {
+            "get": VIEWER,
+            "post": Probe(OPERATOR, {"name": "app"}),
+        }
+        for subject in ("user", "role")
+    },
+    **{
+        f"api/v1/clusters/<str:name>/auth/{subject}s/<path:{subject}>/": {
+            "get": VIEWER,
+            "patch": OPERATOR,
+            "delete": OPERATOR,
+        }
+        for subject in ("user", "role")
     },
     "api/v1/clusters/<str:name>/ca/": READ,
     "api/v1/clusters/<str:name>/member-certificates/": READ,
