@@ -1,6 +1,7 @@
 """The guide "A cluster on three machines", followed in Chromium on real machines."""
 
 import re
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,7 @@ from tests.continuous_writer import ContinuousWriter
 from tests.machines.private import start_machines
 from tests.ports import free_port
 from tests.scenarios.panels import PASSWORD, home_of
+from tests.tls_clients import ClientFiles, etcdctl
 from tests.up.panels import Panel, until
 
 GUIDE = (Path(__file__).parents[2] / "docs/guides/three-machines.md").read_text()
@@ -76,9 +78,7 @@ def create_cluster(page):
     page.wait_for_selector("html.scripted #id_name")
     page.get_by_label(from_guide("Name"), exact=True).fill("shop")
     choose(page, "Select all 3 systemd hosts")
-    page.get_by_label(
-        from_guide("I accept: traffic between machines without TLS")
-    ).check()
+    expect(page.get_by_label(from_guide("Mutual TLS"), exact=True)).to_be_checked()
     choose(page, "Create shop")
     wait_for_success(page)
 
@@ -107,12 +107,48 @@ def shown_endpoints(page):
     return [text.strip() for text in cells.all_text_contents()]
 
 
+def download_certificate(page, name, folder):
+    """Issue a client certificate on the Security tab, and unpack its zip."""
+    page.get_by_label(from_guide("Name of the client")).fill(name)
+    with page.expect_download() as download:
+        choose(page, "Issue and download")
+    with zipfile.ZipFile(download.value.path()) as archive:
+        archive.extractall(folder / name)
+    return ClientFiles(folder / name)
+
+
+def is_admitted(endpoint, files):
+    """Return whether etcdctl, as the guide runs it, can write through a member."""
+    arguments = ("--command-timeout=3s", "put", "hello", "world")
+    return etcdctl(ETCD_MINOR_VERSION, endpoint, files, *arguments).returncode == 0
+
+
+def check_access(page, endpoints, folder):
+    """Check that only certificates that are not revoked get in; return a valid one."""
+    open_tab(page, from_guide("Security"))
+    app, test = (download_certificate(page, name, folder) for name in ("app", "test"))
+    until(lambda: all(is_admitted(endpoint, test) for endpoint in endpoints))
+    assert not is_admitted(endpoints, None)
+    only_ca = (f"--cacert={app.ca}", "--command-timeout=3s", "get", "hello")
+    assert etcdctl(
+        ETCD_MINOR_VERSION, f"https://{endpoints[0]}", None, *only_ca
+    ).returncode
+    page.get_by_role("link", name=f"{from_guide('Revoke…')} test").click()
+    choose(page, "Revoke certificate")
+    until(lambda: not is_admitted(endpoints, test))
+    until(lambda: all(is_admitted(endpoint, app) for endpoint in endpoints))
+    open_tab(page, from_guide("Members"))
+    return app
+
+
 def wait_for_writes(writer):
     before = len(writer.kept)
     until(lambda: len(writer.kept) > before + 1, explain=lambda: "writes fail")
 
 
-def test_cluster_survives_its_leaders_machine_and_is_drained_to_a_fourth(tab, machines):
+def test_cluster_survives_its_leaders_machine_and_is_drained_to_a_fourth(
+    tab, machines, tmp_path
+):
     page = tab.page
     log_in(tab)
     choose(page, "Hosts")
@@ -123,7 +159,8 @@ def test_cluster_survives_its_leaders_machine_and_is_drained_to_a_fourth(tab, ma
     create_cluster(page)
     open_cluster(page)
     expect_state(page, "healthy")
-    writer = ContinuousWriter(shown_endpoints(page))
+    files = check_access(page, shown_endpoints(page), tmp_path)
+    writer = ContinuousWriter(shown_endpoints(page), files.trust)
     role = page.locator("[data-label=Role]", has_text=from_guide("leader"))
     row = page.locator("tr[id^=member-]", has=role)
     leader = machines.named(row.locator("th .under").inner_text())

@@ -7,6 +7,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+from clusters.core.etcd.access import Trust
 from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
 from tests.machines.bed import in_parallel
@@ -144,16 +145,20 @@ class Site:
         return cluster
 
     @contextmanager
-    def writing(self, name: str) -> Iterator[ContinuousWriter]:
+    def writing(
+        self, name: str, trust: Trust | None = None
+    ) -> Iterator[ContinuousWriter]:
         """Write throughout the block, then assert that no acknowledged key is lost."""
-        with self.running_writer(name) as writer:
+        with self.running_writer(name, trust) as writer:
             yield writer
         assert not find_missing_keys(writer)
 
     @contextmanager
-    def running_writer(self, name: str) -> Iterator[ContinuousWriter]:
+    def running_writer(
+        self, name: str, trust: Trust | None = None
+    ) -> Iterator[ContinuousWriter]:
         """Write from before the block until a write has succeeded after it."""
-        writer = ContinuousWriter(self.endpoints(name))
+        writer = ContinuousWriter(self.endpoints(name), trust)
         with self._following_members(name, writer), writer.going_on():
             until(lambda: writer.kept)
             yield writer

@@ -119,11 +119,11 @@ def public_discovery(site):
 
 
 @contextmanager
-def external_zone(site, address=""):
+def external_zone(site, address="", **more):
     """Serve the records that the plan lists."""
     address = address or site.machines.panel_address
     discovery = {"domain": DOMAIN, "name_servers": [address]}
-    fields = {"bootstrap": "dns_srv", "discovery": discovery}
+    fields = {"bootstrap": "dns_srv", "discovery": discovery, **more}
     fields |= {
         "client_ports": [22379, 22379, 22389],
         "peer_ports": [22380, 22380, 22390],

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests import tls_clients
 from tests.up.panels import until
 
 
@@ -13,10 +14,11 @@ def test_cluster_survives_its_leaders_engine_and_is_drained_to_a_fourth(site):
     body = {"name": spare.name, "kind": "docker", "address": spare.ssh_url()}
     assert site.client.ask("POST", "/hosts/", body)[0] == 201
     assert site.wait_usable(spare.name)["authentication"] == "panel_key"
-    name = site.create_cluster()
+    name = site.create_cluster(tls=True, accept=[])
+    trust = tls_clients.issue(site.client, name).trust
     leader = site.leader_machine(name)
 
-    with site.writing(name) as writer:
+    with site.writing(name, trust) as writer:
         leader.power_off()
         before = len(writer.kept)
         until(lambda: len(writer.kept) > before + 1, explain=lambda: "writes fail")

@@ -2,17 +2,20 @@
 
 import ssl
 import urllib.request
-from contextlib import suppress
+from contextlib import closing, suppress
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from clusters.core.hosts.container import FILES_DIR
+from clusters.core.tls.files import PEER_FILE
 from clusters.pki.certificates import KeyPair, Subject, issue
 from tests import tls_clients
 from tests.pki.authorities import authority, intermediate
 from tests.scenarios.changes import submit_and_wait
 from tests.scenarios.discovery_setup import KINDS, version
+from tests.scenarios.panels import engine_client
 from tests.up.panels import until
 
 # The oldest and the newest minor version of each mode.
@@ -113,3 +116,26 @@ def test_a_supplied_ca_signs_for_clients_and_a_new_member(discovery_panel, name,
     files.certificate.write_text(other.certificate)
     files.key.write_text(other.key)
     assert put().returncode != 0
+
+
+def test_a_member_gets_no_vote_while_it_cannot_dial_a_peer(discovery_panel, name):
+    """With another member's certificate, etcd1 can dial but cannot be dialed."""
+    client = discovery_panel.driven
+    create(discovery_panel, "static", "docker", name, "3.6")
+    with closing(engine_client()) as engine:
+        first, second = (engine.containers.get(f"{name}-etcd{n}") for n in (1, 2))
+        right, wrong = (
+            b"".join(container.get_archive(f"{FILES_DIR}/{PEER_FILE}")[0])
+            for container in (first, second)
+        )
+        first.put_archive(FILES_DIR, wrong)
+        _, answer = client.ask("POST", f"/clusters/{name}/resize/", {"size": 5})
+
+        def is_waiting():
+            operation = client.operation(answer["operation"])
+            assert operation["state"] in {"queued", "running"}, operation
+            return "etcd4 cannot connect to etcd1" in str(operation["steps"])
+
+        until(is_waiting, 120)
+        first.put_archive(FILES_DIR, right)
+    client.succeeded(answer["operation"])
