@@ -110,9 +110,11 @@ class PathProbeMixin(DockerInspector, DirectDialer):
     def _run_etcdctl(
         self, name: str, command: str, targets: Sequence[Endpoint], seconds: int
     ) -> tuple[int, str]:
+        # Only the TCP connection is tested, so no TLS: the probes have no certificates.
+        urls = ",".join(f"http://{target.address}" for target in targets)
         argv = [
             container_specs.ETCDCTL,
-            f"--endpoints={','.join(target.url for target in targets)}",
+            f"--endpoints={urls}",
             f"--command-timeout={seconds}s",
             *("endpoint", command),
         ]
