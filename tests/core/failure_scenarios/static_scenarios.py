@@ -250,7 +250,7 @@ def variable_conflicts_with_flag(bench, stores):
     )
 
 
-@scene("certificate_invalid")
+@scene("certificate_invalid", ("3.4",))
 def peers_do_not_trust_one_another(bench, stores):
     both = []
     for name in "ab":

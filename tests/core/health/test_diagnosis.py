@@ -250,3 +250,15 @@ def test_evidence_has_the_last_lines_and_the_cause_line():
         first,
     )
     assert select_evidence(later, None) == tuple(later[-40:])
+
+
+def test_a_rejected_client_does_not_hide_why_a_member_is_blocked():
+    blocked = line("warn", msg="prober detected unhealthy status")
+    error = "x509: certificate signed by unknown authority"
+    client, peer = (
+        line("warn", msg=f"rejected connection on {port} endpoint", error=error)
+        for port in ("client", "peer")
+    )
+    assert explain_log([blocked, client]).code == "peers_unreachable"
+    assert explain_log([blocked, peer]).code == "peer_authority_unknown"
+    assert explain_log([client]).code == "client_certificate_refused"

@@ -19,6 +19,7 @@ from tests.core.failure_scenarios import (
     dns_srv_scenarios,
     public_scenarios,
     static_scenarios,
+    tls_scenarios,
     v2_scenarios,
     v3_scenarios,
 )
@@ -31,6 +32,7 @@ SCENARIO_MODULES = (
     dns_srv_scenarios,
     public_scenarios,
     static_scenarios,
+    tls_scenarios,
     v2_scenarios,
     v3_scenarios,
 )

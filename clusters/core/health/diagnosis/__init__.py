@@ -17,10 +17,18 @@ from clusters.core.health.diagnosis.causes import (
     Remedy,
 )
 from clusters.core.health.diagnosis.log_lines import parse_json_entry
+from clusters.core.health.diagnosis.tls_causes import REJECTION_CAUSES, TLS_CAUSES
 from clusters.core.text import Text
 
 # Discovery causes come first: their detailed messages often contain a general one.
-ALL_CAUSES = (*DISCOVERY_CAUSES, *CAUSES, *DATA_CAUSES, *PROCESSOR_CAUSES)
+_MEMBER_CAUSES = (
+    *DISCOVERY_CAUSES,
+    *CAUSES,
+    *TLS_CAUSES,
+    *DATA_CAUSES,
+    *PROCESSOR_CAUSES,
+)
+ALL_CAUSES = (*_MEMBER_CAUSES, *REJECTION_CAUSES)
 
 # Causes that a restart cannot fix.
 PERMANENT_CAUSES = frozenset(
@@ -45,6 +53,9 @@ _FATAL = frozenset({"error", "dpanic", "panic", "fatal"})
 # etcd's gRPC client logs its retries in its own format.
 _CLIENT = re.compile(r"(?:INFO|WARNING): \[core\]")
 _CONNECT_ATTEMPT = re.compile(r"failed to connect to \{Addr: \"(?P<address>[^\"]+)")
+_CLIENT_REJECTION = re.compile(r"rejected connection on client endpoint")
+# Older releases do not say whether they rejected a client or a peer.
+_ANY_REJECTION = re.compile(r"rejected connection(?! on )")
 _STACK = re.compile(r"goroutine \d+ (?:gp=\S+ .*)?\[")
 _SKIPPED_FIELDS = frozenset(
     {"level", "ts", "caller", "msg", "error", "stacktrace", "args"}
@@ -127,11 +138,22 @@ def _with_stacks(lines: Sequence[str]) -> list[tuple[str, list[str]]]:
 
 
 def _in_priority_order(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
-    """Yield (line, cause) pairs to try: fatal lines newest first, then warnings."""
+    """Yield (line, cause) pairs to try; rejected clients come last."""
+    rejections = [line for line in lines if _CLIENT_REJECTION.match(line.text)]
+    others = [line for line in lines if not _CLIENT_REJECTION.match(line.text)]
+    for line, cause in _member_candidates(others):
+        if not (_ANY_REJECTION.match(line.text) and cause in TLS_CAUSES):
+            yield line, cause
+    for line in reversed(rejections):
+        yield from ((line, cause) for cause in REJECTION_CAUSES)
+
+
+def _member_candidates(lines: Sequence[_Line]) -> Iterator[tuple[_Line, Cause]]:
+    """Yield (line, cause) pairs: fatal lines newest first, then warnings."""
     for line in reversed(lines):
         if line.is_final:
-            yield from ((line, cause) for cause in ALL_CAUSES if not cause.is_wait)
-    for cause in ALL_CAUSES:
+            yield from ((line, cause) for cause in _MEMBER_CAUSES if not cause.is_wait)
+    for cause in _MEMBER_CAUSES:
         if cause.is_wait:
             yield from ((line, cause) for line in reversed(lines))
         elif not cause.only_if_fatal:
