@@ -10,6 +10,7 @@ from clusters.core.tls import files
 from clusters.core.tls.state import INITIAL_TLS, TlsMode
 from clusters.drivers.base import OfflineSnapshotSpec
 from clusters.drivers.restore_support import STANDALONE_FLAGS
+from clusters.engine.member_access import member_access
 from clusters.pki.certificates import sign_crl
 from clusters.pki.inspection import describe
 from tests.drivers.conftest import HOST_IDS
@@ -130,3 +131,21 @@ def test_snapshots_of_a_root_without_password_are_read(site, member, tmp_path):
         contents = read_contents(rescued.database)
         assert b"PRIVATE KEY" not in rescued.database.read_bytes()
     assert (contents.authentication, contents.keys) == (True, 1)
+
+
+@pytest.mark.parametrize("host_setup", ["systemd-newest"], indirect=True)
+def test_a_member_on_loopback_is_reached_through_ssh(site, shared_connection):
+    member = replace(site.spec.members[0], published_address="")
+    site.spec = replace(site.spec, members=(member,))
+    site = with_tls(site)
+    access = member_access(
+        site.spec, member, site.driver, site.credentials, shared_connection
+    )
+    assert access.client.tunnel is not None
+    site.access = lambda _: access
+    start(site, member)
+    etcd = site.etcd
+    assert etcd.await_peer_answer(member.name, TIMEOUT)
+    assert etcd.metrics(member.name, TIMEOUT)
+    assert etcd.served_certificate(member.name, "peer", TIMEOUT)
+    assert b"".join(etcd.snapshots(member.name).copy(never))
