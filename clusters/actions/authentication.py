@@ -18,8 +18,8 @@ from clusters.models.credentials import encrypt_login
 
 # Long enough for the sweep to find a request whose task message was lost.
 MAX_WAIT_SECONDS = 15.0
-# A page shows the last known state rather than wait any longer.
-BRIEF_WAIT_SECONDS = 1.5
+# A page then shows the last known state. It allows for the probe of a hung member.
+BRIEF_WAIT_SECONDS = 2.5
 
 
 def read_auth(actor: Actor, name: str, *, briefly: bool = False) -> AuthState:

@@ -46,10 +46,10 @@ def _render_form(
     request: HttpRequest, name: str, form: AuthForm, error: PanelError | None = None
 ) -> HttpResponse:
     shown, subject = state.load_state(request, name), request.GET.get("name", "")
-    if form.needs_subject and not shown.is_known and error is None:
-        return redirect("cluster_auth", name=name)  # which says why
-    if form.needs_subject and not shown.is_known and error is not None:
-        raise error
+    if form.needs_subject and not (subject and shown.is_known):
+        if error is not None:
+            raise error
+        return redirect("cluster_auth", name=name)
     context = form.context(name, shown, subject)
     problems = error.problems if isinstance(error, SpecError) else ()
     warnings = [*context.get("warnings", ()), *(p for p in problems if p.can_accept)]
