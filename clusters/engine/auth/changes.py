@@ -19,6 +19,7 @@ from clusters.core.errors import (
 )
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import say
+from clusters.core.tls.state import TlsMode, TlsState
 from clusters.engine.auth.members import connect_to_serving_member
 from clusters.etcd.auth_store import AuthStore
 from clusters.models import AuthEvent, AuthObservation, Cluster, LoginTrial
@@ -38,7 +39,8 @@ def answer(request: LoginTrial) -> AuthState:
     if change.kind == ChangeKind.READ:
         return state
     needs_login = change.kind == ChangeKind.ENABLE and not state.enabled
-    has_tls = cluster.to_spec().tls.has_certificates
+    # Until TLS is fully on, enabling it can be undone, and the certificate with it.
+    has_tls = TlsState.from_json(cluster.tls).mode == TlsMode.ON
     login = _panel_login(cluster) if needs_login and not has_tls else None
     calls = plan_calls(change, Situation(state, known_clients(cluster), login))
     if login is not None:

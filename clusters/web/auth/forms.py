@@ -57,7 +57,7 @@ def _enable_context(name: str, shown: ShownState, _subject: str) -> Context:
     warnings = enabling_warnings(replace(clients, names=()), shown.state)
     return {
         "warnings": tuple(warnings),
-        "has_tls": clients.tls != TlsMode.OFF,
+        "has_tls": clients.tls == TlsMode.ON,
         "has_root": ROOT in shown.state.users,
     }
 

@@ -9,6 +9,7 @@ from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
 from tests.etcd_auth import add_user, disable_auth, enable_auth
 from tests.scenarios.panels import ports
+from tests.scenarios.tls.test_rolling import FINISH, run_stage
 from tests.tls_clients import etcdctl, issue
 from tests.up.panels import until
 
@@ -143,6 +144,26 @@ def test_without_tls_the_panel_keeps_its_own_access(embedded, name, line):
     assert embedded.get(f"{users}/team/app/")["roles"] == ["team/app"]
     assert embedded.ask("DELETE", f"{users}/team/app/")[0] == 204
     assert succeeds(run(ROOT_LOGIN, "user", "list")).split() == ["etcdpanel", "root"]
+
+
+@one_line
+@pytest.mark.parametrize("line", ["3.5", "3.6", "3.7"])
+def test_the_panel_keeps_access_while_tls_is_enabled_later(embedded, name, line):
+    create(embedded, name, line, 3)
+    base = f"/clusters/{name}"
+    run_stage(embedded, name, "enable-tls")
+    enable_auth(embedded, name)
+    run_stage(embedded, name, "enable-tls", {"undo": True})
+    add_user(embedded, name, "app")
+    run_stage(embedded, name, "enable-tls")
+    app = issue(embedded, name, "app")
+    run_stage(embedded, name, "enable-tls", FINISH)
+    assert embedded.ask("DELETE", f"{base}/credentials/")[0] == 204
+    assert embedded.ask("DELETE", f"{base}/auth/users/etcdpanel/")[0] == 204
+    take_snapshot(embedded, name)
+    urls = [member["client_urls"][0] for member in embedded.started(name)]
+    succeeds(etcdctl(line, urls, app, "put", "a", "1"))
+    assert is_denied(etcdctl(line, urls, app, "user", "list"))
 
 
 def check_permissions(panel, role, run):
