@@ -5,9 +5,11 @@ import zipfile
 
 import pytest
 from django.contrib.sessions.models import Session
+from django.utils import timezone
 
+from clusters.core.auth.state import AuthState
 from clusters.core.tls.state import INITIAL_TLS
-from clusters.models import ClientCertificate, Restriction, TlsDelivery
+from clusters.models import AuthObservation, ClientCertificate, Restriction, TlsDelivery
 from clusters.models.authorities import create_authority
 from clusters.pki.inspection import describe
 from tests import builders
@@ -114,3 +116,17 @@ def test_every_example_of_a_tls_cluster_uses_the_files(visitor, cluster):
     assert "--key=client.key" in drawer.id("put-get").text
     # The members advertise their containers' names, which Patroni cannot resolve.
     assert "use_proxies: true" in drawer.id("code-patroni").text
+
+
+@pytest.mark.parametrize("enabled", [True, False])
+def test_examples_follow_authentication_before_the_next_check(
+    visitor, cluster, enabled
+):
+    state = AuthState(enabled=enabled).as_json()
+    AuthObservation.objects.create(cluster=cluster, state=state, seen_at=timezone.now())
+
+    drawer = visitor.get(TAB).root.id("connect")
+
+    assert ("/auth/authenticate" in drawer.id("code-curl").text) == enabled
+    assert ("gateway certificate" in drawer.id("snippet-patroni").text) == enabled
+    assert "--user" not in drawer.id("put-get").text

@@ -11,6 +11,7 @@ from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.core.tls.client_files import etcdctl_command, format_endpoints
 from clusters.core.tls.snippets import Target, client_snippets
+from clusters.models import AuthObservation
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.detail import ClusterPage
 from clusters.queries.texts import translate
@@ -43,12 +44,13 @@ class ClientCommands:
     note: str = ""
     endpoints: str = ""
     has_tls: bool = False
+    wants_login: bool = False
     snippets: tuple[SnippetView, ...] = ()
 
 
 def client_commands(cluster: ClusterPage) -> ClientCommands:
     """Return the commands; with a password instead of TLS, they prompt for it."""
-    endpoints, wants_login = cluster.client_endpoints, cluster.verdict.wants_login
+    endpoints, wants_login = cluster.client_endpoints, _wants_login(cluster)
     user = " --user=root" if wants_login else ""
     etcdctl = etcdctl_command(
         endpoints, wants_login=wants_login, program=_executable(cluster)
@@ -66,7 +68,8 @@ def client_commands(cluster: ClusterPage) -> ClientCommands:
         note=_describe_loopback(cluster),
         endpoints=format_endpoints(endpoints),
         has_tls=_has_tls(cluster),
-        snippets=_snippets(cluster) if endpoints else (),
+        wants_login=wants_login,
+        snippets=_snippets(cluster, wants_login=wants_login) if endpoints else (),
     )
 
 
@@ -92,11 +95,20 @@ def _has_tls(cluster: ClusterPage) -> bool:
     return any(url.startswith("https://") for url in cluster.client_urls)
 
 
-def _snippets(cluster: ClusterPage) -> tuple[SnippetView, ...]:
+def _wants_login(cluster: ClusterPage) -> bool:
+    """Follow the last health check, unless the panel has read the setting since."""
+    read = AuthObservation.objects.filter(cluster__name=cluster.name)
+    if cluster.serving and cluster.seen_at:
+        read = read.filter(seen_at__gt=cluster.seen_at)
+    enabled = read.values_list("state__enabled", flat=True).first()
+    return cluster.verdict.wants_login if enabled is None else bool(enabled)
+
+
+def _snippets(cluster: ClusterPage, *, wants_login: bool) -> tuple[SnippetView, ...]:
     advertised = {url for member in cluster.members for url in member.client_urls}
     target = Target(
         endpoints=cluster.client_endpoints,
-        wants_login=cluster.verdict.wants_login,
+        wants_login=wants_login,
         advertises_them=advertised.issuperset(cluster.client_urls),
     )
     return tuple(

@@ -42,7 +42,7 @@ def _readme(cluster: ClusterPage, issued: IssuedCertificate) -> Iterator[str]:
     yield _("Keep client.key secret; the panel has no copy. Run these in this folder.")
     commands = client_commands(cluster)
     yield commands.note
-    wants_login = cluster.verdict.wants_login
+    wants_login = commands.wants_login
     if cluster.client_endpoints and not (wants_login and issued.for_gateway):
         etcdctl = put_and_get(etcdctl_command(cluster.client_endpoints))
         yield from _section("etcdctl", etcdctl)
