@@ -1,0 +1,28 @@
+"""The create form's TLS switch and CA fields, with the live plan."""
+
+from playwright.sync_api import expect
+
+from clusters.models import CertificateAuthority
+from tests.browser.form_helpers import open_settings
+from tests.pki.authorities import intermediate
+
+
+def test_the_switch_follows_the_address_until_the_user_sets_it(tab, docker):
+    page, ca = tab.open("/clusters/new/"), intermediate()
+    switch, note = page.get_by_label("Mutual TLS"), page.locator("#plan-tls")
+    open_settings(page)
+    for address, shown in (("0.0.0.0", "Mutual TLS"), ("127.0.0.1", "No TLS")) * 2:
+        page.get_by_label("Bind address").fill(address)
+        expect(note).to_contain_text(shown)
+        expect(switch).to_be_checked(checked=shown != "No TLS")
+
+    switch.check()
+    page.get_by_text("Extra server names, or your own CA").click()
+    page.get_by_label("CA certificate").fill(ca.pem)
+    page.get_by_label("CA private key").fill(ca.key)
+    expect(page.locator("#notes-ca_certificate")).to_contain_text("is missing")
+    page.get_by_label("CA certificate").fill(ca.chain)
+    expect(note).to_contain_text("Your CA signs")
+    page.locator("#create button").click()
+    page.wait_for_url("**/operations/**")
+    assert CertificateAuthority.objects.get().is_supplied
