@@ -35,7 +35,8 @@ def test_a_machine_that_was_away_gets_its_files_when_it_returns(site):
         wait_for(site, name, lambda c: "renewal_failed" in warning_codes(c))
         away.reconnect()
         serials = renewing.wait_confirmed(client, name, old)
-        assert not site.wait_healthy(name)["warnings"]
+        site.wait_healthy(name)
+        wait_for(site, name, lambda c: not c["warnings"])
     assert writer.kept
     assert not writer.missing(members[1])
     assert {renewing.served(member).serial for member in members} == serials

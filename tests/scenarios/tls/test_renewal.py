@@ -7,7 +7,7 @@ import pytest
 
 from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
-from tests.scenarios.changes import endpoints
+from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.panels import find_member_processes, unique
 from tests.scenarios.tls import renewing
@@ -102,8 +102,9 @@ def test_a_panel_that_was_off_replaces_expired_certificates(own_panel):
 
 
 def test_members_keep_serving_without_the_secret_key(own_panel):
-    name, panel = unique("lost"), own_panel.panel
+    name, other, panel = unique("lost"), unique("other"), own_panel.panel
     members = create(own_panel, name)
+    create(own_panel, other)
     files = issue(own_panel, name)
     stop(panel)
     panel.environment["ETCDPANEL_SECRET_KEY"] = unique("another key ") * 4
@@ -113,8 +114,16 @@ def test_members_keep_serving_without_the_secret_key(own_panel):
     assert all(accepts(member, files) for member in members)
     status, answer = own_panel.ask("POST", f"/clusters/{name}/restart/", {})
     assert (status, answer["code"]) == (409, "secret_key_lost")
-    own_panel.succeeded(own_panel.delete(name))
-    assert not find_member_processes(panel, name)
+    own_panel.succeeded(own_panel.delete(other))
+    assert not find_member_processes(panel, other)
+
+    accept = ["breaks_quorum", "drops_certificates"]
+    body = {"at_once": True, "accept": accept, "confirm": name}
+    submit_and_wait(own_panel, "POST", f"/clusters/{name}/rotate-ca/", body)
+    wait_for_state(own_panel, name, "healthy")
+    renewing.wait_confirmed(own_panel, name)
+    read = etcdctl(LINE, members, issue(own_panel, name), "get", "k")
+    assert read.stdout.split() == ["k", "v"]
 
 
 @pytest.mark.sampled(one_of=["minutes"])
