@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field, fields, replace
 from datetime import datetime
+from itertools import chain
 from typing import Any, Self
 
 from clusters.core.tls.state import TlsMode, TlsState
@@ -68,7 +69,7 @@ class AuthorityKeys:
         """Add what other copies of this CA issued. A revocation is never lost."""
         same = (o for o in others if o.client_certificate == self.client_certificate)
         by_serial: dict[str, IssuedCertificate] = {}
-        for record in (record for one in (self, *same) for record in one.issued):
+        for record in chain(self.issued, *(other.issued for other in same)):
             if record.revoked_at or record.serial not in by_serial:
                 by_serial[record.serial] = record
         return replace(self, issued=tuple(by_serial.values()))
