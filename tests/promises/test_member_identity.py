@@ -93,7 +93,10 @@ def identity(kind, case):
         images={"h": f"quay.io/coreos/etcd:v{spec.version}"},
         labels={},
         formed=case == "formed",
-        driver=SimpleNamespace(data_dir=lambda volume: f"/data/{volume}"),
+        driver=SimpleNamespace(
+            data_dir=lambda volume: f"/data/{volume}",
+            files_dir=lambda name: f"/files/{name}",
+        ),
         backends=SimpleNamespace(discovery=discovery_for(spec, case)),
     )
     launched = build_launch(job)

@@ -21,7 +21,10 @@ def hash_of(definition):
         images={member.host: "quay.io/coreos/etcd:v3.6.17"},
         labels={},
         formed=False,
-        driver=SimpleNamespace(data_dir=lambda volume: f"/data/{volume}"),
+        driver=SimpleNamespace(
+            data_dir=lambda volume: f"/data/{volume}",
+            files_dir=lambda name: f"/files/{name}",
+        ),
         backends=SimpleNamespace(discovery=SimpleNamespace(flags=static_bootstrap)),
     )
     return build_launch(job).labels[f"{LABEL}.spec"]
