@@ -32,7 +32,10 @@ def _key(help_text: str, **options: Any) -> StrictCharField:
 
 def _roles(help_text: str) -> serializers.ListField:
     return serializers.ListField(
-        child=StrictCharField(), max_length=_MAX_ITEMS, default=(), help_text=help_text
+        child=StrictCharField(),
+        max_length=_MAX_ITEMS,
+        default=list,
+        help_text=help_text,
     )
 
 
@@ -111,7 +114,7 @@ class PermissionBody(StrictSerializer):
 
 def _permissions(help_text: str) -> serializers.ListField:
     return serializers.ListField(
-        child=PermissionBody(), max_length=_MAX_ITEMS, default=(), help_text=help_text
+        child=PermissionBody(), max_length=_MAX_ITEMS, default=list, help_text=help_text
     )
 
 
