@@ -64,7 +64,9 @@ class ApiServer:
 
 
 @contextmanager
-def api_server(folder: Path, endpoints: list[str]) -> Iterator[ApiServer]:
+def api_server(
+    folder: Path, etcd_flags: list[str], cwd: Path | None = None
+) -> Iterator[ApiServer]:
     folder.mkdir()
     server = ApiServer(folder)
     key, tokens, log = folder / "accounts.key", folder / "tokens.csv", folder / "log"
@@ -72,7 +74,7 @@ def api_server(folder: Path, endpoints: list[str]) -> Iterator[ApiServer]:
     tokens.write_text(f"{server.token},admin,1,system:masters\n")
     command = [
         dependencies.kube_apiserver(),
-        "--etcd-servers=" + ",".join(f"http://{one}" for one in endpoints),
+        *etcd_flags,
         "--bind-address=127.0.0.1",
         "--advertise-address=127.0.0.1",
         "--endpoint-reconciler-type=none",  # the others refuse a loopback address
@@ -84,7 +86,7 @@ def api_server(folder: Path, endpoints: list[str]) -> Iterator[ApiServer]:
         f"--service-account-signing-key-file={key}",
         "--service-cluster-ip-range=127.96.0.0/24",
     ]
-    with running(command, log, env={}) as process:
+    with running(command, log, env={}, cwd=cwd) as process:
         until(
             lambda: process.poll() or server.request("GET", "/readyz")[0] == 200,
             300,

@@ -5,7 +5,7 @@ import os
 import secrets
 import shutil
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from http.client import HTTPConnection
 from pathlib import Path
@@ -51,14 +51,14 @@ class Node:
         url = f"postgres://postgres:{self.password}@127.0.0.1:{self.port}/postgres"
         return psycopg.connect(url, autocommit=True)
 
-    def config(self, endpoints: list[str]) -> dict:
+    def config(self, etcd3: dict) -> dict:
         api, address = f"127.0.0.1:{self.api_port}", f"127.0.0.1:{self.port}"
         users = {"superuser": "postgres", "replication": "replicator"}
         return {
             "scope": "shop",
             "name": self.name,
             "restapi": {"listen": api, "connect_address": api},
-            "etcd3": {"hosts": endpoints},
+            "etcd3": etcd3,
             "bootstrap": {"dcs": _TIMING, "initdb": ["no-sync"]},
             "watchdog": {"mode": "off"},
             "postgresql": {
@@ -84,20 +84,21 @@ class Node:
 
 
 @contextmanager
-def patroni(endpoints: list[str]) -> Iterator[list[Node]]:
-    """The primary and the replica."""
+def patroni(etcd3: dict, files: Sequence[Path] = ()) -> Iterator[list[Node]]:
+    """The primary and the replica; `files` are copied to their working directory."""
     with ExitStack() as stack:
         folder = Path(tempfile.mkdtemp(prefix="etcdpanel-patroni-"))
         stack.callback(shutil.rmtree, folder, ignore_errors=True)
         shutil.copytree(dependencies.patroni_packages(), folder / "packages")
-        if _USER:
-            shutil.chown(folder, **_USER)
+        copies = [shutil.copy(file, folder) for file in files]
+        for path in (folder, *copies) if _USER else ():
+            shutil.chown(path, **_USER)
         env = {"PATH": os.defpath, "PYTHONPATH": str(folder / "packages")}
         password = secrets.token_hex(16)
         nodes = [Node(folder, role, password) for role in ("primary", "replica")]
         for node in nodes:
             config = folder / f"{node.name}.yml"
-            config.write_text(json.dumps(node.config(endpoints)))
+            config.write_text(json.dumps(node.config(etcd3)))
             command = ["/usr/bin/python3", "-m", "patroni", config]
             stack.callback(node.kill_postgres)
             stack.enter_context(
@@ -105,3 +106,20 @@ def patroni(endpoints: list[str]) -> Iterator[list[Node]]:
             )
             node.await_role(node.name)
         yield nodes
+
+
+def assert_setting_reaches_all(postgres, work_mem: str) -> None:
+    """A setting reaches both nodes through etcd, and their roles are unchanged."""
+    (primary, _), (replica, _) = postgres
+    change = {"postgresql": {"parameters": {"work_mem": work_mem}}}
+    until(
+        lambda: primary.request("PATCH", "/config", change) == 200,
+        explain=primary.last_lines,
+    )
+
+    def settings():
+        return {s.execute("SHOW work_mem").fetchone()[0] for _, s in postgres}
+
+    until(lambda: settings() == {work_mem}, explain=replica.last_lines)
+    for node, _ in postgres:
+        node.await_role(node.name)

@@ -6,7 +6,7 @@ import pytest
 
 from clusters.etcd.compat import open_client
 from tests.clients.kubernetes import ETCD_PREFIX, api_server
-from tests.clients.patroni import LEADER_KEY, patroni
+from tests.clients.patroni import LEADER_KEY, assert_setting_reaches_all, patroni
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.conftest import driven_panel
 from tests.scenarios.discovery_setup import version
@@ -30,7 +30,8 @@ def members(driven):
 
 @pytest.fixture
 def kubernetes(members, tmp_path):
-    with api_server(tmp_path / "kubernetes", members) as server:
+    flags = ["--etcd-servers=" + ",".join(f"http://{one}" for one in members)]
+    with api_server(tmp_path / "kubernetes", flags) as server:
         yield server
 
 
@@ -38,7 +39,7 @@ def kubernetes(members, tmp_path):
 def postgres(members):
     """Each node with a session, which a demotion or a restart would end."""
     with (
-        patroni(members) as (primary, replica),
+        patroni({"hosts": members}) as (primary, replica),
         primary.connect() as first,
         replica.connect() as second,
     ):
@@ -64,20 +65,7 @@ def assert_lists_match_etcd(kubernetes, members, expected):
 
 
 def assert_patroni_follows_etcd(postgres, members, work_mem):
-    """A setting reaches both nodes through etcd, and their roles are unchanged."""
-    (primary, _), (replica, _) = postgres
-    change = {"postgresql": {"parameters": {"work_mem": work_mem}}}
-    until(
-        lambda: primary.request("PATCH", "/config", change) == 200,
-        explain=primary.last_lines,
-    )
-
-    def settings():
-        return {s.execute("SHOW work_mem").fetchone()[0] for _, s in postgres}
-
-    until(lambda: settings() == {work_mem}, explain=replica.last_lines)
-    for node, _ in postgres:
-        node.await_role(node.name)
+    assert_setting_reaches_all(postgres, work_mem)
     assert [value for value, _ in read(members, LEADER_KEY)] == [b"primary"]
 
 
