@@ -5,8 +5,8 @@ import io
 import pytest
 from django.test import Client
 
-from clusters.models import Operation, Restriction, Snapshot
-from tests.samples import sample
+from clusters.models import Cluster, Operation, Restriction, Snapshot
+from tests.samples import database, sample, with_checksum
 
 PATH = "/snapshots/upload/"
 
@@ -44,6 +44,16 @@ def test_snapshot_with_authentication_can_be_verified(visitor, local):
     assert "Verify now" in text
     visitor.post(f"/snapshots/{Snapshot.objects.get().pk}/prove/")
     assert Operation.objects.get().kind == "prove"
+
+
+def test_snapshot_of_members_that_served_https_gets_tls_by_default(visitor, local):
+    plain, secure = b'"clientURLs":["http://1', b'"clientURLs":["https://'
+    file = with_checksum(database().replace(plain, secure))
+    path = visitor.post(PATH, name="", file=named(file)).redirect_url
+    visitor.post(path, way="new", name="secure")
+    visitor.post(path, way="new", name="plain", tls_shown="1")
+    states = dict(Cluster.objects.values_list("name", "tls"))
+    assert (states["secure"]["mode"], states["plain"]) == ("on", {})
 
 
 def test_the_list_calls_it_uploaded_and_not_deleted(visitor):
