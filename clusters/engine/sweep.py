@@ -209,7 +209,8 @@ def _map_in_threads(
 
 def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
     """Start the repair or maintenance that is due; return whether one was started."""
-    if cluster.hands_off or Observation.outdated(cluster) or are_keys_lost(cluster):
+    lacks_keys = bool(cluster.tls) and are_keys_lost(cluster)
+    if cluster.hands_off or lacks_keys or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()
     if names := _find_members_to_restart(cluster, spec, observed):

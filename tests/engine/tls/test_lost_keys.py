@@ -32,11 +32,12 @@ def lose_key(cluster, settings):
     return lose
 
 
-def test_the_state_is_unknown_until_the_key_is_back(lose_key, settings):
+def test_the_state_is_unknown_until_the_key_is_back(lose_key, settings, client, ann):
     old = lose_key()
+    client.force_login(ann)
     page = queries.cluster_page("a")
     assert (page.verdict.state, page.verdict.code) == ("unknown", "secret_key_lost")
-    assert "ETCDPANEL_SECRET_KEY_FALLBACKS" in page.verdict.do
+    assert b"ETCDPANEL_SECRET_KEY_FALLBACKS" in client.get("/clusters/a/").content
     assert page.next_act.words == "Restore the previous secret key"
     assert {member.status for member in page.members} == {"unknown"}
     settings.SECRET_KEY_FALLBACKS = [old]
