@@ -64,9 +64,11 @@ class MembershipLayer(DiscoveryLayer):
 
     def member_update(self, identity: int, url: str, endpoint: str) -> None:
         data = self._asked(endpoint)
-        name = _name(data, identity)
+        _name(data, identity)  # raises if there is no such member
         for one in self._all_data(data):
-            one.initial[name] = [url]
+            # After DNS SRV discovery, each member has its own names for the others.
+            for name in (name for name, known in one.ids.items() if known == identity):
+                one.initial[name] = [url]
 
     def move_leader(self, identity: int, endpoint: str) -> None:
         data = self._asked(endpoint)

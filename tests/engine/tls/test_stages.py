@@ -11,6 +11,7 @@ from django.utils import timezone
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
 from clusters.core.plan import StepKind
+from clusters.core.request import DiscoveryRequest
 from clusters.core.tls.state import INITIAL_TLS, NO_TLS, TlsMode, TlsState
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch, step_runner
@@ -41,6 +42,7 @@ def succeed(change):
     def run(kind, member="", **fields):
         done = change(kind, member, **{"accept": ACCEPT} | fields)
         assert done.state == "succeeded", done
+        return done
 
     return run
 
@@ -262,6 +264,28 @@ def test_a_member_that_runs_with_outdated_ca_files_fails_the_stage(
     assert_state(INITIAL_TLS)
 
 
+def test_the_name_server_gets_the_records_for_https(form, succeed):
+    form(bootstrap="dns_srv", discovery=DiscoveryRequest(domain="a.test"))
+
+    for kind, state in (("enable_tls", MIXED), ("finish_tls", INITIAL_TLS)):
+        done = succeed(kind)
+        assert Cluster.objects.get().to_spec().tls == state
+        assert (done.steps[-1].kind, done.steps[-1].state) == ("await_dns", "succeeded")
+
+    assert_state(INITIAL_TLS)
+
+
+def test_a_rotation_restarts_v2_proxies_too(store, create, finish, succeed, world):
+    fields = {"version": "3.5.36", "bootstrap": "discovery_v2", "extra_members": 1}
+    assert finish(create(tls=True, **fields)).state == "succeeded"
+
+    succeed("rotate_ca")
+    succeed("finish_rotation")
+
+    peer_ca = CertificateAuthority.objects.get().peer_certificate
+    assert world.files("a-etcd4")["peer-ca.pem"].decode() == peer_ca
+
+
 def test_a_stopped_member_must_be_started_first(cluster, succeed):
     succeed("stop", "etcd2")
     assert get_rejection_codes("enable_tls") == ["other_member_down"]
@@ -324,7 +348,8 @@ def test_cas_whose_keys_are_lost_are_replaced_at_once(form, succeed):
         model.objects.update(encrypted_keys="from another secret key")
     sweep.check_clusters()
 
-    assert get_rejection_codes("rotate_ca") == ["ca_unusable"]
+    with pytest.raises(ConflictError, match="cannot decrypt"):
+        request("rotate_ca")
     succeed("replace_ca", **AT_ONCE)
 
     assert_state(ROTATED)
