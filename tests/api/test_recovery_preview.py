@@ -2,6 +2,7 @@
 
 import pytest
 
+from clusters.core.health.lost_data import DATA_REMOVED
 from clusters.models import Observation, Operation
 from tests import builders
 
@@ -53,6 +54,30 @@ def test_a_dry_run_lists_the_errors_of_a_recovery(api, lost):
     plan = api.post(f"{RECOVER}?dry_run=true", {"hosts": ["m9"]}).json()
     assert [error["code"] for error in plan["errors"]["hosts"]] == ["host_unknown"]
     assert "confirm" in api.post(RECOVER, {}).json()["errors"]
+
+
+def observe_removed_data(cluster, **facts):
+    """Leave one intact member, and two that still run on deleted files."""
+    first, *others = cluster.members.all()
+    Observation.keep("started", {"serves": False, "id": "1"}, member=first)
+    for member in others:
+        removed = {"serves": False, "cause": DATA_REMOVED, **facts}
+        Observation.keep("unreachable", removed, member=member)
+
+
+def test_silent_members_whose_data_was_removed_do_not_block_a_recovery(api, cluster):
+    observe_removed_data(cluster)
+    plan = api.post(f"{RECOVER}?dry_run=true").json()
+    assert [m["is_available"] for m in plan["members"]] == [True, False, False]
+    assert plan["errors"] == {}
+    assert api.post(RECOVER, {"confirm": "a"}).status_code == 202
+    assert Operation.objects.get().request["found"]["gone"] == ["etcd2", "etcd3"]
+
+
+def test_members_whose_data_was_removed_are_available_while_they_answer(api, cluster):
+    observe_removed_data(cluster, id="2")
+    plan = api.post(f"{RECOVER}?dry_run=true").json()
+    assert [m["is_available"] for m in plan["members"]] == [True] * 3
 
 
 def test_a_replacement_takes_a_host(api, cluster):

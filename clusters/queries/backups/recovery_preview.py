@@ -12,6 +12,7 @@ from clusters.core.backups.recovery_messages import (
 )
 from clusters.core.errors import Problem
 from clusters.core.etcd.topology import quorum
+from clusters.core.health.lost_data import DATA_REMOVED
 from clusters.core.health.status import MemberStatus
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.hosts.access import Authentication
@@ -218,12 +219,15 @@ def _survivor(row: Member) -> SurvivorView:
     observation = getattr(row, "observation", None)
     facts = observation.facts if observation else {}
     is_damaged = facts.get("cause") == "data_damaged"
+    answers = bool(facts.get("id"))
+    # A member whose files were deleted can give its data only while it answers.
+    is_removed = facts.get("cause") == DATA_REMOVED and not answers
     return SurvivorView(
         name=row.name,
         host=row.host.name,
         serves=bool(facts.get("serves")),
-        answers=bool(facts.get("id")),
-        has_data=not is_damaged
+        answers=answers,
+        has_data=not (is_damaged or is_removed)
         and (observation is None or observation.status != MemberStatus.LOST),
         is_damaged=is_damaged,
         is_host_usable=_is_usable(row.host),
