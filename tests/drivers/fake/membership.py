@@ -9,6 +9,7 @@ from tests.drivers.fake.discovery import DiscoveryLayer
 from tests.drivers.fake.members import (
     dump_snapshot,
     fatal,
+    leader_of,
     list_members,
     parse_flags,
     peers_of,
@@ -35,7 +36,10 @@ class MembershipLayer(DiscoveryLayer):
         if len(self._voting(data)) < len(data.initial):
             raise FakeEngineError("members_unavailable", "unhealthy cluster")
         new = member_id([url], secrets.token_hex(8))
+        # As in etcd, the leader stays, although the new member may have a lower ID.
+        leader = leader_of(data, self._voting(data))
         for one in self._all_data(data):
+            one.leader = leader
             one.initial[f"{new:x}"] = [url]
             one.ids[f"{new:x}"] = new
             one.learners.add(new)
@@ -143,6 +147,7 @@ class MembershipLayer(DiscoveryLayer):
                 learners=set(data.learners),
                 client_urls=given["advertise-client-urls"].split(","),
                 formed=True,
+                leader=data.leader,
                 revision=data.revision,
                 users=data.users,
             )
@@ -179,10 +184,9 @@ class MembershipLayer(DiscoveryLayer):
             raise FakeEngineError("member_down", "connection refused")
         return data
 
-    def _voting(self, data: Data) -> list[Instance]:
+    def _voting(self, data: Data) -> list[tuple[Instance, Data]]:
         mine = next(i for i, one in self.running() if one is data)
-        peers = peers_of(mine, data, self.running())
-        return [i for i, one in peers if one.member_id not in data.learners]
+        return peers_of(mine, data, self.running())
 
     def _all_data(self, data: Data) -> list[Data]:
         """Return the data of all members of the cluster, including stopped ones."""
