@@ -19,7 +19,7 @@ from clusters.drivers.base import Driver
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts import left_behind, provenance
 from clusters.engine.hosts.listings import Listing
-from clusters.models import Cluster, Host, Member, Operation, SupersededMember
+from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.operation import ACTIVE_STATES, OperationKind, OperationState
 from clusters.models.superseded import SupersededState
 
@@ -181,16 +181,7 @@ def _record(host: Host, member: _StaleMember, *, has_volume: bool) -> None:
         member.cluster_name, host.name, member.volume, is_deleted=member.cluster is None
     )
     if operation is not None:
-        new = SupersededMember(
-            host=host,
-            cluster=member.cluster,
-            operation=operation,
-            member=member.name,
-            volume=member.volume,
-            state=state,
-            known_revision=left_behind.get_known_revision(operation),
-        )
-        SupersededMember.objects.bulk_create([new], ignore_conflicts=True)
+        left_behind.record_member(operation, host, member.name, member.volume, state)
 
 
 def _try_remove(

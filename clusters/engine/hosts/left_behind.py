@@ -5,8 +5,8 @@ from collections.abc import Collection
 from django.db.models import QuerySet
 
 from clusters.core.plan import StepKind
-from clusters.core.spec import ClusterSpec
-from clusters.models import Operation, SupersededMember
+from clusters.core.spec import ClusterSpec, OldData
+from clusters.models import Host, Operation, Snapshot, SupersededMember
 from clusters.models.operation import ACTIVE_STATES, OperationKind
 from clusters.models.step import StepState
 from clusters.models.superseded import SupersededState
@@ -51,12 +51,45 @@ def get_known_revision(operation: Operation) -> int:
     return max((int(step.result.get("revision") or 0) for step in steps), default=0)
 
 
-def may_hold_unknown_writes(cluster_name: str, host: str, volume: str) -> bool:
-    """Return whether an old volume must be kept beyond its retention period."""
+def record_member(
+    operation: Operation, host: Host, member: str, volume: str, state: SupersededState
+) -> None:
+    """Record a member that the operation left behind, unless it has a record."""
+    row = SupersededMember(
+        host=host,
+        cluster_id=operation.cluster_id,
+        operation=operation,
+        member=member,
+        volume=volume,
+        state=state,
+        known_revision=get_known_revision(operation),
+    )
+    SupersededMember.objects.bulk_create([row], ignore_conflicts=True)
+
+
+def request_read(cluster_name: str, old: OldData) -> None:
+    """Have the host check read the volume of a member that was just disabled."""
+    host = Host.objects.get(name=old.host)
+    enabled = host.superseded.filter(volume=old.volume, state=SupersededState.ENABLED)
+    enabled.update(state=SupersededState.UNREAD)
+    if operation := find_operation(cluster_name, old.host, old.volume):
+        record_member(operation, host, old.member, old.volume, SupersededState.UNREAD)
+
+
+def may_hold_unsaved_writes(cluster_name: str, host: str, volume: str) -> bool:
+    """Return whether an old volume may be the only copy of some writes."""
     where = {"host__name": host, "volume": volume}
     if not SupersededMember.objects.filter(**where).exists():
         return find_operation(cluster_name, host, volume) is not None
     row = SupersededMember.unresolved().filter(**where).first()
+    return row is not None and not _is_saved(row)
+
+
+def may_hold_unknown_writes(cluster_name: str, host: str, volume: str) -> bool:
+    """Return whether an old volume must be kept beyond its retention period."""
+    if may_hold_unsaved_writes(cluster_name, host, volume):
+        return True
+    row = SupersededMember.unresolved().filter(host__name=host, volume=volume).first()
     return row is not None and not _has_only_confirmed_losses(row)
 
 
@@ -71,6 +104,13 @@ def get_saved_snapshots(volumes: Collection[str]) -> list[str]:
     """Return the IDs of the snapshots that were saved from these volumes."""
     rows = SupersededMember.objects.filter(volume__in=volumes).exclude(snapshot="")
     return list(rows.values_list("snapshot", flat=True))
+
+
+def _is_saved(row: SupersededMember) -> bool:
+    """Return whether a snapshot that still exists has all the member's writes."""
+    if row.state != SupersededState.READ or row.error or not row.snapshot:
+        return False
+    return Snapshot.objects.filter(pk=row.snapshot, deleted_at=None).exists()
 
 
 def _has_only_confirmed_losses(row: SupersededMember) -> bool:

@@ -5,7 +5,7 @@ from clusters.core.names import instance_name
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, NotYet, Outcome
 from clusters.core.text import say
-from clusters.engine.hosts.left_behind import is_awaiting_first_read
+from clusters.engine.hosts import left_behind
 from clusters.engine.job import Job
 from clusters.engine.steps import lost_hosts
 from clusters.engine.steps.base import VOLUME, StepHandler, name_conflict_failure
@@ -64,8 +64,8 @@ class RemoveVolume(StepHandler):
 class RemoveOldData(RemoveVolume):
     """Remove a former member's volume, and its container if one is left.
 
-    A host that stays unreachable does not block deleting the cluster. Writes that only
-    a superseded member has are saved first.
+    A host that stays unreachable does not block deleting the cluster. The volume of a
+    superseded member is kept unless its writes are known or saved in a snapshot.
     """
 
     def name(self, job: Job) -> str:
@@ -97,10 +97,11 @@ class RemoveOldData(RemoveVolume):
                 "{host} is unreachable: the data is left there", host=job.step.host
             )
             return Done(message=text)
-        may_wait = observed is not None and job.waited < READ_WAIT_SECONDS
-        if may_wait and is_awaiting_first_read(job.step.host, job.step.target):
-            text = say("the panel is checking this data for writes to save")
-            return NotYet(why=text, retry_in=1)
+        # Asked first: a read that ends between the queries must not look failed.
+        is_due = left_behind.is_awaiting_first_read(job.step.host, job.step.target)
+        if _must_keep(job, observed):
+            is_disabled = _CLEANED in job.scratch
+            return _wait_or_keep(job, is_read_due=is_due) if is_disabled else None
         if not job.spec.on(job.step.host) and _CLEANED not in job.scratch:
             return None  # an instance or a network may be left without the volume
         return super().evaluate(job, observed)
@@ -118,8 +119,32 @@ class RemoveOldData(RemoveVolume):
                 and job.driver.instance_config(leftover.id).volume == old.volume
             ):
                 job.driver.remove_instance(leftover.id)
-        if observed is not None and job.owns(observed):
+        if _must_keep(job, observed):
+            left_behind.request_read(job.spec.name, old)
+        elif observed is not None and job.owns(observed):
             super().apply(job, observed)
         if not job.spec.on(old.host):
             release_network(job)
         job.scratch[_CLEANED] = old.volume
+
+
+def _must_keep(job: Job, volume: ObservedObject | None) -> bool:
+    if volume is None or not job.owns(volume):
+        return False
+    return left_behind.may_hold_unsaved_writes(
+        job.spec.name, job.step.host, volume.name
+    )
+
+
+def _wait_or_keep(job: Job, *, is_read_due: bool) -> Outcome:
+    if is_read_due and job.waited < READ_WAIT_SECONDS:
+        text = say("the panel is checking this data for writes to save")
+        return NotYet(why=text, retry_in=1)
+    return Done(
+        message=say(
+            "the volume {name} is kept on {host}: it may have writes that no snapshot "
+            "has",
+            name=job.step.target,
+            host=job.step.host,
+        )
+    )

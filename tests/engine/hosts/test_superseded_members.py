@@ -7,6 +7,7 @@ from django.utils import timezone
 
 from clusters import actions, queries
 from clusters.core.observed import RunState
+from clusters.core.text import Text
 from clusters.engine import sweep, wiring
 from clusters.engine.health import full_check, superseded_data
 from clusters.engine.operations import dispatch
@@ -29,13 +30,13 @@ from tests.up.panels import until
 @pytest.fixture
 def recovered(cluster, world, other, finish):  # noqa: F811
     """Recover every write, and return a function that writes to the old members."""
-    endpoint = queries.cluster_page("a").endpoints[0]
+    endpoints = queries.cluster_page("a").endpoints
     write_keys(world, "a", 5)
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     sweep.check_clusters()
     make_unreachable(world)
     recover(finish)
-    return lambda: world.write(endpoint)
+    return lambda: [world.write(endpoint) for endpoint in endpoints]
 
 
 def cluster_codes():
@@ -50,6 +51,17 @@ def expire_old_data():
     old = Cluster.objects.get().old_data
     long_ago = [row | {"since": "2020-01-01T00:00:00+00:00"} for row in old]
     Cluster.objects.update(old_data=long_ago)
+
+
+def assert_volumes_kept(finish, operation, world):
+    """Finish the operation, which must keep the three old volumes and say so."""
+    assert finish(operation).state == "succeeded"
+    volumes = [f"a-etcd{number}-data" for number in (1, 2, 3)]
+    assert sorted(world.things()["volumes"]) == volumes
+    assert world.things()["instances"] == []
+    for volume in volumes:
+        step = operation.steps.get(kind="remove_old_data", target=volume)
+        assert f"{volume} is kept on world" in str(Text.from_json(step.message))
 
 
 def test_members_without_new_writes_leave_no_warning(recovered, world):
@@ -78,11 +90,9 @@ def test_writes_are_reported_and_kept_until_the_volumes_are_removed(recovered, w
     assert cluster_codes() == host_codes() == []
 
 
-def test_writes_that_the_recovery_lost_are_reported_and_saved(
-    away,  # noqa: F811
-    finish,
-    monkeypatch,
-):
+@pytest.fixture
+def saving_works(monkeypatch):
+    """Let snapshots be saved; without this, the fake's database is refused."""
     copy = superseded_data._copy
 
     def copy_a_real_database(database, incoming):  # the fake's is not a bbolt file
@@ -90,6 +100,13 @@ def test_writes_that_the_recovery_lost_are_reported_and_saved(
         copy(database, incoming)
 
     monkeypatch.setattr(superseded_data, "_copy", copy_a_real_database)
+
+
+def test_writes_that_the_recovery_lost_are_reported_and_saved(
+    away,  # noqa: F811
+    finish,
+    saving_works,
+):
     recover(finish)
     make_reachable(away)
     warning = queries.cluster_page("a").warnings[0]
@@ -103,6 +120,29 @@ def test_writes_that_the_recovery_lost_are_reported_and_saved(
     saved = Snapshot.objects.filter(cluster_name="a-superseded", deleted_at=None)
     assert len(saved) == 3
     assert str(saved[0].pk) in str(cleanup.events.get(code="clean_up_needed").text)
+
+
+def test_lost_writes_that_were_not_saved_do_not_expire(away, finish):  # noqa: F811
+    recover(finish)
+    make_reachable(away)
+    expire_old_data()
+    sweep.check_clusters()
+    assert not Operation.objects.filter(kind="clean_up").exists()
+    assert "No snapshot of it was saved" in queries.cluster_page("a").warnings[0].do
+
+
+def test_a_cleanup_keeps_volumes_whose_snapshots_were_deleted_meanwhile(
+    away,  # noqa: F811
+    finish,
+    saving_works,
+):
+    recover(finish)
+    make_reachable(away)
+    expire_old_data()
+    sweep.check_clusters()
+    Snapshot.objects.update(deleted_at=timezone.now())
+    assert_volumes_kept(finish, Operation.objects.get(kind="clean_up"), away)
+    assert set(cluster_codes()) == {"superseded_writes"}
 
 
 @pytest.fixture
@@ -180,12 +220,22 @@ def test_members_of_a_deleted_cluster_are_removed_and_reported_on_the_host(
     assert set(host_codes()) == {"superseded_writes"}
 
 
-def test_a_delete_waits_until_the_old_data_has_been_read(
-    recovered, world, host, finish, delete
+@pytest.fixture
+def short_slices(monkeypatch):
+    """Make a worker release an operation that waits, so that the test can go on."""
+    monkeypatch.setattr("clusters.engine.operations.step_runner.MAX_SLICE_SECONDS", 0.5)
+
+
+@pytest.mark.usefixtures("saving_works", "short_slices")
+@pytest.mark.parametrize("is_recorded", [True, False])
+def test_a_delete_waits_until_the_old_data_has_been_saved(
+    recovered, world, host, finish, delete, is_recorded
 ):
     recovered()
     world.start_engine()
     full_check.observe_host(host)
+    if not is_recorded:
+        SupersededMember.objects.all().delete()
     operation = delete()
     removals = operation.steps.filter(kind="remove_old_data", attempts__gt=0)
 
@@ -199,6 +249,40 @@ def test_a_delete_waits_until_the_old_data_has_been_read(
     assert set(host_codes()) == {"superseded_writes"}
     assert finish(operation).state == "succeeded"
     assert world.things()["volumes"] == []
+    assert Snapshot.objects.filter(cluster_name="a-superseded").count() == 3
+
+
+@pytest.mark.parametrize(
+    ("failure", "code"),
+    [("read", "superseded_unread"), ("save", "superseded_writes")],
+)
+def test_a_delete_keeps_volumes_whose_writes_could_not_be_saved(
+    recovered, world, finish, delete, failure, code
+):
+    recovered()
+    if failure == "read":
+        world.refuse("rescue", times=3)
+    make_reachable(world)
+    assert_volumes_kept(finish, delete(), world)
+    sweep.check_hosts()
+    assert set(host_codes()) == {code}
+
+
+@pytest.mark.usefixtures("saving_works")
+@pytest.mark.parametrize("is_repair_paused", [True, False])
+def test_a_delete_keeps_volumes_that_were_not_read_in_time(
+    recovered, world, finish, delete, monkeypatch, is_repair_paused
+):
+    monkeypatch.setattr("clusters.engine.steps.volumes.READ_WAIT_SECONDS", 0.0)
+    recovered()
+    world.start_engine()
+    if is_repair_paused:  # the members are recorded, but still run
+        Cluster.objects.update(hands_off=True)
+        sweep.check_hosts()
+    assert_volumes_kept(finish, delete(), world)
+    sweep.check_hosts()
+    assert set(host_codes()) == {"superseded_writes"}
+    assert Snapshot.objects.filter(cluster_name="a-superseded").count() == 3
 
 
 def test_members_of_a_cluster_that_is_only_missing_are_left_alone(cluster, world):
