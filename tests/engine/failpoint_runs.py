@@ -20,6 +20,7 @@ from clusters import actions, queries
 from clusters.core.plan import StepKind
 from clusters.core.request import DiscoveryRequest
 from clusters.engine import failpoints, sweep
+from clusters.engine.health import full_check
 from clusters.engine.operations import dispatch, executor
 from clusters.engine.operations import step_runner as a_slice
 from clusters.etcd.fake_connection import FakeMembership
@@ -466,6 +467,10 @@ class FailpointRuns:
         elif (
             operation.cluster is not None and (self.kind, border) not in NO_RETRY_NEEDED
         ):
+            if self.kind == StepKind.COMMIT_MOVE:
+                # A retry is validated against the last check, which has to include the
+                # only member that still counts.
+                full_check.observe_cluster(operation.cluster)
             self._finish(actions.retry_operation(ACTOR, operation.pk))
 
     def _drop(self, operation, border):
