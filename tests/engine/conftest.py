@@ -12,11 +12,12 @@ from clusters.actions import Actor
 from clusters.core.request import ClusterRequest, StoreRequest
 from clusters.engine import sweep, wiring
 from clusters.engine.discovery import store_monitor
-from clusters.engine.health import full_check
+from clusters.engine.health import full_check, superseded_data
 from clusters.engine.operations import dispatch
 from clusters.models import Cluster, Host, Operation, Store
 from clusters.models.operation import Via
 from clusters.queries import ChangeRequest
+from tests import samples
 from tests.drivers.world import World
 from tests.engine.state_cache import StateCache
 
@@ -110,6 +111,24 @@ def finish():
         raise AssertionError(f"{operation} does not end")
 
     return go_on
+
+
+@pytest.fixture
+def saving_works(monkeypatch):
+    """Let the data of superseded members be saved; the fake's own is refused."""
+    copy = superseded_data._copy
+
+    def copy_a_real_database(database, incoming):  # the fake's is not a bbolt file
+        database.write_bytes(samples.database())
+        copy(database, incoming)
+
+    monkeypatch.setattr(superseded_data, "_copy", copy_a_real_database)
+
+
+@pytest.fixture
+def short_slices(monkeypatch):
+    """Make a worker release an operation that waits, so that the test can go on."""
+    monkeypatch.setattr("clusters.engine.operations.step_runner.MAX_SLICE_SECONDS", 0.5)
 
 
 @pytest.fixture

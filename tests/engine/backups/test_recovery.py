@@ -116,7 +116,7 @@ def test_two_hosts_with_the_same_engine_lose_no_member(away, other_world, finish
     assert other_world.things() == before
 
 
-def test_expired_old_data_is_removed_once_its_host_returns(away, finish):
+def test_expired_old_data_is_removed_once_its_host_returns(away, finish, saving_works):
     recover(finish)
     old = Cluster.objects.get().old_data
     long_ago = [row | {"since": "2020-01-01T00:00:00+00:00"} for row in old]

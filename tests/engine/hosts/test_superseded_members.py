@@ -13,7 +13,6 @@ from clusters.engine.health import full_check, superseded_data
 from clusters.engine.operations import dispatch
 from clusters.engine.steps.members import CreateMember
 from clusters.models import Cluster, Installation, Operation, Snapshot, SupersededMember
-from tests import samples
 from tests.engine.backups.test_recovery import (  # noqa: F401 (fixtures)
     away,
     make_reachable,
@@ -88,18 +87,6 @@ def test_writes_are_reported_and_kept_until_the_volumes_are_removed(recovered, w
         world.remove(volume)
     sweep.check_hosts()
     assert cluster_codes() == host_codes() == []
-
-
-@pytest.fixture
-def saving_works(monkeypatch):
-    """Let snapshots be saved; without this, the fake's database is refused."""
-    copy = superseded_data._copy
-
-    def copy_a_real_database(database, incoming):  # the fake's is not a bbolt file
-        database.write_bytes(samples.database())
-        copy(database, incoming)
-
-    monkeypatch.setattr(superseded_data, "_copy", copy_a_real_database)
 
 
 def test_writes_that_the_recovery_lost_are_reported_and_saved(
@@ -218,12 +205,6 @@ def test_members_of_a_deleted_cluster_are_removed_and_reported_on_the_host(
     assert world.things()["instances"] == []
     assert len(world.things()["volumes"]) == 3
     assert set(host_codes()) == {"superseded_writes"}
-
-
-@pytest.fixture
-def short_slices(monkeypatch):
-    """Make a worker release an operation that waits, so that the test can go on."""
-    monkeypatch.setattr("clusters.engine.operations.step_runner.MAX_SLICE_SECONDS", 0.5)
 
 
 @pytest.mark.usefixtures("saving_works", "short_slices")

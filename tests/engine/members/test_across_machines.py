@@ -278,7 +278,7 @@ def test_a_snapshot_is_restored_in_place_and_as_a_new_cluster(spanning, world, f
 
 @pytest.mark.guarantee
 def test_a_restore_is_rolled_back_if_a_machine_vanishes_while_all_are_stopped(
-    spanning, world, finish, monkeypatch
+    spanning, world, finish, monkeypatch, short_slices
 ):
     assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
     write_keys(world, "a", 3)
