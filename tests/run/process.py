@@ -40,6 +40,7 @@ class Result:
     broken: tuple[str, ...] = ()  # the tests that failed
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
     flaky: list[str] = field(default_factory=list)  # quarantined, and passed alone
+    durations: Counter[str] = field(default_factory=Counter)  # milliseconds by test
 
     @property
     def is_good(self) -> bool:
@@ -137,6 +138,9 @@ def _read_report(result: Result, report: Path) -> None:
         for name in COUNTED:
             result.counts[name] += int(suite.get(name, 0))
     result.left_out = Counter(map(_reason, root.iter("skipped")))
+    for case in root.iter("testcase"):  # its time includes setup and teardown
+        test = f"{case.get('file')}::{case.get('name')}"
+        result.durations[test] += round(float(case.get("time", 0)) * 1000)
 
 
 def _reason(skip: ET.Element) -> str:

@@ -1,4 +1,4 @@
-"""The final summary: suite results, skipped tests and flaky tests."""
+"""The final summary: suite results, and the slowest, skipped and flaky tests."""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -7,6 +7,7 @@ from tests.run.process import Result
 from tests.run.retries import MAX_FLAKY, REQUIRED_PASSES
 
 INSTALL_HINT = "; get it with: "
+SLOWEST_COUNT = 25
 
 
 def is_green(results: list[Result]) -> bool:
@@ -16,6 +17,7 @@ def is_green(results: list[Result]) -> bool:
 
 
 def lines(results: list[Result], seconds: float) -> Iterator[str]:
+    yield from _slowest(results)
     busy = sum(result.busy for result in results)
     yield f"{len(results)} suites in {seconds:.0f} s, {busy:.0f} s of processor"
     for result in results:
@@ -29,6 +31,14 @@ def lines(results: list[Result], seconds: float) -> Iterator[str]:
         title = "On a fresh machine" if is_bare else "Here"
         yield from _left_out(title, sum((r.left_out for r in some), Counter()))
     yield from _broken(results)
+
+
+def _slowest(results: list[Result]) -> Iterator[str]:
+    durations = sum((result.durations for result in results), Counter[str]())
+    if slowest := durations.most_common(SLOWEST_COUNT):
+        yield f"The {len(slowest)} slowest tests, with setup and teardown:"
+        yield from (f"  {time / 1000:5.0f} s  {test}" for test, time in slowest)
+        yield ""
 
 
 def _totals(results: list[Result]) -> str:
