@@ -2,6 +2,8 @@
 
 import re
 import shutil
+from collections import Counter
+from itertools import takewhile
 from pathlib import Path
 
 import pytest
@@ -10,10 +12,15 @@ from tests import dependencies
 from tests.quarantine import QUARANTINE
 from tests.run.__main__ import _named, main
 from tests.run.bare import bare_environment
+from tests.run.process import Result
 from tests.run.suites import ROOT, SUITES, Suite
+from tests.run.summary import lines
 
 # In the names of the test files about data safety.
-DATA_SAFETY = re.compile("restor|recover|undo|snapshot|backup|lost_data|lost_machines")
+DATA_SAFETY = re.compile(
+    "restor|recover|undo|snapshot|backup|lost_data|lost_machines|superseded"
+    "|machines/test_(operations|outages|moves)"
+)
 
 
 def is_in(file: Path, suite: Suite) -> bool:
@@ -57,9 +64,29 @@ def test_quarantined_tests_exist_and_are_not_about_data_safety():
 
 def test_no_data_safety_test_is_sampled_away():
     files = (ROOT / "tests").rglob("test_*.py")
-    safety = [file for file in files if DATA_SAFETY.search(file.name)]
+    safety = [file for file in files if DATA_SAFETY.search(_short_name(file))]
     assert safety
-    assert [file for file in safety if "mark.siblings" in file.read_text()] == []
+    leaves_out = re.compile(r"mark\.siblings|is_sampled\(")
+    assert [file for file in safety if leaves_out.search(file.read_text())] == []
+
+
+def _short_name(file: Path) -> str:
+    return f"machines/{file.name}" if file.parent.name == "machines" else file.name
+
+
+def test_the_summary_lists_the_slowest_tests_of_all_suites():
+    results = [
+        Result(
+            suite=Suite(name=name, paths=()),
+            code=0,
+            durations=Counter({f"{name}{n}": n * 1000 for n in numbers}),
+        )
+        for name, numbers in (("odd", range(1, 40, 2)), ("even", range(2, 40, 2)))
+    ]
+    title, *listed = takewhile(bool, lines(results, 1))
+    assert title.startswith("The 25 slowest tests")
+    assert [line.split()[0] for line in listed] == [str(n) for n in range(39, 14, -1)]
+    assert listed[1].endswith("even38")
 
 
 def test_bare_machine_has_python_and_make_but_no_dependencies(tmp_path, monkeypatch):

@@ -7,7 +7,6 @@ import pytest
 from clusters.etcd.compat import etcdrpc, open_client
 from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
-from tests.sampling import is_sampled, seed
 from tests.scenarios.panels import unique
 from tests.up.panels import until
 
@@ -116,15 +115,12 @@ def restore_and_undo(site, name):
 
 
 def test_every_operation_works_across_machines(site):
-    """A sampled run makes one group of rolling changes, and always the restores."""
     name = site.create_cluster()
     write_history(site.endpoints(name)[0])
-    changes = [change_members, change_settings, replace_elsewhere]
-    if is_sampled():
-        changes = [changes[seed() % len(changes)]]
     with site.writing(name):
-        for change in changes:
-            change(site, name)
+        change_members(site, name)
+        change_settings(site, name)
+        replace_elsewhere(site, name)
     copy = restore_and_undo(site, name)
     site.wait_usable("m4")
     for cluster in (name, copy):

@@ -4,7 +4,7 @@ import pytest
 
 from tests.scenarios.machines.observing import wait_for, warning_codes
 
-pytestmark = [pytest.mark.siblings, pytest.mark.sampled(one_of=["kind"])]
+pytestmark = pytest.mark.sampled(one_of=["kind"])
 
 
 def causes(cluster):
