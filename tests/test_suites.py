@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import threading
 from collections import Counter
 from itertools import takewhile
 from pathlib import Path
@@ -10,16 +11,16 @@ import pytest
 
 from tests import dependencies
 from tests.quarantine import QUARANTINE
-from tests.run.__main__ import _named, main
+from tests.run.__main__ import _named, main, run_in_lanes
 from tests.run.bare import bare_environment
 from tests.run.process import Result
-from tests.run.suites import ROOT, SUITES, Suite
+from tests.run.suites import MACHINES, ROOT, SUITES, Suite
 from tests.run.summary import lines
 
 # In the names of the test files about data safety.
 DATA_SAFETY = re.compile(
     "restor|recover|undo|snapshot|backup|lost_data|lost_machines|superseded"
-    "|machines/test_(operations|outages|moves)"
+    "|machines/test_(hosts|moves|operations|outages)"
 )
 
 
@@ -52,6 +53,27 @@ def test_suites_are_selected_by_name_or_by_part_of_it():
     suites = [Suite(name=name, paths=()) for name in ("a", "a-x", "b-x")]
     assert _named(suites, ["a"]) == suites[:1]
     assert _named(suites, ["x"]) == suites[1:]
+
+
+def test_only_suites_without_members_run_beside_the_machines():
+    machines, unit, scenarios = suites = [
+        Suite(name=MACHINES, paths=()),
+        Suite(name="unit", paths=(), beside_machines=True),
+        Suite(name="scenarios", paths=()),
+    ]
+    ended, has_unit_ended = [], threading.Event()
+
+    def run(suite):
+        if suite == machines:
+            assert has_unit_ended.wait(60)
+        ended.append(suite)
+        if suite == unit:
+            has_unit_ended.set()
+        return suite.name
+
+    assert run_in_lanes(suites, run) == [suite.name for suite in suites]
+    assert ended == [unit, machines, scenarios]
+    assert run_in_lanes([scenarios], run) == ["scenarios"]
 
 
 def test_quarantined_tests_exist_and_are_not_about_data_safety():

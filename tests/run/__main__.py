@@ -8,7 +8,9 @@ fails the run.
 import os
 import sys
 import tempfile
+import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -16,7 +18,7 @@ from tests import sampling
 from tests.prepared import prepare
 from tests.run.process import Result, run_suite
 from tests.run.retries import retry_quarantined
-from tests.run.suites import MAX_PARALLEL, SUITES, Suite
+from tests.run.suites import MACHINES, MAX_PARALLEL, SUITES, Suite
 from tests.run.summary import is_green, lines
 
 
@@ -35,11 +37,30 @@ def main(wanted: list[str]) -> int:
     with tempfile.TemporaryDirectory(prefix="etcdpanel-suites-") as name:
         folder = Path(name)
         prepare(folder / "prepared")
-        with ThreadPoolExecutor(max_workers=MAX_PARALLEL) as workers:
-            results = list(workers.map(lambda suite: _run(suite, folder), chosen))
+        results = run_in_lanes(chosen, lambda suite: _run(suite, folder))
         retry_quarantined(results, folder)
     print("\n" + "\n".join(lines(results, time.monotonic() - began)))
     return 0 if is_green(results) else 1
+
+
+def run_in_lanes(suites: list[Suite], run: Callable[[Suite], Result]) -> list[Result]:
+    """Start the suites in order; those with real members wait for the machines."""
+    machines_ended = threading.Event()
+    if all(suite.name != MACHINES for suite in suites):
+        machines_ended.set()
+
+    def run_in_turn(suite: Suite) -> Result:
+        if suite.name == MACHINES:
+            try:
+                return run(suite)
+            finally:
+                machines_ended.set()
+        if not suite.beside_machines:
+            machines_ended.wait()
+        return run(suite)
+
+    with ThreadPoolExecutor(max_workers=MAX_PARALLEL) as workers:
+        return list(workers.map(run_in_turn, suites))
 
 
 def _named(suites: list[Suite], words: list[str]) -> list[Suite]:

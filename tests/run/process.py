@@ -14,6 +14,8 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from xml.etree import ElementTree as ET
 
+import psutil
+
 from tests import dependencies, sampling
 from tests.prepared import VARIABLE
 from tests.run.bare import bare_environment
@@ -36,6 +38,7 @@ class Result:
     code: int
     seconds: float = 0
     busy: float = 0  # CPU seconds of all its processes
+    load: float = 0  # the share of the whole machine's CPU in use meanwhile
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(COUNTED, 0))
     broken: tuple[str, ...] = ()  # the tests that failed
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
@@ -67,8 +70,11 @@ def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:
     output_file = folder / "said"
     command, environment = _command(suite, folder, tests), _environment(suite, folder)
     environment["ETCDPANEL_TEST_SAMPLE"] = "" if tests else "yes"
+    idle = psutil.cpu_times().idle
     code, busy = _run(command, environment, output_file)
     result = Result(suite=suite, code=code, busy=busy, seconds=time.monotonic() - began)
+    idle = (psutil.cpu_times().idle - idle) / (psutil.cpu_count() or 1)
+    result.load = max(1 - idle / result.seconds, 0)
     _read_report(result, folder / "report.xml")
     failed = folder / "cache/v/cache/lastfailed"
     result.broken = tuple(json.loads(failed.read_text())) if failed.exists() else ()

@@ -59,6 +59,7 @@ class Suite:
     on_postgres: bool = False
     only_in_test_all: bool = False
     on_bare_machine: bool = False  # only Python and make
+    beside_machines: bool = False  # it runs no members that could miss an election
 
     @property
     def is_enabled(self) -> bool:
@@ -73,18 +74,15 @@ class Suite:
 
 # Tuned for two cores: fault and real-engine tests mostly wait.
 MAX_PARALLEL = 3
-# Longest first: each worker takes the next suite, so all finish at about the same time.
-# Only suites without containers start beside the machines, which take most of the CPU
-# and would make the members of other scenarios miss their elections.
+# This suite takes most of the CPU, so the suites with real members wait for its end.
+MACHINES = "machines"
+# First the suites that may run beside it, then the others, longest first: each worker
+# takes the next suite, so all finish at about the same time.
 SUITES: tuple[Suite, ...] = (
-    Suite(name="machines", paths=("tests/scenarios/machines",)),
-    Suite(name="engine", paths=ENGINE),
-    Suite(name="interfaces", paths=INTERFACES),
-    Suite(
-        name="postgres",
-        paths=ON_POSTGRES,
-        on_postgres=True,
-    ),
+    Suite(name=MACHINES, paths=("tests/scenarios/machines",)),
+    Suite(name="engine", paths=ENGINE, beside_machines=True),
+    Suite(name="interfaces", paths=INTERFACES, beside_machines=True),
+    Suite(name="postgres", paths=ON_POSTGRES, on_postgres=True, beside_machines=True),
     Suite(
         name="unit",
         paths=(
@@ -92,22 +90,8 @@ SUITES: tuple[Suite, ...] = (
             *TOP_LEVEL_TESTS,
             *(path for path in DATA_LAYERS if path not in POSTGRES_ONLY),
         ),
+        beside_machines=True,
     ),
-    Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
-    Suite(name="sequences", paths=("tests/sequences",)),
-    Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
-    Suite(
-        name="drivers",
-        paths=("tests/drivers", "tests/etcd", "tests/backups"),
-    ),
-    Suite(name="browser", paths=("tests/browser",)),
-    Suite(name="faults-panel", paths=("tests/faults/panel",)),
-    Suite(name="faults-outside", paths=("tests/faults/outside",)),
-    Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
-    Suite(name="testbed", paths=("tests/machines",)),
-    Suite(name="launcher", paths=("tests/up",)),
-    Suite(name="discovery", paths=("tests/discovery_services", "tests/discovery")),
-    Suite(name="soak", paths=("tests/soak",)),
     Suite(
         name="bare-machine",
         paths=("tests",),
@@ -120,6 +104,19 @@ SUITES: tuple[Suite, ...] = (
             *TOP_LEVEL_TESTS,
         ),
         on_bare_machine=True,
+        beside_machines=True,
     ),
+    Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
+    Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
+    Suite(name="drivers", paths=("tests/drivers", "tests/etcd", "tests/backups")),
+    Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
+    Suite(name="browser", paths=("tests/browser",)),
+    Suite(name="sequences", paths=("tests/sequences",)),
+    Suite(name="faults-panel", paths=("tests/faults/panel",)),
+    Suite(name="faults-outside", paths=("tests/faults/outside",)),
     Suite(name="compatibility", paths=("tests/promises",)),
+    Suite(name="launcher", paths=("tests/up",)),
+    Suite(name="discovery", paths=("tests/discovery_services", "tests/discovery")),
+    Suite(name="soak", paths=("tests/soak",)),
+    Suite(name="testbed", paths=("tests/machines",)),
 )

@@ -20,10 +20,11 @@ def lines(results: list[Result], seconds: float) -> Iterator[str]:
     yield from _slowest(results)
     busy = sum(result.busy for result in results)
     yield f"{len(results)} suites in {seconds:.0f} s, {busy:.0f} s of processor"
+    yield "          time     CPU  load of the machine"
     for result in results:
         mark = "ok  " if result.is_good else "FAIL"
         numbers = ", ".join(f"{n} {name}" for name, n in result.counts.items() if n)
-        times = f"{result.seconds:5.0f} s {result.busy:5.0f} s"
+        times = f"{result.seconds:5.0f} s {result.busy:5.0f} s {result.load:5.0%}"
         yield f"  {mark} {times}  {result.suite.name}: {numbers}"
     yield _totals(results)
     for is_bare in (False, True):

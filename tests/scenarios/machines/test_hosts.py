@@ -4,7 +4,7 @@ import pytest
 
 from tests.up.panels import until
 
-pytestmark = [pytest.mark.siblings, pytest.mark.sampled(one_of=["kind"])]
+pytestmark = pytest.mark.sampled(one_of=["kind"])
 
 
 def wait_for_code(site, name, code):
