@@ -73,6 +73,7 @@ def test_copy_can_be_read_by_another_panel(where, passphrase):
     assert destination.keys() == frozenset()
 
 
+@pytest.mark.sampled(one_of=["where"])
 def test_encrypted_destination_requires_the_passphrase(where):
     open_destination(where, PASSPHRASE).save(TAKEN, PIECES)
     assert open_error_code(where) == "passphrase_missing"

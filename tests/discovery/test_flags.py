@@ -119,6 +119,7 @@ def test_flags_are_accepted_only_by_supported_versions(flags, lines, line):
     assert accepts_flags(flags, line) is (line in lines)
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_cluster_forms_with_v2_flags(line):
     with v2_store() as store, manual_cluster(line) as members:
@@ -128,6 +129,7 @@ def test_cluster_forms_with_v2_flags(line):
         members.await_healthy()
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.5"])
 @pytest.mark.parametrize("by_url", [True, False])
 def test_proxy_stores_no_member_data(line, by_url):

@@ -232,6 +232,7 @@ def test_unreachable_endpoint_is_skipped(store):
         assert panel.inspect("passed-over") is None
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", LINES)
 def test_a_user_of_the_registry_may_do_everything(line):
     with (
@@ -303,6 +304,7 @@ def test_store_without_auth_accepts_any_credentials(store):
         assert panel.probe().version == store.version
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", LINES)
 def test_tls_store_works_with_its_ca_or_skip_verify(line):
     with v3_store(line, tls=True) as store:

@@ -69,6 +69,7 @@ def names_of(members):
     return sorted(value.partition("=")[0] for value in members.values())
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.5", "3.6"])
 def test_members_form_a_cluster_through_a_v2_store(line):
     with v2_store() as store:
@@ -95,6 +96,7 @@ def test_members_form_a_cluster_through_the_public_service():
             assert names_of(registered) == ["hand1", "hand2", "hand3"]
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.6", "3.7"])
 def test_members_form_a_cluster_through_a_v3_store_with_tls_and_users(line):
     with v3_store(tls=True, auth=("ann", "secret of ann")) as store:

@@ -43,6 +43,12 @@ def by_host_kind(test: Mapping[str, Any]) -> tuple[Any, ...]:
     return test["host_setup"].partition("-")[0], *others
 
 
+def by_fake_or_real(test: Mapping[str, Any]) -> tuple[Any, ...]:
+    """Return the sampling key that runs each test on the fake and on one real host."""
+    kind, *others = by_host_kind(test)
+    return kind == "memory", *others
+
+
 @dataclass
 class HostSetup:
     """A kind of host: its driver factory and the etcd that its members run."""

@@ -16,10 +16,18 @@ from clusters.drivers.base import (
     ServiceDriver,
     networks_of,
 )
-from tests.drivers.sites import INSTALLATION, by_address, by_host_kind, until
+from tests.drivers.sites import (
+    INSTALLATION,
+    by_address,
+    by_fake_or_real,
+    by_host_kind,
+    until,
+)
 from tests.ports import free_port
 
-pytestmark = pytest.mark.sampled(rows=[by_host_kind])
+pytestmark = pytest.mark.sampled(rows=[by_fake_or_real])
+# For the tests that concern a member's data or identity.
+on_each_kind = pytest.mark.sampled(rows=[by_host_kind])
 
 UNKNOWN_ID = "f" * 64
 
@@ -89,6 +97,7 @@ def test_duplicate_instance_name_is_rejected(site, member):
     assert "whose" not in seen.labels
 
 
+@on_each_kind
 def test_creating_a_volume_twice_keeps_the_first(site, member):
     name = site.spec.volume(member)
     site.driver.create_volume(name, site.labels)
@@ -191,6 +200,7 @@ def test_exited_member_reports_exit_code_and_log(site, member):
     assert found.code == "name_not_in_initial_cluster"
 
 
+@on_each_kind
 def test_cluster_forms_with_the_predicted_ids(make_site):
     site = make_site(3)
     reports = site.build()
@@ -207,6 +217,7 @@ def test_cluster_forms_with_the_predicted_ids(make_site):
     assert peers == {predicted[m.name]: (spec.peer_url(m),) for m in spec.members}
 
 
+@on_each_kind
 def test_recreated_member_keeps_its_data(site, member):
     site.make(member)
     site.start(member)
@@ -223,6 +234,7 @@ def test_recreated_member_keeps_its_data(site, member):
     assert after.revision == revision
 
 
+@on_each_kind
 def test_volume_in_use_cannot_be_removed(site, member):
     site.make(member)
     with pytest.raises(BackendError) as refusal:
@@ -231,6 +243,7 @@ def test_volume_in_use_cannot_be_removed(site, member):
     assert site.driver.find_volume(site.spec.volume(member)) is not None
 
 
+@on_each_kind
 def test_labels_of_other_installations_are_visible(site, member):
     theirs = site.labels | {f"{LABEL}.installation": "another-panel"}
     site.driver.create_volume(site.spec.volume(member), theirs)
@@ -262,6 +275,7 @@ def test_all_instances_of_an_installation_are_listed(make_site):
     assert seen[site.spec.instance(site.spec.members[0])] == RunState.RUNNING
 
 
+@on_each_kind
 def test_all_volumes_and_networks_of_an_installation_are_listed(make_site):
     site = make_site(3)
     site.make_network()
@@ -287,6 +301,7 @@ def test_all_volumes_and_networks_of_an_installation_are_listed(make_site):
     assert networks == ({network.name} if network else set())
 
 
+@on_each_kind
 def test_holds_data_works_for_a_stopped_member(site, member):
     site.make(member)
     assert not site.driver.holds_data(site.id_of(member))

@@ -131,6 +131,7 @@ def test_anonymous_volume_is_removed_with_the_container(world):
     assert world.driver.find_volume(launch.volume) is not None
 
 
+@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_data_outlives_the_container(world):
     launch = world.launch()
     instance = world.run(launch)
@@ -144,6 +145,7 @@ def test_data_outlives_the_container(world):
     assert '"added member"' not in log
 
 
+@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_member_without_its_volume_is_not_recreated(world):
     launch = world.launch()
     world.driver.create_network(launch.network, world.labels)

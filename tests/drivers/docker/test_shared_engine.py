@@ -87,6 +87,7 @@ def test_foreign_volume_keeps_its_labels(world):
     assert not found.belongs_to(world.name, world.name)
 
 
+@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_a_volume_in_use_is_kept(world):
     launch = world.launch()
     instance = world.create(launch)

@@ -30,6 +30,7 @@ def folder_of(site):
     return site.driver._root / "instances" / site.spec.instance(site.spec.members[0])
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.4", "3.5.1", "3.5", "3.6", "3.7"])
 def test_output_before_logger_setup_is_kept_and_diagnosed(site_with, line):
     site = site_with(line)
@@ -45,6 +46,7 @@ def test_output_before_logger_setup_is_kept_and_diagnosed(site_with, line):
     assert "--no-such-option" in str(found.cause)
 
 
+@pytest.mark.sampled(one_of=["line"])
 @pytest.mark.parametrize("line", ["3.5.1", "3.5", "3.6", "3.7"])
 def test_from_3_5_on_etcd_rotates_its_log(site_with, line):
     site = site_with(line)

@@ -53,6 +53,7 @@ def test_leadership_is_moved_before_the_leader_is_removed(cluster, change, world
     assert verbs.index("unset_restart_policy") < verbs.index("member_remove")
 
 
+@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_data_of_a_removed_member_is_kept(cluster, change, world, delete, finish):
     change("remove", "etcd3", accept=["size_even"])
     assert "a-etcd3-data" in world.things()["volumes"]

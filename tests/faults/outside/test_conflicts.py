@@ -93,6 +93,7 @@ def taken(port):
 
 
 @pytest.mark.fault("F36")
+@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", VERSIONS)
 def test_port_taken_during_create_is_reported_and_retry_works(
     outside, hold_points, name, host

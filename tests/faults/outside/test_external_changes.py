@@ -34,6 +34,7 @@ def test_removed_container_is_recreated_with_its_data(outside, name, record_prop
 
 
 @pytest.mark.fault("F39", "F48")
+@pytest.mark.siblings(one_in=1)  # data safety: in every run
 def test_members_without_data_are_lost_and_never_started_empty(outside, name):
     first, second, third = create_and_list_members(outside, name, size=3)
     etcdctl(third["endpoint"], "put", "kept", "yes")

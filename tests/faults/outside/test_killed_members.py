@@ -60,6 +60,7 @@ def seconds_until(condition, timeout):
 
 
 @pytest.mark.fault("F46")
+@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", KILLS)
 def test_killed_leader_is_detected_and_restarted(
     outside, hold_points, name, host, record_property

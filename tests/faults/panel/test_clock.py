@@ -48,6 +48,7 @@ def odd(production, tmp_path):
 
 
 @pytest.mark.fault("F26")
+@pytest.mark.sampled(rows=())
 @pytest.mark.parametrize(
     ("seconds", "is_odd"),
     [(HOUR, True), (-HOUR, True), (HOUR, False)],

@@ -4,6 +4,7 @@ import os
 import signal
 
 import psutil
+import pytest
 
 from tests.faults.panel.breakable_panel import TIMEOUT
 from tests.faults.panel.injection import frozen_without_locks
@@ -24,6 +25,7 @@ def await_checks(panel, name):
     )
 
 
+@pytest.mark.sampled(one_of=["either"])
 def test_checks_need_no_pool_process_and_a_killed_monitor_is_replaced(either):
     panel, name = either, unique("m")
     panel.succeeded(panel.begin(name))

@@ -31,6 +31,7 @@ def await_repair(panel, name, size):
 
 
 @pytest.mark.fault("F15")
+@pytest.mark.sampled(one_of=["either"])
 def test_two_schedulers_and_a_reconciler_at_once_do_nothing_twice(
     either, record_property
 ):

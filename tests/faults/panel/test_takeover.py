@@ -125,6 +125,7 @@ def test_second_worker_takes_over_from_a_killed_one(on_postgres, record_property
 
 
 @pytest.mark.fault("F10")
+@pytest.mark.sampled(one_of=["panel"])
 def test_slow_worker_keeps_its_operation(panel):
     """The heartbeat renews the lease, so a slow worker is not considered frozen."""
     name = unique("s")

@@ -48,6 +48,7 @@ def answers(port):
 
 
 @pytest.mark.fault("F13")
+@pytest.mark.sampled(one_of=["either"])
 def test_committed_but_not_enqueued_operation_is_picked_up(either, record_property):
     panel, name, key = either, unique("c"), str(uuid.uuid4())
     submit_to_dying_process(panel, name, key, AFTER_COMMIT)

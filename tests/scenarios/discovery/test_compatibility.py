@@ -20,8 +20,8 @@ CELLS = [
 ]
 
 
-# The sample covers each mode and outcome, each host and each minor version.
-@pytest.mark.sampled(rows=[("mode", "wanted"), "host", "line"])
+# The sample covers each mode and outcome, and each host.
+@pytest.mark.sampled(rows=[("mode", "wanted"), "host"])
 @pytest.mark.parametrize("host", KINDS)
 @pytest.mark.parametrize(("mode", "line", "wanted"), CELLS)
 def test_mode_and_version_form_or_are_rejected(

@@ -77,7 +77,7 @@ def name():
     remove_containers(chosen)
 
 
-@pytest.mark.sampled
+@pytest.mark.sampled(one_of=["host"])
 @pytest.mark.parametrize("host", ["docker", "local"])
 @pytest.mark.parametrize("is_asked", [True, False], ids=["asked", "newest"])
 def test_members_of_a_future_patch_release_serve(driven, program, name, host, is_asked):
