@@ -14,6 +14,8 @@ from pathlib import Path
 from urllib.parse import urlsplit
 from xml.etree import ElementTree as ET
 
+import psutil
+
 from tests import dependencies, sampling
 from tests.prepared import VARIABLE
 from tests.run.bare import bare_environment
@@ -36,10 +38,12 @@ class Result:
     code: int
     seconds: float = 0
     busy: float = 0  # CPU seconds of all its processes
+    load: float = 0  # the share of the whole machine's CPU in use meanwhile
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(COUNTED, 0))
     broken: tuple[str, ...] = ()  # the tests that failed
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
     flaky: list[str] = field(default_factory=list)  # quarantined, and passed alone
+    durations: Counter[str] = field(default_factory=Counter)  # milliseconds by test
 
     @property
     def is_good(self) -> bool:
@@ -66,8 +70,11 @@ def run_suite(suite: Suite, folder: Path, *tests: str) -> Result:
     output_file = folder / "said"
     command, environment = _command(suite, folder, tests), _environment(suite, folder)
     environment["ETCDPANEL_TEST_SAMPLE"] = "" if tests else "yes"
+    idle = psutil.cpu_times().idle
     code, busy = _run(command, environment, output_file)
     result = Result(suite=suite, code=code, busy=busy, seconds=time.monotonic() - began)
+    idle = (psutil.cpu_times().idle - idle) / (psutil.cpu_count() or 1)
+    result.load = max(1 - idle / result.seconds, 0)
     _read_report(result, folder / "report.xml")
     failed = folder / "cache/v/cache/lastfailed"
     result.broken = tuple(json.loads(failed.read_text())) if failed.exists() else ()
@@ -137,6 +144,9 @@ def _read_report(result: Result, report: Path) -> None:
         for name in COUNTED:
             result.counts[name] += int(suite.get(name, 0))
     result.left_out = Counter(map(_reason, root.iter("skipped")))
+    for case in root.iter("testcase"):  # its time includes setup and teardown
+        test = f"{case.get('file')}::{case.get('name')}"
+        result.durations[test] += round(float(case.get("time", 0)) * 1000)
 
 
 def _reason(skip: ET.Element) -> str:

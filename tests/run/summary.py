@@ -1,4 +1,4 @@
-"""The final summary: suite results, skipped tests and flaky tests."""
+"""The final summary: suite results, and the slowest, skipped and flaky tests."""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -7,6 +7,7 @@ from tests.run.process import Result
 from tests.run.retries import MAX_FLAKY, REQUIRED_PASSES
 
 INSTALL_HINT = "; get it with: "
+SLOWEST_COUNT = 25
 
 
 def is_green(results: list[Result]) -> bool:
@@ -16,12 +17,14 @@ def is_green(results: list[Result]) -> bool:
 
 
 def lines(results: list[Result], seconds: float) -> Iterator[str]:
+    yield from _slowest(results)
     busy = sum(result.busy for result in results)
     yield f"{len(results)} suites in {seconds:.0f} s, {busy:.0f} s of processor"
+    yield "          time     CPU  load of the machine"
     for result in results:
         mark = "ok  " if result.is_good else "FAIL"
         numbers = ", ".join(f"{n} {name}" for name, n in result.counts.items() if n)
-        times = f"{result.seconds:5.0f} s {result.busy:5.0f} s"
+        times = f"{result.seconds:5.0f} s {result.busy:5.0f} s {result.load:5.0%}"
         yield f"  {mark} {times}  {result.suite.name}: {numbers}"
     yield _totals(results)
     for is_bare in (False, True):
@@ -29,6 +32,14 @@ def lines(results: list[Result], seconds: float) -> Iterator[str]:
         title = "On a fresh machine" if is_bare else "Here"
         yield from _left_out(title, sum((r.left_out for r in some), Counter()))
     yield from _broken(results)
+
+
+def _slowest(results: list[Result]) -> Iterator[str]:
+    durations = sum((result.durations for result in results), Counter[str]())
+    if slowest := durations.most_common(SLOWEST_COUNT):
+        yield f"The {len(slowest)} slowest tests, with setup and teardown:"
+        yield from (f"  {time / 1000:5.0f} s  {test}" for test, time in slowest)
+        yield ""
 
 
 def _totals(results: list[Result]) -> str:
