@@ -262,3 +262,12 @@ def test_a_rejected_client_does_not_hide_why_a_member_is_blocked():
     assert explain_log([blocked, client]).code == "peers_unreachable"
     assert explain_log([blocked, peer]).code == "peer_authority_unknown"
     assert explain_log([client]).code == "client_certificate_refused"
+
+
+def test_the_gateway_is_not_mistaken_for_a_discovery_client():
+    dial = (
+        'WARNING: [core] grpc: addrConn.createTransport failed to connect to {Addr: "'
+        '127.0.0.1:2379"}. Err: remote error: tls: expired certificate'
+    )
+    assert explain_log([dial]).code == "discovery_certificate_refused"
+    assert explain_log([line("info", msg="serving client traffic"), dial]) is None

@@ -56,6 +56,7 @@ _CONNECT_ATTEMPT = re.compile(r"failed to connect to \{Addr: \"(?P<address>[^\"]
 _CLIENT_REJECTION = re.compile(r"rejected connection on client endpoint")
 # Older releases do not say whether they rejected a client or a peer.
 _ANY_REJECTION = re.compile(r"rejected connection(?! on )")
+_SERVING = re.compile(rf"serving client traffic|{_CLIENT_REJECTION.pattern}")
 _STACK = re.compile(r"goroutine \d+ (?:gp=\S+ .*)?\[")
 _SKIPPED_FIELDS = frozenset(
     {"level", "ts", "caller", "msg", "error", "stacktrace", "args"}
@@ -192,13 +193,17 @@ def _last_run(lines: list[_Line]) -> list[_Line]:
 
 
 def _last_attempts(lines: list[_Line]) -> list[_Line]:
-    """Keep only the last connection attempt for each address."""
+    """Keep only the last connection attempt for each address.
+
+    Once a member serves, the attempts are its gateway's, not those of discovery.
+    """
+    has_served = any(_SERVING.match(line.text) for line in lines)
     attempts = [_CONNECT_ATTEMPT.search(line.text) for line in lines]
     last = {found["address"]: n for n, found in enumerate(attempts) if found}
     return [
         line
         for n, (line, found) in enumerate(zip(lines, attempts, strict=True))
-        if found is None or last[found["address"]] == n
+        if found is None or (not has_served and last[found["address"]] == n)
     ]
 
 
