@@ -21,6 +21,8 @@ def test_one_click_selects_all_machines_and_another_kind_clears_them(tab):
     page.get_by_role("button", name="Select all 3 systemd hosts").click()
     expect(ticked).to_have_count(3)
     expect(page.locator("#plan")).to_contain_text("Losing zone east (etcd1, etcd3)")
+    expect(page.get_by_label("Mutual TLS")).to_be_checked()
+    page.get_by_label("Mutual TLS").uncheck()
     expect(page.get_by_label("I accept: traffic between machines")).to_be_visible()
 
     page.locator("#host-choice input[value=docker]").check()

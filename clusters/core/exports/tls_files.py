@@ -39,7 +39,7 @@ def tls_notice(spec: ClusterSpec, export_format: str) -> tuple[str, ...]:
         "The members need TLS files, which are not in this export. First install them"
     )
     if spec.in_containers or (spec.capabilities.units and export_format != "compose"):
-        need = "The members use the TLS files that the panel gave them. Install others"
+        need = "The members reuse the panel's TLS files. If missing, install them"
     command = f"etcdpanel export-cluster {spec.name}"
     return (
         need,
