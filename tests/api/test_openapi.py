@@ -146,7 +146,8 @@ def test_every_operation_documents_its_error_responses():
             answers = call["responses"]
             assert {"400", "401", "406", "500", "503"} <= answers.keys(), path
             assert ("404" in answers) == ("{" in path), path
-            assert ("409" in answers) == (method != "get"), path
+            asks_etcd = "/auth/" in path and not path.endswith("/changes/")
+            assert ("409" in answers) == (method != "get" or asks_etcd), path
             for status, answer in answers.items():
                 if int(status) >= 400:
                     assert answer["content"].keys() == {error_media_type(path)}
