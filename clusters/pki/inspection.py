@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from cryptography import x509
+from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes
 from cryptography.x509.oid import NameOID
 
@@ -42,6 +43,16 @@ def chain_expiry(pem: str) -> datetime:
     """Return when the first of the certificates in a PEM text expires."""
     chain = x509.load_pem_x509_certificates(pem.encode())
     return min(certificate.not_valid_after_utc for certificate in chain)
+
+
+def is_issued_by(pem: str, ca: str) -> bool:
+    """Return whether the first certificate of `ca` signed the first one of `pem`."""
+    leaf, issuer = (x509.load_pem_x509_certificate(one.encode()) for one in (pem, ca))
+    try:
+        leaf.verify_directly_issued_by(issuer)
+    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
+        return False
+    return True
 
 
 def _alternative_names(certificate: x509.Certificate) -> tuple[str, ...]:

@@ -40,6 +40,7 @@ MONITOR_GRACE = timedelta(seconds=3)
 # Other work waits for a task or `reconcile`, so they leave the rest to their next run.
 _BATCH_SECONDS = 10.0
 _HANDSHAKE_SECONDS = 3.0
+_CA_UNKNOWN = "ca_unknown"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -166,9 +167,41 @@ def _update_instance(
     if instance is None:  # it gets all files when it is started
         _unchanged(row).update(pending_since=None, serial="", expires_at=None)
         return True
-    if row.pending_since is not None and not _write(row, target, instance, files):
-        return False
-    return instance.state != RunState.RUNNING or _confirm(row, target, serial)
+    is_running = instance.state == RunState.RUNNING
+    if row.pending_since is not None:
+        _require_known_issuer(row, target, is_running=is_running)
+        if not _write(row, target, instance, files):
+            return False
+    return not is_running or _confirm(row, target, serial)
+
+
+def _require_known_issuer(
+    row: TlsDelivery, target: _Target, *, is_running: bool
+) -> None:
+    """Raise BackendError if the CAs were rotated after the database was backed up.
+
+    The member's peers and clients would refuse a certificate of the old CAs.
+    """
+    from clusters.pki.inspection import is_issued_by
+
+    if target.operation is not None or row.state != target.state.as_json():
+        return
+    is_unknown = row.failure.get("code") == _CA_UNKNOWN
+    if is_running and (served := _served_certificate(row, target)):
+        issued = row.member.certificates
+        issuers = issued.values_list("authority__client_certificate", flat=True)
+        is_unknown = not any(is_issued_by(served, ca) for ca in issuers)
+    if is_unknown:
+        raise BackendError(
+            say(
+                "It serves a certificate of another CA, so its files are left as they "
+                "are. The panel's database may be older than the last CA rotation."
+            ),
+            code=_CA_UNKNOWN,
+            advice=say(
+                "Restore a newer backup of the panel, or replace the CAs at once."
+            ),
+        )
 
 
 def _find_target(row: TlsDelivery) -> _Target:
@@ -226,12 +259,7 @@ def _confirm(row: TlsDelivery, target: _Target, serial: str) -> bool:
     """Check the certificate that the member serves; False if it does not answer."""
     from clusters.pki.inspection import describe
 
-    host, authorities = row.member.host, tuple(row.member.cluster.authorities.all())
-    etcd = wiring.connection_for(
-        target.spec, {host.name: host}, Credentials(), authorities=authorities
-    )
-    with network_call():
-        served = etcd.served_certificate(row.member.name, "client", _HANDSHAKE_SECONDS)
+    served = _served_certificate(row, target)
     if not served:
         return False
     if describe(served).serial != serial:
@@ -245,3 +273,12 @@ def _confirm(row: TlsDelivery, target: _Target, serial: str) -> bool:
         )
     _unchanged(row).update(confirmed_at=Now())
     return True
+
+
+def _served_certificate(row: TlsDelivery, target: _Target) -> str:
+    host, authorities = row.member.host, tuple(row.member.cluster.authorities.all())
+    etcd = wiring.connection_for(
+        target.spec, {host.name: host}, Credentials(), authorities=authorities
+    )
+    with network_call():
+        return etcd.served_certificate(row.member.name, "client", _HANDSHAKE_SECONDS)

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
+from django.db.models import Q
 from django.utils import timezone
 
 from clusters.core.backups.key_backup import KeyBackup
@@ -91,11 +92,7 @@ def _decrypted(copies: Iterable[KeyCopy]) -> Iterator[tuple[KeyCopy, KeyBackup]]
 def _from_backup(copy: KeyCopy, backup: KeyBackup, name: str) -> RestoreTls:
     from clusters.pki.inspection import chain_expiry
 
-    # The cluster of this name is excluded, so that a repeated request is the same.
-    users = CertificateAuthority.objects.exclude(cluster__name=name).filter(
-        peer_certificate__in=[keys.peer_certificate for keys in backup.authorities]
-    )
-    if user := users.values_list("cluster__name", flat=True).first():
+    if user := _cluster_using(backup, other_than=name):
         return _new_cas(_in_use(user), backup.server_names)
     issuer = next(k for k in backup.authorities if k.generation == backup.issuer)
     chain = issuer.client_certificate + issuer.peer_certificate
@@ -114,6 +111,24 @@ def _from_backup(copy: KeyCopy, backup: KeyBackup, name: str) -> RestoreTls:
         server_names=backup.server_names,
         backup=backup,
     )
+
+
+def _cluster_using(backup: KeyBackup, *, other_than: str) -> str:
+    """Return the name of a cluster that has one of these CAs, or "".
+
+    The new cluster is excluded, so that a repeated request is the same.
+    """
+    from clusters.pki.supplied import has_same_key
+
+    peer_cas = [keys.peer_certificate for keys in backup.authorities]
+    # A supplied client CA may have been given to another cluster since.
+    rows = CertificateAuthority.objects.exclude(cluster__name=other_than).filter(
+        Q(peer_certificate__in=peer_cas) | Q(is_supplied=True)
+    )
+    for name, ca in rows.values_list("cluster__name", "client_certificate"):
+        if any(has_same_key(ca, k.client_certificate) for k in backup.authorities):
+            return str(name)
+    return ""
 
 
 def _in_use(cluster: str) -> Text:

@@ -22,7 +22,7 @@ from clusters.core.errors import SpecError
 from clusters.core.tls.state import TlsMode, TlsState
 from clusters.engine import wiring
 from clusters.models import ClientCertificate, Cluster, KeyCopy, Place, Snapshot
-from clusters.models.authorities import create_authority
+from clusters.models.authorities import create_authority, signing_pair
 from clusters.queries.backups.destinations import clusters_without_key_copy
 from clusters.queries.backups.restore_preview import preview_restore
 from tests.engine.backups.test_destination_sync import sync_destinations
@@ -153,6 +153,16 @@ def test_a_copy_beside_a_cluster_never_shares_its_cas(vault, taken, finish, dele
     assert finish(actions.restore_as_new(ACTOR, taken.pk, "c")).state == "succeeded"
     assert cas("c") == original
     assert preview(taken, "d") == "new"
+
+
+def test_a_client_ca_that_was_supplied_to_another_cluster_is_not_restored(
+    vault, taken, create, delete
+):
+    ca = signing_pair(Cluster.objects.get().authorities.get(), "client")
+    delete("a")
+    assert preview(taken) == "same"
+    create("c", tls=True, ca_certificate=ca.certificate, ca_key=ca.key)
+    assert preview(taken) == "new"
 
 
 def test_no_revocation_is_lost_with_a_deleted_cluster(vault, taken, finish, delete):

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from datetime import timedelta
+from itertools import chain
 
 import pytest
 from cryptography import x509
@@ -28,6 +29,7 @@ from clusters.models import (
     ClientCertificate,
     Cluster,
     Host,
+    MemberCertificate,
     TlsDelivery,
 )
 from clusters.models.authorities import create_authority
@@ -272,6 +274,31 @@ def test_after_an_operation_the_files_follow_the_definition(cluster, world, fini
     finish(operation)
     delivery.deliver_due()
     assert without_crl(world) == before
+
+
+@pytest.mark.guarantee
+@pytest.mark.parametrize("backed_up_before", ["rotate_ca", "finish_rotation"])
+def test_a_database_from_before_a_rotation_leaves_the_members_files_alone(
+    cluster, world, change, monkeypatch, backed_up_before
+):
+    models = (Cluster, CertificateAuthority, MemberCertificate, TlsDelivery)
+    backups = {}
+    for stage in ("rotate_ca", "finish_rotation"):
+        delivery.deliver_due()
+        backups[stage] = [list(model.objects.all()) for model in models]
+        assert change(stage).state == "succeeded"
+    CertificateAuthority.objects.all().delete()
+    for row in chain(*backups[backed_up_before]):
+        row.save()
+    current = without_crl(world)
+
+    revoke_one()
+    check_again()
+    monkeypatch.setattr(FakeConnection, "served_certificate", lambda *_: "")
+    check_again()
+
+    assert without_crl(world) == current
+    assert "older than the last CA rotation" in warnings()["tls_files_overdue"].what
 
 
 def test_a_worker_leaves_the_process_hosts_of_other_workers_alone(cluster, monkeypatch):
