@@ -8,7 +8,7 @@ from django.db import transaction
 from django.db.models import QuerySet
 from django.utils import timezone
 
-from clusters.core.backups.key_backup import AuthorityKeys, IssuedCertificate, KeyBackup
+from clusters.core.backups.key_backup import AuthorityKeys, CertificateRecord, KeyBackup
 from clusters.core.tls.state import TlsState
 from clusters.models.authorities import TlsKeysLostError, decrypt_keys
 from clusters.models.certificate import CertificateAuthority, ClientCertificate
@@ -113,8 +113,8 @@ def _export_authority(authority: CertificateAuthority) -> AuthorityKeys:
     )
 
 
-def _export_certificate(row: ClientCertificate) -> IssuedCertificate:
-    return IssuedCertificate(
+def _export_certificate(row: ClientCertificate) -> CertificateRecord:
+    return CertificateRecord(
         name=row.name,
         for_gateway=row.for_gateway,
         serial=row.serial,
@@ -128,7 +128,7 @@ def _export_certificate(row: ClientCertificate) -> IssuedCertificate:
 
 
 def _import_certificate(
-    authority: CertificateAuthority, record: IssuedCertificate
+    authority: CertificateAuthority, record: CertificateRecord
 ) -> None:
     revoked_at = record.revoked_at
     row = ClientCertificate.objects.create(

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from cryptography import x509
-from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
@@ -13,6 +13,7 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.hosts.keys import parse_certificates, parse_tls_key
 from clusters.core.text import Text, say
 from clusters.pki.certificates import KeyPair, to_pem
+from clusters.pki.inspection import is_issued_by
 
 CERTIFICATE_FIELD, KEY_FIELD = "ca_certificate", "ca_key"
 
@@ -98,7 +99,8 @@ def _build_chain(given: Sequence[x509.Certificate], key: str) -> list[x509.Certi
         text = say("This key does not belong to any of the certificates.")
         raise _error("ca_key_mismatch", text, KEY_FIELD)
     while not _is_root(chain[-1]):
-        issuers = [c for c in given if c not in chain and _has_issued(c, chain[-1])]
+        last = to_pem(chain[-1])
+        issuers = [c for c in given if c not in chain and is_issued_by(last, to_pem(c))]
         if not issuers:
             break
         chain.append(max(issuers, key=_is_root))
@@ -107,14 +109,6 @@ def _build_chain(given: Sequence[x509.Certificate], key: str) -> list[x509.Certi
 
 def _is_root(certificate: x509.Certificate) -> bool:
     return certificate.issuer == certificate.subject
-
-
-def _has_issued(issuer: x509.Certificate, certificate: x509.Certificate) -> bool:
-    try:
-        certificate.verify_directly_issued_by(issuer)
-    except (ValueError, TypeError, InvalidSignature, UnsupportedAlgorithm):
-        return False
-    return True
 
 
 def _is_usable(key: object) -> bool:

@@ -79,8 +79,8 @@ def refused_certificates_warning(names: Sequence[str]) -> Problem:
 def no_root_password_warning() -> Problem:
     text = say(
         "The user root will have no password, so only this panel can administer the "
-        "cluster and clusters restored from its snapshots. Set a root password to "
-        "keep access without the panel."
+        "cluster. Deleting the cluster deletes the panel's password too, although its "
+        "snapshots need one. Set a root password to keep access."
     )
     return warning("no_root_password", text)
 

@@ -20,7 +20,7 @@ _MAX_NAME, _MAX_USER, _MAX_GENERATION = 64, 150, 2**30
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class IssuedCertificate:
+class CertificateRecord:
     """The record of a client certificate. Times are ISO 8601 with an offset."""
 
     name: str
@@ -56,11 +56,11 @@ class AuthorityKeys:
     peer_certificate: str
     client_key: str = field(repr=False)
     peer_key: str = field(repr=False)
-    issued: tuple[IssuedCertificate, ...] = ()
+    issued: tuple[CertificateRecord, ...] = ()
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
-        issued = tuple(map(IssuedCertificate.from_json, stored["issued"]))
+        issued = tuple(map(CertificateRecord.from_json, stored["issued"]))
         read = cls(**_typed_fields(cls, stored), issued=issued)
         _require(0 < read.generation < _MAX_GENERATION)
         return read
@@ -68,7 +68,7 @@ class AuthorityKeys:
     def with_records_of(self, others: Iterable["AuthorityKeys"]) -> Self:
         """Add what other copies of this CA issued. A revocation is never lost."""
         same = (o for o in others if o.client_certificate == self.client_certificate)
-        by_serial: dict[str, IssuedCertificate] = {}
+        by_serial: dict[str, CertificateRecord] = {}
         for record in chain(self.issued, *(other.issued for other in same)):
             if record.revoked_at or record.serial not in by_serial:
                 by_serial[record.serial] = record

@@ -19,6 +19,7 @@ from clusters import queries
 from clusters.actions.members.declared import ActionCall, ActionPlan
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.etcd.topology import SIZES
+from clusters.core.hosts.keys import extract_certificates
 from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
@@ -158,9 +159,8 @@ def _unattached_problems(
 def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionField:
     value = call.values[argument.name]
     value = not value if argument.is_negated else value
-    has_key = argument.is_pem and "PRIVATE KEY" in value
-    if has_key or argument.kind == FieldKind.PRIVATE_KEY:
-        value = ""  # a key is never sent back
+    if argument.is_pem:
+        value = extract_certificates(value)  # a key is never sent back
     # Hide the option to skip the snapshot if the plan takes none.
     has_nothing_to_skip = (
         argument.name == "snapshot" and not value and not _takes_snapshot(plan)

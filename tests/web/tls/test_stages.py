@@ -83,7 +83,9 @@ def test_the_page_takes_a_ca_and_never_sends_its_key_back(visitor, demo, own_ca)
     for fields in (both, given):
         page = visitor.post(ENABLE, fields | {"intent": "plan"})
         assert page.root.all("button", id="run-change")
-        assert "PRIVATE KEY" not in "".join(t.text for t in page.root.all("textarea"))
+        shown = "".join(t.text for t in page.root.all("textarea"))
+        assert "PRIVATE KEY" not in shown
+        assert "BEGIN CERTIFICATE" in shown
 
     assert visitor.post(ENABLE, form_fields(page)).status == 409, "the CA is missing"
     assert visitor.post(ENABLE, form_fields(page) | given).status == 302
