@@ -12,7 +12,7 @@ from clusters.models import Cluster, Operation
 from clusters.models.authorities import create_authority
 from clusters.models.unused_authorities import delete_unused_authorities
 from clusters.queries.members.change_requests import ChangeRequest
-from clusters.queries.tls.stages import supplied_ca
+from clusters.queries.members.tls_changes import supplied_ca
 
 
 @sensitive_variables()

@@ -10,9 +10,9 @@ from operator import not_
 
 from clusters.core.members.declaration import Argument, ClusterAction, PageText
 from clusters.core.members.move_arguments import WAIT_FOR_CLIENTS, parse_host_names
+from clusters.core.members.tls_actions import TLS_ACTIONS
 from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import say
-from clusters.core.tls.cluster_actions import TLS_ACTIONS
 
 _DATA_KEPT = say("Any remaining data is kept for a day.")
 _MOVED_DATA_KEPT = say("The data of a member that has moved is kept for a day.")

@@ -14,8 +14,8 @@ from django.utils import timezone
 from clusters.core.backups.storage_warnings import MESSAGES
 from clusters.core.health.reachability import HostWarning
 from clusters.core.health.status import ClusterState
+from clusters.core.members.tls_notes import describe_unfinished
 from clusters.core.text import Text, say
-from clusters.core.tls.stage_notes import describe_unfinished
 from clusters.models import Cluster, Host, Installation, Operation, Place, Snapshot
 from clusters.models.folder_identity import ForeignFolderError
 from clusters.queries.health.superseded import superseded_warnings

@@ -49,6 +49,7 @@ from clusters.queries.members.confirmation import (
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.members.moves import MemberMove, build_move_request, move_fields
 from clusters.queries.members.replace import assumed_state, hosts_without_release
+from clusters.queries.members.tls_changes import build_stage_request, stage_fields
 from clusters.queries.members.upgrades import ReleaseStepView, release_path
 from clusters.queries.members.validation import (
     VALIDATORS,
@@ -56,7 +57,6 @@ from clusters.queries.members.validation import (
     target_version,
 )
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
-from clusters.queries.tls.stages import build_stage_request, stage_fields
 
 _EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
 _MEMBERSHIP_KINDS = {

@@ -37,7 +37,7 @@ from clusters.core.tls.stages import Stage
 from clusters.models.operation import OperationKind
 from clusters.queries.members.change_requests import ChangeContext
 from clusters.queries.members.moves import validate_move
-from clusters.queries.tls.stages import validate_stage
+from clusters.queries.members.tls_changes import validate_stage
 
 
 def adoptable_members(context: ChangeContext) -> tuple[MemberSpec, ...]:

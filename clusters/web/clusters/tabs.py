@@ -18,8 +18,8 @@ from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
+from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
-from clusters.queries.tls.status import tls_status
 from clusters.web.backups import snapshots
 from clusters.web.clusters import certificates
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar

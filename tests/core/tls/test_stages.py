@@ -5,6 +5,7 @@ from itertools import permutations
 
 import pytest
 
+from clusters.core.members.tls_notes import describe_unfinished
 from clusters.core.observed import (
     HostFacts,
     ObservedCluster,
@@ -22,7 +23,6 @@ from clusters.core.plan.tls import (
     tls_rollback_target,
 )
 from clusters.core.spec import ClusterSpec, HostKind, MemberSpec, Role
-from clusters.core.tls.stage_notes import describe_unfinished
 from clusters.core.tls.stage_validation import mixed_release_problems, stage_problems
 from clusters.core.tls.stages import Stage, available_stages, next_state, plan_rounds
 from clusters.core.tls.state import INITIAL_TLS, NO_TLS, TlsMode

@@ -2,12 +2,12 @@
 
 from dataclasses import dataclass
 
-from clusters.core.tls.stage_notes import describe_unfinished
+from clusters.core.members.tls_notes import describe_unfinished
 from clusters.core.tls.stage_validation import stage_problems
 from clusters.core.tls.stages import Stage, available_stages
 from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.members.tls_changes import unusable_ca_reason
 from clusters.queries.texts import translate
-from clusters.queries.tls.stages import unusable_ca_reason
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

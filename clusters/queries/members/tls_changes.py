@@ -7,6 +7,7 @@ from django.utils import timezone
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.topology import quorum
+from clusters.core.members.tls_notes import client_notes, endpoint_change
 from clusters.core.members.validation import (
     BREAKS_QUORUM,
     get_rollout_order,
@@ -14,7 +15,6 @@ from clusters.core.members.validation import (
 )
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
-from clusters.core.tls.stage_notes import client_notes, endpoint_change
 from clusters.core.tls.stage_validation import stage_problems
 from clusters.core.tls.stages import (
     FIRST_STAGES,
