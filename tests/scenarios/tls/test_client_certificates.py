@@ -56,8 +56,11 @@ def check_authentication(driven, name, line, folder):
     assert_example_works(named, "etcdctl", line)
     assert_example_works(named, "Python", line)
     assert_example_works(gateway, "curl", line, ETCD_USER="web", ETCD_PASSWORD=password)
-    unknown = endpoints(driven, name), gateway, "get", "hello"
-    until(lambda: "user name is empty" in etcdctl(line, *unknown).stderr)
+
+    def without_password():
+        return etcdctl(line, endpoints(driven, name), gateway, "get", "hello").stderr
+
+    until(lambda: "permission denied" in without_password(), explain=without_password)
 
 
 @pytest.mark.sampled(one_of=["line", "host"])
