@@ -12,7 +12,7 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.etcd.option_input import option_value
 from clusters.core.etcd.option_values import Value
 from clusters.core.etcd.options import OPTIONS, Option, OptionKind
-from clusters.core.hosts.keys import extract_certificates
+from clusters.core.keys import extract_certificates
 from clusters.core.provisioning.fields import FieldKind, RequestField
 from clusters.core.quantities import duration_error, format_size, parse_duration
 from clusters.core.text import Text

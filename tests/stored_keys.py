@@ -1,6 +1,6 @@
 """A snapshot of a deleted cluster with TLS, whose CA keys are at a destination."""
 
-from clusters.core.tls.state import INITIAL_TLS
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import Cluster, KeyCopy, Place
 from clusters.models.authorities import create_authority
 from clusters.models.key_backups import queue_key_copies

@@ -10,7 +10,7 @@ from clusters.core.errors import ConflictError, Problem, SpecError
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import Text, say
-from clusters.core.tls.state import TlsMode, TlsState
+from clusters.core.tls_state import TlsMode, TlsState
 from clusters.models import Cluster, LoginTrial
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import LoginLostError, encrypt_login

@@ -1,9 +1,9 @@
 """Look up the cluster of a request and reject requests based on stale state."""
 
 from clusters.core.errors import ConflictError, NotFoundError
+from clusters.core.health import lost_keys
 from clusters.core.members import outdated
 from clusters.core.text import say
-from clusters.core.tls import lost_keys
 from clusters.models import Cluster, Observation
 from clusters.models.authorities import are_keys_lost
 

@@ -6,7 +6,7 @@ from typing import Any, Self
 
 from clusters.core.capabilities import DOCKER_HOST, HostCapabilities
 from clusters.core.discovery_config import ANONYMOUS_ACCESS, StoreAccess
-from clusters.core.hosts.keys import extract_certificates
+from clusters.core.keys import extract_certificates
 from clusters.core.observed import HostFacts
 from clusters.core.spec import LOOPBACK, HostKind
 

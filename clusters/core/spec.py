@@ -24,7 +24,7 @@ from clusters.core.names import (
     volume_name,
 )
 from clusters.core.text import Text, say
-from clusters.core.tls.state import NO_TLS, TlsState
+from clusters.core.tls_state import NO_TLS, TlsState
 
 
 class HostKind(StrEnum):

@@ -15,7 +15,7 @@ from clusters.core.spec import (
     ClusterSpec,
     MemberSpec,
 )
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.drivers.addresses import is_external, resolve
 from clusters.drivers.base import Driver, networks_of
 from clusters.drivers.ssh import SshConnection

@@ -10,7 +10,7 @@ from clusters.core.auth.change import ChangeKind
 from clusters.core.auth.clients import Clients
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.models.certificate import ClientCertificate
 from clusters.models.cluster import Cluster
 from clusters.models.credentials import LoginLostError

@@ -21,7 +21,7 @@ from clusters.core.spec import (
     Role,
     member_tls_from_json,
 )
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.models.credentials import decrypt_login
 from clusters.models.host import Host
 
@@ -67,7 +67,7 @@ class Cluster(models.Model):
     earlier = models.JSONField(null=True, editable=False)
     # The panel's encrypted credentials, if the cluster has authentication enabled
     sealed_login = models.TextField(blank=True, editable=False)
-    # A core.tls.state.TlsState; empty without TLS
+    # A core.tls_state.TlsState; empty without TLS
     tls = models.JSONField(default=dict, blank=True, editable=False)
     server_names = models.JSONField(default=list, blank=True, editable=False)
     accepted = models.JSONField(_("accepted warnings"), default=list, blank=True)

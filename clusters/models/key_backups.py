@@ -9,7 +9,7 @@ from django.db.models import QuerySet
 from django.utils import timezone
 
 from clusters.core.backups.key_backup import AuthorityKeys, CertificateRecord, KeyBackup
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.models.authorities import TlsKeysLostError, decrypt_keys
 from clusters.models.certificate import CertificateAuthority, ClientCertificate
 from clusters.models.cluster import Cluster

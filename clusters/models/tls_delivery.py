@@ -23,7 +23,7 @@ class TlsDelivery(models.Model):
     version = models.PositiveBigIntegerField(default=0)
     # Empty while the member has the current files
     pending_since = models.DateTimeField(null=True)
-    # The core.tls.state.TlsState for which the files were last built
+    # The core.tls_state.TlsState for which the files were last built
     state = models.JSONField(default=dict)
     # Of the server certificate that was delivered
     serial = models.CharField(max_length=40, blank=True)

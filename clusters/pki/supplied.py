@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from clusters.core.errors import Problem, SpecError
-from clusters.core.hosts.keys import parse_certificates, parse_tls_key
+from clusters.core.keys import parse_certificates, parse_tls_key
 from clusters.core.text import Text, say
 from clusters.pki.certificates import KeyPair, to_pem
 from clusters.pki.inspection import is_issued_by

@@ -13,7 +13,7 @@ from clusters.core.health.status import ClusterState
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.spec import HostKind
 from clusters.core.text import say
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.models import Cluster, Member, Operation
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.health.cluster_warnings import (

@@ -7,7 +7,7 @@ from django.utils import timezone
 from clusters.core.auth.permissions import build_permission
 from clusters.core.auth.state import AuthState
 from clusters.core.text import say
-from clusters.core.tls.state import INITIAL_TLS
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import AuthEvent, AuthObservation
 from clusters.models.authorities import create_authority
 from tests import builders

@@ -5,7 +5,7 @@ import zipfile
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
-from clusters.core.tls.state import INITIAL_TLS
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.models.authorities import create_authority
 from tests import builders
 

@@ -7,7 +7,7 @@ import pytest
 from clusters.backups.contents import read_contents
 from clusters.core.etcd.tls_failure import TlsFailure
 from clusters.core.tls import files
-from clusters.core.tls.state import INITIAL_TLS, TlsMode
+from clusters.core.tls_state import INITIAL_TLS, TlsMode
 from clusters.drivers.base import OfflineSnapshotSpec
 from clusters.drivers.restore_support import STANDALONE_FLAGS
 from clusters.engine.member_access import member_access

@@ -7,7 +7,7 @@ from clusters.core.etcd.access import Credentials, MemberAccess, Trust
 from clusters.core.spec import MemberSpec
 from clusters.core.tls import files
 from clusters.core.tls.names import PANEL_COMMON_NAME, peer_names, server_names
-from clusters.core.tls.state import INITIAL_TLS, TlsState
+from clusters.core.tls_state import INITIAL_TLS, TlsState
 from clusters.etcd.compat import etcdrpc, open_client
 from clusters.pki.certificates import KeyPair, Subject, create_ca, issue, sign_crl
 from tests.drivers.sites import WRITE_SECONDS, Site

@@ -4,7 +4,7 @@ import stat
 
 import pytest
 
-from clusters.core.tls.state import INITIAL_TLS
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import ClientCertificate
 from clusters.models.authorities import create_authority
 from tests import builders

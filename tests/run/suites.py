@@ -87,6 +87,7 @@ SUITES: tuple[Suite, ...] = (
         name="unit",
         paths=(
             "tests/core",
+            "tests/pki",
             *TOP_LEVEL_TESTS,
             *(path for path in DATA_LAYERS if path not in POSTGRES_ONLY),
         ),

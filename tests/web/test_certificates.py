@@ -8,7 +8,7 @@ from django.contrib.sessions.models import Session
 from django.utils import timezone
 
 from clusters.core.auth.state import AuthState
-from clusters.core.tls.state import INITIAL_TLS
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.models import AuthObservation, ClientCertificate, Restriction, TlsDelivery
 from clusters.models.authorities import create_authority
 from clusters.pki.inspection import describe

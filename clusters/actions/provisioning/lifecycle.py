@@ -5,10 +5,10 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 
-from clusters.actions.backups.restored_keys import restore_authorities
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.cancellation import request_cancellation
 from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.provisioning.restored_keys import restore_authorities
 from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import (
     Actor,

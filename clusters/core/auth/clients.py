@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from clusters.core.auth.state import AuthState
 from clusters.core.errors import Problem
 from clusters.core.text import Text, say
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 
 _MAX_LISTED = 20
 

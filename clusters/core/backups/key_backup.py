@@ -12,7 +12,7 @@ from datetime import datetime
 from itertools import chain
 from typing import Any, Self
 
-from clusters.core.tls.state import TlsMode, TlsState
+from clusters.core.tls_state import TlsMode, TlsState
 
 FORMAT = 1
 _SERIAL = re.compile(r"[0-9a-f]{1,40}")

@@ -20,7 +20,7 @@ from clusters.core.spec import (
     Role,
 )
 from clusters.core.tls.files import tls_flags
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 
 _ZAP_IS_DEFAULT = Version(3, 5, 0)
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from clusters.core.etcd.option_values import parse_flag_value
 from clusters.core.etcd.options import OPTIONS
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

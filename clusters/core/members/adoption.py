@@ -29,7 +29,7 @@ from clusters.core.spec import (
     OldData,
     Role,
 )
-from clusters.core.tls.state import NO_TLS, TlsMode, TlsState
+from clusters.core.tls_state import NO_TLS, TlsMode, TlsState
 
 # Days for which unused volumes are retained after an adoption.
 UNUSED_VOLUME_DAYS = 7

@@ -19,7 +19,7 @@ from clusters.core.members.moves import (
 from clusters.core.members.validation import joining_problems
 from clusters.core.spec import BootstrapMode, MemberSpec, Role
 from clusters.core.text import Text, say
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 
 LOWERS_TOLERANCE = "lowers_tolerance"
 

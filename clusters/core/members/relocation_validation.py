@@ -19,7 +19,7 @@ from clusters.core.members.relocation import (
 )
 from clusters.core.spec import ANY_ADDRESS, LOOPBACK, BootstrapMode, Role
 from clusters.core.text import Text, say
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 
 
 def relocation_problems(relocation: Relocation) -> Iterator[Problem]:

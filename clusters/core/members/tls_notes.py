@@ -12,7 +12,7 @@ from clusters.core.tls.stages import (
     member_states,
     with_cluster_state,
 )
-from clusters.core.tls.state import INITIAL_TLS, NO_TLS, TlsMode
+from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -8,7 +8,7 @@ from clusters.core.etcd.topology import MAX_SIZE
 from clusters.core.plan import Step, StepKind
 from clusters.core.spec import ClusterSpec, MemberSpec, OldData, Role
 from clusters.core.tls.stages import with_cluster_state, with_member_state
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 
 _RETURNS_MEMBER_FIELDS = {
     StepKind.JOIN_CLUSTER,

@@ -18,7 +18,7 @@ from clusters.core.plan.order import in_sequence
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, say
 from clusters.core.tls.stages import with_cluster_state
-from clusters.core.tls.state import TlsMode, TlsState
+from clusters.core.tls_state import TlsMode, TlsState
 
 
 def with_tls_rounds(spec: ClusterSpec, request: Mapping[str, Any]) -> ClusterSpec:

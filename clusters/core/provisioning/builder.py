@@ -42,7 +42,7 @@ from clusters.core.spec import (
 )
 from clusters.core.text import say
 from clusters.core.tls.extra_names import normalize_server_names
-from clusters.core.tls.state import INITIAL_TLS, NO_TLS
+from clusters.core.tls_state import INITIAL_TLS, NO_TLS
 
 EMPTY_REQUEST = ClusterRequest(name="")
 

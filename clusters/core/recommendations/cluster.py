@@ -5,6 +5,7 @@ A recommendation never promises something that the panel does not do.
 
 from dataclasses import replace
 
+from clusters.core.health import lost_keys
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.lost_data import DATA_REMOVED
@@ -22,7 +23,6 @@ from clusters.core.recommendations.members import (
     recommend_snapshot,
 )
 from clusters.core.text import Text, say
-from clusters.core.tls import lost_keys
 
 
 def recommend_action(situation: ClusterSituation) -> RecommendedAction | None:

@@ -1,7 +1,7 @@
 """The TLS files of a member, and the flags that name them."""
 
 from clusters.core.etcd.releases import Version
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 
 # A certificate and its key share a file, so that they are replaced together.
 SERVER_FILE = "server.pem"

@@ -7,7 +7,7 @@ from clusters.core.etcd.releases import Version
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import Text, say
 from clusters.core.tls.stages import Stage, available_stages, member_states
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 
 # Older releases have a race between their http and https servers on one port, after
 # which http may not work until the next restart (etcd pull request 15517).

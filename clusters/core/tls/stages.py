@@ -7,7 +7,7 @@ from dataclasses import replace
 from enum import StrEnum
 
 from clusters.core.spec import ClusterSpec
-from clusters.core.tls.state import NO_TLS, TlsMode, TlsState
+from clusters.core.tls_state import NO_TLS, TlsMode, TlsState
 
 
 class Stage(StrEnum):

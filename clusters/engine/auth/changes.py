@@ -19,7 +19,7 @@ from clusters.core.errors import (
 )
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import say
-from clusters.core.tls.state import TlsMode, TlsState
+from clusters.core.tls_state import TlsMode, TlsState
 from clusters.engine.auth.members import connect_to_serving_member
 from clusters.etcd.auth_store import AuthStore
 from clusters.models import AuthEvent, AuthObservation, Cluster, LoginTrial

@@ -59,7 +59,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine import wiring
-from clusters.engine.health import outdated_definition, results
+from clusters.engine.health import lost_keys, outdated_definition, results
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
 from clusters.engine.health.divergence import find_divergent_members
 from clusters.engine.health.host_check import observe_host as observe_host  # noqa: PLC0414 (re-exported)
@@ -77,7 +77,6 @@ from clusters.engine.hosts import inspection
 from clusters.engine.hosts.volume_data import has_formed, inspect_volume_data
 from clusters.engine.job import Backends
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
-from clusters.engine.tls import lost_keys
 from clusters.etcd.connection import Connection
 from clusters.models import Cluster, Member, Observation, Operation
 from clusters.models.credentials import LoginLostError

@@ -8,6 +8,7 @@ from django.db.models.functions import Now
 
 from clusters.core.plan import PLAN_VERSION
 from clusters.engine import routing, shutdown, wiring
+from clusters.engine.health import lost_keys
 from clusters.engine.health.outdated_definition import DefinitionGuard, OutdatedError
 from clusters.engine.hosts import ownership
 from clusters.engine.lease import LeaseLostError
@@ -18,7 +19,6 @@ from clusters.engine.operations import transitions
 from clusters.engine.operations.journal import Journal
 from clusters.engine.operations.planning import freeze_plan
 from clusters.engine.operations.step_runner import StepRunner
-from clusters.engine.tls import lost_keys
 from clusters.models import Operation
 from clusters.models.operation import ACTIVE_STATES, OperationState
 

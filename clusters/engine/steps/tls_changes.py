@@ -10,7 +10,7 @@ from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.text import Text, say
 from clusters.core.tls.files import PEER_FILE, SERVER_FILE
 from clusters.core.tls.stages import next_state, with_member_state
-from clusters.core.tls.state import NO_TLS, TlsMode, TlsState
+from clusters.core.tls_state import NO_TLS, TlsMode, TlsState
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler

@@ -22,7 +22,7 @@ from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.tls.files import CLIENT_CA_FILE, PEER_CA_FILE, SERVER_FILE
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.engine import routing, wiring
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health.threads import network_call

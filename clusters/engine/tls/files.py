@@ -12,7 +12,7 @@ from django.db.models.functions import Coalesce, Now
 
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.tls.files import SERVER_FILE
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.drivers.base import Driver
 from clusters.models import Member, TlsDelivery
 from clusters.models.member_files import member_files

@@ -16,7 +16,7 @@ from clusters.core.tls.client_certificates import DEFAULT_DAYS
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import require_absent, write_private_files
 from clusters.models.operation import Via
-from clusters.queries.tls.client_bundle import BUNDLE_FILES, client_bundle
+from clusters.queries.clusters.client_bundle import BUNDLE_FILES, client_bundle
 from clusters.queries.tls.client_certificates import IssuedCertificate, bundle_name
 
 

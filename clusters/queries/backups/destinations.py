@@ -8,7 +8,7 @@ from django.db.models import Count, Q, Sum
 
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate_stored

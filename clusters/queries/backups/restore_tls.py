@@ -12,7 +12,7 @@ from django.utils import timezone
 from clusters.core.backups.key_backup import KeyBackup
 from clusters.core.request import ClusterRequest
 from clusters.core.text import Text, say
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.models import CertificateAuthority, Cluster, KeyCopy, Snapshot
 from clusters.models.authorities import TlsKeysLostError
 

@@ -11,7 +11,7 @@ from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, Snapshot
 from clusters.models.auth import AuthObservation
 from clusters.queries.cluster_rows import observed_facts

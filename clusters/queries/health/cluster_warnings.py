@@ -18,9 +18,9 @@ from clusters.core.members.tls_notes import describe_unfinished
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, Installation, Operation, Place, Snapshot
 from clusters.models.folder_identity import ForeignFolderError
+from clusters.queries.health.certificate_warnings import certificate_warnings
 from clusters.queries.health.superseded import superseded_warnings
 from clusters.queries.texts import translate
-from clusters.queries.tls.warnings import certificate_warnings
 
 # A scheduled snapshot waits for a running operation, and takes time itself.
 BACKUP_GRACE = timedelta(hours=1)

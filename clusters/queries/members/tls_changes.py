@@ -23,7 +23,7 @@ from clusters.core.tls.stages import (
     incoming_generation,
     plan_rounds,
 )
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.authorities import TlsKeysLostError, decrypt_keys
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest

@@ -14,7 +14,7 @@ from clusters.core.auth.permissions import Access, Permission, build_permission
 from clusters.core.auth.state import ROOT
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
-from clusters.core.tls.state import TlsMode
+from clusters.core.tls_state import TlsMode
 from clusters.queries.authentication import cluster_clients
 from clusters.web.auth.state import ShownState
 

@@ -24,8 +24,8 @@ from clusters.core.quantities import DAY, parse_duration
 from clusters.core.tls.client_certificates import DEFAULT_DAYS, MAX_DAYS
 from clusters.core.tls.client_files import CA_FILE
 from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.clusters.client_bundle import client_bundle
 from clusters.queries.texts import translate
-from clusters.queries.tls.client_bundle import client_bundle
 from clusters.queries.tls.client_certificates import (
     CertificateStatus,
     bundle_name,

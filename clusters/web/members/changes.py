@@ -19,7 +19,7 @@ from clusters import queries
 from clusters.actions.members.declared import ActionCall, ActionPlan
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.etcd.topology import SIZES
-from clusters.core.hosts.keys import extract_certificates
+from clusters.core.keys import extract_certificates
 from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind

@@ -23,12 +23,12 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.etcd.topology import MAX_SIZE, SIZES
-from clusters.core.hosts.keys import extract_certificates
 from clusters.core.hosts.publishing import (
     NO_TLS,
     host_address_problems,
 )
 from clusters.core.hosts.validation import PUBLISHED_BEYOND_LOOPBACK
+from clusters.core.keys import extract_certificates
 from clusters.core.provisioning.fields import CA_FIELDS
 from clusters.core.request import ClusterRequest, StoreRequest
 from clusters.core.text import say

@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from clusters.core.tls import files
-from clusters.core.tls.state import INITIAL_TLS
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.etcd.http import http_get
 from clusters.pki.certificates import generate_key, sign_crl, to_pem
 from clusters.pki.inspection import describe

@@ -25,7 +25,7 @@ from clusters.core.plan.tls import (
 from clusters.core.spec import ClusterSpec, HostKind, MemberSpec, Role
 from clusters.core.tls.stage_validation import mixed_release_problems, stage_problems
 from clusters.core.tls.stages import Stage, available_stages, next_state, plan_rounds
-from clusters.core.tls.state import INITIAL_TLS, NO_TLS, TlsMode
+from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode
 
 NAMES = ("etcd1", "etcd2", "etcd3")
 MIXED = replace(INITIAL_TLS, mode=TlsMode.MIXED)

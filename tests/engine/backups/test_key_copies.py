@@ -19,7 +19,7 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.errors import SpecError
-from clusters.core.tls.state import TlsMode, TlsState
+from clusters.core.tls_state import TlsMode, TlsState
 from clusters.engine import wiring
 from clusters.models import ClientCertificate, Cluster, KeyCopy, Place, Snapshot
 from clusters.models.authorities import create_authority, signing_pair

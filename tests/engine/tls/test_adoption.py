@@ -4,7 +4,7 @@ import pytest
 
 from clusters import actions
 from clusters.core.errors import ConflictError
-from clusters.core.tls.state import INITIAL_TLS, TlsMode, TlsState
+from clusters.core.tls_state import INITIAL_TLS, TlsMode, TlsState
 from clusters.models import Cluster
 from clusters.models.authorities import create_authority
 from tests.engine.conftest import ACTOR

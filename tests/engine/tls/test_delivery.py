@@ -15,7 +15,7 @@ from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
 )
-from clusters.core.tls.state import INITIAL_TLS
+from clusters.core.tls_state import INITIAL_TLS
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import wiring
 from clusters.engine.health import full_check

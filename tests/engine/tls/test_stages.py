@@ -12,7 +12,7 @@ from clusters import actions, queries
 from clusters.core.errors import ConflictError
 from clusters.core.plan import StepKind
 from clusters.core.request import DiscoveryRequest
-from clusters.core.tls.state import INITIAL_TLS, NO_TLS, TlsMode, TlsState
+from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode, TlsState
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch, step_runner
 from clusters.models import (

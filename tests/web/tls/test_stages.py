@@ -7,7 +7,7 @@ import pytest
 from django.core.management import call_command
 from django.utils import timezone
 
-from clusters.core.tls.state import TlsMode, TlsState
+from clusters.core.tls_state import TlsMode, TlsState
 from clusters.models import CertificateAuthority, Cluster, Operation
 from clusters.models.authorities import create_authority
 from clusters.pki.certificates import create_ca

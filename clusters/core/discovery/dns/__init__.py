@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from clusters.core.discovery_config import AddressRecord, SrvRecord
 from clusters.core.spec import CLIENT_PORT, PEER_PORT, ClusterSpec, MemberSpec
 from clusters.core.text import NOTHING, Text, say
-from clusters.core.tls.state import NO_TLS, TlsState
+from clusters.core.tls_state import NO_TLS, TlsState
 
 # RFC 1035 and RFC 1123: at most 63 bytes per label and 253 per name.
 _LABEL = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")

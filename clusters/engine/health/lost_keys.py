@@ -1,8 +1,8 @@
 """Health checks and operations of a cluster whose TLS keys cannot be decrypted."""
 
+from clusters.core.health import lost_keys
 from clusters.core.health.status import MemberStatus
 from clusters.core.outcome import Failed
-from clusters.core.tls import lost_keys
 from clusters.engine.health.results import CheckResult
 from clusters.models import Operation
 from clusters.models.authorities import are_keys_lost

@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from clusters.core.health.reachability import HostWarning
 from clusters.core.text import Text, say, say_count
-from clusters.core.tls.state import TlsState
+from clusters.core.tls_state import TlsState
 from clusters.models import (
     CertificateAuthority,
     ClientCertificate,
