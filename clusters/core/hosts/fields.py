@@ -4,9 +4,10 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
+from clusters.core import keys
 from clusters.core.errors import Problem, SpecError
 from clusters.core.etcd.images import split_reference
-from clusters.core.hosts import addresses, keys
+from clusters.core.hosts import addresses
 from clusters.core.spec import HostKind
 from clusters.core.text import Text, say
 

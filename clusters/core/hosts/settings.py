@@ -5,8 +5,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from clusters.core import keys
 from clusters.core.errors import Problem, SpecError
-from clusters.core.hosts import addresses, keys
+from clusters.core.hosts import addresses
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.addresses import Server, Transport
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS, parse_fields, trim
