@@ -8,7 +8,6 @@ from django.db import transaction
 from django.db.models import QuerySet
 from django.utils import timezone
 
-from clusters.core.backups.key_backup import AuthorityKeys, CertificateRecord, KeyBackup
 from clusters.core.tls_state import TlsState
 from clusters.models.authorities import TlsKeysLostError, decrypt_keys
 from clusters.models.certificate import CertificateAuthority, ClientCertificate
@@ -16,6 +15,7 @@ from clusters.models.cluster import Cluster
 from clusters.models.destination import Place
 from clusters.models.encryption import encrypt_fields
 from clusters.models.key_copy import KeyCopy
+from clusters.pki.key_backup import AuthorityKeys, CertificateRecord, KeyBackup
 
 
 def current_backups(clusters: QuerySet[Cluster]) -> Iterator[KeyBackup]:

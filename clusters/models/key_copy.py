@@ -4,9 +4,9 @@ from typing import ClassVar
 
 from django.db import models
 
-from clusters.core.backups.key_backup import KeyBackup
 from clusters.models.authorities import decrypt_keys
 from clusters.models.destination import Place
+from clusters.pki.key_backup import KeyBackup
 
 
 class KeyCopy(models.Model):

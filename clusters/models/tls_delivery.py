@@ -48,8 +48,8 @@ class TlsDelivery(models.Model):
     def mark_pending(cls, member_ids: Iterable[int], **fields: Any) -> None:
         """Record that these members may lack the current files, and make them due."""
         ids = sorted(member_ids)
-        missing = [cls(member_id=pk, due_at=Now()) for pk in ids]
-        cls.objects.bulk_create(missing, ignore_conflicts=True)
+        missing = [TlsDelivery(member_id=pk, due_at=Now()) for pk in ids]
+        TlsDelivery.objects.bulk_create(missing, ignore_conflicts=True)
         cls.objects.filter(member__in=ids).update(
             version=F("version") + 1,
             pending_since=Coalesce("pending_since", Now()),

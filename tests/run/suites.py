@@ -36,10 +36,11 @@ def _test_files(pattern: str) -> tuple[str, ...]:
 # The scenarios are split up, so that no single suite dominates the run time.
 BACKUP_SCENARIOS = _test_files("tests/scenarios/backups/test_*.py")
 MACHINE_SCENARIOS = _test_files("tests/scenarios/machines/test_*.py")
+TLS_SCENARIOS = _test_files("tests/scenarios/tls/test_*.py")
 LIFECYCLE_SCENARIOS = tuple(
     file
     for file in _test_files("tests/scenarios/**/test_*.py")
-    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS
+    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS + TLS_SCENARIOS
 )
 ENGINE = tuple(
     file
@@ -110,6 +111,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
     Suite(name="scenarios-backups", paths=BACKUP_SCENARIOS),
     Suite(name="drivers", paths=("tests/drivers", "tests/etcd", "tests/backups")),
+    Suite(name="scenarios-tls", paths=TLS_SCENARIOS),
     Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
     Suite(name="browser", paths=("tests/browser",)),
     Suite(name="sequences", paths=("tests/sequences",)),

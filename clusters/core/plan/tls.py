@@ -52,7 +52,8 @@ def tls_rollback_target(
 
 
 def plan_tls_rollback(spec: ClusterSpec, observed: ObservedCluster) -> Plan:
-    cause, steps = say("rolling back the change"), []
+    cause = say("rolling back the change")
+    steps: list[Step] = []
     for member in spec.about:
         exists = _has_instance(spec, member, observed)
         steps += _member_steps(spec, member, spec.tls, cause, exists=exists)

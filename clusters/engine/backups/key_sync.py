@@ -6,9 +6,9 @@ from datetime import datetime, timedelta
 from django.db.models import QuerySet
 
 from clusters.backups.destination import SnapshotDestination
-from clusters.core.backups.key_backup import KeyBackup
 from clusters.models import Cluster, Installation, KeyCopy, Place, Snapshot
 from clusters.models.key_backups import outdated_backups, queue_key_copies, store_copy
+from clusters.pki.key_backup import KeyBackup
 
 log = logging.getLogger(__name__)
 

@@ -9,12 +9,12 @@ from typing import Any
 from django.db.models import Q
 from django.utils import timezone
 
-from clusters.core.backups.key_backup import KeyBackup
 from clusters.core.request import ClusterRequest
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsState
 from clusters.models import CertificateAuthority, Cluster, KeyCopy, Snapshot
 from clusters.models.authorities import TlsKeysLostError
+from clusters.pki.key_backup import KeyBackup
 
 
 class RestoredCas(StrEnum):

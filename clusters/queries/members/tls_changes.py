@@ -57,7 +57,7 @@ def build_stage_request(
 ) -> tuple[tuple[MemberSpec, ...], Mapping[str, Any]]:
     """Return no new members, and a request with the members and their states."""
     members = get_rollout_order(context.spec, context.observed)
-    if context.change_request.kind == Stage.REPLACE_CA:
+    if Stage(context.change_request.kind) == Stage.REPLACE_CA:
         members = _restartable_members(context)
     request = {"members": members, "tls_then": [s.as_json() for s in _rounds(context)]}
     digest = context.change_request.ca_digest
@@ -115,8 +115,9 @@ def _supplied_ca_problems(
 ) -> Iterator[Problem]:
     if not request.ca_digest:
         return
-    is_chosen = request.kind != Stage.REPLACE_CA and incoming_generation(spec)
-    if request.kind not in FIRST_STAGES or is_chosen:
+    stage = Stage(request.kind)
+    is_chosen = stage != Stage.REPLACE_CA and incoming_generation(spec)
+    if stage not in FIRST_STAGES or is_chosen:
         text = say("The new CA was chosen when the first stage began. Omit it here.")
         yield Problem(field="ca_certificate", code="ca_already_chosen", text=text)
         return
@@ -141,7 +142,7 @@ def _signs_current_ca(spec: ClusterSpec, chain: str) -> bool:
 
 
 def _rolling_problems(context: ChangeContext) -> Iterator[Problem]:
-    spec, stage = context.spec, context.change_request.kind
+    spec, stage = context.spec, Stage(context.change_request.kind)
     is_undo = stage == Stage.UNDO_ROTATION
     needed = {spec.tls.issuer} if is_undo else generations_in_use(spec)
     reasons = (unusable_ca_reason(spec.name, number) for number in needed)
@@ -197,7 +198,7 @@ def _at_once_problems(context: ChangeContext) -> Iterator[Problem]:
 
 
 def _client_warnings(context: ChangeContext) -> Iterator[Problem]:
-    if context.change_request.kind == Stage.FINISH_TLS:
+    if Stage(context.change_request.kind) == Stage.FINISH_TLS:
         text = say("Clients that still use http will be refused.")
         yield Problem(field="tls", code="closes_http", text=text, can_accept=True)
     dropped = ClientCertificate.objects.filter(

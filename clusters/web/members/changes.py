@@ -160,7 +160,7 @@ def _field(call: ActionCall, argument: Argument, plan: ActionPlan) -> ActionFiel
     value = call.values[argument.name]
     value = not value if argument.is_negated else value
     if argument.is_pem:
-        value = extract_certificates(value)  # a key is never sent back
+        value = extract_certificates(str(value or ""))  # a key is never sent back
     # Hide the option to skip the snapshot if the plan takes none.
     has_nothing_to_skip = (
         argument.name == "snapshot" and not value and not _takes_snapshot(plan)
