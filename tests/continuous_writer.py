@@ -14,6 +14,8 @@ from clusters.etcd.compat import etcdrpc, grpc, open_client
 PAUSE = 0.02
 ANSWER_SECONDS = 1.0
 LOGIN_SECONDS = 10.0
+# New connections show that handshakes work, but one for each write takes a core.
+WRITES_PER_CONNECTION = 10
 
 Metadata = tuple[tuple[str, str], ...]
 
@@ -36,6 +38,7 @@ class ContinuousWriter:
         self.longest = 0.0
         self.last_error = ""
         self._tokens: dict[tuple[str, EtcdLogin | None], Metadata] = {}
+        self._clients: dict[tuple[str, Trust | None], Any] = {}
         self._switching = threading.Lock()
 
     def switch(
@@ -78,6 +81,13 @@ class ContinuousWriter:
             if self._put(f"key-{number}"):
                 now = time.monotonic()
                 self.longest, last = max(self.longest, now - last), now
+            if number % WRITES_PER_CONNECTION == 0:
+                self._disconnect()
+        self._disconnect()
+
+    def _disconnect(self) -> None:
+        while self._clients:
+            self._clients.popitem()[1].close()
 
     def _put(self, key: str) -> bool:
         """Return whether any member acknowledged the write."""
@@ -85,16 +95,17 @@ class ContinuousWriter:
             endpoints, trust, login = tuple(self.endpoints), self.trust, self.login
         request = etcdrpc.PutRequest(key=key.encode(), value=b"1")
         for endpoint in endpoints:
-            client = _open(endpoint, ANSWER_SECONDS, trust)
+            client = self._clients.pop((endpoint, trust), None)
+            client = client or _open(endpoint, ANSWER_SECONDS, trust)
             try:
                 token = self._token(client, endpoint, login)
                 client.kvstub.Put(request, timeout=ANSWER_SECONDS, metadata=token)
             except grpc.RpcError as error:
                 self.last_error = f"{endpoint}: {error.details()}"
                 self._tokens.pop((endpoint, login), None)
-                continue
-            finally:
                 client.close()
+                continue
+            self._clients[endpoint, trust] = client
             self.kept.append(key)
             return True
         return False

@@ -11,9 +11,11 @@ from clusters.actions.accounts.users import (
     delete_user,
     password_link,
 )
+from clusters.actions.authentication import change_auth, read_auth
 from clusters.actions.backups.destinations import (
     add_destination,
     approve_destination,
+    authorize_key_approval,
     change_key,
     check_destination,
     fetch_snapshot,
@@ -72,6 +74,11 @@ from clusters.actions.provisioning.preflight import start_check
 from clusters.actions.retry import retry_operation
 from clusters.actions.secret_key import rotate_secret_key
 from clusters.actions.submission import Actor
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
+)
+from clusters.actions.tls.key_export import export_keys
 from clusters.compat.keywords import accept_released_keywords
 
 __all__ = [
@@ -87,7 +94,9 @@ __all__ = [
     "adopt_snapshot_folder",
     "approve_destination",
     "authorize_host_changes",
+    "authorize_key_approval",
     "cancel_operation",
+    "change_auth",
     "change_cluster",
     "change_host",
     "change_key",
@@ -110,9 +119,11 @@ __all__ = [
     "dismiss_failure",
     "dismiss_failures",
     "drain_host",
+    "export_keys",
     "fetch_snapshot",
     "forget_login",
     "import_cluster",
+    "issue_certificate",
     "look_at_place",
     "look_at_store",
     "new_api_token",
@@ -122,6 +133,7 @@ __all__ = [
     "pause_operation",
     "pin_snapshot",
     "prove_snapshot",
+    "read_auth",
     "reconcile_once",
     "recover_cluster",
     "remove_destination",
@@ -134,6 +146,7 @@ __all__ = [
     "resume_operation",
     "retry_operation",
     "revoke_api_token",
+    "revoke_certificate",
     "roll_back_member",
     "rotate_secret_key",
     "set_hands_off",

@@ -22,7 +22,7 @@ ROOT = Path(actions.__file__).parents[1]
 VIEWER_ACTIONS = {
     *("look_at_place", "look_at_store"),
     *("check_destination", "check_host", "check_store"),
-    *("new_api_token", "revoke_api_token", "start_check"),
+    *("new_api_token", "read_auth", "revoke_api_token", "start_check"),
 }
 # Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}

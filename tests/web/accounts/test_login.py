@@ -23,6 +23,7 @@ def addresses():
         "<str:file>": "compose.yml",
         "<slug:key>": "pnl_0123456789a",
         "<int:user_id>": "1",
+        "<slug:serial>": "1f",
     }
     for pattern in urlpatterns:
         if pattern.name in PUBLIC_VIEWS:
