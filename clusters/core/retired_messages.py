@@ -4,6 +4,19 @@ from clusters.core.text import say
 
 RETIRED = (
     say(
+        "This snapshot has authentication enabled, and the panel has no etcd "
+        "credentials."
+    ),
+    say("Restore it as a new cluster, and log in there."),
+    say(
+        "The panel's etcd credentials do not work for this snapshot, which contains "
+        "the users and passwords from when it was taken."
+    ),
+    say(
+        "Verify a newer snapshot. To verify this one, first set the credentials that "
+        "were valid then."
+    ),
+    say(
         "Otherwise save a snapshot of a serving member ({command}) and restore it as "
         "a new cluster."
     ),

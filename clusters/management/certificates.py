@@ -52,10 +52,14 @@ def resolve_serial(cluster: str, reference: str) -> str:
             "Several valid certificates are named {name}. Give a serial number: "
             "{serials}",
             name=reference,
-            serials=", ".join(row.serial for row in valid),
+            serials=", ".join(map(_describe, valid)),
         )
         raise SpecError([Problem(field="certificate", code="ambiguous", text=text)])
     return next((row.serial for row in valid or named), reference)
+
+
+def _describe(row: CertificateRow) -> str:
+    return f"{row.serial} (CA {row.generation}, {row.created_at:%Y-%m-%d %H:%M})"
 
 
 def certificate_table(rows: Sequence[CertificateRow]) -> list[str]:
@@ -69,12 +73,14 @@ def certificate_table(rows: Sequence[CertificateRow]) -> list[str]:
         (
             f"{row.name} ({_('gateway')})" if row.for_gateway else row.name,
             statuses[row.status],
+            str(row.generation),
             f"{row.expires_at:%Y-%m-%d}",
             row.serial,
         )
         for row in rows
     ]
-    return format_table([(_("NAME"), _("STATUS"), _("EXPIRES"), _("SERIAL")), *lines])
+    headings = (_("NAME"), _("STATUS"), "CA", _("EXPIRES"), _("SERIAL"))
+    return format_table([headings, *lines])
 
 
 def pending_lines(cluster: str) -> list[str]:

@@ -31,6 +31,9 @@ def parse_supplied_ca(certificates: str, key: str, now: datetime) -> KeyPair:
     if not certificates.strip():
         text = say("Give the CA's certificate and its issuers along with the key.")
         raise _error("ca_certificate_missing", text)
+    if "PRIVATE KEY" in certificates and "BEGIN CERTIFICATE" not in certificates:
+        text = say("This is a private key, not a certificate. Are the two swapped?")
+        raise _error("certificate_invalid", text)
     pem = parse_certificates(certificates, CERTIFICATE_FIELD)
     if not key.strip():
         text = say("Give the CA's private key: the panel signs certificates with it.")

@@ -60,7 +60,7 @@ def test_a_name_revokes_a_certificate_only_if_it_is_unambiguous(manage):
 
     refused = manage("revoke_certificate", "a", "app")
     assert refused.code == 2
-    assert second["serial"] in refused.err
+    assert f"{second['serial']} (CA 1, " in refused.err
 
     assert "not reached etcd1" in manage("revoke_certificate", "a", first["serial"]).out
     listed = manage("list_certificates", "a", "--json").json()

@@ -18,6 +18,7 @@ class AuthorityAnswer(Answer):
     is_issuer = BooleanField(help_text="True if it signs the members' certificates.")
     is_supplied = BooleanField(help_text="True if a user supplied the client CA.")
     is_expired = BooleanField()
+    common_name = CharField()
     fingerprint = CharField(help_text="SHA-256 of the client CA, hexadecimal.")
     expires_at = DateTimeField()
 

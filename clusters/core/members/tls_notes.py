@@ -1,7 +1,7 @@
 """What clients must do before and after a stage of enabling TLS or of a rotation."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from clusters.core.plan.endpoints import EndpointChange
 from clusters.core.spec import BootstrapMode, ClusterSpec
@@ -42,6 +42,14 @@ _INTERRUPTED = UnfinishedChange(
     label=say("TLS change interrupted"),
     what=say("A stage of enabling TLS or of a CA rotation is only partly applied."),
     do=say("Run the stage again, from the Security tab or with the same command."),
+)
+_HALF_FINISHED = replace(
+    _INTERRUPTED,
+    what=say(
+        "Members already present certificates of the new CA. Clients that have only "
+        "the old ca.crt cannot connect."
+    ),
+    do=say("Give those clients the current ca.crt, then finish the rotation."),
 )
 
 _NOTES: Mapping[Stage, tuple[Text, ...]] = {
@@ -128,6 +136,12 @@ def describe_unfinished(spec: ClusterSpec) -> UnfinishedChange | None:
         return None
     is_rotation = spec.tls.mode == TlsMode.ON
     states = member_states(spec) | {spec.tls}
-    if len(states) > 1 or (is_rotation and spec.tls.issuer == max(spec.tls.trusted)):
+    if (
+        is_rotation
+        and spec.tls.is_rotating
+        and spec.tls.issuer == max(spec.tls.trusted)
+    ):
+        return _HALF_FINISHED
+    if len(states) > 1:
         return _INTERRUPTED
     return _ROTATING if is_rotation else _MIXED

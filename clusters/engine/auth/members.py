@@ -8,6 +8,8 @@ from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.authentication import get_auth_error, no_quorum_auth_error
 from clusters.etcd.connection import Connection
+from clusters.models import Cluster
+from clusters.models.authorities import TlsKeysLostError, are_keys_lost
 
 # The second probe allows for a busy machine, an election or a slow login.
 _PROBE_SECONDS = (PROBE_TIMEOUT, 3 * PROBE_TIMEOUT)
@@ -20,6 +22,8 @@ def connect_to_serving_member(
 
     With `as_panel`, the member must also admit the panel.
     """
+    if are_keys_lost(Cluster.objects.get(name=spec.name)):
+        raise TlsKeysLostError
     backends = wiring.build_backends(spec)
     error: BackendError = _no_member_error(spec)
     for seconds in _PROBE_SECONDS:

@@ -357,6 +357,7 @@ def _build_rollback_entry(
 def _plan_rollback(operation: Operation, to: EndState) -> RollbackPlan:
     rules = operation.rules.rollback
     if rules and operation.cluster is not None:
+        operation.cluster.refresh_from_db()  # steps may have changed it since the claim
         current, planned = operation.cluster.to_spec(), get_planned_spec(operation)
         backends = wiring.build_backends(current)
         if is_upgrade_irreversible(current, planned, backends):

@@ -32,7 +32,7 @@ class Command(OperationStartCommand):
         parser.add_argument(
             "--snapshot",
             action="store_true",
-            help=_("take a final snapshot first"),
+            help=_("take a final snapshot first; it lacks any writes that follow"),
         )
         parser.add_argument(
             "--skip-unreachable",

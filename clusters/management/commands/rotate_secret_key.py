@@ -31,6 +31,6 @@ class Command(PanelCommand):
         for row in report.unreadable:
             self.print_error(_("No known key decrypts this; left as it is: %s") % row)
         self.print_line(
-            _("Back up the new key. Restart any process that has the old one.")
+            _("Back up the new secret key, then start or restart the panel.")
         )
         return code

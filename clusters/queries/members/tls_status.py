@@ -12,12 +12,16 @@ from clusters.queries.texts import translate
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TlsStatus:
-    """`stages` can be requested now; `reason` says why the usual ones cannot."""
+    """`stages` can be requested now; `reason` says why the usual ones cannot.
+
+    `next_step` says what to do while a change is unfinished.
+    """
 
     mode: str
     is_unfinished: bool
     stages: tuple[str, ...]
     reason: str = ""
+    next_step: tuple[str, ...] = ()
 
 
 def tls_status(name: str) -> TlsStatus:
@@ -28,9 +32,12 @@ def tls_status(name: str) -> TlsStatus:
         stages = (Stage.REPLACE_CA,)
     elif problem := next(stage_problems(spec, stages[0]), None):
         stages, reason = stages[1:], problem.text
+    unfinished = describe_unfinished(spec)
+    next_step = (unfinished.what, unfinished.do) if unfinished else ()
     return TlsStatus(
         mode=spec.tls.mode.value,
-        is_unfinished=describe_unfinished(spec) is not None,
+        is_unfinished=unfinished is not None,
+        next_step=tuple(map(translate, next_step)),
         stages=tuple(map(str, stages)),
         reason=translate(reason) if reason else "",
     )

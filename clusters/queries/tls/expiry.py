@@ -34,12 +34,16 @@ _LABELS: dict[DeliveryStatus, Text] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class AuthorityRow:
-    """One generation of CAs that members trust. `fingerprint` is the client CA's."""
+    """One generation of CAs that members trust.
+
+    `common_name` and `fingerprint` are those of the client CA.
+    """
 
     generation: int
     is_issuer: bool
     is_supplied: bool
     is_expired: bool
+    common_name: str
     fingerprint: str
     expires_at: datetime
 
@@ -101,12 +105,14 @@ def certificate_expiry(name: str) -> CertificateExpiry:
 def _authority_row(row: CertificateAuthority, *, is_issuer: bool) -> AuthorityRow:
     from clusters.pki.inspection import describe
 
+    described = describe(row.client_certificate)
     return AuthorityRow(
         generation=row.generation,
         is_issuer=is_issuer,
         is_supplied=row.is_supplied,
         is_expired=row.expires_at <= timezone.now(),
-        fingerprint=describe(row.client_certificate).fingerprint,
+        common_name=described.common_name,
+        fingerprint=described.fingerprint,
         expires_at=row.expires_at,
     )
 

@@ -49,11 +49,13 @@ def card_context(name: str) -> dict[str, Any]:
     valid = [row for row in rows if row.status == CertificateStatus.VALID]
     invalid = [row for row in rows if row.status != CertificateStatus.VALID]
     has_revoked = any(row.revoked_at for row in invalid)
+    cluster = find_cluster(name)
     return {
         "clients": {
             "rows": valid + invalid[:_MAX_INVALID_ROWS],
             "omitted": len(invalid[_MAX_INVALID_ROWS:]),
-            "pending": pending_members(find_cluster(name)) if has_revoked else (),
+            "pending": pending_members(cluster) if has_revoked else (),
+            "newest_generation": max(cluster.tls.get("trusted", ()), default=0),
             **_LIFETIMES,
         }
     }

@@ -46,7 +46,8 @@ REFUSED = {
         "srv_needs_tls",
         (
             "etcd 3.4 supports DNS SRV only with TLS: it stops if there are no "
-            "_etcd-server-ssl records. Choose etcd 3.5 or newer, or another mode."
+            "_etcd-server-ssl records. Turn on TLS, or choose etcd 3.5 or newer or "
+            "another mode."
         ),
     ),
 }

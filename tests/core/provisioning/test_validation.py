@@ -183,7 +183,8 @@ BAD = {
         {"bind_address": "0.0.0.0"},
         "bind_address: published_beyond_loopback",
         "Anyone who can reach 0.0.0.0 can read and write every key: there is no TLS "
-        "and no authentication. Use 127.0.0.1, or accept “published_beyond_loopback”.",
+        "and no authentication. Turn on TLS, use 127.0.0.1, or accept "
+        "“published_beyond_loopback”.",
     ),
     "a port on another cluster": bad(
         {"client_ports": (23791, 2001, 2002)},

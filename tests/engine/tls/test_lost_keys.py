@@ -5,6 +5,7 @@ import pytest
 from clusters import actions, queries
 from clusters.core.errors import ConflictError
 from clusters.engine import sweep
+from clusters.engine.auth.members import connect_to_serving_member
 from clusters.engine.tls import delivery
 from clusters.models import Cluster, Operation, authorities
 from clusters.models.operation import OperationKind
@@ -88,3 +89,9 @@ def test_the_cluster_can_be_deleted_but_not_with_a_snapshot(lose_key, finish, de
     assert (done.state, done.code) == ("rejected", "secret_key_lost")
     assert finish(delete()).state == "succeeded"
     assert not Cluster.objects.exists()
+
+
+def test_a_request_for_users_names_the_lost_key(cluster, lose_key):
+    lose_key()
+    with pytest.raises(authorities.TlsKeysLostError):
+        connect_to_serving_member(cluster.to_spec())
