@@ -170,7 +170,16 @@ def test_the_card_says_how_a_container_reaches_the_cluster(visitor, docker):
     card = root.id("connect")
     assert "Also reachable as: http://store:2379" in card.text
     copied = {button["data-copy"] for button in card.all("button", cls="needs-script")}
-    assert copied == {"etcdctl", "endpoints", "inside", "put-get", "urls", "joining"}
+    assert copied == {
+        "etcdctl",
+        "endpoints",
+        "inside",
+        "put-get",
+        "urls",
+        "joining",
+    } | {
+        f"code-{client}" for client in ("curl", "python", "go", "patroni", "kubernetes")
+    }
     assert all(root.id(name) for name in copied)
 
 

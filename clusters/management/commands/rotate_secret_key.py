@@ -30,6 +30,10 @@ class Command(PanelCommand):
         )
         for row in report.unreadable:
             self.print_error(_("No known key decrypts this; left as it is: %s") % row)
+        if report.unreadable:
+            self.print_error(
+                _("Add the previous key to ETCDPANEL_SECRET_KEY_FALLBACKS.")
+            )
         self.print_line(
             _("Back up the new secret key, then start or restart the panel.")
         )
