@@ -26,7 +26,9 @@ def read_auth(actor: Actor, name: str, *, briefly: bool = False) -> AuthState:
     """Return what etcd reports now; ConflictError if it cannot be asked."""
     authorize(actor, AccessLevel.VIEW)
     seconds = BRIEF_WAIT_SECONDS if briefly else MAX_WAIT_SECONDS
-    return _ask(actor, find_cluster(name), AuthChange(kind=ChangeKind.READ), seconds)
+    return _request_from_worker(
+        actor, find_cluster(name), AuthChange(kind=ChangeKind.READ), seconds
+    )
 
 
 def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
@@ -48,13 +50,13 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
         raise ConflictError(text, code="store_needs_anonymous_access")
     if blocking_operation(cluster, change.kind):
         require_idle(name)
-    state = _ask(actor, cluster, change, MAX_WAIT_SECONDS)
+    state = _request_from_worker(actor, cluster, change, MAX_WAIT_SECONDS)
     if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:
         refresh_observation(name)  # for the status and the snippets on the next page
     return state
 
 
-def _ask(
+def _request_from_worker(
     actor: Actor, cluster: Cluster, change: AuthChange, seconds: float
 ) -> AuthState:
     request = LoginTrial(

@@ -4,7 +4,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.labels import object_labels
 from clusters.core.observed import HostFacts, MemberReport, ObservedObject
 from clusters.core.plan import Step
@@ -38,7 +37,6 @@ class Backends:
     repositories: Mapping[str, str]
     bootstrap_limit: timedelta
     catalog: SnapshotCatalog
-    login: EtcdLogin | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

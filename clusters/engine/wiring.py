@@ -194,7 +194,6 @@ def build_backends(spec: ClusterSpec) -> Backends:
     return Backends(
         drivers=drivers,
         etcd=connect,
-        login=login,
         discovery=_discovery(spec, context.access, drivers),
         discovery_context=context,
         installation=Installation.mark(),

@@ -33,7 +33,7 @@ class _Answer:
     lock: threading.Lock = field(default_factory=threading.Lock)
 
 
-def is_auth_enabled(
+def probe_auth_enabled(
     report: MemberReport, address: str, seconds: float, trust: Trust
 ) -> bool:
     """Return whether authentication is on; the last answer if there is no new one."""

@@ -12,7 +12,7 @@ from clusters.core.etcd.access import Endpoint, MemberAccess, Trust, Tunnel
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, MemberReport
 from clusters.etcd import peers
-from clusters.etcd.auth_detection import is_auth_enabled
+from clusters.etcd.auth_detection import probe_auth_enabled
 from clusters.etcd.auth_store import AuthStore, EtcdAuthStore
 from clusters.etcd.certificates import read_served_certificate, system_roots
 from clusters.etcd.channels import ChannelPool
@@ -130,7 +130,7 @@ class EtcdConnection(Connection):
             return _with_member_list(report, access)
         is_admitted = report.reachable and not report.wants_login
         if trust and trust.cert and is_admitted:
-            is_on = is_auth_enabled(report, address, timeout, trust)
+            is_on = probe_auth_enabled(report, address, timeout, trust)
             return replace(report, wants_login=is_on, is_authenticated=is_on)
         return report
 

@@ -24,7 +24,7 @@ from clusters.core.text import Text, say
 
 
 @dataclass(frozen=True, slots=True)
-class Situation:
+class PlanningContext:
     """What a change is planned against.
 
     `panel_login` is the user to create for the panel when enabling without TLS.
@@ -35,7 +35,7 @@ class Situation:
     panel_login: EtcdLogin | None = None
 
 
-def plan_calls(change: AuthChange, now: Situation) -> tuple[AuthCall, ...]:
+def plan_calls(change: AuthChange, now: PlanningContext) -> tuple[AuthCall, ...]:
     """Return the calls in order; raise PanelError, also for unaccepted warnings."""
     calls = tuple(_PLANNERS[change.kind](change, now))
     found = _warnings(change, now, predict(now.state, *calls))
@@ -45,7 +45,7 @@ def plan_calls(change: AuthChange, now: Situation) -> tuple[AuthCall, ...]:
 
 
 def _warnings(
-    change: AuthChange, now: Situation, after: AuthState
+    change: AuthChange, now: PlanningContext, after: AuthState
 ) -> Iterator[Problem]:
     before, clients = now.state, now.clients
     if after.enabled and not before.enabled:
@@ -60,7 +60,7 @@ def _warnings(
             yield refused_certificates_warning(newly)
 
 
-def _enable(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _enable(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     state = now.state
     if state.enabled:
         return
@@ -85,7 +85,7 @@ def _recreate_admin(state: AuthState, user: str, password: str) -> Iterator[Auth
     yield AuthCall(Method.GRANT_ROLE, user, ROOT)
 
 
-def _admit_certificates(now: Situation) -> Iterator[AuthCall]:
+def _admit_certificates(now: PlanningContext) -> Iterator[AuthCall]:
     state, role = now.state, ALL_KEYS_ROLE
     if not (names := now.clients.without_access(state)):
         return
@@ -106,12 +106,12 @@ def _admit_certificates(now: Situation) -> Iterator[AuthCall]:
         yield AuthCall(Method.GRANT_ROLE, name, role)
 
 
-def _disable(_change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _disable(_change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     if now.state.enabled:
         yield AuthCall(Method.DISABLE)
 
 
-def _add_user(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _add_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     if change.name in now.state.users:
         text = say("The user {name} already exists.", name=change.name)
         raise _invalid("name", "user_exists", text)
@@ -119,7 +119,7 @@ def _add_user(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
     yield from _grant_roles(change, now.state)
 
 
-def _change_user(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _change_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     user, granted = change.name, _roles_of(now.state, change.name)
     if ROOT in change.revoke_roles:
         _refuse_if_needed(user, now.clients)
@@ -143,24 +143,24 @@ def _grant_roles(change: AuthChange, state: AuthState) -> Iterator[AuthCall]:
             yield AuthCall(Method.GRANT_ROLE, change.name, role)
 
 
-def _remove_user(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _remove_user(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     _roles_of(now.state, change.name)
     _refuse_if_needed(change.name, now.clients)
     yield AuthCall(Method.DELETE_USER, change.name)
 
 
-def _add_role(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _add_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     if change.name in now.state.roles:
         text = say("The role {name} already exists.", name=change.name)
         raise _invalid("name", "role_exists", text)
     added = AuthCall(Method.ADD_ROLE, role=change.name)
     yield added
     if change.grant:
-        after = Situation(predict(now.state, added), now.clients)
+        after = PlanningContext(predict(now.state, added), now.clients)
         yield from _change_role(change, after)
 
 
-def _change_role(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _change_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     role = change.name
     _require_ordinary_role(now.state, role)
     held = now.state.roles[role]
@@ -185,7 +185,7 @@ def _change_role(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
         yield AuthCall(Method.REVOKE_PERMISSION, role=role, permission=permission)
 
 
-def _remove_role(change: AuthChange, now: Situation) -> Iterator[AuthCall]:
+def _remove_role(change: AuthChange, now: PlanningContext) -> Iterator[AuthCall]:
     _require_ordinary_role(now.state, change.name)
     yield AuthCall(Method.DELETE_ROLE, role=change.name)
 
@@ -244,7 +244,7 @@ def _invalid(field: str, code: str, text: Text) -> SpecError:
 
 
 _PLANNERS: Mapping[
-    ChangeKind, Callable[[AuthChange, Situation], Iterable[AuthCall]]
+    ChangeKind, Callable[[AuthChange, PlanningContext], Iterable[AuthCall]]
 ] = {
     ChangeKind.ENABLE: _enable,
     ChangeKind.DISABLE: _disable,

@@ -8,7 +8,7 @@ from django.utils import timezone
 from clusters.core.auth.calls import AuthCall, Method, predict
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.core.auth.descriptions import describe_call
-from clusters.core.auth.planning import Situation, plan_calls
+from clusters.core.auth.planning import PlanningContext, plan_calls
 from clusters.core.auth.state import PANEL_USER, AuthState
 from clusters.core.errors import (
     BackendError,
@@ -42,7 +42,7 @@ def answer(request: LoginTrial) -> AuthState:
     # Until TLS is fully on, enabling it can be undone, and the certificate with it.
     has_tls = TlsState.from_json(cluster.tls).mode == TlsMode.ON
     login = _panel_login(cluster) if needs_login and not has_tls else None
-    calls = plan_calls(change, Situation(state, known_clients(cluster), login))
+    calls = plan_calls(change, PlanningContext(state, known_clients(cluster), login))
     if login is not None:
         # Before any call: whenever this worker dies, the panel has the password.
         with transaction.atomic():
