@@ -1,7 +1,7 @@
 """Look up the cluster of a request and reject requests based on stale state."""
 
 from clusters.core.errors import ConflictError, NotFoundError
-from clusters.core.health import lost_keys
+from clusters.core.health import lost_keys, unknown_cas
 from clusters.core.members import outdated
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
@@ -24,15 +24,20 @@ def cluster_not_found_error(name: str) -> NotFoundError:
 
 def require_current_definition(cluster: Cluster, kind: str) -> None:
     """Raise ConflictError if the last check found the definition outdated, or the
-    operation needs TLS keys that are lost.
+    operation needs TLS keys that are lost or unknown.
 
     The worker checks again before it changes anything.
     """
     found = Observation.outdated(cluster)
     if found is not None and found.blocks(kind):
         raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)
-    if lost_keys.needs_keys(kind):
-        require_tls_keys(cluster)
+    if not lost_keys.needs_keys(kind):
+        return
+    require_tls_keys(cluster)
+    if cluster.tls and Observation.has_unknown_cas(cluster):
+        raise ConflictError(
+            unknown_cas.CAUSE, code=unknown_cas.CODE, advice=unknown_cas.ADVICE
+        )
 
 
 def require_tls_keys(cluster: Cluster) -> None:

@@ -12,6 +12,7 @@ from clusters.models.cluster import Cluster, Member, PortLease
 from clusters.models.credential_test import LoginTrial
 from clusters.models.destination import Place, PlaceCopy
 from clusters.models.discovery_token import DiscoveryToken
+from clusters.models.dropped_authority import DroppedAuthority
 from clusters.models.event import Event
 from clusters.models.host import Host
 from clusters.models.installation import Installation
@@ -37,6 +38,7 @@ __all__ = [
     "ClientCertificate",
     "Cluster",
     "DiscoveryToken",
+    "DroppedAuthority",
     "Event",
     "Host",
     "Installation",

@@ -1,6 +1,6 @@
 """Convert a cluster's CAs to a key backup and back, and queue backups for copying."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from datetime import datetime
 
@@ -39,12 +39,15 @@ def current_backups(clusters: QuerySet[Cluster]) -> Iterator[KeyBackup]:
 
 
 def outdated_backups(place: Place, clusters: QuerySet[Cluster]) -> list[KeyBackup]:
-    """Return the current backups that differ from the destination's rows."""
+    """Return the current backups that differ from the destination's own rows."""
     known = dict(place.key_copies.values_list("cluster_uuid", "digest"))
+    foreign = place.key_copies.filter(is_foreign=True)
+    read_only = set(foreign.values_list("cluster_uuid", flat=True))
     return [
         backup
         for backup in current_backups(clusters)
         if known.get(backup.cluster_uuid) != backup.digest()
+        and backup.cluster_uuid not in read_only
     ]
 
 
@@ -94,10 +97,28 @@ def install_backup(cluster: Cluster, backup: KeyBackup) -> None:
             is_supplied=keys.is_supplied,
             expires_at=chain_expiry(keys.client_certificate + keys.peer_certificate),
         )
-        for record in keys.issued:
-            _import_certificate(authority, record)
+        import_records(authority, keys.issued)
     cluster.tls = backup.state.as_json()
     cluster.save(update_fields=["tls"])
+
+
+def import_records(
+    authority: CertificateAuthority, records: Iterable[CertificateRecord]
+) -> bool:
+    """Add the certificates and revocations that it lacks; return whether it revoked."""
+    rows, has_revoked = authority.client_certificates.all(), False
+    known = dict(rows.values_list("serial", "revoked_at"))
+    for record in records:
+        if record.serial not in known:
+            _import_certificate(authority, record)
+            has_revoked |= bool(record.revoked_at)
+        elif record.revoked_at and known[record.serial] is None:
+            rows.filter(serial=record.serial).update(
+                revoked_at=datetime.fromisoformat(record.revoked_at),
+                revoked_by=record.revoked_by,
+            )
+            has_revoked = True
+    return has_revoked
 
 
 def _export_authority(authority: CertificateAuthority) -> AuthorityKeys:
@@ -109,11 +130,11 @@ def _export_authority(authority: CertificateAuthority) -> AuthorityKeys:
         peer_certificate=authority.peer_certificate,
         client_key=keys["client"],
         peer_key=keys["peer"],
-        issued=tuple(map(_export_certificate, authority.client_certificates.all())),
+        issued=tuple(map(export_certificate, authority.client_certificates.all())),
     )
 
 
-def _export_certificate(row: ClientCertificate) -> CertificateRecord:
+def export_certificate(row: ClientCertificate) -> CertificateRecord:
     return CertificateRecord(
         name=row.name,
         for_gateway=row.for_gateway,

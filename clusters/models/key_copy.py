@@ -26,7 +26,7 @@ class KeyCopy(models.Model):
     saved_at = models.DateTimeField()
     # The file has these contents.
     is_written = models.BooleanField(default=False)
-    # Another panel wrote the file; this one only reads it.
+    # Another panel wrote the file, or a later state of this one; it is only read.
     is_foreign = models.BooleanField(default=False)
     # The destination's approval was withdrawn, and the file is to be deleted.
     is_withdrawn = models.BooleanField(default=False)

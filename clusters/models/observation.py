@@ -10,6 +10,7 @@ from django.utils import timezone
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
+from clusters.core.health import unknown_cas
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.outdated import OutdatedDefinition
 from clusters.models.cluster import Cluster, Member
@@ -99,6 +100,12 @@ class Observation(models.Model):
             if row
             else None
         )
+
+    @classmethod
+    def has_unknown_cas(cls, cluster: Cluster) -> bool:
+        """Return whether the last check found members with CAs that the panel lacks."""
+        rows = cls.objects.filter(cluster=cluster)
+        return rows.filter(facts__code=unknown_cas.CODE).exists()
 
     @classmethod
     def keep(cls, status: str, facts: dict[str, Any], **subject: models.Model) -> None:

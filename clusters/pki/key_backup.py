@@ -70,7 +70,8 @@ class AuthorityKeys:
         same = (o for o in others if o.client_certificate == self.client_certificate)
         by_serial: dict[str, CertificateRecord] = {}
         for record in chain(self.issued, *(other.issued for other in same)):
-            if record.revoked_at or record.serial not in by_serial:
+            known = by_serial.get(record.serial)
+            if known is None or (record.revoked_at and not known.revoked_at):
                 by_serial[record.serial] = record
         return replace(self, issued=tuple(by_serial.values()))
 
@@ -90,6 +91,11 @@ class KeyBackup:
         """Return the TLS state of a cluster that is restored with these CAs."""
         trusted = tuple(authority.generation for authority in self.authorities)
         return TlsState(mode=TlsMode.ON, trusted=trusted, issuer=self.issuer)
+
+    @property
+    def peer_cas(self) -> set[str]:
+        """Return the peer CAs, which identify the generations."""
+        return {authority.peer_certificate for authority in self.authorities}
 
     def digest(self) -> str:
         canonical = json.dumps(self.as_json(), sort_keys=True)

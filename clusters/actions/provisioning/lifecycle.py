@@ -40,6 +40,7 @@ from clusters.models import (
 )
 from clusters.models.authorities import create_authority
 from clusters.models.operation import OperationKind
+from clusters.models.unused_authorities import restore_revocations
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.provisioning.names import name_problems
@@ -88,7 +89,7 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
     ca = validate_supplied_ca(request.ca_certificate, request.ca_key, spec)
     cluster = _save_cluster(actor, spec, request)
     if spec.has_certificates:
-        create_authority(cluster, spec.tls.issuer, ca)
+        restore_revocations(create_authority(cluster, spec.tls.issuer, ca))
     if request.keeps_cas:
         restore_authorities(cluster, request)
     operation = start_operation(actor, OperationKind.CREATE, cluster, request.as_json())

@@ -10,7 +10,10 @@ from clusters.core.text import say
 from clusters.core.tls.stages import Stage, generations_in_use, incoming_generation
 from clusters.models import Cluster, Operation
 from clusters.models.authorities import create_authority
-from clusters.models.unused_authorities import delete_unused_authorities
+from clusters.models.unused_authorities import (
+    delete_unused_authorities,
+    restore_revocations,
+)
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.tls_changes import supplied_ca
 
@@ -27,7 +30,8 @@ def create_new_authority(
     needed = {n for state in request.get("tls_then", ()) for n in state["trusted"]}
     for generation in needed - generations_in_use(spec):
         delete_unused_authorities(cluster)
-        create_authority(cluster, generation, supplied_ca(spec, change_request))
+        ca = supplied_ca(spec, change_request)
+        restore_revocations(create_authority(cluster, generation, ca))
 
 
 def require_supplied_ca_stored(operation: Operation) -> None:

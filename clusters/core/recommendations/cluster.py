@@ -5,7 +5,7 @@ A recommendation never promises something that the panel does not do.
 
 from dataclasses import replace
 
-from clusters.core.health import lost_keys
+from clusters.core.health import lost_keys, unknown_cas
 from clusters.core.health.alarms import SPACE_CODES
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.lost_data import DATA_REMOVED
@@ -63,6 +63,10 @@ def _remedy(situation: ClusterSituation) -> RecommendedAction | None:
     if situation.code == lost_keys.CODE:
         return RecommendedAction(
             offer=ActionKind.NOTHING, words=say("Restore the previous secret key")
+        )
+    if situation.code == unknown_cas.CODE:
+        return RecommendedAction(
+            offer=ActionKind.NOTHING, words=say("Restore a newer backup of the panel")
         )
     return (
         _raise_quota(situation)

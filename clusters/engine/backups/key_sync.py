@@ -1,18 +1,46 @@
 """Keep the TLS key files at a destination current, and index those of other panels."""
 
 import logging
+from contextlib import suppress
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
+from django.db import transaction
 from django.db.models import QuerySet
 
 from clusters.backups.destination import SnapshotDestination
-from clusters.models import Cluster, Installation, KeyCopy, Place, Snapshot
-from clusters.models.key_backups import outdated_backups, queue_key_copies, store_copy
+from clusters.models import (
+    CertificateAuthority,
+    Cluster,
+    DroppedAuthority,
+    Installation,
+    KeyCopy,
+    Member,
+    Place,
+    Snapshot,
+    TlsDelivery,
+)
+from clusters.models.authorities import TlsKeysLostError
+from clusters.models.encryption import encrypt_fields
+from clusters.models.key_backups import (
+    import_records,
+    outdated_backups,
+    queue_key_copies,
+    store_copy,
+)
 from clusters.pki.key_backup import KeyBackup
 
 log = logging.getLogger(__name__)
 
 _CLOCK_SKEW = timedelta(minutes=15)
+
+
+class _KeyFile(NamedTuple):
+    """The contents of a key file, and when and by which panel it was saved."""
+
+    backup: KeyBackup
+    saved_at: datetime
+    saved_by: str
 
 
 def has_pending_keys(destination: Place) -> bool:
@@ -21,31 +49,35 @@ def has_pending_keys(destination: Place) -> bool:
         return True
     if not (destination.approved_for_keys and destination.is_encrypted):
         return False
-    return bool(outdated_backups(destination, Cluster.objects.all()))
+    clusters = Cluster.objects.all()
+    return bool(outdated_backups(destination, clusters) or _retired(destination))
 
 
 def index_keys(destination: Place, files: SnapshotDestination) -> None:
-    """Read new or changed key files. This panel's own rows are newer than its files."""
+    """Read new or changed key files."""
     remote, listed = files.key_file_times(), destination.listed_at
     missing = destination.key_copies.exclude(cluster_uuid__in=remote)
     missing.filter(is_foreign=True).delete()
     if not destination.approved_for_keys:
         missing.filter(place__approved_for_keys=False).delete()
     missing.update(is_written=False)
-    known = dict(destination.key_copies.values_list("cluster_uuid", "is_foreign"))
+    known = set(destination.key_copies.values_list("cluster_uuid", flat=True))
     for cluster_uuid, modified in remote.items():
         has_changed = listed is None or modified > listed - _CLOCK_SKEW
-        if cluster_uuid not in known or (known[cluster_uuid] and has_changed):
+        if cluster_uuid not in known or has_changed:
             _read(destination, files, cluster_uuid)
 
 
 def write_keys(destination: Place, files: SnapshotDestination) -> None:
     """Delete the key files that are not wanted, and write those that changed."""
-    for copy in (*_withdrawn(destination), *_unused(destination)):
+    retired = [copy for copy in _retired(destination) if _may_replace(copy, files)]
+    for copy in {*_withdrawn(destination), *_unused(destination), *retired}:
         files.remove_keys(copy.cluster_uuid)
         copy.delete()
     queue_key_copies(Place.objects.filter(pk=destination.pk), Cluster.objects.all())
     for copy in _unwritten(destination):
+        if not _may_replace(copy, files):
+            continue
         origin = {
             "saved_at": copy.saved_at.isoformat(),
             "saved_by": Installation.mark(),
@@ -54,18 +86,71 @@ def write_keys(destination: Place, files: SnapshotDestination) -> None:
         KeyCopy.objects.filter(pk=copy.pk, digest=copy.digest).update(is_written=True)
 
 
+def _may_replace(copy: KeyCopy, files: SnapshotDestination) -> bool:
+    """Take over what the file has and the database lacks, as after its restore.
+
+    Return False if the file has CAs that the panel never had. It is then only read.
+    """
+    found = _load(files, copy.cluster_uuid)
+    if found is None:
+        return True
+    _import_records(found.backup)
+    stored = CertificateAuthority.objects.values_list("peer_certificate", flat=True)
+    known = {*copy.backup.peer_cas, *stored, *DroppedAuthority.retired_peer_cas()}
+    if not found.backup.peer_cas <= known:
+        store_copy(
+            copy.place, found.backup, found.saved_at, is_written=True, is_foreign=True
+        )
+        return False
+    merged = copy.backup.with_records_of([found.backup])
+    unchanged = KeyCopy.objects.filter(pk=copy.pk, digest=copy.digest)
+    copy.encrypted_keys, copy.digest = encrypt_fields(merged.as_json()), merged.digest()
+    unchanged.update(encrypted_keys=copy.encrypted_keys, digest=copy.digest)
+    return True
+
+
+def _import_records(backup: KeyBackup) -> None:
+    """Add certificates and revocations to the clusters that have these client CAs."""
+    for keys in backup.authorities:
+        rows = CertificateAuthority.objects.select_for_update().filter(
+            client_certificate=keys.client_certificate
+        )
+        with transaction.atomic():
+            revoking = [row for row in rows if import_records(row, keys.issued)]
+            members = Member.objects.filter(cluster__authorities__in=revoking)
+            TlsDelivery.mark_pending(members.values_list("pk", flat=True))
+
+
 def _read(destination: Place, files: SnapshotDestination, cluster_uuid: str) -> None:
+    found = _load(files, cluster_uuid)
+    if found is None:
+        log.warning("The TLS keys of %s at %s are damaged.", cluster_uuid, destination)
+        return
+    own = destination.key_copies.filter(cluster_uuid=cluster_uuid, is_foreign=False)
+    if own.exists():  # `write_keys` merges the two
+        own.exclude(digest=found.backup.digest()).update(is_written=False)
+        return
+    is_foreign = found.saved_by != Installation.mark()
+    store_copy(
+        destination,
+        found.backup,
+        found.saved_at,
+        is_written=True,
+        is_foreign=is_foreign,
+    )
+
+
+def _load(files: SnapshotDestination, cluster_uuid: str) -> _KeyFile | None:
+    """Return a key file; None if it is missing or damaged."""
     stored = files.read_keys(cluster_uuid)
     try:
         backup = KeyBackup.from_json(stored)
         saved_at = datetime.fromisoformat(str(stored.get("saved_at")))
     except ValueError:
-        backup = None
-    if backup is None or not (saved_at.tzinfo and _is_usable(backup, cluster_uuid)):
-        log.warning("The TLS keys of %s at %s are damaged.", cluster_uuid, destination)
-        return
-    is_foreign = stored.get("saved_by") != Installation.mark()
-    store_copy(destination, backup, saved_at, is_written=True, is_foreign=is_foreign)
+        return None
+    if not (saved_at.tzinfo and _is_usable(backup, cluster_uuid)):
+        return None
+    return _KeyFile(backup, saved_at, str(stored.get("saved_by")))
 
 
 def _is_usable(backup: KeyBackup, cluster_uuid: str) -> bool:
@@ -91,6 +176,19 @@ def _unwritten(destination: Place) -> QuerySet[KeyCopy]:
 
 def _withdrawn(destination: Place) -> QuerySet[KeyCopy]:
     return destination.key_copies.filter(is_withdrawn=True)
+
+
+def _retired(destination: Place) -> list[KeyCopy]:
+    """Return the copies whose CAs were all replaced, or dropped by an undo."""
+    if not (retired := DroppedAuthority.retired_peer_cas()):
+        return []
+    with_tls = Cluster.objects.filter(authorities__isnull=False)
+    updated = {str(pk) for pk in with_tls.values_list("pk", flat=True)}
+    found = []
+    for copy in _approved(destination).exclude(cluster_uuid__in=updated):
+        with suppress(TlsKeysLostError):
+            found += [copy] if copy.backup.peer_cas <= retired else []
+    return found
 
 
 def _unused(destination: Place) -> list[KeyCopy]:

@@ -59,7 +59,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine import wiring
-from clusters.engine.health import lost_keys, outdated_definition, results
+from clusters.engine.health import lost_keys, outdated_definition, results, unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
 from clusters.engine.health.divergence import find_divergent_members
 from clusters.engine.health.host_check import observe_host as observe_host  # noqa: PLC0414 (re-exported)
@@ -141,6 +141,7 @@ def observe_cluster(
     check = Check(cluster, spec, members, backends.drivers, start)
     result = evaluate(check, observed, probes)
     if spec.has_certificates:
+        result = unknown_cas.explain_refusals(result, spec, probes.reports.values())
         result = lost_keys.explain_refusals(result)
     results.store([result], wait=True)
     return observed

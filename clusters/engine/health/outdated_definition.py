@@ -7,6 +7,7 @@ from django.db import transaction
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex
+from clusters.core.health.lost_keys import needs_keys
 from clusters.core.members.adoption import derive_running_spec, has_left
 from clusters.core.members.outdated import (
     ADVICE,
@@ -21,6 +22,7 @@ from clusters.core.outcome import Failed
 from clusters.core.plan import Step, StepKind
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text
+from clusters.engine.health import unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id
 from clusters.engine.hosts import provenance
 from clusters.engine.hosts.inventory import Inventory
@@ -48,6 +50,14 @@ class OutdatedError(Exception):
     def __init__(self, evidence: tuple[Text, ...] = ()) -> None:
         super().__init__(CODE)
         self.failure = Failed(code=CODE, why=CAUSE, advice=ADVICE, evidence=evidence)
+
+
+class UnknownCasError(OutdatedError):
+    """The definition is outdated only in its CAs."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.failure = unknown_cas.FAILURE
 
 
 class DefinitionGuard:
@@ -78,7 +88,22 @@ class DefinitionGuard:
         inventory = Inventory(cluster, required, limit)
         if self._is_suspect(inventory):
             self._raise_if_outdated(inventory)
+        if not required:
+            self._raise_if_cas_unknown(inventory)
         self._checked.update(inventory.hosts)
+
+    def _raise_if_cas_unknown(self, inventory: Inventory) -> None:
+        operation, spec = self._operation, inventory.spec
+        is_exempt = operation.rules.rolls_back or not needs_keys(operation.kind)
+        if is_exempt or not spec.has_certificates:
+            return
+        running = {
+            observed.member
+            for _, observed in inventory.instances
+            if observed.state == RunState.RUNNING
+        }
+        if unknown_cas.has_unknown_cas(inventory.cluster, spec, running):
+            raise UnknownCasError
 
     def _is_suspect(self, inventory: Inventory) -> bool:
         operation = self._operation

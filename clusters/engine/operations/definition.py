@@ -23,7 +23,10 @@ from clusters.models import (
 )
 from clusters.models.key_backups import queue_key_copies
 from clusters.models.operation import OperationKind
-from clusters.models.unused_authorities import delete_unused_authorities
+from clusters.models.unused_authorities import (
+    delete_unused_authorities,
+    keep_revocations,
+)
 
 # Observations of the old member do not apply to the new one.
 _RESETS_OBSERVATION = {StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}
@@ -64,6 +67,7 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
         clusters = Cluster.objects.filter(operations=operation)
         # Destinations must still get its last revocations.
         queue_key_copies(Place.objects.all(), clusters)
+        keep_revocations(clusters)
         clusters.delete()
     elif record.kind == StepKind.AWAIT_CLIENTS:
         rows = Operation.objects.filter(pk=operation.pk, pause_actor="")

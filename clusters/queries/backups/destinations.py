@@ -67,7 +67,9 @@ def clusters_without_key_copy(name: str = "") -> tuple[str, ...]:
     )
     if not found:
         return ()
-    copies = KeyCopy.objects.filter(place__approved_for_keys=True, is_written=True)
+    copies = KeyCopy.objects.filter(
+        place__approved_for_keys=True, is_written=True, is_foreign=False
+    )
     saved = set(copies.values_list("cluster_uuid", flat=True))
     return tuple(cluster for pk, cluster in found.items() if str(pk) not in saved)
 

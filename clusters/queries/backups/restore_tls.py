@@ -12,9 +12,21 @@ from django.utils import timezone
 from clusters.core.request import ClusterRequest
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsState
-from clusters.models import CertificateAuthority, Cluster, KeyCopy, Snapshot
+from clusters.models import (
+    CertificateAuthority,
+    Cluster,
+    DroppedAuthority,
+    KeyCopy,
+    Snapshot,
+)
 from clusters.models.authorities import TlsKeysLostError
 from clusters.pki.key_backup import KeyBackup
+
+PASSWORD_NEEDED = say(
+    "Authentication is on in this snapshot, and the panel has no password for it. "
+    "Unless you know the password of a user with the role root, restore it with TLS "
+    "(--tls): the panel then needs none."
+)
 
 
 class RestoredCas(StrEnum):
@@ -54,7 +66,7 @@ def default_tls(row: Snapshot, name: str) -> RestoreTls:
         others = (other for _copy, other in _decrypted(copies))
         return _from_backup(copy, backup.with_records_of(others), name)
     if create is None:
-        return _chosen_tls(has_tls=False)
+        return _chosen_tls(row, has_tls=False)
     names = create.get("server_names")
     reason = say("No backup destination has the CA keys of this snapshot's cluster.")
     return _new_cas(reason, map(str, names) if isinstance(names, list) else ())
@@ -68,13 +80,24 @@ def tls_of_request(row: Snapshot, request: ClusterRequest) -> RestoreTls:
         if default.cas == RestoredCas.SAME
         else request.tls == (default.cas == RestoredCas.NEW)
     )
-    return default if is_default else _chosen_tls(has_tls=request.tls)
+    return default if is_default else _chosen_tls(row, has_tls=request.tls)
 
 
-def _chosen_tls(*, has_tls: bool) -> RestoreTls:
+def needs_password(row: Snapshot) -> bool:
+    """Return whether the snapshot has authentication on, and no stored credentials."""
+    if not row.manifest.get("authentication"):
+        return False
+    named = Cluster.objects.filter(name=row.cluster_name).exclude(sealed_login="")
+    return row.cluster_uuid not in map(str, named.values_list("pk", flat=True))
+
+
+def _chosen_tls(row: Snapshot, *, has_tls: bool) -> RestoreTls:
     if has_tls:
         return RestoreTls(cas=RestoredCas.NEW, reason=_new_cas_message())
-    return RestoreTls(cas=RestoredCas.NONE, reason=say("The new cluster has no TLS."))
+    reason = say("The new cluster has no TLS.")
+    if needs_password(row):
+        reason = say("{first} {then}", first=reason, then=PASSWORD_NEEDED)
+    return RestoreTls(cas=RestoredCas.NONE, reason=reason)
 
 
 def _tls_definition(row: Snapshot) -> dict[str, Any] | None:
@@ -94,6 +117,9 @@ def _from_backup(copy: KeyCopy, backup: KeyBackup, name: str) -> RestoreTls:
 
     if user := _cluster_using(backup, other_than=name):
         return _new_cas(_in_use(user), backup.server_names)
+    if backup.peer_cas & DroppedAuthority.retired_peer_cas():
+        cause = say("The original CAs were replaced or dropped after this snapshot.")
+        return _new_cas(cause, backup.server_names)
     issuer = next(k for k in backup.authorities if k.generation == backup.issuer)
     chain = issuer.client_certificate + issuer.peer_certificate
     if chain_expiry(chain) <= timezone.now():
@@ -120,10 +146,9 @@ def _cluster_using(backup: KeyBackup, *, other_than: str) -> str:
     """
     from clusters.pki.supplied import has_same_key
 
-    peer_cas = [keys.peer_certificate for keys in backup.authorities]
     # A supplied client CA may have been given to another cluster since.
     rows = CertificateAuthority.objects.exclude(cluster__name=other_than).filter(
-        Q(peer_certificate__in=peer_cas) | Q(is_supplied=True)
+        Q(peer_certificate__in=backup.peer_cas) | Q(is_supplied=True)
     )
     for name, ca in rows.values_list("cluster__name", "client_certificate"):
         if any(has_same_key(ca, k.client_certificate) for k in backup.authorities):

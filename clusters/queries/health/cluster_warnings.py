@@ -170,10 +170,32 @@ def _storage_problems(clusters: Sequence[Cluster]) -> WarningIterator:
 
 def _destination_problems(clusters: Sequence[Cluster]) -> WarningIterator:
     for destination in Place.objects.all():
+        if destination.approved_for_keys:
+            yield from _newer_key_copies(destination, clusters)
         if destination.code:
             yield from _failing_destination(destination, clusters)
         elif destination.created_at < timezone.now() - COPY_GRACE:
             yield from _overdue_copies(destination, clusters)
+
+
+def _newer_key_copies(
+    destination: Place, clusters: Sequence[Cluster]
+) -> WarningIterator:
+    what = say(
+        "The destination {name} has CA keys of this cluster that the panel lacks, so "
+        "the file is not updated. The panel's database may be older than the last CA "
+        "rotation.",
+        name=destination.name,
+    )
+    foreign = destination.key_copies.filter(is_foreign=True)
+    read_only = set(foreign.values_list("cluster_uuid", flat=True))
+    for cluster in (one for one in clusters if str(one.pk) in read_only):
+        do = say(
+            "Restore a newer backup of the panel. If you have replaced the CAs since, "
+            "delete {uuid}/tls-keys.age at the destination.",
+            uuid=str(cluster.pk),
+        )
+        yield cluster, _warning("key_copy_newer", say("CA keys not saved"), what, do)
 
 
 def _failing_destination(

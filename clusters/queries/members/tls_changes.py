@@ -99,7 +99,7 @@ def _rounds(context: ChangeContext) -> tuple[TlsState, ...]:
     stage, incoming = Stage(request.kind), incoming_generation(spec)
     if stage == Stage.REPLACE_CA:
         # If the old CA expires between the stages, clients keep their new certificates.
-        has_ended = unusable_ca_reason(spec.name, spec.tls.issuer)
+        has_ended = unusable_ca_reason(spec.name, min(generations_in_use(spec)))
         if (
             request.ca_digest
             or not has_ended
@@ -143,8 +143,10 @@ def _signs_current_ca(spec: ClusterSpec, chain: str) -> bool:
 
 def _rolling_problems(context: ChangeContext) -> Iterator[Problem]:
     spec, stage = context.spec, Stage(context.change_request.kind)
-    is_undo = stage == Stage.UNDO_ROTATION
-    needed = {spec.tls.issuer} if is_undo else generations_in_use(spec)
+    # Once all members have the new CAs' certificates, the old CAs sign nothing.
+    has_switched = spec.tls.issuer == incoming_generation(spec)
+    needs_one = has_switched or stage == Stage.UNDO_ROTATION
+    needed = {spec.tls.issuer} if needs_one else generations_in_use(spec)
     reasons = (unusable_ca_reason(spec.name, number) for number in needed)
     if reason := next(filter(None, reasons), None):
         text = say(

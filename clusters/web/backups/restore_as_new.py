@@ -19,7 +19,12 @@ from clusters.core.text import say
 from clusters.forms import request_fields
 from clusters.models import Operation
 from clusters.queries.backups.restore_request import default_request
-from clusters.queries.backups.restore_tls import RestoredCas, default_tls
+from clusters.queries.backups.restore_tls import (
+    PASSWORD_NEEDED,
+    RestoredCas,
+    default_tls,
+    needs_password,
+)
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.texts import translate
@@ -120,10 +125,12 @@ def form_context(
 
 def _tls_choices(request: HttpRequest, snapshot: queries.SnapshotRow) -> dict[str, Any]:
     """Return the CAs that the new cluster gets, and what the user may change."""
-    tls = default_tls(get_snapshot(snapshot.id), "")
+    row = get_snapshot(snapshot.id)
+    tls = default_tls(row, "")
     has_tls = tls.cas != RestoredCas.NONE
     return {
         "note": translate(tls.reason),
+        "password_note": translate(PASSWORD_NEEDED) if needs_password(row) else "",
         "is_optional": snapshot.uploaded or not has_tls,
         "is_on": "tls" in request.POST if _was_sent(request) else has_tls,
         "keeps_cas": tls.cas == RestoredCas.SAME,

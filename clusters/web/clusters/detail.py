@@ -15,8 +15,10 @@ from django.views.decorators.http import (
 
 from clusters import actions, queries
 from clusters.actions.submission import authorize
+from clusters.core.auth.state import PANEL_USER
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.text import say
+from clusters.queries.clusters.credentials import cluster_credentials
 from clusters.web.parameters import parse_number, return_url, text_param
 from clusters.web.provisioning.forms import DeleteForm
 from clusters.web.responses import (
@@ -176,5 +178,6 @@ def _render_confirmation(
         "form": form,
         "conflict": conflict,
         "kept": snapshot_total,
+        "has_generated_password": cluster_credentials(name).user == PANEL_USER,
     }
     return render(request, "clusters/delete.html", context, status=status)

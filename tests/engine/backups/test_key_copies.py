@@ -19,16 +19,28 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.errors import SpecError
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.tls_state import TlsMode, TlsState
 from clusters.engine import wiring
-from clusters.models import ClientCertificate, Cluster, KeyCopy, Place, Snapshot
+from clusters.models import (
+    ClientCertificate,
+    Cluster,
+    KeyCopy,
+    Place,
+    Snapshot,
+    TlsDelivery,
+)
 from clusters.models.authorities import create_authority, signing_pair
+from clusters.models.credentials import encrypt_login
 from clusters.queries.backups.destinations import clusters_without_key_copy
 from clusters.queries.backups.restore_preview import preview_restore
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
+from tests.engine.health.test_outdated_definition import back_up
 
 pytestmark = pytest.mark.guarantee
+
+AT_ONCE = {"accept": ["breaks_quorum", "drops_certificates"], "confirm": "a"}
 
 
 @pytest.fixture
@@ -233,3 +245,142 @@ def test_a_snapshot_from_before_tls_is_restored_with_tls(taken):
     assert preview(taken) == "new"
     Cluster.objects.update(tls={})
     assert (preview(taken), preview(taken, tls=True)) == ("none", "new")
+
+
+def warning_codes():
+    return [warning.code for warning in queries.cluster_page("a").warnings]
+
+
+@pytest.mark.parametrize("has_row", [True, False])
+def test_an_older_database_does_not_overwrite_newer_cas(
+    vault, taken, change, delete, has_row
+):
+    backup = back_up()
+    assert change("replace_ca", **AT_ONCE).state == "succeeded"
+    current = cas("a")
+    sync_destinations()
+    newer = saved(vault)
+    assert newer["issuer"] == 2
+    backup.put_back()
+    if not has_row:  # the destination was approved after the backup
+        KeyCopy.objects.all().delete()
+
+    for name in "xy":
+        issue_certificate(ACTOR, "a", name=name)
+        actions.check_destination(ACTOR, "vault")
+        sync_destinations()
+        assert saved(vault) == newer
+        assert warning_codes() == ["key_copy_newer"]
+    assert queries.destination_row("vault").usable
+
+    delete("a")
+    sync_destinations()
+    assert saved(vault) == newer
+    actions.restore_as_new(ACTOR, taken.pk, "b")
+    assert cas("b") == current
+
+
+def test_keys_are_saved_again_once_a_newer_file_is_deleted(vault, change):
+    backup = back_up()
+    assert change("replace_ca", **AT_ONCE).state == "succeeded"
+    sync_destinations()
+    backup.put_back()
+    assert change("replace_ca", **AT_ONCE).state == "succeeded"
+    sync_destinations()
+    assert clusters_without_key_copy() == ("a",)
+
+    key_files(vault)[0].unlink()
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+
+    assert saved(vault)["authorities"][0]["peer_certificate"] == cas("a")[0][1]
+    assert warning_codes() == []
+
+
+@pytest.mark.parametrize("revokes_again", [False, True])
+def test_an_older_database_gets_the_later_revocations(vault, revokes_again):
+    first = issue_certificate(ACTOR, "a", name="x").serial
+    sync_destinations()
+    backup = back_up()
+    second = issue_certificate(ACTOR, "a", name="y").serial
+    for serial in (first, second):
+        revoke_certificate(ACTOR, "a", serial)
+    sync_destinations()
+    backup.put_back()
+
+    if revokes_again:
+        revoke_certificate(ACTOR, "a", first)
+    actions.check_destination(ACTOR, "vault")
+    sync_destinations()
+
+    issued = saved(vault)["authorities"][0]["issued"]
+    in_file = {record["serial"] for record in issued if record["revoked_at"]}
+    assert revoked("a") == in_file == {first, second}
+    assert TlsDelivery.objects.exclude(pending_since=None).count() == 3
+
+
+def test_undoing_tls_deletes_its_keys(add, cluster, change, finish, delete):
+    vault = add("vault")
+    actions.approve_destination(ACTOR, "vault")
+    assert change("enable_tls").state == "succeeded"
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    sync_destinations()
+    between = Snapshot.objects.get()
+    assert key_files(vault)
+
+    assert change("undo_tls").state == "succeeded"
+    assert preview(between) == "new"
+    sync_destinations()
+
+    assert key_files(vault) == []
+    delete("a")
+    assert preview(between) == "new"
+
+
+def test_cas_that_a_successor_replaced_are_not_restored(
+    vault, taken, change, finish, delete
+):
+    delete("a")
+    assert finish(actions.restore_as_new(ACTOR, taken.pk, "a")).state == "succeeded"
+    sync_destinations()
+
+    assert change("replace_ca", **AT_ONCE).state == "succeeded"
+    assert preview(taken) == "new"
+    sync_destinations()
+
+    assert saved(vault)["issuer"] == 2
+
+
+def test_a_supplied_ca_gets_the_revocations_in_a_key_copy(vault, create, delete):
+    ca = signing_pair(Cluster.objects.get().authorities.get(), "client")
+    serial = issue_certificate(ACTOR, "a", name="x").serial
+    revoke_certificate(ACTOR, "a", serial)
+    delete("a")
+    create("c", tls=True, ca_certificate=ca.certificate, ca_key=ca.key)
+    assert revoked("c") == {serial}
+
+
+@pytest.mark.usefixtures("add")
+def test_the_preview_says_if_a_snapshot_needs_a_password(
+    cluster, world, finish, delete, client, ann
+):
+    def note(**settings):
+        chosen = RestoreSettings(**settings)
+        return preview_restore(
+            row.pk, "b", hosts=(), accept=(), settings=chosen
+        ).tls_note
+
+    world.set_users("a-etcd1", {"etcdpanel": "generated"})
+    login = EtcdLogin(user="etcdpanel", password="generated")
+    Cluster.objects.update(sealed_login=encrypt_login(login))
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    row = Snapshot.objects.get()
+    assert "password" not in note()
+    client.force_login(ann)
+    assert "etcd password is deleted" in client.get("/clusters/a/delete/").text
+
+    delete("a")
+
+    assert "restore it with TLS" in note()
+    assert "restore it with TLS" in client.get(f"/snapshots/{row.pk}/restore/").text
+    assert "password" not in note(tls=True)

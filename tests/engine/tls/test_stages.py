@@ -6,12 +6,18 @@ import signal
 from datetime import timedelta
 
 import pytest
+from cryptography import x509
 from django.utils import timezone
 
 from clusters import actions, queries
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
+)
 from clusters.core.errors import ConflictError
 from clusters.core.plan import StepKind
 from clusters.core.request import DiscoveryRequest
+from clusters.core.tls.files import CRL_FILE
 from clusters.core.tls_state import INITIAL_TLS, NO_TLS, TlsMode, TlsState
 from clusters.engine import failpoints, sweep
 from clusters.engine.operations import dispatch, step_runner
@@ -19,6 +25,7 @@ from clusters.models import (
     CertificateAuthority,
     ClientCertificate,
     Cluster,
+    DroppedAuthority,
     MemberCertificate,
     Operation,
     Snapshot,
@@ -308,16 +315,24 @@ def test_a_downgrade_between_the_stages_needs_a_release_with_both_schemes(
     assert "tls_needs_newer_etcd" in get_rejection_codes("downgrade", version="3.5.7")
 
 
-def expire_ca():
+def store_expired_ca():
     now = timezone.now()
     old = create_ca("expired", now - CA_LIFETIME - timedelta(days=1))
-    CertificateAuthority.objects.update(
+    rows = CertificateAuthority.objects.filter(generation=1)
+    # The members keep their certificates, whose issuer must stay known to the panel.
+    issuer = rows.get().client_certificate
+    DroppedAuthority.objects.create(client_certificate=issuer, is_retired=False)
+    rows.update(
         client_certificate=old.certificate,
         peer_certificate=old.certificate,
         encrypted_keys=encrypt_fields({"client": old.key, "peer": old.key}),
         expires_at=now - timedelta(days=1),
     )
     sweep.check_clusters()
+
+
+def expire_ca():
+    store_expired_ca()
     assert not queries.cluster_page("a").serving
 
 
@@ -338,6 +353,31 @@ def test_an_expired_ca_is_replaced_at_once(form, succeed):
     assert get_rejection_codes("rotate_ca") == ["ca_unusable"]
     assert get_rejection_codes("replace_ca") == ["breaks_quorum"]
     succeed("replace_ca", **AT_ONCE)
+
+    assert_state(ROTATED)
+
+
+@pytest.mark.parametrize("kind", ["finish_rotation", "replace_ca"])
+def test_the_new_cas_stay_if_the_old_expire_during_the_second_stage(
+    form, succeed, finish, monkeypatch, kind
+):
+    form(tls=True)
+    succeed("rotate_ca")
+    operation, record = request("finish_rotation"), step_runner.StepRunner._record
+    switched = TlsState(mode=TlsMode.ON, trusted=(1, 2), issuer=2)
+
+    def cancel_once_switched(runner, updated, lines):
+        record(runner, updated, lines)
+        if Cluster.objects.get().to_spec().tls == switched:
+            actions.cancel_operation(ACTOR, operation.pk)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(step_runner.StepRunner, "_record", cancel_once_switched)
+        assert finish(operation).state == "cancelled"
+    assert Cluster.objects.get().to_spec().tls == switched
+    store_expired_ca()
+
+    succeed(kind, **AT_ONCE)
 
     assert_state(ROTATED)
 
@@ -377,3 +417,33 @@ def test_a_supplied_ca_is_stored_only_encrypted_and_only_while_in_use(
     assert CertificateAuthority.objects.get().client_certificate == own.certificate
     stored = json.dumps(list(Operation.objects.values()), default=str)
     assert own.key.splitlines()[1] not in stored
+
+
+@pytest.mark.guarantee
+@pytest.mark.parametrize("dropped_by", ["undo", "delete"])
+def test_a_ca_that_is_supplied_again_keeps_its_revocations(
+    form, succeed, finish, world, dropped_by
+):
+    own = create_ca("own", timezone.now())
+    given = {"ca_certificate": own.certificate, "ca_key": own.key}
+    form()
+    succeed("enable_tls", **given)
+    serial = issue_certificate(ACTOR, "a", name="app").serial
+    revoke_certificate(ACTOR, "a", serial)
+
+    if dropped_by == "undo":
+        succeed("undo_tls")
+        succeed("enable_tls", **given)
+    else:
+        finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+        form(tls=True, **given)
+
+    crl = x509.load_der_x509_crl(world.files("a-etcd1")[CRL_FILE])
+    assert [entry.serial_number for entry in crl] == [int(serial, 16)]
+
+
+def test_tls_is_not_undone_if_the_panel_would_lose_access(cluster, succeed, world):
+    succeed("enable_tls")
+    world.set_users("a-etcd1", {"root": "set with etcdctl"})
+    sweep.check_clusters()
+    assert get_rejection_codes("undo_tls") == ["login_needed"]

@@ -166,6 +166,25 @@ def test_the_panel_keeps_access_while_tls_is_enabled_later(embedded, name, line)
     assert is_denied(etcdctl(line, urls, app, "user", "list"))
 
 
+def test_a_snapshot_without_a_known_password_is_administered_with_tls(embedded, name):
+    create(embedded, name, "3.6", 1)
+    enable_auth(embedded, name)
+    path = f"/snapshots/{take_snapshot(embedded, name)}/restore/"
+    embedded.succeeded(embedded.delete(name))
+    body = {"name": name, "accept": ["size_one"], **ports(1)}
+    _, preview = embedded.ask("POST", f"{path}?dry_run=true", body)
+    assert "restore it with TLS" in preview["tls_note"]
+
+    status, answer = embedded.ask("POST", path, body | {"tls": True})
+    assert status == 202, answer
+    embedded.succeeded(answer["operation"])
+
+    add_user(embedded, name, "app")
+    app, (member,) = issue(embedded, name, "app"), embedded.started(name)
+    succeeds(etcdctl("3.6", member["client_urls"], app, "put", "a", "1"))
+    assert is_denied(etcdctl("3.6", member["client_urls"], app, "user", "list"))
+
+
 def check_permissions(panel, role, run):
     """Permissions from etcdctl are shown exactly, and can be narrowed and revoked."""
     grant = (ROOT_LOGIN, "role", "grant-permission", "team/app")
