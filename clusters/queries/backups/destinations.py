@@ -4,7 +4,7 @@ import uuid
 from dataclasses import dataclass
 from datetime import datetime
 
-from django.db.models import Count, Q, Sum
+from django.db.models import Count, Max, Q, Sum
 
 from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
@@ -60,18 +60,22 @@ def is_on_one_machine(cluster: str) -> bool:
 
 
 def clusters_without_key_copy(name: str = "") -> tuple[str, ...]:
-    """Return the TLS clusters whose CA keys no approved destination stores."""
+    """Return the TLS clusters whose newest CA keys no approved destination stores."""
     clusters = Cluster.objects.filter(tls__mode__in=[TlsMode.MIXED, TlsMode.ON])
-    found = dict(
-        (clusters.filter(name=name) if name else clusters).values_list("pk", "name")
-    )
+    chosen = clusters.filter(name=name) if name else clusters
+    dated = chosen.annotate(newest=Max("authorities__created_at")).order_by("name")
+    found = list(dated.values_list("pk", "name", "newest"))
     if not found:
         return ()
     copies = KeyCopy.objects.filter(
         place__approved_for_keys=True, is_written=True, is_foreign=False
     )
-    saved = set(copies.values_list("cluster_uuid", flat=True))
-    return tuple(cluster for pk, cluster in found.items() if str(pk) not in saved)
+    saved = dict(copies.order_by("saved_at").values_list("cluster_uuid", "saved_at"))
+    return tuple(
+        cluster
+        for pk, cluster, newest in found
+        if str(pk) not in saved or (newest and saved[str(pk)] < newest)
+    )
 
 
 def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:

@@ -384,3 +384,9 @@ def test_the_preview_says_if_a_snapshot_needs_a_password(
     assert "restore it with TLS" in note()
     assert "restore it with TLS" in client.get(f"/snapshots/{row.pk}/restore/").text
     assert "password" not in note(tls=True)
+
+
+def test_a_copy_from_before_the_newest_cas_does_not_count(vault):
+    assert clusters_without_key_copy() == ()
+    create_authority(Cluster.objects.get(), 2)
+    assert clusters_without_key_copy() == ("a",)
