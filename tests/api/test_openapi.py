@@ -116,6 +116,7 @@ def test_create_body_has_every_cluster_request_field():
         "snapshot",
         "preferred_ports",
         "raise_revision",
+        "keeps_cas",
     }
 
 

@@ -73,6 +73,8 @@ def test_command_list_is_complete():
         "free_space",
         "grant_permission",
         "import_cluster",
+        "issue_certificate",
+        "list_certificates",
         "list_clusters",
         "list_destinations",
         "list_discovery_tokens",
@@ -104,9 +106,11 @@ def test_command_list_is_complete():
         "restore_cluster",
         "resume_operation",
         "retry_operation",
+        "revoke_certificate",
         "revoke_permission",
         "roll_back_member",
         "rotate_ca",
+        "rotate_secret_key",
         "save_snapshot",
         "schedule_snapshots",
         "set_credentials",
@@ -114,6 +118,8 @@ def test_command_list_is_complete():
         "set_options",
         "set_role",
         "show_auth",
+        "show_ca",
+        "show_certificates",
         "show_cluster",
         "show_host",
         "show_ssh_key",
@@ -133,7 +139,7 @@ def test_command_list_is_complete():
 def options_in(title):
     lines = doc_section(title).splitlines()
     rows = [line.split("|")[1] for line in lines if line.startswith("| `")]
-    return set(re.findall(r"`(--[a-z-]+)", "".join(rows)))
+    return set(re.findall(r"`(?:--[a-z-]+, )?(--[a-z-]+)", "".join(rows)))
 
 
 @pytest.mark.parametrize("name", sorted({*COMMANDS} - {*OLD_COMMANDS}))
