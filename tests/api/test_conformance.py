@@ -91,6 +91,7 @@ def known(create, monkeypatch):
         "member": "etcd1",
         "user": "app",
         "role": "app",
+        "serial": "1f",
         "operation_id": log.id,
         "check_id": str(check.pk),
         "token_id": str(token.pk),

@@ -148,7 +148,8 @@ def test_every_operation_documents_its_error_responses():
             assert {"400", "401", "406", "500", "503"} <= answers.keys(), path
             assert ("404" in answers) == ("{" in path), path
             asks_etcd = "/auth/" in path and not path.endswith("/changes/")
-            assert ("409" in answers) == (method != "get" or asks_etcd), path
+            can_conflict = method != "get" or asks_etcd or path.endswith("/ca/")
+            assert ("409" in answers) == can_conflict, path
             for status, answer in answers.items():
                 if int(status) >= 400:
                     assert answer["content"].keys() == {error_media_type(path)}

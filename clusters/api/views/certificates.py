@@ -11,9 +11,10 @@ from clusters.actions.tls.client_certificates import (
     revoke_certificate,
 )
 from clusters.api.base import page_response, parse_query
+from clusters.api.errors import CONTENT_TYPE
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.certificates import CertificateBody, CertificateListQuery
-from clusters.api.responses.base import serialize, serialize_many
+from clusters.api.responses.base import ProblemAnswer, serialize, serialize_many
 from clusters.api.responses.certificates import (
     CaAnswer,
     CertificateAnswer,
@@ -106,7 +107,12 @@ class Ca(ClusterApiView):
     @extend_schema(
         operation_id="show_ca",
         summary="Show the CA certificates that clients must trust",
-        responses=CaAnswer,
+        responses={
+            200: CaAnswer,
+            (409, CONTENT_TYPE): OpenApiResponse(
+                ProblemAnswer, "This cluster has no TLS."
+            ),
+        },
     )
     def get(self, request: Request, name: str) -> Response:
         parse_query(request, NoQuery)
