@@ -32,6 +32,15 @@ def parse_active_peers(metrics: str) -> frozenset[int] | None:
     return frozenset(int(peer, 16) for peer in _ACTIVE_PEER.findall(metrics))
 
 
+def has_dialed(log_lines: Sequence[str], peer_id: int) -> bool:
+    """Return whether a member's log shows an open stream that it dialed to the peer."""
+    peer = f'"remote-peer-id":"{peer_id:x}"'
+    for line in reversed(log_lines):
+        if peer in line and '"stream-reader-type"' in line:
+            return "established TCP streaming connection" in line
+    return False
+
+
 def find_connected_members(
     reports: Mapping[str, MemberReport], active: ActivePeers
 ) -> frozenset[str]:

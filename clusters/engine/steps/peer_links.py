@@ -2,20 +2,28 @@
 
 Raft works as long as one side of a pair can dial the other, so a member with a bad peer
 certificate looks healthy until it needs a snapshot. A member that cannot dial a peer
-reports it as inactive.
+reports it as inactive. That metric reflects only the latest event: it stays inactive if
+a message from before the peer's restart fails after the reconnect. The member's log
+then decides.
 """
 
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from itertools import permutations
 
-from clusters.core.health.partitions import parse_active_peers
+from clusters.core.errors import BackendError
+from clusters.core.health.partitions import has_dialed, parse_active_peers
 from clusters.core.outcome import Failed, NotYet
 from clusters.core.text import Text, say
 from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT
 
 POLL_SECONDS = 0.02
+# Connections normally appear sooner, so logs are read only after this time.
+_LOG_AFTER_SECONDS = 2.0
+_LOG_POLL_SECONDS = 0.25
+_LOG_LINES = 1000
 
 
 def check_peer_links(
@@ -39,9 +47,22 @@ def check_peer_links(
     for source, target in permutations(names, 2):
         peers = active[source]
         is_missing = peers is not None and ids[target] not in peers
-        if is_missing and joining in {"", source, target}:
-            return NotYet(why=_no_connection(source, target), retry_in=POLL_SECONDS)
+        if not is_missing or joining not in {"", source, target}:
+            continue
+        reason = _no_connection(source, target)
+        if job.waited < _LOG_AFTER_SECONDS:
+            return NotYet(why=reason, retry_in=POLL_SECONDS)
+        if not has_dialed(_read_log(job, source), ids[target]):
+            return NotYet(why=reason, retry_in=_LOG_POLL_SECONDS)
     return None
+
+
+def _read_log(job: Job, name: str) -> tuple[str, ...]:
+    member = job.spec.member(name)
+    with suppress(BackendError):
+        driver = job.backends.drivers[member.host]
+        return driver.log_tail(job.spec.instance(member), _LOG_LINES)
+    return ()
 
 
 def link_failure(outcome: NotYet, seconds: int) -> Failed | None:

@@ -3,11 +3,13 @@
 import ssl
 import urllib.request
 from contextlib import closing, suppress
+from itertools import groupby
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import rsa
 
+from clusters.core.health.partitions import has_dialed
 from clusters.core.hosts.container import FILES_DIR
 from clusters.core.tls.files import PEER_FILE
 from clusters.pki.certificates import KeyPair, Subject, issue
@@ -116,6 +118,29 @@ def test_a_supplied_ca_signs_for_clients_and_a_new_member(discovery_panel, name,
     files.certificate.write_text(other.certificate)
     files.key.write_text(other.key)
     assert put().returncode != 0
+
+
+@pytest.mark.sampled(one_of=["line"])
+@pytest.mark.parametrize("line", ["3.4", "3.5", "3.6", "3.7"])
+def test_the_log_shows_which_peers_a_member_has_dialed(discovery_panel, name, line):
+    first, second, _ = create(discovery_panel, "static", "docker", name, line)[
+        "members"
+    ]
+    with closing(engine_client()) as client:
+        source, target = (
+            client.containers.get(f"{name}-{member['name']}")
+            for member in (first, second)
+        )
+
+        def count_streams():
+            """Return how often the stream was opened, or 0 while it is closed."""
+            lines, peer = source.logs().decode().splitlines(), int(second["id"], 16)
+            states = [has_dialed(lines[: n + 1], peer) for n in range(len(lines))]
+            return states[-1] and sum(is_open for is_open, _ in groupby(states))
+
+        before = until(count_streams)
+        target.restart()
+        until(lambda: count_streams() > before)
 
 
 def test_a_member_gets_no_vote_while_it_cannot_dial_a_peer(discovery_panel, name):
