@@ -27,12 +27,16 @@ from clusters.engine.health.cluster_id import is_member_serving
 from clusters.engine.job import Job
 from clusters.engine.probes import PROBE_TIMEOUT, probe_members
 from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.interrupted_members import (
+    find_exited,
+    restart,
+    should_restart,
+)
 from clusters.engine.steps.members import exit_failure
 from clusters.engine.steps.peer_links import check_peer_links, link_failure
 
 # For a second probe, before a missing answer fails an operation.
 EXTENDED_PROBE_TIMEOUT = 5.0
-_ETCD_ERRORS = range(1, 126)
 _DOWN = (RunState.EXITED, RunState.RESTARTING)
 WAITS_FOR_QUORUM = (StepKind.AWAIT_HEALTH, StepKind.AWAIT_MEMBER)
 
@@ -52,17 +56,11 @@ class AwaitHealth(StepHandler):
         reports = probe_members(job.spec, job.backends)
         job.reports.update(reports)
         unreachable = [m for m in job.spec.peers if not reports[m.name].reachable]
-        found = [_instance(job, member) for member in unreachable]
-        ended = [
-            observed
-            for observed in found
-            if observed and observed.state == RunState.EXITED
-        ]
-        return ProbeResults(reports=reports, ended=tuple(ended))
+        return ProbeResults(reports=reports, ended=find_exited(job, unreachable))
 
     def evaluate(self, job: Job, observed: ProbeResults) -> Outcome | None:
         for ended in observed.ended:
-            if not _should_restart(job, ended):
+            if not should_restart(job, ended):
                 return exit_failure(job, ended.name, ended)
         if observed.ended:
             return None
@@ -73,20 +71,7 @@ class AwaitHealth(StepHandler):
         return check_peer_links(job, ids) or outcome
 
     def apply(self, job: Job, observed: ProbeResults) -> None:
-        for ended in observed.ended:
-            job.scratch[ended.name] = "restarted"
-            host = job.spec.member(ended.member).host
-            job.backends.drivers[host].start_instance(ended.id)
-
-
-def _should_restart(job: Job, ended: ObservedInstance) -> bool:
-    """Return whether to restart, once, a restored member that a signal or reboot
-    stopped.
-    """
-    was_stopped = ended.exit_code not in _ETCD_ERRORS
-    return (
-        job.formed and job.owns(ended) and was_stopped and ended.name not in job.scratch
-    )
+        restart(job, observed.ended)
 
 
 class AwaitMember(StepHandler):

@@ -19,6 +19,11 @@ from clusters.core.text import NOTHING, Text, say
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.interrupted_members import (
+    find_exited,
+    restart,
+    should_restart,
+)
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.maintenance import Maintenance
 
@@ -85,6 +90,14 @@ class ClearAlarms(StepHandler):
 class VerifyWrites(ClearAlarms):
     """Clear obsolete alarms, then check that the cluster accepts a write."""
 
+    def observe(self, job: Job) -> AlarmState:
+        try:
+            return super().observe(job)
+        except Unavailable:
+            if job.formed:  # as the last step, it must itself recover from a reboot
+                _restart_interrupted(job)
+            raise
+
     def evaluate(self, job: Job, observed: AlarmState) -> Outcome | None:
         cleared = super().evaluate(job, observed)
         if not isinstance(cleared, Done):
@@ -118,6 +131,13 @@ class VerifyWrites(ClearAlarms):
             job.scratch[_WRITE] = _DENIED
         else:
             job.scratch[_WRITE] = _ACCEPTED
+
+
+def _restart_interrupted(job: Job) -> None:
+    exited = find_exited(job, (m for m in job.spec.peers if not m.is_stopped))
+    if interrupted := [one for one in exited if should_restart(job, one)]:
+        job.guard()
+        restart(job, interrupted)
 
 
 def _find_write_blocker(job: Job, observed: AlarmState) -> Failed | None:

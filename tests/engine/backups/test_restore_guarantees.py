@@ -9,6 +9,7 @@ from clusters.core.text import quote
 from clusters.drivers.memory import MemoryDriver
 from clusters.engine import sweep
 from clusters.engine.steps.health import AwaitHealth
+from clusters.engine.steps.writes import VerifyWrites
 from clusters.models import Cluster, Observation, Snapshot
 from clusters.queries import ChangeRequest
 from clusters.queries.lookup import find_snapshot
@@ -98,17 +99,18 @@ def test_members_that_had_a_quorum_are_not_rolled_back(taken, world, finish, suc
     assert get_revision("a") == taken.revision + 3
 
 
+@pytest.mark.parametrize("step", [AwaitHealth, VerifyWrites])
 def test_members_killed_late_in_a_restore_are_started_again(
-    taken, world, succeed, monkeypatch
+    taken, world, succeed, monkeypatch, step
 ):
-    original_observe, alive = AwaitHealth.observe, list(MEMBERS)
+    original_observe, alive = step.observe, list(MEMBERS)
 
     def reboot(handler, job):
         while alive:
             world.crash(f"a-{alive.pop()}", 137)
         return original_observe(handler, job)
 
-    monkeypatch.setattr(AwaitHealth, "observe", reboot)
+    monkeypatch.setattr(step, "observe", reboot)
     succeed(restore(taken))
     assert not alive
     assert get_revision("a") == taken.revision
