@@ -1,6 +1,7 @@
 """Docker SDK client with a timeout on every call, plus calls the SDK lacks."""
 
 import re
+import ssl
 import tarfile
 from contextlib import suppress
 from typing import Any
@@ -12,6 +13,7 @@ import docker.errors
 import requests
 
 from clusters.core.etcd.images import split_reference
+from clusters.core.exception_chain import iter_causes
 from clusters.drivers.docker import tls
 from clusters.drivers.docker.address import EngineAddress
 from clusters.drivers.docker.stored_tls import TrustAdapter
@@ -21,6 +23,7 @@ CONNECT_SECONDS = 3
 PING_SECONDS = 3
 # Larger than the worker's thread count, so that no connection is discarded.
 _POOL_SIZE = 16
+_DISCONNECTS = (ConnectionResetError, BrokenPipeError, ssl.SSLEOFError)
 # The folder of a volume was deleted, but the engine still lists the volume.
 _NO_SOURCE = re.compile(r"mount source .*no such file or directory", re.DOTALL)
 
@@ -50,6 +53,26 @@ class Client(docker.APIClient):
         self.trust_env = False
         # requests accepts a (connect, read) pair; the type stubs allow only one number.
         self.timeout = (CONNECT_SECONDS, answer_seconds)  # type: ignore[assignment]
+
+    def send(
+        self, request: requests.PreparedRequest, **options: Any
+    ) -> requests.Response:
+        """Send a request; after a disconnect, repeat one that only reads.
+
+        A power cut leaves all pooled connections open on this side only, and each
+        fails at its next use, however long the engine has been back.
+        """
+        try:
+            return super().send(request, **options)
+        except requests.ConnectionError as error:
+            if not any(isinstance(one, _DISCONNECTS) for one in iter_causes(error)):
+                raise
+            adapter = self.get_adapter(request.url or "")
+            if isinstance(adapter, requests.adapters.HTTPAdapter):
+                adapter.poolmanager.clear()
+            if request.method not in {"GET", "HEAD"}:
+                raise
+        return super().send(request, **options)
 
     def set_api_version(self, api: str) -> None:
         """Use the negotiated API version."""

@@ -3,7 +3,6 @@
 import importlib.util
 import os
 import socket
-import ssl
 import threading
 import time
 from collections.abc import Iterator, Mapping
@@ -17,7 +16,6 @@ import urllib3.exceptions
 
 from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.access import Trust
-from clusters.core.exception_chain import iter_causes
 from clusters.core.network.engine_address import engine_url
 from clusters.core.text import quote, say
 from clusters.drivers.docker.address import EngineAddress, find_engine
@@ -48,7 +46,6 @@ _BACKOFF_SECONDS = 5.0
 
 # Everything that the SDK, requests and urllib3 raise for a failed call.
 _CLIENT_ERRORS = (docker.errors.DockerException, OSError, urllib3.exceptions.HTTPError)
-_DISCONNECTS = (ConnectionResetError, BrokenPipeError, ssl.SSLEOFError)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -246,11 +243,7 @@ def _ping(connected: ConnectedEngine) -> None:
 
 
 def _get_info(connected: ConnectedEngine) -> dict[str, Any] | None:
-    """Return the engine's info, or None if a new client is needed.
-
-    That is so after a change of the API version, and after a power cut, which leaves
-    the pooled connections open on this side only.
-    """
+    """Return the engine's info, or None if its API version has changed."""
     try:
         info: dict[str, Any] = connected.client.info()
     except docker.errors.APIError as error:
@@ -258,8 +251,6 @@ def _get_info(connected: ConnectedEngine) -> dict[str, Any] | None:
             return None
         raise translate_api_error(error) from error
     except _CLIENT_ERRORS as error:
-        if any(isinstance(cause, _DISCONNECTS) for cause in iter_causes(error)):
-            return None
         raise translate_connection_error(error, connected.engine) from error
     return info
 
