@@ -44,6 +44,7 @@ class Result:
     left_out: Counter[str] = field(default_factory=Counter)  # skipped tests by reason
     flaky: list[str] = field(default_factory=list)  # quarantined, and passed alone
     durations: Counter[str] = field(default_factory=Counter)  # milliseconds by test
+    messages: dict[str, str] = field(default_factory=dict)  # of failures, by test name
 
     @property
     def is_good(self) -> bool:
@@ -147,6 +148,8 @@ def _read_report(result: Result, report: Path) -> None:
     for case in root.iter("testcase"):  # its time includes setup and teardown
         test = f"{case.get('file')}::{case.get('name')}"
         result.durations[test] += round(float(case.get("time", 0)) * 1000)
+        for failure in (*case.iter("failure"), *case.iter("error")):
+            result.messages[case.get("name", "")] = failure.get("message", "")
 
 
 def _reason(skip: ET.Element) -> str:

@@ -8,6 +8,7 @@ from tests.run.retries import MAX_FLAKY, REQUIRED_PASSES
 
 INSTALL_HINT = "; get it with: "
 SLOWEST_COUNT = 25
+MESSAGE_LENGTH = 900
 
 
 def is_green(results: list[Result]) -> bool:
@@ -62,12 +63,20 @@ def _left_out(title: str, reasons: Counter[str]) -> Iterator[str]:
         yield f"  {number:5}  {command}"
 
 
+def _failures(result: Result) -> Iterator[str]:
+    """Repeat each failure's message, since a CI log may show only its end."""
+    for test in result.failed:
+        yield f"  {test}"
+        if message := result.messages.get(test.rpartition("::")[2]):
+            yield f"      {' '.join(message.split())[:MESSAGE_LENGTH]}"
+
+
 def _broken(results: list[Result]) -> Iterator[str]:
     failed = [test for result in results for test in result.failed]
     flaky = [test for result in results for test in result.flaky]
     if failed:
         yield f"\n{len(failed)} failed:"
-        yield from (f"  {test}" for test in failed)
+        yield from (line for result in results for line in _failures(result))
     if flaky:
         status = (
             "borne" if len(flaky) <= MAX_FLAKY else f"more than {MAX_FLAKY}: FAILED"
