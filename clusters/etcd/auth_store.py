@@ -9,7 +9,6 @@ from clusters.core.auth.calls import AuthCall, Method
 from clusters.core.auth.permissions import Access, KeyRange, Permission
 from clusters.core.auth.state import AuthState
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.etcd.access import Trust
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.text import quote, say
 from clusters.etcd.auth_errors import (
@@ -17,6 +16,7 @@ from clusters.etcd.auth_errors import (
     is_auth_failed,
     translate_auth_error,
 )
+from clusters.etcd.member_client import MemberClient
 
 # Hashing a password takes a busy member a second or two.
 _CALL_SECONDS = 10.0
@@ -39,16 +39,8 @@ class AuthStore(Protocol):
         ...
 
 
-class EtcdAuthStore:
+class EtcdAuthStore(MemberClient):
     """The Auth service of the member at HOST:PORT."""
-
-    def __init__(
-        self, endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
-    ) -> None:
-        self._host, _, port = endpoint.rpartition(":")
-        self._port = int(port)
-        self._login = login
-        self._trust = trust
 
     def read(self) -> AuthState:
         from clusters.etcd.compat import etcdrpc

@@ -4,8 +4,6 @@ import json
 from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.etcd.access import Trust
-from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.health.write_blockers import Alarm
 from clusters.core.observed import MemberVersions
 from clusters.core.text import quote, say
@@ -15,6 +13,7 @@ from clusters.etcd.auth_errors import (
     translate_auth_error,
 )
 from clusters.etcd.http import http_get
+from clusters.etcd.member_client import MemberClient
 from clusters.etcd.membership import CALL_SECONDS
 
 # A large database takes minutes, but only that member is blocked.
@@ -62,16 +61,8 @@ class Maintenance(Protocol):
         ...
 
 
-class EtcdMaintenance:
+class EtcdMaintenance(MemberClient):
     """Maintenance calls over gRPC to the member at HOST:PORT."""
-
-    def __init__(
-        self, endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
-    ) -> None:
-        self._host, _, port = endpoint.rpartition(":")
-        self._port = int(port)
-        self._login = login
-        self._trust = trust
 
     def compact(self, revision: int) -> None:
         from clusters.etcd.compat import etcdrpc

@@ -9,11 +9,10 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 from clusters.core.errors import BackendError, Unavailable
-from clusters.core.etcd.access import Trust
-from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.observed import ListedMember
 from clusters.core.text import quote, say
 from clusters.etcd.auth_errors import translate_auth_error
+from clusters.etcd.member_client import MemberClient
 from clusters.etcd.status import parse_member_list
 
 # Timeout per call; without a quorum, etcd would wait longer.
@@ -71,16 +70,8 @@ class Membership(Protocol):
         ...
 
 
-class EtcdMembership:
+class EtcdMembership(MemberClient):
     """Membership calls over gRPC to the member at HOST:PORT."""
-
-    def __init__(
-        self, endpoint: str, login: EtcdLogin | None = None, trust: Trust | None = None
-    ) -> None:
-        self._host, _, port = endpoint.rpartition(":")
-        self._port = int(port)
-        self._login = login
-        self._trust = trust
 
     def listed(self) -> tuple[ListedMember, ...]:
         response = self._call(

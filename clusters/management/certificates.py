@@ -1,8 +1,7 @@
 """Write, list and look up client certificates on the command line."""
 
 import os
-import tempfile
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from django.utils.translation import gettext as _
@@ -26,21 +25,6 @@ def require_absent(folder: Path, names: Iterable[str]) -> None:
             "{path} exists. Choose another folder, or add --force.", path=str(path)
         )
         raise SpecError([Problem(field="to", code="file_exists", text=text)])
-
-
-def write_private_files(folder: Path, files: Mapping[str, str]) -> list[Path]:
-    """Write files with mode 0600; replace none until all are written."""
-    try:
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=folder) as staging:
-            for name, content in files.items():
-                Path(staging, name).touch(mode=0o600)
-                Path(staging, name).write_text(content, encoding="utf-8")
-            return [Path(staging, name).replace(folder / name) for name in files]
-    except OSError as error:
-        text = say("Cannot write {path}: {why}", path=str(folder), why=str(error))
-        problem = Problem(field="to", code="file_unwritable", text=text)
-        raise SpecError([problem]) from error
 
 
 def resolve_serial(cluster: str, reference: str) -> str:

@@ -3,7 +3,8 @@
 import os
 import shutil
 import sys
-from collections.abc import Iterator
+import tempfile
+from collections.abc import Iterator, Mapping
 from functools import partial
 from pathlib import Path
 
@@ -76,21 +77,17 @@ def copy_file(source: Path, target: Path) -> None:
 
 
 def write_files(
-    folder: str, files: tuple[tuple[str, str], ...], *, is_private: bool = False
+    folder: Path, files: Mapping[str, str], *, is_private: bool = False
 ) -> list[Path]:
-    """Write the files into a folder, creating it if needed; return their paths."""
-    written = []
+    """Write files, creating the folder if needed; replace none until all exist."""
     try:
-        Path(folder).mkdir(parents=True, exist_ok=True)
-        for name, content in files:
-            path = Path(folder) / name
-            if is_private:
-                path.unlink(missing_ok=True)
-                path.touch(mode=0o600, exist_ok=False)
-            path.write_text(content, encoding="utf-8")
-            written.append(path)
+        folder.mkdir(mode=0o700 if is_private else 0o777, parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=folder) as staging:
+            for name, content in files.items():
+                Path(staging, name).touch(mode=0o600 if is_private else 0o666)
+                Path(staging, name).write_text(content, encoding="utf-8")
+            return [Path(staging, name).replace(folder / name) for name in files]
     except OSError as error:
-        text = say("Cannot write {path}: {why}", path=folder, why=str(error))
+        text = say("Cannot write {path}: {why}", path=str(folder), why=str(error))
         problem = Problem(field="to", code="file_unwritable", text=text)
         raise SpecError([problem]) from error
-    return written

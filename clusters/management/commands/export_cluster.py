@@ -1,6 +1,7 @@
 """Export a cluster from the command line."""
 
 from argparse import Namespace
+from pathlib import Path
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -47,7 +48,7 @@ class Command(PanelCommand):
         else:
             exported = export_cluster(args.name, args.format)
         paths = (
-            write_files(args.to, exported.files, is_private=args.keys)
+            write_files(Path(args.to), dict(exported.files), is_private=args.keys)
             if args.to
             else []
         )

@@ -14,7 +14,8 @@ from clusters.actions.tls.client_certificates import issue_certificate
 from clusters.core.quantities import DAY, parse_duration
 from clusters.core.tls.client_certificates import DEFAULT_DAYS
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.certificates import require_absent, write_private_files
+from clusters.management.certificates import require_absent
+from clusters.management.files import write_files
 from clusters.models.operation import Via
 from clusters.queries.clusters.client_bundle import BUNDLE_FILES, client_bundle
 from clusters.queries.tls.client_certificates import IssuedCertificate, bundle_name
@@ -61,7 +62,8 @@ class Command(PanelCommand):
             issued = _issue(args)
             folder = Path(args.to or bundle_name(args.name, issued.name))
             require_absent(folder, () if args.force else BUNDLE_FILES)
-            paths = write_private_files(folder, client_bundle(args.name, issued))
+            files = client_bundle(args.name, issued)
+            paths = write_files(folder, files, is_private=True)
         if args.json:
             public = {k: v for k, v in asdict(issued).items() if k != "key"}
             self.print_json(public | {"files": [str(path) for path in paths]})
