@@ -98,11 +98,22 @@ def read_served_certificate(
             # In TLS 1.2 (etcd 3.4), a refused client fails the handshake itself.
             with suppress(OSError):
                 tls_sock.do_handshake()
-            # Unlike getpeercert(), it needs no finished handshake. Public from 3.13 on.
-            chain = tls_sock._sslobj.get_unverified_chain()  # type: ignore[attr-defined]  # noqa: SLF001
-            return str(chain[0].public_bytes()) if chain else ""
-    except (OSError, ValueError, AttributeError):  # no `_sslobj` after an early reset
+            return _presented_certificate(tls_sock)
+    except (OSError, ValueError):
         return ""
+
+
+def _presented_certificate(tls_sock: ssl.SSLSocket) -> str:
+    """Return the server's certificate even if the handshake failed; "" if none.
+
+    getpeercert() needs a finished handshake, and get_unverified_chain() is public only
+    from Python 3.13 on. A Python that lacks the private one raises AttributeError.
+    """
+    connection = tls_sock._sslobj  # type: ignore[attr-defined]  # noqa: SLF001
+    if connection is None:  # reset before the handshake
+        return ""
+    chain = connection.get_unverified_chain()
+    return str(chain[0].public_bytes()) if chain else ""
 
 
 def _fetch_certificate(

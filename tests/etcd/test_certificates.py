@@ -7,16 +7,24 @@ from contextlib import contextmanager
 
 import pytest
 
-from clusters.etcd.certificates import fetch_server_identity, system_roots
+from clusters.etcd import certificates
+from clusters.etcd.certificates import (
+    fetch_server_identity,
+    read_served_certificate,
+    system_roots,
+)
 from tests.discovery_services.certificates import make_certificates
 from tests.ports import free_port
 
 
 @contextmanager
-def server(made):
+def server(made, *, refuses_clients=False):
     """Run a server that completes the TLS handshake and sends nothing."""
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(made.cert("server"), made.key("server"))
+    if refuses_clients:  # like etcd 3.4, in the handshake
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.verify_mode = ssl.CERT_REQUIRED
     with socket.create_server(("127.0.0.1", free_port())) as listener:
 
         def serve():
@@ -52,6 +60,19 @@ def test_certificate_is_fetched_with_one_of_its_names(tmp_path, host):
         text, name = fetch_server_identity("127.0.0.1", port, 60.0)
     assert text.split() == made.cert("server").read_text().split()
     assert name == host
+
+
+@pytest.mark.parametrize("refuses_clients", [False, True])
+def test_the_served_certificate_is_read_with_any_handshake(tmp_path, refuses_clients):
+    made = make_certificates(tmp_path, "127.0.0.1")
+    with server(made, refuses_clients=refuses_clients) as port:
+        text = read_served_certificate("127.0.0.1", port, 60.0)
+    assert text.split() == made.cert("server").read_text().split()
+
+
+def test_a_connection_lost_before_the_handshake_has_no_certificate(monkeypatch):
+    monkeypatch.setattr(certificates, "open_socket", lambda *_: socket.socket())
+    assert read_served_certificate("127.0.0.1", free_port(), 60.0) == ""
 
 
 def test_non_tls_server_raises_os_error():
