@@ -141,14 +141,24 @@ def test_body_defaults_match_request_defaults():
     assert store.as_request() == StoreRequest(name="a")
 
 
+# These need an answer from etcd, or a cluster with TLS.
+READS_THAT_CONFLICT = {
+    "/api/v1/clusters/{name}/auth/",
+    "/api/v1/clusters/{name}/auth/roles/",
+    "/api/v1/clusters/{name}/auth/roles/{role}/",
+    "/api/v1/clusters/{name}/auth/users/",
+    "/api/v1/clusters/{name}/auth/users/{user}/",
+    "/api/v1/clusters/{name}/ca/",
+}
+
+
 def test_every_operation_documents_its_error_responses():
     for path, calls in get_openapi_schema()["paths"].items():
         for method, call in calls.items():
             answers = call["responses"]
             assert {"400", "401", "406", "500", "503"} <= answers.keys(), path
             assert ("404" in answers) == ("{" in path), path
-            asks_etcd = "/auth/" in path and not path.endswith("/changes/")
-            can_conflict = method != "get" or asks_etcd or path.endswith("/ca/")
+            can_conflict = method != "get" or path in READS_THAT_CONFLICT
             assert ("409" in answers) == can_conflict, path
             for status, answer in answers.items():
                 if int(status) >= 400:
