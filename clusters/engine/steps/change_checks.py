@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
+from clusters.core.errors import BackendError, Unavailable
 from clusters.core.etcd.releases import Version
 from clusters.core.etcd.topology import quorum
 from clusters.core.findings import Finding, FindingLevel
@@ -17,6 +18,8 @@ from clusters.engine.preflight import check_new_members
 from clusters.engine.preflight.discovery import check_discovery
 from clusters.engine.probes import probe_members
 from clusters.engine.steps.base import StepHandler, evaluate_findings
+from clusters.etcd.auth_errors import credentials_required_error
+from clusters.models import Cluster
 
 
 class CommitOptions(StepHandler):
@@ -57,6 +60,8 @@ def _findings(job: Job) -> Iterator[Finding]:
         return
     if spec.former_version:
         yield from _check_version_change(spec, reports)
+    if spec.tls_rounds and not spec.tls_rounds[-1].has_certificates:
+        yield from _check_password(job, reports)
     if spec.rounds:
         db_size = max(report.db_size for report in reports.values())
         for found in quota_problems(spec.rounds[-1], db_size):
@@ -67,6 +72,28 @@ def _findings(job: Job) -> Iterator[Finding]:
     for found in joining_problems(spec, ObservedMembers(serving=serving), (), {}):
         yield Finding(code=found.code, level=FindingLevel.BLOCK, text=found.text)
     yield from _check_hosts(job, joining)
+
+
+def _check_password(job: Job, reports: Mapping[str, MemberReport]) -> Iterator[Finding]:
+    """Check the stored credentials, which the panel needs without its certificate."""
+    asking = [name for name, r in reports.items() if r.serves and r.wants_login]
+    if not asking:
+        return
+    try:
+        login = Cluster.objects.get(name=job.spec.name).login
+        if login is None:
+            raise credentials_required_error()
+        job.etcd.try_login(asking[0], login)
+    except Unavailable:
+        raise
+    except BackendError as error:
+        advice = say(
+            "Without TLS the panel needs a password. Set etcd credentials that work, "
+            "then try again."
+        )
+        yield Finding(
+            code=error.code, level=FindingLevel.BLOCK, text=error.text, advice=advice
+        )
 
 
 def _check_version_change(

@@ -57,6 +57,7 @@ from clusters.queries.members.validation import (
     target_version,
 )
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
+from clusters.queries.provisioning.supplied_ca import added_name_problems
 
 _EMPTY_REQUEST: Mapping[str, Any] = {"members": (), "strangers": (), "again": ()}
 _MEMBERSHIP_KINDS = {
@@ -175,6 +176,7 @@ def member_change(
         found = quorum_problems(tolerance, can_accept=not is_membership)
         needs_no_quorum = change_request.kind in _NEEDS_NO_QUORUM
         problems += () if needs_no_quorum else tuple(found)
+        problems += tuple(added_name_problems(spec, target, "members"))
     named = tuple(request["members"])
     joining = [m for m in target.peers if not m.counts and m.name not in named]
     result = {

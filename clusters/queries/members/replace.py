@@ -41,6 +41,7 @@ from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.confirmation import SettingChange, plan_fingerprint
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.provisioning.previews import PlannedStep, planned_step
+from clusters.queries.provisioning.supplied_ca import added_name_problems
 from clusters.queries.texts import translate
 
 
@@ -138,6 +139,7 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         is_lost=has_lost or is_unfinished,
         is_host_usable=candidates[old.host].is_usable,
     )
+    host_problems += tuple(added_name_problems(spec, with_member(spec, new), "host"))
     return Replacement(
         cluster=name,
         member=member,

@@ -42,6 +42,22 @@ def validate_supplied_ca(
     return ca
 
 
+def added_name_problems(
+    spec: ClusterSpec, target: ClusterSpec, field: str
+) -> Iterator[Problem]:
+    """Yield a problem if a supplied CA forbids a name that a change gives a member."""
+    if not spec.has_certificates:
+        return
+    from clusters.pki.name_constraints import name_constraint_problems
+
+    rows = CertificateAuthority.objects.filter(
+        cluster__name=spec.name, is_supplied=True
+    )
+    for chain in rows.values_list("client_certificate", flat=True):
+        added = set(_member_names(target.as_published())) - set(_member_names(spec))
+        yield from name_constraint_problems(chain, sorted(added), field)
+
+
 def _member_names(spec: ClusterSpec) -> Iterator[str]:
     hosts = host_candidates()
     for member in spec.members:

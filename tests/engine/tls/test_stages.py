@@ -15,6 +15,7 @@ from clusters.actions.tls.client_certificates import (
     revoke_certificate,
 )
 from clusters.core.errors import ConflictError
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.plan import StepKind
 from clusters.core.request import DiscoveryRequest
 from clusters.core.tls.files import CRL_FILE
@@ -30,12 +31,14 @@ from clusters.models import (
     Operation,
     Snapshot,
 )
+from clusters.models.credentials import encrypt_login
 from clusters.models.encryption import encrypt_fields
 from clusters.pki.certificates import CA_LIFETIME, create_ca
 from clusters.queries import ChangeRequest
 from tests.engine.change_helpers import assert_healthy, get_rejection_codes
 from tests.engine.conftest import ACTOR
 from tests.engine.failpoint_runs import run_in_child, wait_for_status
+from tests.pki.authorities import intermediate
 
 MIXED = TlsState(mode=TlsMode.MIXED, trusted=(1,), issuer=1)
 ROTATING = TlsState(mode=TlsMode.ON, trusted=(1, 2), issuer=1)
@@ -447,3 +450,29 @@ def test_tls_is_not_undone_if_the_panel_would_lose_access(cluster, succeed, worl
     world.set_users("a-etcd1", {"root": "set with etcdctl"})
     sweep.check_clusters()
     assert get_rejection_codes("undo_tls") == ["login_needed"]
+
+
+def test_an_undo_tests_the_stored_password_first(cluster, succeed, change, world):
+    def store(password):
+        login = encrypt_login(EtcdLogin(user="root", password=password))
+        Cluster.objects.update(sealed_login=login)
+
+    succeed("enable_tls")
+    world.set_users("a-etcd1", {"root": "current"})
+    store("outdated")
+    sweep.check_clusters()
+
+    done = change("undo_tls", accept=ACCEPT)
+    assert (done.state, done.code) == ("rejected", "login_refused")
+    assert not any(step.state == "succeeded" for step in done.steps)
+    assert Cluster.objects.get().to_spec().tls == MIXED
+    store("current")
+    succeed("undo_tls")
+
+
+def test_a_new_member_needs_names_that_the_supplied_ca_permits(form, succeed):
+    constraints = x509.NameConstraints(None, [x509.DNSName("forbidden")])
+    form(**intermediate(constraints).fields)
+    refused = get_rejection_codes("add", name="forbidden", accept=["size_even"])
+    assert refused == ["ca_name_constraints"]
+    succeed("add", name="permitted", accept=["size_even"])
