@@ -1,7 +1,7 @@
 """Add a backup destination from the command line."""
 
 from argparse import Namespace
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
@@ -24,6 +24,8 @@ from clusters.queries.texts import translate
 
 # Secrets come from files because `ps` shows arguments.
 _FILE_FIELDS = ("secret_key", "passphrase", "ca")
+# A passphrase cannot be changed, so such a destination would never work.
+_PASSPHRASE_CODES = {"passphrase_wrong", "passphrase_missing", "place_open"}
 
 
 class Command(PanelCommand):
@@ -63,9 +65,16 @@ class Command(PanelCommand):
         destination = wait_for_sync(
             actions.add_destination(actor, build_destination_request(values)).name
         )
+        is_refused = destination.code in _PASSPHRASE_CODES
+        if is_refused:
+            actions.remove_destination(
+                actor, destination.name, confirm=destination.name
+            )
+            advice = _("The destination was not added. Check --passphrase-file.")
+            destination = replace(destination, cure=advice)
         if args.json:
             self.print_json(asdict(destination))
-        else:
+        elif not is_refused:
             self.print_table(destination_table([destination]))
             for line in disk_warnings([destination]):
                 self.print_line(line)

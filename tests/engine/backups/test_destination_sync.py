@@ -4,6 +4,7 @@ import shutil
 from datetime import timedelta
 
 import pytest
+from django.core.management import call_command
 from django.utils import timezone
 
 from clusters import actions, queries
@@ -16,6 +17,7 @@ from clusters.core.backups.destinations import (
 from clusters.core.errors import NotFoundError, SpecError
 from clusters.engine import wiring
 from clusters.engine.backups import destination_sync
+from clusters.management.commands import add_destination
 from clusters.models import Place, Snapshot
 from tests.engine.conftest import ACTOR
 
@@ -216,3 +218,26 @@ def test_removing_a_destination_needs_its_name_and_keeps_copies(take, add):
     sync_destinations()
     assert len(files(folder)) == 2
     assert row().places == ()
+
+
+@pytest.mark.django_db
+def test_the_command_adds_nothing_with_a_wrong_passphrase(add, tmp_path, monkeypatch):
+    def sync_now(name):
+        sync_destinations()
+        return queries.destination_row(name)
+
+    def run(passphrase):
+        file = tmp_path / "passphrase"
+        file.write_text(passphrase)
+        call_command("add_destination", "nas", folder, f"--passphrase-file={file}")
+
+    folder = add(passphrase="correct horse")
+    sync_destinations()
+    actions.remove_destination(ACTOR, "nas", confirm="nas")
+    monkeypatch.setattr(add_destination, "wait_for_sync", sync_now)
+
+    with pytest.raises(SystemExit, match="1"):
+        run("incorrect horse")
+    assert not Place.objects.exists()
+    run("correct horse")
+    assert queries.destination_row("nas").usable
