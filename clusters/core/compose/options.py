@@ -40,11 +40,21 @@ _HANDLED = frozenset(
         "root_password_file",
     }
 )
+# Each also counts with the prefix `peer_`.
 _TLS_FILES = frozenset(
-    {"cert_file", "key_file", "trusted_ca_file", "ca_file", "client_crl_file"}
+    {
+        "ca_file",
+        "cert_file",
+        "client_cert_file",
+        "client_crl_file",
+        "client_key_file",
+        "crl_file",
+        "key_file",
+        "trusted_ca_file",
+    }
 )
 _TLS_SWITCHES = frozenset({"auto_tls", "client_cert_auth"})
-_FALSE = frozenset({"", "0", "false", "no"})
+_FALSE = frozenset({"", "0", "f", "false", "no"})
 _URLS = (
     "advertise_client_urls",
     "initial_advertise_peer_urls",

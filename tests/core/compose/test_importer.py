@@ -441,6 +441,15 @@ def test_tls_flags_give_a_tls_cluster_with_new_certificates():
     )
 
 
+@pytest.mark.parametrize(
+    "flag", ["peer-crl-file", "client-cert-file", "peer-client-key-file"]
+)
+def test_every_tls_file_is_replaced_rather_than_ignored(flag):
+    reading = read_services({"a": member(command=f"etcd --{flag}=/certs/x")})
+    assert reading.request.tls
+    assert flag not in "\n".join(format_lines(reading.not_understood))
+
+
 def test_unrelated_members_are_rejected():
     assert codes(read_services({"a": member(), "b": member()})) == [
         "compose_not_one_cluster",
