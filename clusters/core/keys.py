@@ -80,6 +80,8 @@ def parse_certificates(written: str, field: str) -> str:
             "This is not a PEM certificate. Give the whole file, from “-----BEGIN "
             "CERTIFICATE-----” to “-----END CERTIFICATE-----”."
         )
+        if _is_der(written):
+            text = _der_message("openssl x509 -inform DER -in FILE -out FILE.pem")
         raise _error(field, "certificate_invalid", text) from error
     return pem
 
@@ -186,12 +188,26 @@ def _not_a_private_key(written: str, field: str) -> SpecError:
             "This key is in PuTTY's format. Convert it: {command}",
             command="puttygen FILE.ppk -O private-openssh -o FILE",
         )
+    elif _is_der(written):
+        text = _der_message("openssl pkey -inform DER -in FILE -out FILE.pem")
     else:
         text = say(
             "This is not a complete private key in OpenSSH or PEM format. Give the "
             "contents of the file, including its BEGIN and END lines."
         )
     return _error(field, "key_invalid", text)
+
+
+def _is_der(written: str) -> bool:
+    """Return whether the text is an ASN.1 sequence (0x30) that did not decode."""
+    return written.startswith("0") and "\N{REPLACEMENT CHARACTER}" in written
+
+
+def _der_message(command: str) -> Text:
+    return say(
+        "This file is binary, probably DER. Convert it to PEM: {command}",
+        command=command,
+    )
 
 
 def _unsupported(field: str) -> SpecError:

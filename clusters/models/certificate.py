@@ -37,7 +37,7 @@ class CertificateAuthority(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"{self.cluster_id} #{self.generation}"
+        return f"{self.cluster.name} #{self.generation}"
 
 
 class MemberCertificate(models.Model):
@@ -68,7 +68,7 @@ class MemberCertificate(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"{self.member_id} #{self.authority_id}"
+        return f"{self.member.name} ({self.authority})"
 
 
 class ClientCertificate(models.Model):

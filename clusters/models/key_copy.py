@@ -5,7 +5,9 @@ from typing import ClassVar
 from django.db import models
 
 from clusters.models.authorities import decrypt_keys
+from clusters.models.cluster import Cluster
 from clusters.models.destination import Place
+from clusters.models.snapshot import Snapshot
 from clusters.pki.key_backup import KeyBackup
 
 
@@ -40,7 +42,13 @@ class KeyCopy(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"{self.cluster_uuid} ({self.place_id})"
+        # The cluster may be deleted, or known only from its snapshots.
+        names = {
+            str(pk): name for pk, name in Cluster.objects.values_list("pk", "name")
+        }
+        snapshot = Snapshot.objects.filter(cluster_uuid=self.cluster_uuid).first()
+        former = snapshot.cluster_name if snapshot else self.cluster_uuid
+        return f"{names.get(self.cluster_uuid, former)} ({self.place.name})"
 
     @property
     def backup(self) -> KeyBackup:

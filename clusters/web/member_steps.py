@@ -11,6 +11,14 @@ from clusters.queries.provisioning.previews import PlannedStep
 
 # The first entry whose step kinds all occur describes the member's change.
 _SUMMARIES = (
+    (
+        {StepKind.COMMIT_TLS, StepKind.START_MEMBER},
+        _("Change the TLS settings of {name}"),
+    ),
+    (
+        {StepKind.COMMIT_TLS, StepKind.INSTALL_TLS},
+        _("Replace the certificates of {name} without a restart"),
+    ),
     ({StepKind.COMMIT_TLS}, _("Change the TLS settings of {name}")),
     ({StepKind.UPDATE_PEER_URL}, _("Change the address of {name}")),
     ({StepKind.LEAVE_CLUSTER, StepKind.JOIN_CLUSTER}, _("Replace {name}")),

@@ -1,5 +1,11 @@
 """`create-cluster --tls`, and TLS in the other commands' output."""
 
+from cryptography.hazmat.primitives.serialization import (
+    Encoding,
+    NoEncryption,
+    PrivateFormat,
+)
+
 from clusters.models import CertificateAuthority, Cluster
 from tests.pki.authorities import intermediate
 
@@ -31,3 +37,16 @@ def test_exported_keys_are_written_to_a_private_file(create, manage, tmp_path):
     script.touch(mode=0o644)
     assert manage("export_cluster", "a", "--keys", f"--to={tmp_path}").code == 0
     assert script.stat().st_mode & 0o777 == 0o600
+
+
+def test_der_files_get_the_command_that_converts_them(create, tmp_path):
+    ca, chain, key = intermediate(), tmp_path / "chain", tmp_path / "key"
+    arguments = (f"--ca-certificate={chain}", f"--ca-key={key}")
+    chain.write_bytes(ca.certificate.public_bytes(Encoding.DER))
+    key.write_bytes(
+        ca.private_key.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption())
+    )
+    assert "(--tls)" in create(*arguments).err
+    assert "openssl x509 -inform DER" in create("--tls", *arguments).err
+    chain.write_text(ca.chain)
+    assert "openssl pkey -inform DER" in create("--tls", *arguments).err

@@ -3,13 +3,15 @@
 import fcntl
 
 import pytest
+from django.utils import timezone
 
 from clusters.actions import secret_key
-from clusters.models import CertificateAuthority, Cluster, Installation
+from clusters.models import CertificateAuthority, Cluster, Installation, Place
 from clusters.models.authorities import create_authority, signing_pair
 from clusters.models.encryption import encrypt_fields
 from clusters.models.reencryption import encrypted_columns
 from etcdpanel.home import read_lines
+from tests import builders
 
 
 @pytest.fixture
@@ -105,3 +107,16 @@ def test_the_secrets_of_every_subject_are_found():
         *("CertificateAuthority", "Cluster", "Host", "Installation"),
         *("MemberCertificate", "Place", "Store"),
     }
+
+
+def test_unreadable_tls_keys_are_named_by_their_cluster(manage, home):
+    cluster = builders.cluster_row("shop")
+    create_authority(cluster, 1)
+    cluster.authorities.update(encrypted_keys="unreadable")
+    Place.objects.create(name="nas", where={}).key_copies.create(
+        cluster_uuid=cluster.pk, encrypted_keys="unreadable", saved_at=timezone.now()
+    )
+    assert sorted(manage("rotate_secret_key", "--json").json()["unreadable"]) == [
+        "certificate authority shop #1",
+        "key copy shop (nas)",
+    ]

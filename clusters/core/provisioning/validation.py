@@ -165,7 +165,9 @@ def _tls_problems(request: ClusterRequest) -> Iterator[Problem]:
         return
     for name in ("server_names", "ca_certificate", "ca_key"):
         if getattr(request, name):
-            text = say("This setting needs TLS. Turn on “tls”, or leave it empty.")
+            text = say(
+                "This setting needs TLS. Turn TLS on (--tls), or leave it empty."
+            )
             yield _problem(name, "needs_tls", text)
 
 

@@ -12,6 +12,7 @@ from clusters.core.text import say
 from clusters.core.tls.client_certificates import normalize_serial, trusted_by_any
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.codes import format_actor
 
 
 class CertificateStatus(StrEnum):
@@ -117,9 +118,9 @@ def build_row(row: ClientCertificate, trusted: frozenset[int]) -> CertificateRow
         generation=row.authority.generation,
         expires_at=row.expires_at,
         created_at=row.created_at,
-        created_by=row.created_by,
+        created_by=format_actor(row.created_by),
         revoked_at=row.revoked_at,
-        revoked_by=row.revoked_by,
+        revoked_by=format_actor(row.revoked_by),
     )
 
 

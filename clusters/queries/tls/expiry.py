@@ -12,6 +12,7 @@ from clusters.core.tls_state import TlsState
 from clusters.models import CertificateAuthority, TlsDelivery
 from clusters.models.member_files import RENEW_BEFORE
 from clusters.queries.cluster_rows import find_cluster
+from clusters.queries.health.certificate_warnings import CA_NOTICE
 from clusters.queries.texts import translate, translate_stored
 
 
@@ -46,6 +47,10 @@ class AuthorityRow:
     common_name: str
     fingerprint: str
     expires_at: datetime
+
+    @property
+    def expires_soon(self) -> bool:
+        return self.expires_at < timezone.now() + CA_NOTICE
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -1,6 +1,7 @@
 """Enabling TLS and rotating the CAs through the pages, REST and the command line."""
 
 import json
+from datetime import timedelta
 from io import StringIO
 
 import pytest
@@ -125,3 +126,18 @@ def test_the_command_reads_a_ca_from_files(demo, own_ca, tmp_path):
 
     assert CertificateAuthority.objects.get(generation=2).is_supplied
     assert Operation.objects.get().kind == "rotate_ca"
+
+
+def test_the_rounds_that_finish_a_rotation_have_different_titles(visitor, demo):
+    set_state(demo, "on", 1, 2)
+    steps = visitor.get(f"{ROTATE}?finish=on").root.one("section", id="change-steps")
+    assert steps.text.count("Replace the certificates of etcd1 without") == 1
+    assert steps.text.count("Change the TLS settings of etcd1") == 1
+
+
+@pytest.mark.parametrize(("days", "is_marked"), [(60, True), (100, False)])
+def test_an_expiring_ca_is_marked(visitor, demo, days, is_marked):
+    set_state(demo, "on", 1)
+    CertificateAuthority.objects.update(expires_at=timezone.now() + timedelta(days))
+    shown = visitor.get("/clusters/demo/security/").root.one("div", id="authorities")
+    assert ("CA expiring" in shown.text) == is_marked
