@@ -58,6 +58,18 @@ class PanelClient:
         return done.stdout.strip()
 
     def ask(self, method: str, path: str, body: Any = None) -> tuple[int, Any]:
+        """Send a request, and repeat it while the rate limit refuses it.
+
+        The tests that share a panel also share one user's limit.
+        """
+
+        def admitted() -> tuple[int, Any] | None:
+            status, answer = self._send(method, path, body)
+            return None if status == 429 else (status, answer)
+
+        return until(admitted, RESPONSE_SECONDS, lambda: "throttled", max_interval=1.0)
+
+    def _send(self, method: str, path: str, body: Any) -> tuple[int, Any]:
         request = urllib.request.Request(
             f"http://127.0.0.1:{self.panel.port}/api/v1{path}",
             method=method,

@@ -20,7 +20,7 @@ OPERATION_SECONDS = 900.0
 # the panel has not yet observed an election or a member's return.
 TEMPORARY = frozenset(
     {
-        *("operation_running", "throttled", "no_quorum", "breaks_quorum", "host_away"),
+        *("operation_running", "no_quorum", "breaks_quorum", "host_away"),
         *("member_down", "other_member_down", "member_not_running", "member_running"),
         *("member_not_lost", "login_untested", "snapshot_in_use"),
     }
