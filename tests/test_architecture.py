@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from clusters.core.spec import BootstrapMode, HostKind
+from clusters.core.spec import MANAGED_KINDS, BootstrapMode
 
 ROOT = Path(__file__).resolve().parent.parent
 MAX_NESTING = 3
@@ -89,7 +89,7 @@ def test_import_layers_are_respected():
 # Host kinds and bootstrap modes
 
 
-@pytest.mark.parametrize("kind", HostKind)
+@pytest.mark.parametrize("kind", MANAGED_KINDS)
 def test_every_kind_of_host_has_a_driver_and_a_page(kind):
     assert kind.value in headings("docs/internals/drivers.md")
     assert has_module("drivers", kind.value)

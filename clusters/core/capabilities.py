@@ -33,6 +33,8 @@ class HostCapabilities:
     socket_is_local: bool
     # Inspecting a volume always shows whether it holds data, and is cheap.
     readable_volumes: bool
+    # The panel runs the members. Otherwise it only reaches their client ports.
+    managed: bool
 
 
 PROCESS_HOST = HostCapabilities(
@@ -46,6 +48,7 @@ PROCESS_HOST = HostCapabilities(
     local=True,
     socket_is_local=False,
     readable_volumes=True,
+    managed=True,
 )
 DOCKER_HOST = HostCapabilities(
     containers=True,
@@ -58,6 +61,7 @@ DOCKER_HOST = HostCapabilities(
     local=False,
     socket_is_local=True,
     readable_volumes=False,
+    managed=True,
 )
 SYSTEMD_HOST = HostCapabilities(
     containers=False,
@@ -70,6 +74,7 @@ SYSTEMD_HOST = HostCapabilities(
     local=False,
     socket_is_local=False,
     readable_volumes=False,
+    managed=True,
 )
 MEMORY_HOST = HostCapabilities(
     containers=True,
@@ -82,4 +87,18 @@ MEMORY_HOST = HostCapabilities(
     local=False,
     socket_is_local=False,
     readable_volumes=False,
+    managed=True,
+)
+EXTERNAL_HOST = HostCapabilities(
+    containers=False,
+    units=False,
+    images=False,
+    networks=False,
+    needs_overlay=False,
+    restarts_members=False,
+    resource_limits=False,
+    local=False,
+    socket_is_local=False,
+    readable_volumes=False,
+    managed=False,
 )

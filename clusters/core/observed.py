@@ -13,6 +13,8 @@ NO_ANSWER = "deadline exceeded"
 # The probe did not get through the SSH connection, so it says nothing about the member.
 NO_TUNNEL = "no SSH connection"
 NO_FORWARDING = "SSH forwarding is disabled"
+# The panel has no endpoint for this member of an external cluster.
+NOT_REACHABLE = "not reachable from here"
 # The error for a member without a quorum.
 NO_LEADER = "no leader"
 

@@ -7,6 +7,7 @@ from typing import Any, Self
 
 from clusters.core.capabilities import (
     DOCKER_HOST,
+    EXTERNAL_HOST,
     MEMORY_HOST,
     PROCESS_HOST,
     SYSTEMD_HOST,
@@ -34,6 +35,8 @@ class HostKind(StrEnum):
     PROCESS = "process"
     DOCKER = "docker"
     SYSTEMD = "systemd"
+    # Only of clusters: the panel knows none of their hosts.
+    EXTERNAL = "external"
 
     @property
     def capabilities(self) -> HostCapabilities:
@@ -47,8 +50,12 @@ class HostKind(StrEnum):
                 return DOCKER_HOST
             case HostKind.SYSTEMD:
                 return SYSTEMD_HOST
+            case HostKind.EXTERNAL:
+                return EXTERNAL_HOST
 
 
+# Kinds that a host can have; each has a driver.
+MANAGED_KINDS = tuple(kind for kind in HostKind if kind.capabilities.managed)
 # Kinds whose members run on a worker's own machine.
 LOCAL_KINDS = tuple(kind for kind in HostKind if kind.capabilities.local)
 
@@ -102,6 +109,9 @@ class MemberSpec:
     has left permanently. `is_stopped` means a user stopped it, so it stays stopped.
 
     `tls` is set while a rolling change has given it another state than the cluster's.
+
+    A member of an external cluster has no host, and its ports mean nothing. The panel
+    reaches it at `external_url`, or not at all if that is empty.
     """
 
     name: str
@@ -118,6 +128,7 @@ class MemberSpec:
     is_stopped: bool = False
     published_address: str = ""
     tls: TlsState | None = None
+    external_url: str = ""
 
     @property
     def waits_to_join(self) -> bool:
@@ -239,6 +250,10 @@ class ClusterSpec:
         return HostKind(self.host_kind).capabilities
 
     @property
+    def is_managed(self) -> bool:
+        return self.capabilities.managed
+
+    @property
     def in_containers(self) -> bool:
         return self.capabilities.containers
 
@@ -251,7 +266,7 @@ class ClusterSpec:
 
     @property
     def hosts(self) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(member.host for member in self.members))
+        return tuple(dict.fromkeys(m.host for m in self.members if m.host))
 
     @property
     def network_name(self) -> str:
@@ -333,6 +348,8 @@ class ClusterSpec:
 
     def published_client(self, member: MemberSpec) -> Endpoint:
         """Return the member's client port as published on its host."""
+        if member.external_url:
+            return Endpoint.from_url(member.external_url)
         scheme, host = self.tls_of(member).client_scheme, self.address_of(member)
         return Endpoint(scheme=scheme, host=host, port=member.client_port)
 
@@ -419,7 +436,7 @@ class ClusterSpec:
         if self.tls == NO_TLS:
             del values["tls"]
         for member in values["members"]:
-            for name in ("published_address", "tls"):
+            for name in ("published_address", "tls", "external_url"):
                 if not member[name]:
                     del member[name]
         return values

@@ -23,7 +23,7 @@ from clusters.models import CertificateAuthority
 from clusters.models.authorities import panel_trust
 
 # A login must not use up a probe's time, and a dead machine must not cost much more.
-_LOGIN_SECONDS = 3.0
+LOGIN_SECONDS = 3.0
 
 
 def member_access(
@@ -41,11 +41,11 @@ def member_access(
     client, peer = spec.published_client(member), spec.published_peer(member)
     if ssh is not None and needs_tunnel(client.host, ssh):
         with suppress(BackendError):  # a call through the tunnel fails likewise
-            ssh.connect(_LOGIN_SECONDS)
+            ssh.connect(LOGIN_SECONDS)
         # Behind NAT, the machine may not reach the address that it advertises.
         bound = spec.bind_address_of(member)
         host = LOOPBACK if bound == ANY_ADDRESS else bound
-        client, peer = (_with_tunnel(end, host, ssh) for end in (client, peer))
+        client, peer = (with_tunnel(end, host, ssh) for end in (client, peer))
         return MemberAccess(client=client, peer=peer, credentials=credentials)
     address = client.address
     if spec.capabilities.networks:
@@ -84,7 +84,8 @@ def needs_tunnel(address: str, ssh: SshConnection) -> bool:
     return address != ssh.host and address not in resolve(ssh.host)
 
 
-def _with_tunnel(endpoint: Endpoint, host: str, ssh: SshConnection) -> Endpoint:
+def with_tunnel(endpoint: Endpoint, host: str, ssh: SshConnection) -> Endpoint:
+    """Return the endpoint with a tunnel to its port at `host`, as `ssh` sees it."""
     target = (host, endpoint.port)
     tunnel = Tunnel(str(ssh.forward(target)), partial(ssh.check_forward, target))
     return replace(endpoint, tunnel=tunnel)

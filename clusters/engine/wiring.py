@@ -2,7 +2,7 @@
 
 import functools
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
 from pathlib import Path
 from typing import NamedTuple
@@ -22,6 +22,7 @@ from clusters.core.discovery_config import (
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.external.settings import ConnectionSettings
 from clusters.core.hosts.access import SshAccess
 from clusters.core.observed import HostFacts
 from clusters.core.request import StoreCandidate
@@ -54,6 +55,7 @@ from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import SystemdDriver
 from clusters.drivers.unusable import make_unusable
 from clusters.engine.discovery_context import DiscoveryContext
+from clusters.engine.endpoint_access import endpoint_access
 from clusters.engine.host_clients import HostClients, Transport, has_credentials
 from clusters.engine.job import Backends
 from clusters.engine.member_access import member_access, with_panel_certificates
@@ -70,10 +72,12 @@ from clusters.engine.worker_identity import (
 )
 from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import Connection, EtcdConnection
+from clusters.etcd.external.connection import ExternalConnection
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import (
     CertificateAuthority,
     Cluster,
+    ExternalCluster,
     Host,
     Installation,
     Observation,
@@ -186,7 +190,12 @@ def build_backends(spec: ClusterSpec) -> Backends:
     rows = CertificateAuthority.objects.filter(cluster__name=spec.name)
     load_authorities = functools.cache(lambda: tuple(rows.all()))
 
+    external = ExternalCluster.objects.filter(cluster__name=spec.name)
+    load_access = functools.cache(lambda: external_access(external.get().to_settings()))
+
     def connect(current: ClusterSpec) -> Connection:
+        if not current.is_managed:
+            return ExternalConnection(current, load_access())
         authorities = load_authorities() if current.has_certificates else ()
         credentials = Credentials(login=login)
         return connection_for(current, found, credentials, authorities=authorities)
@@ -225,6 +234,12 @@ def connection_for(
     if spec.host_kind == HostKind.MEMORY:
         return FakeConnection(access, socket_of)
     return EtcdConnection(access, channels)
+
+
+def external_access(given: ConnectionSettings) -> Callable[[str], MemberAccess]:
+    """Return a function that maps an external cluster's endpoint URL to its access."""
+    host = Host.objects.filter(name=given.via).first() if given.via else None
+    return functools.partial(endpoint_access, given, ssh_for(host) if host else None)
 
 
 def _get_credentials(cluster_name: str) -> EtcdLogin | None:
@@ -390,3 +405,5 @@ def _build_driver(kind: str, key: _DriverKey, transport: Transport | None) -> Dr
             return SystemdDriver(
                 transport, get_release_store(), settings.PANEL_ETCD_DIRS, key.engine_id
             )
+        case HostKind.EXTERNAL:
+            raise ValueError("no host is of the kind external")

@@ -14,6 +14,7 @@ from clusters.models.destination import Place, PlaceCopy
 from clusters.models.discovery_token import DiscoveryToken
 from clusters.models.dropped_authority import DroppedAuthority
 from clusters.models.event import Event
+from clusters.models.external import ExternalCluster
 from clusters.models.host import Host
 from clusters.models.installation import Installation
 from clusters.models.key_copy import KeyCopy
@@ -40,6 +41,7 @@ __all__ = [
     "DiscoveryToken",
     "DroppedAuthority",
     "Event",
+    "ExternalCluster",
     "Host",
     "Installation",
     "KeyCopy",

@@ -10,6 +10,7 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.discovery_config import DiscoveryConfig
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.external.members import member_specs
 from clusters.core.names import DNS_LABEL
 from clusters.core.spec import (
     LOOPBACK,
@@ -133,12 +134,19 @@ class Cluster(models.Model):
                 name="cluster_name_is_a_label",
             ),
             models.CheckConstraint(
-                condition=models.Q(size__gte=1, size__lte=7), name="cluster_size_1_to_7"
+                condition=models.Q(size__gte=1, size__lte=7)
+                | models.Q(host_kind=HostKind.EXTERNAL.value),
+                name="cluster_size_1_to_7",
             ),
         ]
 
     def __str__(self) -> str:
         return self.name
+
+    @property
+    def is_managed(self) -> bool:
+        """Return False for an external cluster, whose settings are in `external`."""
+        return HostKind(self.host_kind).capabilities.managed
 
     @property
     def login(self) -> EtcdLogin | None:
@@ -154,7 +162,9 @@ class Cluster(models.Model):
             size=self.size,
             version=self.version,
             host_kind=HostKind(self.host_kind),
-            members=tuple(member.to_spec() for member in members),
+            members=tuple(member.to_spec() for member in members)
+            if self.is_managed
+            else member_specs(self.external.members),
             token=self.token,
             bootstrap=BootstrapMode(self.bootstrap),
             image=self.image,

@@ -11,7 +11,7 @@ from clusters.core.hosts.access import Authentication, HostAccess, SshAccess
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS
 from clusters.core.hosts.settings import HostSettings
 from clusters.core.names import DNS_LABEL
-from clusters.core.spec import HostKind
+from clusters.core.spec import MANAGED_KINDS, HostKind
 from clusters.models.encryption import decrypt_fields
 from clusters.models.installation import Installation
 
@@ -29,7 +29,7 @@ class Host(models.Model):
     kind = models.CharField(
         _("kind"),
         max_length=10,
-        choices=[(kind.value, _(kind.value)) for kind in HostKind],
+        choices=[(kind.value, _(kind.value)) for kind in MANAGED_KINDS],
     )
     address = models.CharField(
         _("address"),
@@ -69,7 +69,7 @@ class Host(models.Model):
         verbose_name_plural = _("hosts")
         constraints: ClassVar = [
             models.CheckConstraint(
-                condition=models.Q(kind__in=[kind.value for kind in HostKind]),
+                condition=models.Q(kind__in=[kind.value for kind in MANAGED_KINDS]),
                 name="host_kind_is_known",
             ),
             models.CheckConstraint(

@@ -23,7 +23,7 @@ class StateTransition(models.Model):
     cluster = models.ForeignKey(
         Cluster, null=True, on_delete=models.CASCADE, related_name="transitions"
     )
-    member_name = models.CharField(max_length=40, blank=True)
+    member_name = models.CharField(max_length=130, blank=True)
     host = models.ForeignKey(
         Host, null=True, on_delete=models.CASCADE, related_name="transitions"
     )

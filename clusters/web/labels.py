@@ -106,6 +106,7 @@ HOST: Mapping[str, StateStyle] = {
     "docker": StateStyle(_("Docker engine"), "idle", "docker"),
     "systemd": StateStyle(_("systemd over SSH"), "idle", "systemd"),
     "memory": StateStyle(_("simulated"), "idle", "memory"),
+    "external": StateStyle(_("External"), "idle", "external"),
 }
 
 AUTHENTICATION: Mapping[str, StateStyle] = {

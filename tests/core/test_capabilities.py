@@ -9,7 +9,7 @@ import pytest
 import clusters
 from clusters.core.capabilities import HostCapabilities
 from clusters.core.request import capabilities_of
-from clusters.core.spec import HostKind
+from clusters.core.spec import MANAGED_KINDS, HostKind
 from tests.builders import host_candidate, process_host, spec
 
 APP = Path(clusters.__file__).parent
@@ -26,7 +26,8 @@ def test_no_capability_has_a_default():
 
 def test_in_containers_keeps_its_released_values():
     found = {
-        kind.value: spec(host_candidate("h", kind)).in_containers for kind in HostKind
+        kind.value: spec(host_candidate("h", kind)).in_containers
+        for kind in MANAGED_KINDS
     }
     assert found == {"memory": True, "process": False, "docker": True, "systemd": False}
 
@@ -44,4 +45,4 @@ def test_host_kinds_are_named_only_in_the_table_the_wiring_and_the_default_hosts
         if re.search(r"HostKind\.[A-Z]", path.read_text())
     }
     parsers = {"fields.py", "settings.py"}  # they read the kind of a new host
-    assert naming == {"spec.py", "wiring.py", "host.py", *parsers}
+    assert naming == {"spec.py", "wiring.py", "host.py", "cluster.py", *parsers}

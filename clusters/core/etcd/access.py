@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Literal, Self
 
 from clusters.core.etcd.credentials import EtcdLogin
 
@@ -27,6 +27,15 @@ class Endpoint:
     host: str
     port: int
     tunnel: Tunnel | None = None
+
+    @classmethod
+    def from_url(cls, url: str) -> Self:
+        """Split a valid SCHEME://HOST:PORT; an IPv6 address keeps its brackets."""
+        scheme, _, address = url.partition("://")
+        host, _, port = address.rpartition(":")
+        return cls(
+            scheme="https" if scheme == "https" else "http", host=host, port=int(port)
+        )
 
     @property
     def address(self) -> str:

@@ -1,0 +1,1 @@
+"""Clusters that the panel connects to but did not create."""

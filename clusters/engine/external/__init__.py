@@ -1,0 +1,1 @@
+"""Reach and observe clusters that the panel did not create."""

@@ -1,0 +1,22 @@
+"""Survey an external cluster from this worker."""
+
+from collections.abc import Sequence
+
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.survey import Survey, build_survey
+from clusters.engine import wiring
+from clusters.engine.probes import PROBE_TIMEOUT
+from clusters.etcd.external.survey import probe_endpoints
+
+
+def survey_cluster(
+    settings: ConnectionSettings,
+    seconds: float = PROBE_TIMEOUT,
+    expected_id: int = 0,
+    known: Sequence[ExternalMember] = (),
+) -> Survey:
+    """Probe every endpoint, and match the answers to members."""
+    access_at = wiring.external_access(settings)
+    accesses = {url: access_at(url) for url in settings.endpoints}
+    return build_survey(probe_endpoints(accesses, seconds), expected_id, known)

@@ -1,0 +1,1 @@
+"""Calls to clusters that the panel knows only by their endpoints."""

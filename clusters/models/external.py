@@ -1,0 +1,69 @@
+"""The connection to a cluster that the panel did not create."""
+
+from django.db import models
+from django.utils.translation import gettext_lazy as _
+
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.settings import SECRET_FIELDS, ConnectionSettings
+from clusters.models.credentials import LoginLostError
+from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
+from clusters.models.host import Host
+
+
+class ExternalCluster(models.Model):
+    """The endpoints, credentials and last known members of an external cluster.
+
+    Such a cluster has no `Member` rows, because the panel does not decide its members.
+    """
+
+    cluster = models.OneToOneField(
+        "Cluster", primary_key=True, on_delete=models.CASCADE, related_name="external"
+    )
+    endpoints = models.JSONField(_("endpoints"), default=list)
+    # The SECRET_FIELDS of ConnectionSettings
+    encrypted_credentials = models.TextField(default="", editable=False)
+    via = models.ForeignKey(
+        Host,
+        null=True,
+        blank=True,
+        on_delete=models.PROTECT,
+        related_name="tunneled_clusters",
+        verbose_name=_("SSH host"),
+    )
+    server_name = models.CharField(_("server name"), max_length=253, blank=True)
+    allows_maintenance = models.BooleanField(_("maintenance allowed"), default=False)
+    # core.external.members.ExternalMember entries
+    listed_members = models.JSONField(default=list, editable=False)
+
+    class Meta:
+        verbose_name = _("external cluster")
+        verbose_name_plural = _("external clusters")
+
+    def __str__(self) -> str:
+        return str(self.cluster)
+
+    @property
+    def members(self) -> tuple[ExternalMember, ...]:
+        return tuple(map(ExternalMember.from_json, self.listed_members))
+
+    def to_settings(self) -> ConnectionSettings:
+        """Return the settings; LoginLostError if the secret key has changed."""
+        try:
+            secrets = decrypt_fields(self.encrypted_credentials)
+        except DecryptionError as error:
+            raise LoginLostError from error
+        return ConnectionSettings(
+            endpoints=tuple(self.endpoints),
+            via=self.via.name if self.via else "",
+            server_name=self.server_name,
+            **secrets,
+        )
+
+    def set_settings(self, settings: ConnectionSettings) -> None:
+        """Copy the settings without saving."""
+        self.endpoints = list(settings.endpoints)
+        self.via = Host.objects.get(name=settings.via) if settings.via else None
+        self.server_name = settings.server_name
+        self.encrypted_credentials = encrypt_fields(
+            {name: getattr(settings, name) for name in SECRET_FIELDS}
+        )
