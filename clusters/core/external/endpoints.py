@@ -1,0 +1,127 @@
+"""Validate endpoints in the forms that etcdctl accepts, and normalize them."""
+
+import re
+from collections.abc import Iterable
+from ipaddress import IPv6Address
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.external.request import MAX_ENDPOINT_LENGTH, MAX_ENDPOINTS
+from clusters.core.network.urls import address_problem, url_problem
+from clusters.core.spec import CLIENT_PORT
+from clusters.core.text import Text, quote, say
+
+_MAX_PORT = 65535
+_SEPARATORS = re.compile(r"[\s,]+")
+_PARTS = re.compile(r"(?P<host>\[[^\]]*\]|[^:\[\]]+)(?::(?P<port>[^:]*))?")
+_PORT = re.compile(r"[0-9]{1,5}")
+
+
+def parse_endpoints(written: Iterable[str], *, has_tls: bool) -> tuple[str, ...]:
+    """Return distinct URLs of the form SCHEME://HOST:PORT; SpecError if invalid.
+
+    As in etcdctl, an endpoint without a scheme uses https if TLS settings are given.
+    """
+    text = ",".join(written)
+    if "@" in text:  # checked first, so that no message repeats part of a password
+        raise _error(
+            say(
+                "An endpoint must not contain a user name or a password (“@”). Give "
+                "them in their own fields."
+            )
+        )
+    items = dict.fromkeys(filter(None, _SEPARATORS.split(text)))
+    if not items:
+        missing = say("Give at least one endpoint, such as https://10.0.0.1:2379.")
+        raise _error(missing, "required")
+    scheme = "https" if has_tls else "http"
+    urls = tuple(dict.fromkeys(_parse(item, scheme) for item in items))
+    if len(urls) > MAX_ENDPOINTS:
+        too_many = say(
+            "There are {count} endpoints; the limit is {most}.",
+            count=len(urls),
+            most=MAX_ENDPOINTS,
+        )
+        raise _error(too_many, "too_many_endpoints")
+    return urls
+
+
+def parse_server_name(written: str) -> str:
+    """Return a DNS name or an IP address; SpecError if it is neither."""
+    name = written.strip().lower().removesuffix(".")
+    if ipv6 := _parse_ipv6(name.strip("[]")):
+        return str(ipv6)
+    if name and ("/" in name or ":" in name or _host_problem(name)):
+        text = say("Give one DNS name or IP address from the members' certificates.")
+        problem = Problem(field="server_name", code="server_name_invalid", text=text)
+        raise SpecError([problem])
+    return name
+
+
+def _parse(item: str, default_scheme: str) -> str:
+    if len(item) > MAX_ENDPOINT_LENGTH or "-----" in item:  # it may be a pasted key
+        raise _error(
+            say(
+                "An endpoint has the form https://HOST:PORT, in at most {most} "
+                "characters.",
+                most=MAX_ENDPOINT_LENGTH,
+            )
+        )
+    if item.lower().startswith(("unix://", "unixs://", "unix:/", "unixs:/", "/")):
+        raise _invalid(item, say("Unix sockets are not supported. Give a TCP port."))
+    scheme, has_scheme, address = item.lower().partition("://")
+    if not has_scheme:
+        scheme, address = default_scheme, scheme
+    if scheme not in {"http", "https"}:
+        raise _invalid(item, say("The address must begin with http:// or https://."))
+    address = address.rstrip("/")
+    if any(character in address for character in "/?#"):
+        raise _invalid(item, say("Give only the host and the port, without a path."))
+    return f"{scheme}://{_parse_address(address, item)}"
+
+
+def _parse_address(address: str, item: str) -> str:
+    parts = _PARTS.fullmatch(address)
+    if parts is None:
+        form = say("Use the form HOST:PORT, or [ADDRESS]:PORT for IPv6.")
+        raise _invalid(item, form)
+    port = str(CLIENT_PORT) if parts["port"] is None else parts["port"]
+    if not (_PORT.fullmatch(port) and 0 < int(port) <= _MAX_PORT):
+        reason = say("The port must be a number from 1 to {last}.", last=_MAX_PORT)
+        raise _invalid(item, reason)
+    return f"{_parse_host(parts['host'], item)}:{int(port)}"
+
+
+def _parse_host(host: str, item: str) -> str:
+    if not host.startswith("["):
+        if problem := _host_problem(host.removesuffix(".")):
+            raise _invalid(item, problem)
+        return host
+    ipv6 = _parse_ipv6(host[1:-1])
+    if ipv6 is None:
+        raise _invalid(item, say("This is not an IPv6 address."))
+    if problem := address_problem(str(ipv6)):
+        raise _invalid(item, problem)
+    return str(ipv6.ipv4_mapped or f"[{ipv6}]")
+
+
+def _parse_ipv6(text: str) -> IPv6Address | None:
+    try:
+        return None if "%" in text else IPv6Address(text)
+    except ValueError:
+        return None
+
+
+def _host_problem(host: str) -> Text | None:
+    """Check a name or an IPv4 address; the names of containers may have underscores."""
+    if url_problem(f"http://{host.replace('_', 'u')}") is None:
+        return None
+    return url_problem(f"http://{host}")
+
+
+def _invalid(item: str, reason: Text) -> SpecError:
+    shown = quote(item.partition("?")[0], 80)
+    return _error(say("“{name}”: {rule}", name=shown, rule=reason))
+
+
+def _error(text: Text, code: str = "endpoint_invalid") -> SpecError:
+    return SpecError([Problem(field="endpoints", code=code, text=text)])

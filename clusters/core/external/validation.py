@@ -1,0 +1,105 @@
+"""Build connection settings from a request, before anything is dialed."""
+
+from collections.abc import Callable, Iterator
+from dataclasses import asdict, replace
+from typing import TypeVar
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.external import credentials
+from clusters.core.external.endpoints import parse_endpoints, parse_server_name
+from clusters.core.external.request import ConnectionChange, ConnectRequest
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.text import say
+
+CREDENTIALS_REQUIRED = "credentials_required"
+
+_Parsed = TypeVar("_Parsed")
+
+
+def build_settings(request: ConnectRequest) -> ConnectionSettings:
+    """Return the normalized settings; SpecError has the problems of all fields."""
+    problems: list[Problem] = []
+
+    def collect(parse: Callable[[], _Parsed], fallback: _Parsed) -> _Parsed:
+        try:
+            return parse()
+        except SpecError as error:
+            problems.extend(error.problems)
+            return fallback
+
+    tls_settings = (request.ca, request.certificate, request.key, request.server_name)
+    has_tls = any(value.strip() for value in tls_settings)
+    endpoints = collect(lambda: parse_endpoints(request.endpoints, has_tls=has_tls), ())
+    ca = collect(lambda: credentials.parse_ca(request.ca), "")
+    certificate, key = collect(
+        lambda: credentials.parse_client_certificate(request.certificate, request.key),
+        ("", ""),
+    )
+    user, password = collect(
+        lambda: credentials.parse_login(request.user, request.password), ("", "")
+    )
+    server_name = collect(lambda: parse_server_name(request.server_name), "")
+    if problems:
+        raise SpecError(problems)
+    return ConnectionSettings(
+        endpoints=endpoints,
+        ca=ca,
+        certificate=certificate,
+        key=key,
+        user=user,
+        password=password,
+        via=request.via.strip(),
+        server_name=server_name,
+    )
+
+
+def change_settings(
+    current: ConnectionSettings, change: ConnectionChange
+) -> ConnectionSettings:
+    """Return the changed settings; SpecError if they are invalid.
+
+    A stored key or password is never used with a server that its owner did not choose.
+    """
+    request = replace(ConnectRequest(**asdict(current)), **change.given)
+    if change.key is None and _replaces_key(change.certificate):
+        request = replace(request, key="")
+    if change.password is None and request.user.strip() != current.user:
+        request = replace(request, password="")
+    new = build_settings(request)
+    if _has_new_recipient(current, new) and (
+        problems := list(_reused_secret_problems(request, change))
+    ):
+        raise SpecError(problems)
+    return new
+
+
+def needs_admin(current: ConnectionSettings, new: ConnectionSettings) -> bool:
+    """Return whether a change decides what the panel reaches through an SSH host."""
+    has_other_endpoints = set(new.endpoints) != set(current.endpoints)
+    return new.via != current.via or (bool(new.via) and has_other_endpoints)
+
+
+def _replaces_key(certificate: str | None) -> bool:
+    """Return whether a certificate is removed, or comes in one file with its key."""
+    if certificate is None:
+        return False
+    return not certificate.strip() or "PRIVATE KEY" in certificate
+
+
+def _has_new_recipient(current: ConnectionSettings, new: ConnectionSettings) -> bool:
+    return not set(new.endpoints) <= set(current.endpoints) or any(
+        getattr(new, name) != getattr(current, name)
+        for name in ("via", "server_name", "ca")
+    )
+
+
+def _reused_secret_problems(
+    request: ConnectRequest, change: ConnectionChange
+) -> Iterator[Problem]:
+    text = say(
+        "Give this again: stored credentials are not used with a new endpoint, SSH "
+        "host, server name or CA."
+    )
+    for name in ("key", "password"):
+        if getattr(request, name) and getattr(change, name) is None:
+            yield Problem(field=name, code=CREDENTIALS_REQUIRED, text=text)
