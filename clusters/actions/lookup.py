@@ -6,6 +6,7 @@ from clusters.core.members import outdated
 from clusters.core.text import say
 from clusters.models import Cluster, Observation
 from clusters.models.authorities import are_keys_lost
+from clusters.models.external_rules import require_permitted
 
 
 def find_cluster(name: str) -> Cluster:
@@ -24,10 +25,13 @@ def cluster_not_found_error(name: str) -> NotFoundError:
 
 def require_current_definition(cluster: Cluster, kind: str) -> None:
     """Raise ConflictError if the last check found the definition outdated, or the
-    operation needs TLS keys that are lost or unknown.
+    operation needs TLS keys that are lost or unknown, or an external cluster rules it
+    out.
 
     The worker checks again before it changes anything.
     """
+    if not cluster.is_managed:
+        require_permitted(cluster.name, kind)
     found = Observation.outdated(cluster)
     if found is not None and found.blocks(kind):
         raise ConflictError(outdated.CAUSE, code=outdated.CODE, advice=outdated.ADVICE)

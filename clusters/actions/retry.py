@@ -27,6 +27,7 @@ from clusters.core.request import ClusterRequest
 from clusters.core.spec import BY_REGISTRY
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind, OperationState
 from clusters.models.step import is_applied
 from clusters.queries.members.change_requests import ChangeRequest
@@ -44,6 +45,8 @@ def retry_operation(
     """
     authorize(actor)
     old = find_operation(operation_id)
+    if old.cluster is not None:
+        require_permitted(old.cluster_name, old.kind)
     if old.state not in {*UNFINISHED_STATES, OperationState.ERRORED}:
         raise ConflictError(
             say(

@@ -20,6 +20,7 @@ from clusters.core.members.outdated import UNKNOWN_CA, OutdatedDefinition
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Observation, PortLease
+from clusters.models.external_rules import require_managed
 from clusters.models.operation import READ_ONLY_KINDS
 
 _CLUSTER_FIELDS = ("size", "version", "options", "bind_address", "network", *SETTINGS)
@@ -36,6 +37,7 @@ def adopt_members(actor: Actor, name: str, *, fingerprint: str = "") -> Cluster:
     ConflictError if they have changed since.
     """
     authorize(actor)
+    require_managed(name)
     with transaction.atomic():
         cluster = Cluster.objects.select_for_update().get(pk=find_cluster(name).pk)
         outdated = _get_confirmed_differences(cluster, fingerprint)

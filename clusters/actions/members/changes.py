@@ -27,6 +27,7 @@ from clusters.core.spec import MemberSpec
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Operation, PortLease
 from clusters.models.event import LogLine
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.members.changes import MemberChange, member_change
@@ -52,6 +53,7 @@ def replace_member(  # noqa: PLR0913 (public signature; the rest are keywords)
     Raises SpecError with any problems. List a warning's code in `accept` to allow it.
     """
     authorize(actor)
+    require_permitted(name, OperationKind.REPLACE)
     request = {"name": name, "member": member, "accept": sorted(accept)}
     if host:  # omitted if empty, so old hashes still match
         request["host"] = host
@@ -99,6 +101,7 @@ def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     saw; any other plan raises ConflictError.
     """
     authorize(actor)
+    require_permitted(name, change_request.kind)
     request = serialize_change_request(name, change_request, accept)
     submit = partial(
         _change,

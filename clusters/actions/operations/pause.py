@@ -16,6 +16,7 @@ from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
 from clusters.models import Event, Operation
 from clusters.models.event import LogLine
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import ACTIVE_STATES
 from clusters.models.step import StepState, get_rolling_progress, reset_turn
 
@@ -41,6 +42,7 @@ def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     authorize(actor)
     with transaction.atomic():
         operation = _lock_active_operation(operation_id)
+        require_permitted(operation.cluster_name, operation.kind)
         if operation.takes_back:
             raise ConflictError(
                 say("A member is being rolled back."),

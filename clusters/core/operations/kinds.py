@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Any
 
+from clusters.core.external.refusals import ExternalUse
 from clusters.core.health.status import ClusterState
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan
@@ -180,6 +181,8 @@ class OperationRules:
     is_preemptible: bool = False
     # Periodic health checks skip the cluster while it runs.
     pauses_health_checks: bool = True
+    # A kind is refused for external clusters unless it opts in here.
+    on_external: ExternalUse = ExternalUse.NEVER
 
     def describe_progress(self, progress: RolloutProgress) -> Text:
         """Describe how many members have been changed so far."""
@@ -236,6 +239,7 @@ OPERATIONS: dict[str, OperationRules] = {
         state_message=say("The cluster is being deleted."),
         removes=True,
         can_cancel_once_begun=False,
+        on_external=ExternalUse.ALWAYS,
     ),
     "repair": OperationRules(
         planner=plan_repair,
@@ -327,6 +331,7 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the leader move"),
         success=say("The member is now the leader."),
         pauses_health_checks=False,
+        on_external=ExternalUse.MAINTENANCE,
     ),
     "stop": OperationRules(
         planner=plan_stop,
@@ -446,6 +451,7 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the compaction"),
         success=say("Old revisions were compacted."),
         pauses_health_checks=False,
+        on_external=ExternalUse.MAINTENANCE,
     ),
     "defragment": OperationRules(
         planner=plan_defragment,
@@ -457,6 +463,7 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("All members are defragmented."),
         progress_message=say("Defragmented members: {done} of {total}."),
         pauses_health_checks=False,
+        on_external=ExternalUse.MAINTENANCE,
     ),
     "clear_alarms": OperationRules(
         planner=plan_clear_alarms,
@@ -467,6 +474,7 @@ OPERATIONS: dict[str, OperationRules] = {
         watch_label=say("Watch the alarms being cleared"),
         success=say("The cluster accepts writes again."),
         pauses_health_checks=False,
+        on_external=ExternalUse.MAINTENANCE,
     ),
     "free_space": OperationRules(
         planner=plan_free_space,
@@ -478,6 +486,7 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The database is compacted and defragmented, and accepts writes."),
         progress_message=say("Defragmented members: {done} of {total}."),
         pauses_health_checks=False,
+        on_external=ExternalUse.MAINTENANCE,
     ),
     "clean_up": OperationRules(
         planner=plan_clean_up,
@@ -499,6 +508,7 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The snapshot is complete."),
         is_preemptible=True,
         pauses_health_checks=False,
+        on_external=ExternalUse.ALWAYS,
     ),
     "prove": OperationRules(
         planner=plan_verification,
@@ -510,6 +520,7 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The snapshot can be restored."),
         is_preemptible=True,
         pauses_health_checks=False,
+        on_external=ExternalUse.ALWAYS,
     ),
     "restore": OperationRules(
         planner=plan_restore,

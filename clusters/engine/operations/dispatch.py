@@ -8,6 +8,7 @@ from django.db.models.functions import Now
 
 from clusters.core.plan import PLAN_VERSION
 from clusters.engine import routing, shutdown, wiring
+from clusters.engine.external.permission import find_rejection
 from clusters.engine.health import lost_keys
 from clusters.engine.health.outdated_definition import DefinitionGuard, OutdatedError
 from clusters.engine.hosts import ownership
@@ -94,6 +95,9 @@ def _work(journal: Journal) -> None:
         return
     if lost_keys.is_blocked(journal.operation):  # a rollback would need the keys too
         transitions.end_outdated(journal, lost_keys.FAILURE)
+        return
+    if rejection := find_rejection(journal.operation):
+        transitions.end_outdated(journal, rejection)
         return
     guard = DefinitionGuard(journal.operation)
     guard.check()

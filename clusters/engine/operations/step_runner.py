@@ -16,6 +16,7 @@ from clusters.core.plan.discovery import DNS_IMAGE, DNS_PIN
 from clusters.core.text import Text, say
 from clusters.engine import failpoints, shutdown, wiring
 from clusters.engine.discovery.token_lifecycle import apply_issued_url
+from clusters.engine.external.permission import require_still_permitted
 from clusters.engine.health.outdated_definition import DefinitionGuard
 from clusters.engine.job import Backends, Job
 from clusters.engine.operations import log_lines, transitions
@@ -258,6 +259,8 @@ class StepRunner:
         )
 
     def _guard(self, record: StepRecord) -> None:
+        if not self.spec.is_managed:
+            require_still_permitted(self.journal.operation)
         self.definition.check_step(record.to_step())
         self.journal.lease.check()
 

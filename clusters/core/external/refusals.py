@@ -1,0 +1,57 @@
+"""What the panel may do to an external cluster, and the errors for the rest."""
+
+from enum import Enum, auto
+
+from clusters.core.errors import ConflictError
+from clusters.core.text import say
+
+NOT_MANAGED = "cluster_not_managed"
+MAINTENANCE_NOT_ALLOWED = "maintenance_not_allowed"
+
+
+class ExternalUse(Enum):
+    """Whether an action applies to an external cluster."""
+
+    NEVER = auto()
+    # It writes through the client port, so the user must have allowed maintenance.
+    MAINTENANCE = auto()
+    # It changes nothing in the cluster.
+    ALWAYS = auto()
+
+
+def find_refusal(
+    name: str, use: ExternalUse, *, allows_maintenance: bool
+) -> ConflictError | None:
+    """Return the error that refuses an action on this external cluster, if any."""
+    if use == ExternalUse.NEVER:
+        return not_managed_error(name)
+    if use == ExternalUse.MAINTENANCE and not allows_maintenance:
+        return maintenance_not_allowed_error(name)
+    return None
+
+
+def not_managed_error(name: str) -> ConflictError:
+    return ConflictError(
+        say(
+            "{name} is an external cluster. This applies only to clusters that the "
+            "panel runs.",
+            name=name,
+        ),
+        code=NOT_MANAGED,
+        advice=say(
+            "Use the tool that installed the cluster, or restore one of its snapshots "
+            "as a managed cluster."
+        ),
+    )
+
+
+def maintenance_not_allowed_error(name: str) -> ConflictError:
+    return ConflictError(
+        say("{name} is read-only: maintenance is not allowed.", name=name),
+        code=MAINTENANCE_NOT_ALLOWED,
+        advice=say(
+            "Allow it on the cluster's Settings tab, or with etcdpanel "
+            "allow-maintenance {name}.",
+            name=name,
+        ),
+    )

@@ -1,0 +1,29 @@
+"""Refuse actions that do not apply to an external cluster.
+
+Managed clusters and unknown names pass, so these checks can precede all others. They
+read the database on every call, because maintenance can be withdrawn at any time.
+"""
+
+from clusters.core.external.refusals import ExternalUse, find_refusal
+from clusters.core.names import is_dns_label
+from clusters.core.operations.kinds import OPERATIONS
+from clusters.models.external import ExternalCluster
+
+
+def require_managed(name: str) -> None:
+    """Raise ConflictError if the cluster is external."""
+    _require(name, ExternalUse.NEVER)
+
+
+def require_permitted(name: str, kind: str) -> None:
+    """Raise ConflictError if the cluster is external and rules out this operation."""
+    _require(name, OPERATIONS[kind].on_external)
+
+
+def _require(name: str, use: ExternalUse) -> None:
+    if use == ExternalUse.ALWAYS or not is_dns_label(name):
+        return
+    rows = ExternalCluster.objects.filter(cluster__name=name)
+    for is_allowed in rows.values_list("allows_maintenance", flat=True):
+        if refusal := find_refusal(name, use, allows_maintenance=is_allowed):
+            raise refusal
