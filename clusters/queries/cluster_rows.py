@@ -54,7 +54,11 @@ class AdvisoryView:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterRow:
-    """One cluster in a list. `is_held` means that its operation is paused."""
+    """One cluster in a list. `is_held` means that its operation is paused.
+
+    `unchecked` counts the voters of an external cluster that the panel has no endpoint
+    for; they are not among the `serving` ones.
+    """
 
     name: str
     size: int
@@ -76,9 +80,13 @@ class ClusterRow:
     tls: bool = False
     tls_state: str = "off"
     server_names: tuple[str, ...] = ()
+    is_managed: bool = True
+    unchecked: int = 0
 
     @property
     def tls_label(self) -> str:
+        if not self.is_managed and self.tls_state == "on":
+            return "TLS"  # which need not be mutual
         return translate(_TLS_LABELS[self.tls_state])
 
 
@@ -114,7 +122,7 @@ def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
     with_members = ("host", "observation") if of_members else ("host",)
     members = Member.objects.select_related(*with_members)
     rows = Cluster.objects.select_related(
-        "observation", "created_by", "snapshot_schedule"
+        "observation", "created_by", "snapshot_schedule", "external__via"
     )
     rows = rows.annotate(
         is_fresh=IS_FRESH,
@@ -170,7 +178,6 @@ def row_fields(
 
 def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, Any]:
     observation = getattr(cluster, "observation", None)
-    tls = TlsState.from_json(cluster.tls)
     return {
         "name": cluster.name,
         "size": cluster.size,
@@ -187,10 +194,21 @@ def base_row_fields(cluster: Cluster, running: Operation | None) -> dict[str, An
         "operation": str(running.pk) if running else None,
         "operation_kind": running.kind if running else None,
         "is_held": running is not None and running.paused_at is not None,
-        "tls": tls.has_certificates,
-        "tls_state": "rotating" if tls.is_rotating else tls.mode.value,
         "server_names": tuple(cluster.server_names),
+        "is_managed": cluster.is_managed,
+        "unchecked": observed_facts(cluster).get("unchecked", 0),
+        **_tls_fields(cluster),
     }
+
+
+def _tls_fields(cluster: Cluster) -> dict[str, Any]:
+    if cluster.is_managed:
+        tls = TlsState.from_json(cluster.tls)
+        state = "rotating" if tls.is_rotating else tls.mode.value
+        return {"tls": tls.has_certificates, "tls_state": state}
+    secure = [url.startswith("https://") for url in cluster.external.endpoints]
+    state = ("on" if all(secure) else "mixed") if any(secure) else "off"
+    return {"tls": any(secure), "tls_state": state}
 
 
 def serving_count(cluster: Cluster) -> int | None:

@@ -63,6 +63,9 @@ CONDITION: Mapping[str, StateStyle] = {
     Condition.JOINING: StateStyle(
         pgettext_lazy("member", "joining"), "busy", "turning"
     ),
+    Condition.NOT_REACHABLE: StateStyle(
+        _("not reachable from here"), "idle", "question"
+    ),
     Condition.NOT_SERVING: StateStyle(
         pgettext_lazy("member", "not serving"), "bad", "alert"
     ),

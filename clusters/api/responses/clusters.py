@@ -11,6 +11,7 @@ from rest_framework.serializers import (
 
 from clusters.api.fields import OptionValueField
 from clusters.api.responses.base import Answer
+from clusters.api.responses.external_details import ExternalAnswer
 from clusters.api.responses.operations import OperationRowAnswer
 
 
@@ -179,6 +180,9 @@ class ClusterRowAnswer(Answer):
     size = IntegerField()
     version = CharField()
     bootstrap = CharField()
+    is_managed = BooleanField(
+        help_text="False for an external cluster, which the panel did not create."
+    )
     host_kind = CharField()
     hosts = ListField(child=CharField())
     verdict = VerdictAnswer()
@@ -307,6 +311,7 @@ class ClusterAnswer(ClusterRowAnswer):
         "syncs it with the configuration."
     )
     outdated = OutdatedAnswer(allow_null=True)
+    external = ExternalAnswer(allow_null=True, help_text="Null for a managed cluster.")
     meeting = MeetingAnswer()
     members = MemberAnswer(many=True)
     operations = OperationRowAnswer(many=True, help_text="The newest operations.")

@@ -76,7 +76,8 @@ class ClusterSituation:
     of the last ten minutes. `divergent_member` holds different data from the rest, and
     `corrupt_member` is named by a CORRUPT alarm. `lacks_credentials` means the cluster
     requires credentials that the panel does not have. `proposed_quota` is set when
-    freeing space cannot help.
+    freeing space cannot help. `is_read_only` means that the panel may not maintain this
+    external cluster.
     """
 
     spec: ClusterSpec
@@ -89,6 +90,7 @@ class ClusterSituation:
     can_accept: bool = False
     wants_login: bool = False
     lacks_credentials: bool = False
+    is_read_only: bool = False
     running: str = ""
     is_held: bool = False
     unfinished: str = ""

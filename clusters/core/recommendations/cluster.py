@@ -68,11 +68,9 @@ def _remedy(situation: ClusterSituation) -> RecommendedAction | None:
         return RecommendedAction(
             offer=ActionKind.NOTHING, words=say("Restore a newer backup of the panel")
         )
-    return (
-        _raise_quota(situation)
-        or _for_main_issue(situation)
-        or recommend_for_members(situation)
-    )
+    found = _raise_quota(situation) or _for_main_issue(situation)
+    has_hosts = situation.spec.is_managed
+    return found or (recommend_for_members(situation) if has_hosts else None)
 
 
 def _raise_quota(situation: ClusterSituation) -> RecommendedAction | None:
@@ -122,9 +120,11 @@ def _for_commands(situation: ClusterSituation) -> RecommendedAction:
         words=_command_label(situation),
         commands=situation.commands,
     )
-    if _only_alarm_remains(situation) and not situation.lacks_credentials:
+    if situation.lacks_credentials or situation.is_read_only:
+        return manual
+    if _only_alarm_remains(situation):
         return replace(manual, offer=ActionKind.CLEAR_ALARMS)
-    if situation.code not in SPACE_CODES or situation.lacks_credentials:
+    if situation.code not in SPACE_CODES:
         return manual
     does = say("Compacts and defragments the database, then clears the alarm.")
     return replace(manual, offer=ActionKind.FREE_SPACE, does=does)

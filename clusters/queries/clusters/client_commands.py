@@ -14,6 +14,7 @@ from clusters.core.tls.snippets import Target, client_snippets
 from clusters.models import AuthObservation
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.clusters.detail import ClusterPage
+from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
 
 
@@ -50,6 +51,8 @@ class ClientCommands:
 
 def client_commands(cluster: ClusterPage) -> ClientCommands:
     """Return the commands; with a password instead of TLS, they prompt for it."""
+    if cluster.external:
+        return _external_commands(cluster, cluster.external)
     endpoints, wants_login = cluster.client_endpoints, _wants_login(cluster)
     user = " --user=root" if wants_login else ""
     etcdctl = etcdctl_command(
@@ -73,6 +76,28 @@ def client_commands(cluster: ClusterPage) -> ClientCommands:
     )
 
 
+def _external_commands(cluster: ClusterPage, external: ExternalView) -> ClientCommands:
+    """Return commands that only read: the keys belong to another program."""
+    return ClientCommands(
+        etcdctl=f"{external.etcdctl} endpoint status -w table",
+        member_list=cluster.etcdctl,
+        note=_describe_external(external),
+        endpoints=format_endpoints(cluster.client_endpoints),
+        has_tls=_has_tls(cluster),
+        wants_login=bool(external.user),
+    )
+
+
+def _describe_external(external: ExternalView) -> str:
+    """Say where the commands run, and which files they need."""
+    notes = []
+    if external.via:
+        notes.append(say("Run etcdctl on {host}.", host=external.via))
+    if external.has_ca or external.has_certificate:
+        notes.append(say("Replace the file names with those of your TLS files."))
+    return " ".join(map(translate, notes))
+
+
 def member_list_for_terminal(cluster: ClusterPage) -> str:
     """Return `cluster.etcdctl`, with the bundled etcdctl if the PATH has none.
 
@@ -81,8 +106,11 @@ def member_list_for_terminal(cluster: ClusterPage) -> str:
     command = cluster.etcdctl
     if not command:
         return ""
-    if not cluster.loopback_hosts and not shutil.which("etcdctl"):
+    is_remote = cluster.loopback_hosts or (cluster.external and cluster.external.via)
+    if not is_remote and not shutil.which("etcdctl"):
         command = _bundled_etcdctl() + command.removeprefix("etcdctl")
+    if cluster.external:
+        return f"{_describe_external(cluster.external)}\n{command}".lstrip()
     needs_files = say(
         "Clients need a certificate (issue-certificate {name} app). In its folder:",
         name=cluster.name,

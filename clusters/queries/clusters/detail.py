@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import urlsplit
 
 from clusters.core.discovery.dns import build_zone, zone_lines
 from clusters.core.etcd.access import Endpoint
@@ -27,11 +26,14 @@ from clusters.queries.cluster_rows import (
 )
 from clusters.queries.clusters.container_access import ContainerAccess, container_access
 from clusters.queries.clusters.host_losses import HostLossView, host_losses
+from clusters.queries.external.details import ExternalView, external_view
 from clusters.queries.health.outdated import OutdatedView, outdated_view
 from clusters.queries.health.recommended_actions import recommended_actions
 from clusters.queries.members.rows import MemberRow, member_rows
 from clusters.queries.operations.progress import OperationRow, operation_list
 from clusters.queries.texts import translate_stored
+
+_NO_ACCESS = ContainerAccess(network="", urls=(), aliases=(), compose="", etcdctl="")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -64,7 +66,7 @@ class ClusterPage(ClusterRow):
     minutes and `free_space_days` in days, None for never. `old_data` is the data of
     replaced members, kept for a day. `loopback_hosts` are the SSH hosts whose members
     accept clients only from their own machine. `client_urls` are the `endpoints` with
-    their scheme.
+    their scheme. `external` is None for a managed cluster.
     """
 
     generation: int
@@ -99,18 +101,12 @@ class ClusterPage(ClusterRow):
     host_losses: tuple[HostLossView, ...] = ()
     loopback_hosts: tuple[str, ...] = ()
     client_urls: tuple[str, ...] = ()
+    external: ExternalView | None = None
 
     @property
     def client_endpoints(self) -> tuple[Endpoint, ...]:
         """Return the endpoints with TLS, or all if none has it; clients cannot mix."""
-        found = [
-            Endpoint(
-                scheme="https" if url.scheme == "https" else "http",
-                host=url.hostname or "",
-                port=url.port or 0,
-            )
-            for url in map(urlsplit, self.client_urls)
-        ]
+        found = [Endpoint.from_url(url) for url in self.client_urls]
         return tuple([one for one in found if one.scheme == "https"] or found)
 
     @property
@@ -122,7 +118,7 @@ class ClusterPage(ClusterRow):
     def can_spread(self) -> bool:
         """Return whether there are several members that can run on other machines."""
         is_local = HostKind(self.host_kind).capabilities.local
-        return self.size > 1 and not (self.serves or is_local)
+        return self.is_managed and self.size > 1 and not (self.serves or is_local)
 
     @property
     def should_spread(self) -> bool:
@@ -143,7 +139,12 @@ def cluster_page(name: str) -> ClusterPage:
     cluster = find_cluster(name)
     spec = cluster.to_spec(cluster.members.all())
     members = member_rows(cluster, spec)
-    endpoints = _endpoints(spec, members)
+    external = external_view(cluster)
+    endpoints = (
+        tuple(map(Endpoint.from_url, external.endpoints))
+        if external
+        else _endpoints(spec, members)
+    )
     urls = tuple(endpoint.url for endpoint in endpoints)
     active = active_operations({name})
     (row,) = row_fields([cluster], active)
@@ -164,15 +165,16 @@ def cluster_page(name: str) -> ClusterPage:
         network=spec.network_name if spec.capabilities.networks else "",
         options=cluster.options,
         accepted=tuple(cluster.accepted),
-        cluster_id=cluster.etcd_id or as_hex_or_empty(spec.predicted_cluster_id()),
+        cluster_id=cluster.etcd_id or _predicted_id(spec),
         found_id=_found_id(cluster),
         went_back=RevisionWatermark.from_facts(observed_facts(cluster)).went_back,
         quorum=quorum(cluster.size),
         failures_survived=_failures_tolerated(cluster),
         endpoints=tuple(endpoint.address for endpoint in endpoints),
         client_urls=urls,
-        etcdctl=_etcdctl(endpoints),
-        from_containers=container_access(spec, urls),
+        etcdctl=_etcdctl(endpoints, external),
+        from_containers=container_access(spec, urls) if spec.is_managed else _NO_ACCESS,
+        external=external,
         serves=spec.serves,
         drift=tuple(
             translate_stored(line) for line in observed_facts(cluster).get("drift", ())
@@ -185,6 +187,10 @@ def cluster_page(name: str) -> ClusterPage:
         loopback_hosts=_loopback_hosts(cluster, spec),
         operations=operation_list(cluster_name=name, limit=20)[0],
     )
+
+
+def _predicted_id(spec: ClusterSpec) -> str:
+    return as_hex_or_empty(spec.predicted_cluster_id()) if spec.is_managed else ""
 
 
 def _found_id(cluster: Cluster) -> str:
@@ -209,10 +215,11 @@ def _loopback_hosts(cluster: Cluster, spec: ClusterSpec) -> tuple[str, ...]:
     return tuple(sorted(remote & closed))
 
 
-def _etcdctl(endpoints: tuple[Endpoint, ...]) -> str:
+def _etcdctl(endpoints: tuple[Endpoint, ...], external: ExternalView | None) -> str:
     if not endpoints:
         return ""
-    return f"{etcdctl_command(endpoints)} member list -w table"
+    command = external.etcdctl if external else etcdctl_command(endpoints)
+    return f"{command} member list -w table"
 
 
 def build_discovery_view(spec: ClusterSpec) -> DiscoveryView:
@@ -235,7 +242,8 @@ def _failures_tolerated(cluster: Cluster) -> int:
     """Return how many more members may fail.
 
     It follows from the size before the first check, and is 0 while health is unknown.
+    Members of an external cluster count only if the panel has seen them serve.
     """
-    if "serving" not in observed_facts(cluster):
+    if cluster.is_managed and "serving" not in observed_facts(cluster):
         return failures_survived(cluster.size)
     return failures_left(cluster.size, serving_count(cluster) or 0)

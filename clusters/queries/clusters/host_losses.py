@@ -31,7 +31,7 @@ def host_losses(
     spec: ClusterSpec, members: Sequence[MemberRow], state: str
 ) -> tuple[HostLossView, ...]:
     """Return the losses, or none unless the cluster is known to have a quorum."""
-    if state not in {ClusterState.HEALTHY, ClusterState.DEGRADED}:
+    if not spec.hosts or state not in {ClusterState.HEALTHY, ClusterState.DEGRADED}:
         return ()
     zones = {member.host: member.zone for member in members}
     serving = [

@@ -109,7 +109,7 @@ def _load_clusters(names: list[str]) -> QuerySet[Cluster]:
     members = Member.objects.select_related("host__observation", "observation")
     return (
         Cluster.objects.filter(name__in=names)
-        .select_related("observation")
+        .select_related("observation", "external")
         .annotate(
             newest=Subquery(newest.order_by("-created_at", "-pk").values("pk")[:1])
         )
@@ -156,6 +156,7 @@ def _situation(
         or RevisionWatermark.from_facts(facts).went_back,
         wants_login=summary.wants_login,
         lacks_credentials=summary.is_shut_out,
+        is_read_only=not (cluster.is_managed or cluster.external.allows_maintenance),
         running=last.kind if last and not last.is_over else "",
         is_held=last is not None and last.paused_at is not None,
         unfinished=_retryable_kind(cluster, last),

@@ -7,6 +7,7 @@ from enum import StrEnum
 from typing import Any
 
 from clusters.core.etcd.ids import as_hex_or_empty
+from clusters.core.external.members import ExternalMember
 from clusters.core.health.diagnosis.causes import Remedy
 from clusters.core.health.lost_data import (
     DataLossRemedy,
@@ -15,7 +16,7 @@ from clusters.core.health.lost_data import (
     is_lost,
 )
 from clusters.core.health.status import MemberStatus
-from clusters.core.spec import ClusterSpec, Role
+from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text
 from clusters.models import Cluster, Member, Observation
 from clusters.queries.texts import translate, translate_evidence
@@ -31,6 +32,8 @@ class Condition(StrEnum):
     KILLED = "killed"
     NOT_SERVING = "not_serving"
     JOINING = "joining"
+    # The panel has no endpoint for this member of an external cluster.
+    NOT_REACHABLE = "not_reachable"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -72,8 +75,13 @@ class MemberRow:
 
 def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
     """Return the rows of a cluster from `find_cluster`."""
+    is_stale = hasattr(cluster, "observation") and not vars(cluster)["is_fresh"]
+    if not spec.is_managed:
+        pairs = zip(cluster.external.members, spec.members, strict=True)
+        rows = (_external_row(cluster, *pair) for pair in pairs)
+        return tuple(map(_as_unknown, rows) if is_stale else rows)
     members = cluster.members.all()
-    if hasattr(cluster, "observation") and not vars(cluster)["is_fresh"]:
+    if is_stale:
         return tuple(_as_unknown(_row(member, spec)) for member in members)
     voters = [m for m in members if m.counts and m.role != Role.PROXY]
     cure = choose_data_loss_remedy(
@@ -155,6 +163,48 @@ def _row(member: Member, spec: ClusterSpec) -> MemberRow:
         since=observation.since if observation else None,
         seen_at=observation.seen_at if observation else None,
     )
+
+
+def _external_row(
+    cluster: Cluster, listed: ExternalMember, member: MemberSpec
+) -> MemberRow:
+    """Return the row of a member whose facts are part of its cluster's observation."""
+    observation: Observation | None = getattr(cluster, "observation", None)
+    stored = observation.facts.get("members", {}) if observation else {}
+    facts: dict[str, Any] = stored.get(listed.id, {})
+    return MemberRow(
+        name=member.name,
+        id=listed.id,
+        id_is_predicted=False,
+        status=facts.get("status", MemberStatus.UNKNOWN.value),
+        condition=_external_condition(facts),
+        why=translate(Text.from_json(facts.get("why"))),
+        advice=translate(Text.from_json(facts.get("advice"))),
+        cause=facts.get("cause", ""),
+        remedy="",
+        evidence=(),
+        role=member.role.value,
+        is_leader=facts.get("is_leader", False),
+        host="",
+        endpoint=listed.endpoint.partition("://")[2],
+        peer_urls=listed.peer_urls,
+        client_urls=listed.client_urls,
+        version=facts.get("version", ""),
+        db_size=facts.get("db_size"),
+        db_size_in_use=facts.get("db_size_in_use"),
+        raft_index=facts.get("raft_index"),
+        started_at="",
+        since=datetime.fromisoformat(facts["since"]) if facts else None,
+        seen_at=observation.seen_at if observation and facts else None,
+    )
+
+
+def _external_condition(facts: Mapping[str, Any]) -> str:
+    status: str = facts.get("status", MemberStatus.UNKNOWN.value)
+    if facts.get("cause") == Condition.NOT_REACHABLE:
+        return Condition.NOT_REACHABLE.value
+    is_failing = status == MemberStatus.STARTED and facts.get("why")
+    return Condition.NOT_SERVING.value if is_failing else status
 
 
 def _condition(member: Member, observation: Observation | None) -> str:

@@ -1,0 +1,1 @@
+"""Read what the panel knows about external clusters."""
