@@ -101,7 +101,7 @@ def _resubmit(
             accept=old.request["accept"],
             confirm=_get_confirmation(old),
         )
-    if kind == OperationKind.DELETE:
+    if old.rules.removes:
         wanted = snapshot and bool(old.request.get("copies_first"))
         return delete_cluster(
             actor,

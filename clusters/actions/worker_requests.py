@@ -1,4 +1,4 @@
-"""Have a worker answer a request about authentication, and wait for it.
+"""Have a worker answer a request about credentials, and wait for it.
 
 Web requests never contact members themselves.
 """
@@ -43,8 +43,10 @@ def ask_worker(
         waiting.update(state=CredentialTestState.REFUSED)
     _wait_while(rows.filter(state=CredentialTestState.RUNNING), MAX_RUNNING_SECONDS)
     found = rows.first()
+    if found is None and request.cluster is None:  # expired
+        return request
     if found is None:  # deleted with its cluster
-        raise cluster_not_found_error(request.cluster.name)
+        raise cluster_not_found_error(request.target.name)
     if found.state != CredentialTestState.ASKED:
         rows.delete()
     return found

@@ -60,14 +60,14 @@ def _answer(request: LoginTrial) -> None:
 def _test_credentials(attempt: LoginTrial) -> None:
     """Store the credentials only if etcd accepts them."""
     try:
-        connection, member = connect_to_serving_member(attempt.cluster.to_spec())
+        connection, member = connect_to_serving_member(attempt.target.to_spec())
         connection.try_login(member, attempt.login)
     except BackendError as error:
         attempt.end(CredentialTestState.REFUSED, error_to_json(error))
         return
     with transaction.atomic():
         if attempt.end(CredentialTestState.KEPT):
-            clusters = Cluster.objects.filter(pk=attempt.cluster_id)
+            clusters = Cluster.objects.filter(pk=attempt.target.pk)
             clusters.update(sealed_login=attempt.sealed_login)
 
 

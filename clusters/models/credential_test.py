@@ -1,23 +1,26 @@
 """Requests about etcd's authentication, held until a worker has answered them."""
 
 import uuid
+from dataclasses import asdict
 from datetime import timedelta
-from typing import ClassVar
+from typing import ClassVar, Self
 
 from django.db import IntegrityError, models, transaction
 from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.external.settings import ConnectionSettings
 from clusters.models.cluster import Cluster
 from clusters.models.credentials import LoginLostError, decrypt_login
+from clusters.models.encryption import decrypt_fields, encrypt_fields
 
 # By then the request has stopped waiting for the result.
 LIFETIME = timedelta(minutes=2)
 
 
 class CredentialTestState(models.TextChoices):
-    """The states of a request. Only changes to users and roles are ever `running`."""
+    """The states of a request. Reads and tests of a login are never `running`."""
 
     ASKED = "asked", _("requested")
     RUNNING = "running", _("running")
@@ -31,10 +34,15 @@ class LoginTrial(models.Model):
     Without `change`, it is a test of the credentials in `sealed_login`. Otherwise that
     holds the password of the `core.auth.change.AuthChange`, and `result` is the
     AuthState after it. `problem` says why it failed.
+
+    Without `cluster`, it is a test of an external cluster's connection settings, which
+    are in `sealed_login`; `result` is then the Examination.
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
-    cluster = models.ForeignKey(Cluster, on_delete=models.CASCADE, related_name="+")
+    cluster = models.ForeignKey(
+        Cluster, null=True, on_delete=models.CASCADE, related_name="+"
+    )
     sealed_login = models.TextField(editable=False)
     state = models.CharField(
         _("state"),
@@ -69,6 +77,22 @@ class LoginTrial(models.Model):
         if found is None:
             raise LoginLostError
         return found
+
+    @property
+    def target(self) -> Cluster:
+        """Return the cluster of a request that is about a stored one."""
+        if self.cluster is None:
+            raise RuntimeError("a test of connection settings has no cluster")
+        return self.cluster
+
+    @classmethod
+    def of_settings(cls, settings: ConnectionSettings) -> Self:
+        return cls(sealed_login=encrypt_fields(asdict(settings)))
+
+    def to_settings(self) -> ConnectionSettings:
+        """Return the settings to test; DecryptionError if the secret key differs."""
+        stored = decrypt_fields(self.sealed_login)
+        return ConnectionSettings(**stored | {"endpoints": tuple(stored["endpoints"])})
 
     def begin(self) -> bool:
         """Claim a change; False if it is taken or its cluster has a running one."""

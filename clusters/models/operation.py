@@ -76,6 +76,8 @@ class OperationKind(models.TextChoices):
     PROVE = "prove", _("verify a snapshot")
     RESTORE = "restore", _("restore")
     RECOVER = "recover", _("recover")
+    CONNECT = "connect", _("connect")
+    DISCONNECT = "disconnect", _("disconnect")
 
 
 # These only read: the panel starts them automatically, and they block nothing else.

@@ -37,6 +37,8 @@ _CODES = frozenset(
         gettext_noop("prove"),
         gettext_noop("restore"),
         gettext_noop("recover"),
+        gettext_noop("connect"),
+        gettext_noop("disconnect"),
         # States of operations, steps and checks
         gettext_noop("queued"),
         gettext_noop("running"),

@@ -74,6 +74,7 @@ STEP_TITLES: Mapping[str, str | Promise] = {
     StepKind.REMOVE_DNS: _("Remove the name server {name}"),
     StepKind.LEAVE_NETWORK: _("Leave the network {name}"),
     StepKind.REMOVE_NETWORK: _("Remove the network {name}"),
+    StepKind.EXAMINE_CLUSTER: _("Check the endpoints and credentials of {name}"),
     StepKind.FORGET_CLUSTER: _("Remove {name} from the panel"),
 }
 

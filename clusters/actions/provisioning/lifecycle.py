@@ -5,6 +5,7 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 
+from clusters.actions.external.disconnect import disconnect_cluster, is_disconnect
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.cancellation import request_cancellation
 from clusters.actions.operations.preemption import start_preempting
@@ -13,6 +14,7 @@ from clusters.actions.provisioning.store_usage import require_store_unused
 from clusters.actions.submission import (
     Actor,
     authorize,
+    concurrent_change_error,
     get_active_operation,
     require_idle,
     run_idempotent,
@@ -114,9 +116,13 @@ def delete_cluster(
     With `snapshot`, a final one is taken first; if that fails, nothing is removed. A
     running create is canceled instead, since its rollback removes the same objects. An
     automatic repair is preempted. With `skip_unreachable`, members and data on hosts
-    that cannot be reached are left there.
+    that cannot be reached are left there. An external cluster is only disconnected.
     """
     authorize(actor)
+    if is_disconnect(actor, name):
+        return disconnect_cluster(
+            actor, name, confirm=confirm, generation=generation, snapshot=snapshot
+        )
     if confirm != name:
         text = say("Type {name} to confirm: its data will be deleted.", name=name[:60])
         raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
@@ -134,6 +140,8 @@ def delete_cluster(
 def _delete(actor: Actor, request: dict[str, Any], generation: int | None) -> Operation:
     cluster = find_cluster(request["name"])
     require_generation(cluster, generation)
+    if not cluster.is_managed:  # connected since the request began
+        raise concurrent_change_error(cluster.name)
     if cluster.serves:
         require_store_unused(cluster.name)
     running = get_active_operation(cluster.name)

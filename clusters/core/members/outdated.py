@@ -30,7 +30,7 @@ UNKNOWN_CA = say(
     "adopted."
 )
 # Operations that only read.
-ALWAYS_ALLOWED = frozenset({"snapshot", "prove"})
+ALWAYS_ALLOWED = frozenset({"snapshot", "prove", "connect", "disconnect"})
 _SETTINGS = ("version", "image", "memory", "cpus", "bind_address", "network")
 
 

@@ -13,6 +13,7 @@ from clusters.core.external.refusals import ExternalUse
 from clusters.core.health.status import ClusterState
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan
+from clusters.core.plan.external import plan_connect, plan_disconnect
 from clusters.core.plan.lifecycle import plan_create, plan_removal, plan_repair
 from clusters.core.plan.membership import (
     membership_rollback_target,
@@ -240,6 +241,27 @@ OPERATIONS: dict[str, OperationRules] = {
         removes=True,
         can_cancel_once_begun=False,
         on_external=ExternalUse.ALWAYS,
+    ),
+    "connect": OperationRules(
+        planner=plan_connect,
+        deadline_minutes=5,
+        permission=ClusterPermission.ADD,
+        title=lambda name: say("Connect {name}", name=name),
+        watch_label=say("Watch the connection check"),
+        success=say("The cluster is connected."),
+        state=ClusterState.UNKNOWN,
+        state_message=say("The cluster is being connected."),
+    ),
+    "disconnect": OperationRules(
+        planner=plan_disconnect,
+        target=with_safety_snapshot,
+        deadline_minutes=60,  # for a final snapshot
+        permission=ClusterPermission.DELETE,
+        title=lambda name: say("Disconnect {name}", name=name),
+        watch_label=say("Watch the disconnect"),
+        success=say("The cluster was not changed, and its snapshots are kept."),
+        removes=True,
+        can_cancel_once_begun=False,
     ),
     "repair": OperationRules(
         planner=plan_repair,

@@ -35,6 +35,7 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.CHECK_DISCOVERY: (),
     StepKind.CHECK_MEMBER: (),
     StepKind.CHECK_CHANGE: (),
+    StepKind.EXAMINE_CLUSTER: (),
     StepKind.PULL_IMAGE: _HOSTS_CHECKED,
     StepKind.CHECK_PATHS: (*_HOSTS_CHECKED, _PULLED),
     StepKind.CREATE_NETWORK: (*_CHECKED, _PULLED),

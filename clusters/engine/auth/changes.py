@@ -31,7 +31,7 @@ _PASSWORD_BYTES = 32
 
 def answer(request: LoginTrial) -> AuthState:
     """Make the requested change, if any, and return the resulting state."""
-    cluster = request.cluster
+    cluster = request.target
     password = request.login.password if request.sealed_login else None
     change = AuthChange.from_json(request.change, password)
     store = _open_store(cluster)
@@ -94,7 +94,7 @@ def _require_current(request: LoginTrial, change: AuthChange) -> None:
     """Stop if the requester has given up, or an operation such as a restore began."""
     if not request.is_still_running():
         raise unconfirmed_error()
-    if operation := blocking_operation(request.cluster, change.kind):
+    if operation := blocking_operation(request.target, change.kind):
         raise ConflictError(
             say(
                 "The change was stopped, because {who} started {kind} of {cluster}.",
@@ -110,7 +110,7 @@ def _require_current(request: LoginTrial, change: AuthChange) -> None:
 
 def _apply(request: LoginTrial, store: AuthStore, call: AuthCall) -> None:
     event = AuthEvent.objects.create(
-        cluster=request.cluster,
+        cluster=request.target,
         text=describe_call(call).as_json(),
         actor_name=request.change["actor_name"],
         via=request.change["via"],

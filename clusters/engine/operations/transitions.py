@@ -257,6 +257,8 @@ def _build_end_entry(
         # The delivery job follows the definition again, which may have changed.
         deliveries = TlsDelivery.objects.filter(member__cluster__operations=row)
         deliveries.update(due_at=Now(), version=F("version") + 1)
+        if row.kind == OperationKind.CONNECT and state != OperationState.SUCCEEDED:
+            Cluster.objects.filter(operations=row).delete()  # with its credentials
 
     ended = {"owner": "", "lease_until": None, "finished_at": Now()}
     line = log_lines.operation_ended(row, state, reason)

@@ -1,0 +1,55 @@
+"""Disconnect an external cluster: the panel forgets it, and it keeps running."""
+
+from clusters.actions.lookup import find_cluster, require_generation
+from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    concurrent_change_error,
+    get_active_operation,
+    run_idempotent,
+)
+from clusters.core.errors import Problem, SpecError
+from clusters.core.spec import SafetySnapshot
+from clusters.core.text import say
+from clusters.models import ExternalCluster, Operation
+from clusters.models.operation import OperationKind
+
+
+def is_disconnect(actor: Actor, name: str) -> bool:
+    """Return whether a request to delete the cluster is, or repeats, a disconnect."""
+    earlier = Operation.objects.filter(actor_name=actor.name, idempotency_key=actor.key)
+    if actor.key and (repeated := earlier.first()):
+        return repeated.kind == OperationKind.DISCONNECT
+    return ExternalCluster.objects.filter(cluster__name=name).exists()
+
+
+def disconnect_cluster(
+    actor: Actor,
+    name: str,
+    *,
+    confirm: str,
+    generation: int | None = None,
+    snapshot: bool = False,
+) -> Operation:
+    """Delete the endpoints and credentials, and keep the snapshots.
+
+    The cluster is only contacted with `snapshot`, for a final one.
+    """
+    authorize(actor)
+    if confirm != name:
+        text = say("Type {name} to confirm: it will be disconnected.", name=name[:60])
+        raise SpecError([Problem(field="confirm", code="not_confirmed", text=text)])
+    kind = OperationKind.DISCONNECT
+    snapshot_option = {"copies_first": SafetySnapshot.TRY.value} if snapshot else {}
+    request = {"name": name, **snapshot_option}
+
+    def submit() -> Operation:
+        cluster = find_cluster(name)
+        require_generation(cluster, generation)
+        if cluster.is_managed:  # created since the request began
+            raise concurrent_change_error(name)
+        running = get_active_operation(name)
+        return start_preempting(actor, kind, cluster, request, running)
+
+    return run_idempotent(actor, kind, request, submit)
