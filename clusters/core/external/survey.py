@@ -2,20 +2,51 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from enum import StrEnum
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.members import ExternalMember
-from clusters.core.observed import MemberReport
+from clusters.core.observed import ListedMember, MemberReport
+
+# A gRPC proxy lists itself as the only member, with this ID.
+PROXY_ID = "0"
+
+
+class Route(StrEnum):
+    """What an endpoint leads to."""
+
+    MEMBER = "member"
+    LOAD_BALANCER = "load_balancer"
+    PROXY = "grpc_proxy"
+    UNKNOWN = "unknown"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class EndpointAnswer:
-    """The probe of one endpoint. `problem` names the cause if it is not usable."""
+    """The probe of one endpoint. `problem` names the cause if it is not usable.
+
+    Behind a load balancer, `others` are the reports of the further members that
+    answered. A gRPC proxy's report has the member ID 0, and otherwise the status of
+    any member.
+    """
 
     url: str
     report: MemberReport
     problem: BackendError | None = None
+    others: tuple[MemberReport, ...] = ()
+
+    @property
+    def reports(self) -> tuple[MemberReport, ...]:
+        return (self.report, *self.others)
+
+    @property
+    def route(self) -> Route:
+        if is_proxy(self.report):
+            return Route.PROXY
+        if self.others:
+            return Route.LOAD_BALANCER
+        return Route.MEMBER if self.report.member_id else Route.UNKNOWN
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -31,6 +62,18 @@ class Survey:
     members: tuple[ExternalMember, ...] = ()
     reports: Mapping[str, MemberReport] = field(default_factory=dict)
 
+    @property
+    def is_proxied(self) -> bool:
+        """Return whether only gRPC proxies answered, which hide the real members.
+
+        The leader is then not among `members`.
+        """
+        return set(self.reports) == {PROXY_ID}
+
+
+def is_proxy(report: MemberReport) -> bool:
+    return bool(report.members) and not any(listed.id for listed in report.members)
+
 
 def build_survey(
     answers: Sequence[EndpointAnswer],
@@ -42,19 +85,13 @@ def build_survey(
     A `known` member that does not answer keeps its endpoint, unless another member
     answers there now.
     """
-    reachable = [answer for answer in answers if answer.report.reachable]
-    cluster_id = expected_id or next((a.report.cluster_id for a in reachable), 0)
-    own = [a for a in reachable if a.report.cluster_id == cluster_id]
-    by_id = {as_hex(answer.report.member_id): answer for answer in reversed(own)}
-    answering = {answer.url for answer in own}
-    silent = {answer.url for answer in answers} - answering
+    identified = (a.report.cluster_id for a in answers if a.report.reachable)
+    cluster_id = expected_id or next(filter(None, identified), 0)
+    own = _own_reports(answers, cluster_id)
+    by_id = {as_hex(report.member_id): report for _, report in reversed(own)}
+    silent = {answer.url for answer in answers} - {url for url, _ in own}
     urls = {m.id: m.endpoint for m in known if m.endpoint in silent}
-    urls |= {member_id: answer.url for member_id, answer in by_id.items()}
-    listing = max(
-        (answer.report for answer in own if answer.report.members),
-        key=lambda report: (report.serves, report.raft_index),
-        default=None,
-    )
+    urls |= {as_hex(report.member_id): url for url, report in reversed(own)}
     members = (
         ExternalMember(
             id=as_hex(listed.id),
@@ -64,11 +101,40 @@ def build_survey(
             is_learner=listed.is_learner,
             endpoint=urls.get(as_hex(listed.id), ""),
         )
-        for listed in (listing.members if listing else ())
+        for listed in _newest_list([report for _, report in own])
     )
     return Survey(
         answers=tuple(answers),
         cluster_id=cluster_id if own else 0,
         members=tuple(sorted(members, key=lambda member: (member.name, member.id))),
-        reports={member_id: answer.report for member_id, answer in by_id.items()},
+        reports=by_id,
     )
+
+
+def _own_reports(
+    answers: Sequence[EndpointAnswer], cluster_id: int
+) -> list[tuple[str, MemberReport]]:
+    """Return the cluster's reports with their URLs, a member's own endpoint first.
+
+    Proxies count only if no member answers.
+    """
+    direct_first = sorted(answers, key=lambda answer: answer.route != Route.MEMBER)
+    own = [
+        (answer.url, report)
+        for answer in direct_first
+        for report in answer.reports
+        if report.reachable and cluster_id and report.cluster_id == cluster_id
+    ]
+    return [(url, report) for url, report in own if not is_proxy(report)] or own
+
+
+def _newest_list(reports: Sequence[MemberReport]) -> tuple[ListedMember, ...]:
+    newest = max(
+        (report for report in reports if report.members),
+        key=lambda report: (report.serves, report.raft_index),
+        default=None,
+    )
+    if newest is None:
+        return ()
+    # Registered proxies list each other, all with the same ID.
+    return newest.members[:1] if is_proxy(newest) else newest.members
