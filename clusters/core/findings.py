@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any
+from typing import Any, Self
 
 from clusters.core.text import NOTHING, Text
 
@@ -37,3 +37,14 @@ class Finding:
             "host": self.host,
             "data": dict(self.data),
         }
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        return cls(
+            code=stored["code"],
+            level=FindingLevel(stored["level"]),
+            text=Text.from_json(stored["text"]),
+            advice=Text.from_json(stored["advice"]),
+            host=stored["host"],
+            data=stored["data"],
+        )

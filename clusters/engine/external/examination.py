@@ -11,7 +11,7 @@ _SECONDS = 5.0
 
 
 def examine_cluster(settings: ConnectionSettings, expected_id: int = 0) -> Examination:
-    """Return what the endpoints lead to, or raise the BackendError that says why not."""
+    """Return what the endpoints lead to, or raise a BackendError with the cause."""
     survey = survey_cluster(settings, _SECONDS, expected_id)
     if not survey.members:
         text = say("{name} does not answer.", name=settings.endpoints[0])
