@@ -79,7 +79,8 @@ def change_host(
     """Replace the given HOST_FIELDS; an empty value resets one.
 
     A host with members keeps its pinned host key and its engine or machine ID, so a
-    new address that leads to another machine makes it unusable.
+    new address that leads to another machine makes it unusable. So does a host that
+    external clusters are reached through: their credentials must not go elsewhere.
     """
     authorize_host_changes(actor)
     with transaction.atomic():
@@ -209,7 +210,8 @@ def _without_outdated_pins(
         return pin not in given and getattr(new, pin) == presented.get(pin)
 
     is_moved = get_server(new.address) != get_server(host.address)
-    if is_moved and is_outdated("host_key") and not host.members.exists():
+    is_in_use = host.members.exists() or host.tunneled_clusters.exists()
+    if is_moved and is_outdated("host_key") and not is_in_use:
         new = replace(new, host_key="")
     is_moved = get_server(new.jump_host) != get_server(host.jump_host)
     if is_moved and is_outdated("jump_host_key"):

@@ -57,6 +57,17 @@ def find_removal_conflict(
             ),
             extra={"clusters": sorted(clusters)},
         )
+    if clusters := set(host.tunneled_clusters.values_list("cluster__name", flat=True)):
+        return ConflictError(
+            say(
+                "The panel reaches these external clusters through {name}: {clusters}.",
+                name=host.name,
+                clusters=_join(clusters),
+            ),
+            code="host_has_tunnels",
+            advice=say("Change their connections or disconnect them first."),
+            extra={"clusters": sorted(clusters)},
+        )
     retained = get_retained_data(host)
     if operation := _find_operation(host, {data.cluster for data in retained}):
         return ConflictError(
