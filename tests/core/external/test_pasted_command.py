@@ -1,0 +1,157 @@
+"""etcdctl commands are read as people have them in runbooks."""
+
+from contextlib import suppress
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from clusters.core.errors import SpecError
+from clusters.core.external.pasted_command import PastedCommand, parse_pasted_command
+
+URLS = ("https://10.0.0.1:2379", "https://10.0.0.2:2379")
+LIST = ",".join(URLS)
+PATHS = {"ca": "/pki/ca.crt", "certificate": "/pki/c.crt", "key": "/pki/c.key"}
+FILES = "--cacert=/pki/ca.crt --cert /pki/c.crt --key=/pki/c.key"
+FLAGS = f"--endpoints={LIST} {FILES}"
+VARIABLES = (
+    f"ETCDCTL_ENDPOINTS={LIST}",
+    "ETCDCTL_CACERT=/pki/ca.crt",
+    "ETCDCTL_CERT='/pki/c.crt'",
+    'ETCDCTL_KEY="/pki/c.key"',
+)
+
+
+def notes(text: str) -> list[tuple[str, str]]:
+    return [(note.field, note.code) for note in parse_pasted_command(text).notes]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"etcdctl {FLAGS} member list",
+        f"etcdctl endpoint status -w table {FLAGS} --dial-timeout 5s",
+        f"$ sudo -u etcd ETCDCTL_API=3 /usr/local/bin/etcdctl {FLAGS} get / --prefix",
+        f"# etcdctl {FLAGS} alarm list",
+        f"# Don't use etcdctl --endpoints=old:2379\netcdctl {FLAGS} # it's new",
+        f"root@cp1:~# etcdctl {FLAGS} member list\n8e9e05c, started, it's cp1",
+        f"[root@cp1 ~]# etcdctl {FLAGS} member list",
+        f"```bash\netcdctl {FLAGS} member list\n```",
+        f"`etcdctl {FLAGS}`",
+        f"etcdctl \\\r\n  --endpoints {LIST} \\ \r\n  {FILES} \\\r\n  defrag\r\n",
+        f"etcdctl \\\n> --endpoints {LIST} \\\n> {FILES}",
+        f"etcdctl\u00a0\u2013endpoints=\u201c{LIST}\u201d {FILES}",
+        f"etcdctl --endpoints \u2018{LIST}\u2019 {FILES}",
+        f"etcdctl --endpoints={URLS[0]} --endpoints {URLS[1]} {FILES}",
+        f"kubectl -n kube-system exec -it etcd-cp1 -- etcdctl {FLAGS} member list",
+        f"kubectl exec etcdctl -- etcdctl {FLAGS} member list",
+        f'kubectl exec etcd-cp1 -- sh -c "ETCDCTL_API=3 etcdctl {FLAGS} get a"',
+        f"docker exec --user root -e {' -e '.join(VARIABLES)} etcd etcdctl get a",
+        f"""ssh cp1 "sudo bash -c 'etcdctl {FLAGS} version'" """,
+        "".join(f"export {pair}\n" for pair in VARIABLES) + "etcdctl member list",
+        "\n".join(VARIABLES),
+        f"export ETCDCTL_ENDPOINTS=old:2379; etcdctl {FLAGS}",
+        f"E={LIST}\nD=/pki\netcdctl --endpoints=$E {FILES.replace('/pki', '${D}')}",
+        f"etcdctl --endpoints=${{E:-{LIST}}} {FILES}",
+        f'OPTS="{FLAGS}"\netcdctl $OPTS member list',
+        f'CTL="etcdctl {FILES}"\n$CTL --endpoints {LIST} member list',
+        f"alias e='etcdctl {FLAGS}'",
+        f"which etcdctl && etcdctl {FLAGS} get a 2>&1 >/tmp/out | grep --key x",
+        f"etcdctl {FLAGS} snapshot save /backup/$(date +%F).db",
+        f"etcdctl {FLAGS} put -- --user x",
+        f"etcdctl {FLAGS} --insecure-skip-tls-verify=false",
+        (
+            f"etcdctl -C {LIST} --ca-file /pki/ca.crt --cert-file /pki/c.crt "
+            "--key-file /pki/c.key cluster-health"
+        ),
+        f"etcdctl --endpoints=https://[10.0.0.1]:2379,{URLS[1]} {FILES}",
+        FLAGS,
+    ],
+)
+def test_every_spelling_gives_the_same_settings(text: str) -> None:
+    assert parse_pasted_command(text) == PastedCommand(endpoints=URLS, paths=PATHS)
+
+
+@pytest.mark.parametrize(
+    ("flags", "user", "password"),
+    [
+        ("--user root:pa:ss", "root", "pa:ss"),
+        ("--user=root --password='a b --c$d#'", "root", "a b --c$d#"),
+        ("--user a:b --password c", "a:b", "c"),
+        ('-u "root:it\u2019s\\$"', "root", "it\u2019s$"),
+        ("--user root", "root", ""),
+        ("--user root:$PASSWORD", "root", ""),
+    ],
+)
+def test_the_login_is_split_as_by_etcdctl(flags: str, user: str, password: str) -> None:
+    found = parse_pasted_command(f"etcdctl {flags} get a")
+    assert (found.user, found.password) == (user, password)
+
+
+def test_unknown_values_are_named_at_their_fields() -> None:
+    found = parse_pasted_command(
+        "etcdctl --endpoints=https://${NODE}:2379,<second-ip>:2379 "
+        '--cert /ssl/admin-$(hostname).pem --user root --password "$ROOT_PW"'
+    )
+    named = {note.field: note.text.params["names"] for note in found.notes}
+    assert named == {
+        "endpoints": "$NODE, <second-ip>",
+        "certificate": "$(…)",
+        "password": "$ROOT_PW",
+    }
+    assert found.endpoints == ("https://$NODE:2379", "<second-ip>:2379")
+
+
+def test_no_part_of_a_password_is_named_as_a_variable() -> None:
+    found = parse_pasted_command("etcdctl --endpoints a:1 --user root:top$ecret")
+    assert [note.field for note in found.notes] == ["password"]
+    assert "ecret" not in repr(found)
+
+
+@pytest.mark.parametrize(
+    ("text", "field", "code"),
+    [
+        (
+            f"etcdctl {FLAGS} --insecure-skip-tls-verify",
+            "ca",
+            "skip_verify_unsupported",
+        ),
+        ("etcdctl --discovery-srv a.test", "endpoints", "discovery_srv_unsupported"),
+        ("etcdctl member list", "endpoints", "default_endpoint"),
+        ("docker exec e etcdctl -C localhost:2379", "endpoints", "remote_loopback"),
+    ],
+)
+def test_what_does_not_carry_over_gets_a_note(text: str, field: str, code: str) -> None:
+    assert notes(text) == [(field, code)]
+
+
+@pytest.mark.parametrize(
+    ("text", "code"),
+    [
+        ("", "command_not_etcdctl"),
+        ("curl https://10.0.0.1:2379/health", "command_not_etcdctl"),
+        ("etcdctl --user 'root:secret", "command_incomplete"),
+        ('sh -c "etcdctl --user root:secret', "command_incomplete"),
+        pytest.param("etcdctl " * 2000, "command_too_long", id="long"),
+    ],
+)
+def test_other_text_is_refused_without_repeating_it(text: str, code: str) -> None:
+    with pytest.raises(SpecError) as refused:
+        parse_pasted_command(text)
+    assert refused.value.code == code
+    assert "secret" not in str(refused.value)
+
+
+def test_a_variable_that_keeps_doubling_stays_small() -> None:
+    text = "A=aa\n" + "A=$A$A\n" * 100 + "etcdctl --endpoints=$A"
+    assert len("".join(parse_pasted_command(text).endpoints)) < 10_000
+
+
+PIECES = ("etcdctl ", "--key", "--user=", "sh -c ", "A=", "$A", "${", *"\"'\\\n $(<#\0")
+
+
+@given(st.lists(st.sampled_from(PIECES), max_size=30).map("".join))
+def test_any_text_gives_settings_or_a_clear_error(text: str) -> None:
+    with suppress(SpecError):
+        found = parse_pasted_command(text)
+        assert "\0" not in "".join([*found.endpoints, *found.paths.values()])
