@@ -10,13 +10,14 @@ from django.utils.translation import gettext_noop
 from clusters import actions, queries
 from clusters.actions import Actor
 from clusters.management.base import ExitCode
-from clusters.management.operation_start import OperationStartCommand
+from clusters.management.external.disconnect import DisconnectCommand
 from clusters.management.prompts import read_confirmation
-from clusters.models.operation import OperationState, Via
+from clusters.models.operation import OperationKind, OperationState, Via
 from clusters.queries import OperationProgress, RemovalView
+from clusters.queries.external.connection_choices import cluster_connection
 
 
-class Command(OperationStartCommand):
+class Command(DisconnectCommand):
     """Deletes a cluster and all its data after its name is confirmed."""
 
     help = gettext_noop("Delete a cluster and all its data.")
@@ -42,6 +43,8 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
+        if cluster_connection(args.name):
+            return self.disconnect(args)
         removal = queries.preview_removal(args.name)
         question = _("Type %s to delete all this: ")
         confirm = read_confirmation(
@@ -63,7 +66,10 @@ class Command(OperationStartCommand):
         return self.report_operation(args, operation)
 
     def print_success(self, progress: OperationProgress) -> None:
-        self.print_line(_("%s was deleted.") % progress.cluster)
+        if progress.kind == OperationKind.DISCONNECT:
+            super().print_success(progress)
+        else:
+            self.print_line(_("%s was deleted.") % progress.cluster)
 
 
 def _removal_lines(removal: RemovalView) -> Iterator[str]:

@@ -19,6 +19,7 @@ from clusters.core.auth.state import PANEL_USER
 from clusters.core.errors import ConflictError, IdempotencyError, SpecError
 from clusters.core.text import say
 from clusters.queries.clusters.credentials import cluster_credentials
+from clusters.queries.external.connection_choices import cluster_connection
 from clusters.web.parameters import parse_number, return_url, text_param
 from clusters.web.provisioning.forms import DeleteForm
 from clusters.web.responses import (
@@ -111,6 +112,7 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
         running = queries.preview_removal(name).running
         is_creating = running is not None and running.kind == "create"
         snapshot = not is_creating and request.GET.get("snapshot") != "off"
+        snapshot = snapshot and cluster_connection(name) is None  # its data stays
         initial = {"key": uuid4(), "snapshot": snapshot}
         return _render_confirmation(request, name, DeleteForm(initial=initial))
     form = DeleteForm(request.POST)
@@ -173,11 +175,14 @@ def _render_confirmation(
     form.initial["generation"] = removal.generation
     form.initial["cluster"] = queries.cluster_uuid(name)
     snapshot_total = queries.snapshot_total(cluster_uuid=form.initial["cluster"])
-    context = {
+    context: dict[str, object] = {
         "removal": removal,
         "form": form,
         "conflict": conflict,
         "kept": snapshot_total,
-        "has_generated_password": cluster_credentials(name).user == PANEL_USER,
     }
+    if connection := cluster_connection(name):
+        context["connection"] = connection
+        return render(request, "external/disconnect.html", context, status=status)
+    context["has_generated_password"] = cluster_credentials(name).user == PANEL_USER
     return render(request, "clusters/delete.html", context, status=status)

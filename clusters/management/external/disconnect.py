@@ -1,0 +1,39 @@
+"""Base class for the commands that can disconnect an external cluster."""
+
+from argparse import Namespace
+
+from django.utils.translation import gettext as _
+
+from clusters import queries
+from clusters.actions import Actor
+from clusters.actions.external.disconnect import disconnect_cluster
+from clusters.management.base import ExitCode
+from clusters.management.operation_start import OperationStartCommand
+from clusters.management.prompts import read_confirmation
+from clusters.models.operation import Via
+from clusters.queries import OperationProgress
+
+
+class DisconnectCommand(OperationStartCommand):
+    """Says that the cluster keeps running, and disconnects it once confirmed."""
+
+    def disconnect(self, args: Namespace) -> ExitCode:
+        removal = queries.preview_removal(args.name)
+        if not args.json:
+            message = _(
+                "%s is an external cluster, so it is only disconnected. It keeps "
+                "running with all its data, and its snapshots are kept."
+            )
+            self.print_line(message % removal.name)
+        question = _("Type %s to disconnect it: ")
+        operation = disconnect_cluster(
+            Actor(user=None, via=Via.COMMAND),
+            args.name,
+            confirm=read_confirmation(self, args, removal.name, question),
+            generation=removal.generation,
+            snapshot=args.snapshot,
+        )
+        return self.report_operation(args, operation)
+
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(_("%s was disconnected.") % progress.cluster)
