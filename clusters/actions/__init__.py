@@ -48,6 +48,8 @@ from clusters.actions.discovery.stores import (
 )
 from clusters.actions.discovery.tokens import discard_token, new_token
 from clusters.actions.drain import drain_host
+from clusters.actions.external.connect import connect_cluster, examine_external_cluster
+from clusters.actions.external.connection import change_connection
 from clusters.actions.health.automation import change_cluster, set_repair_paused
 from clusters.actions.health.cluster_id import accept_cluster_id
 from clusters.actions.host_removal import remove_host
@@ -98,6 +100,7 @@ __all__ = [
     "cancel_operation",
     "change_auth",
     "change_cluster",
+    "change_connection",
     "change_host",
     "change_key",
     "change_members",
@@ -107,6 +110,7 @@ __all__ = [
     "check_destination",
     "check_host",
     "check_store",
+    "connect_cluster",
     "create_cluster",
     "create_managed_store",
     "create_token",
@@ -119,6 +123,7 @@ __all__ = [
     "dismiss_failure",
     "dismiss_failures",
     "drain_host",
+    "examine_external_cluster",
     "export_keys",
     "fetch_snapshot",
     "forget_login",

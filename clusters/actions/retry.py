@@ -6,6 +6,7 @@ from datetime import datetime
 from functools import partial
 
 from clusters.actions.backups.restore import retry_restore, verify_snapshot
+from clusters.actions.external.connect import retry_connect
 from clusters.actions.members.changes import (
     change_members,
     get_change_request,
@@ -64,6 +65,8 @@ def retry_operation(
         return change_members(
             actor, old.cluster_name, ChangeRequest(kind=OperationKind.CLEAR_ALARMS)
         )
+    if kind == OperationKind.CONNECT and snapshot:
+        return retry_connect(actor, old)
     if not snapshot:
         _require_skippable_snapshot(old)
         return _resubmit(actor, kind, old, snapshot=False)

@@ -17,6 +17,7 @@ from clusters.api.views import (
     destinations,
     discovery,
     drain,
+    external_connection,
     hosts,
     import_export,
     members,
@@ -82,6 +83,16 @@ _ROUTES = [
         "clusters/<str:name>/recover/",
         snapshots.Recover.as_view(),
         name="recover_cluster",
+    ),
+    path(
+        "clusters/<str:name>/connection/",
+        external_connection.Connection.as_view(),
+        name="connection",
+    ),
+    path(
+        "external-clusters/",
+        external_connection.ExternalClusters.as_view(),
+        name="external_clusters",
     ),
     path("snapshots/", snapshot_upload.Snapshots.as_view(), name="snapshots"),
     path(

@@ -13,6 +13,7 @@ from clusters.core.errors import BackendError, PanelError
 from clusters.engine import routing
 from clusters.engine.auth import changes
 from clusters.engine.auth.members import connect_to_serving_member
+from clusters.engine.external.examination import examine_cluster
 from clusters.models import Cluster, LoginTrial
 from clusters.models.credential_test import LIFETIME, CredentialTestState
 
@@ -36,7 +37,9 @@ def run_credential_test(trial_id: uuid.UUID) -> None:
     request = pending.filter(pk=trial_id).first()
     if request is None:
         return
-    if not request.change:
+    if request.cluster is None:
+        _test_settings(request)
+    elif not request.change:
         _test_credentials(request)
     elif request.change["kind"] == ChangeKind.READ:
         _answer(request)
@@ -69,6 +72,18 @@ def _test_credentials(attempt: LoginTrial) -> None:
         if attempt.end(CredentialTestState.KEPT):
             clusters = Cluster.objects.filter(pk=attempt.target.pk)
             clusters.update(sealed_login=attempt.sealed_login)
+
+
+def _test_settings(request: LoginTrial) -> None:
+    """Examine the external cluster behind settings that are not saved yet."""
+    if not request.begin():
+        return
+    try:
+        found = examine_cluster(request.to_settings())
+    except BackendError as error:
+        request.end(CredentialTestState.REFUSED, error_to_json(error))
+    else:
+        request.end(CredentialTestState.KEPT, result=found.as_json())
 
 
 def _own_tests() -> QuerySet[LoginTrial]:

@@ -27,8 +27,7 @@ def build_settings(request: ConnectRequest) -> ConnectionSettings:
             problems.extend(error.problems)
             return fallback
 
-    tls_settings = (request.ca, request.certificate, request.key, request.server_name)
-    has_tls = any(value.strip() for value in tls_settings)
+    has_tls = _has_tls(request)
     endpoints = collect(lambda: parse_endpoints(request.endpoints, has_tls=has_tls), ())
     ca = collect(lambda: credentials.parse_ca(request.ca), "")
     certificate, key = collect(
@@ -60,11 +59,7 @@ def change_settings(
 
     A stored key or password is never used with a server that its owner did not choose.
     """
-    request = replace(ConnectRequest(**asdict(current)), **change.given)
-    if change.key is None and _replaces_key(change.certificate):
-        request = replace(request, key="")
-    if change.password is None and request.user.strip() != current.user:
-        request = replace(request, password="")
+    request = _merge(current, change)
     new = build_settings(request)
     if _has_new_recipient(current, new) and (
         problems := list(_reused_secret_problems(request, change))
@@ -73,10 +68,30 @@ def change_settings(
     return new
 
 
-def needs_admin(current: ConnectionSettings, new: ConnectionSettings) -> bool:
+def needs_admin(current: ConnectionSettings, change: ConnectionChange) -> bool:
     """Return whether a change decides what the panel reaches through an SSH host."""
-    has_other_endpoints = set(new.endpoints) != set(current.endpoints)
-    return new.via != current.via or (bool(new.via) and has_other_endpoints)
+    if change.via is not None and change.via.strip() != current.via:
+        return True
+    if not current.via or change.endpoints is None:
+        return False
+    wanted = parse_endpoints(
+        change.endpoints, has_tls=_has_tls(_merge(current, change))
+    )
+    return set(wanted) != set(current.endpoints)
+
+
+def _has_tls(request: ConnectRequest) -> bool:
+    given = (request.ca, request.certificate, request.key, request.server_name)
+    return any(value.strip() for value in given)
+
+
+def _merge(current: ConnectionSettings, change: ConnectionChange) -> ConnectRequest:
+    request = replace(ConnectRequest(**asdict(current)), **change.given)
+    if change.key is None and _replaces_key(change.certificate):
+        request = replace(request, key="")
+    if change.password is None and request.user.strip() != current.user:
+        request = replace(request, password="")
+    return request
 
 
 def _replaces_key(certificate: str | None) -> bool:

@@ -251,6 +251,7 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The cluster is connected."),
         state=ClusterState.UNKNOWN,
         state_message=say("The cluster is being connected."),
+        on_external=ExternalUse.ALWAYS,
     ),
     "disconnect": OperationRules(
         planner=plan_disconnect,
@@ -260,6 +261,7 @@ OPERATIONS: dict[str, OperationRules] = {
         title=lambda name: say("Disconnect {name}", name=name),
         watch_label=say("Watch the disconnect"),
         success=say("The cluster was not changed, and its snapshots are kept."),
+        on_external=ExternalUse.ALWAYS,
         removes=True,
         can_cancel_once_begun=False,
     ),

@@ -7,6 +7,7 @@ from django.db.models import F, Q
 from django.utils import timezone
 
 from clusters.core.etcd.ids import as_hex
+from clusters.core.external.examination import Examination
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.plan import StepKind
 from clusters.core.plan.definition import apply_step, with_member
@@ -14,6 +15,7 @@ from clusters.core.plan.restore import collect_old_data
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.models import (
     Cluster,
+    ExternalCluster,
     Host,
     Member,
     Observation,
@@ -21,6 +23,7 @@ from clusters.models import (
     Place,
     StepRecord,
 )
+from clusters.models.examinations import store_examination
 from clusters.models.key_backups import queue_key_copies
 from clusters.models.operation import OperationKind
 from clusters.models.unused_authorities import (
@@ -69,6 +72,9 @@ def apply_step_result(operation: Operation, record: StepRecord) -> None:
         queue_key_copies(Place.objects.all(), clusters)
         keep_revocations(clusters)
         clusters.delete()
+    elif record.kind == StepKind.EXAMINE_CLUSTER:
+        external = ExternalCluster.objects.get(cluster__operations=operation)
+        store_examination(external, Examination.from_json(record.result))
     elif record.kind == StepKind.AWAIT_CLIENTS:
         rows = Operation.objects.filter(pk=operation.pk, pause_actor="")
         rows.update(pause_actor=operation.actor_name)

@@ -11,6 +11,7 @@ from clusters.engine import failpoints
 from clusters.engine.job import Job
 from clusters.engine.steps import (
     change_checks,
+    connect,
     discovery,
     dns,
     health,
@@ -98,6 +99,7 @@ HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.REMOVE_DNS: dns.RemoveDns(),
     StepKind.LEAVE_NETWORK: networks.LeaveNetwork(),
     StepKind.REMOVE_NETWORK: networks.RemoveNetwork(),
+    StepKind.EXAMINE_CLUSTER: connect.ExamineCluster(),
     StepKind.FORGET_CLUSTER: hosts.ForgetCluster(),
 }
 

@@ -1,0 +1,121 @@
+"""Change the endpoints or credentials of an external cluster."""
+
+from functools import partial
+
+from django.db import transaction
+from django.db.models import F
+from django.views.decorators.debug import sensitive_variables
+
+from clusters.actions.enqueue import enqueue_cluster_check
+from clusters.actions.external.examination import (
+    authorize_tunnel,
+    examine_by_worker,
+    lock_tunnel_host,
+    settings_problems,
+)
+from clusters.actions.lookup import find_cluster, require_generation
+from clusters.actions.submission import (
+    Actor,
+    authorize,
+    concurrent_change_error,
+    require_idle,
+)
+from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.external.examination import Examination
+from clusters.core.external.request import ConnectionChange
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.validation import change_settings, needs_admin
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.text import say
+from clusters.models import Cluster, ExternalCluster
+from clusters.models.credentials import LoginLostError
+from clusters.models.examinations import store_examination
+from clusters.queries.external.preview import ConnectionPreview, preview_connection
+
+
+@sensitive_variables()
+def change_connection(
+    actor: Actor,
+    name: str,
+    change: ConnectionChange,
+    *,
+    generation: int | None = None,
+    dry_run: bool = False,
+) -> ConnectionPreview:
+    """Save the changed settings if a worker reaches the same cluster with them.
+
+    SpecError has the problems of the change, the cause of a failed connection, or the
+    warnings to accept. A dry run returns those warnings and saves nothing.
+    """
+    authorize(actor)
+    cluster = _find_connected_cluster(name)
+    require_generation(cluster, generation)
+    current = _read_settings(cluster.external)
+    if needs_admin(current, change):
+        authorize_tunnel(actor)
+    settings = change_settings(current, change)
+    if problems := tuple(settings_problems(settings)):
+        raise SpecError(problems)
+    found = examine_by_worker(settings)
+    _require_same_cluster(cluster, found)
+    preview = preview_connection(settings, found, connected_as=name)
+    if dry_run:
+        return preview
+    if problems := unaccepted_problems(
+        preview.warnings, (*change.accept, *cluster.accepted)
+    ):
+        raise SpecError(problems)
+    _save(cluster, settings, found)
+    return preview
+
+
+def _find_connected_cluster(name: str) -> Cluster:
+    cluster = find_cluster(name)
+    if cluster.is_managed:
+        raise ConflictError(
+            say("The panel runs {name}, so it has no connection settings.", name=name),
+            code="cluster_not_external",
+        )
+    if not cluster.etcd_id:
+        require_idle(name)
+    return cluster
+
+
+def _read_settings(external: ExternalCluster) -> ConnectionSettings:
+    """Return the settings; without lost credentials, so that they can be replaced."""
+    try:
+        return external.to_settings()
+    except LoginLostError:
+        return ConnectionSettings(
+            endpoints=tuple(external.endpoints),
+            via=external.via.name if external.via else "",
+            server_name=external.server_name,
+        )
+
+
+def _require_same_cluster(cluster: Cluster, found: Examination) -> None:
+    if found.cluster_id == cluster.etcd_id:
+        return
+    text = say(
+        "These settings lead to another cluster: its ID is {found}, and that of {name} "
+        "is {expected}. Correct the endpoints, or connect it under another name.",
+        found=found.cluster_id,
+        name=cluster.name,
+        expected=cluster.etcd_id,
+    )
+    raise SpecError([Problem(field="endpoints", code="other_cluster", text=text)])
+
+
+def _save(cluster: Cluster, settings: ConnectionSettings, found: Examination) -> None:
+    rows = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
+    with transaction.atomic():
+        lock_tunnel_host(settings)
+        if problems := tuple(settings_problems(settings)):
+            raise SpecError(problems)
+        if not rows.update(generation=F("generation") + 1, next_check_at=None):
+            raise concurrent_change_error(cluster.name)
+        external = ExternalCluster.objects.select_for_update().get(pk=cluster.pk)
+        external.set_settings(settings)
+        external.save()
+        store_examination(external, found)
+        transaction.on_commit(partial(enqueue_cluster_check, cluster.pk))

@@ -1,0 +1,110 @@
+"""Request serializers for the connection to an external cluster."""
+
+from typing import Any
+
+from rest_framework import serializers
+
+from clusters.api.fields import (
+    StrictCharField,
+    StrictIntegerField,
+    StrictSerializer,
+    StringListField,
+)
+from clusters.core.external.request import (
+    MAX_ENDPOINT_LENGTH,
+    MAX_ENDPOINTS,
+    MAX_LOGIN_LENGTH,
+    MAX_PEM_LENGTH,
+)
+
+_ENDPOINTS = (
+    f"Up to {MAX_ENDPOINTS} client URLs. The default port is 2379, and the default "
+    "scheme is https if TLS settings are given."
+)
+
+
+def _setting(help_text: str, **options: Any) -> StrictCharField:
+    return StrictCharField(
+        required=False,
+        allow_blank=True,
+        allow_null=True,
+        help_text=help_text,
+        **options,
+    )
+
+
+def _endpoints(*, required: bool) -> StringListField:
+    return StringListField(
+        max_item_length=MAX_ENDPOINTS * MAX_ENDPOINT_LENGTH,
+        required=required,
+        help_text=_ENDPOINTS,
+    )
+
+
+class ConnectQuery(StrictSerializer):
+    """Parameters for testing the settings of a connection."""
+
+    dry_run = serializers.BooleanField(
+        default=False, help_text="Return what a worker finds there, and save nothing."
+    )
+
+
+class _ConnectionBody(StrictSerializer):
+    """The settings of a connection. Null is the same as an empty value."""
+
+    ca = _setting(
+        "The CA certificates that signed the members' certificates, as PEM. Default: "
+        "the system's CAs.",
+        max_length=MAX_PEM_LENGTH,
+        write_only=True,
+    )
+    certificate = _setting(
+        "The client certificate and any intermediate CAs, as PEM.",
+        max_length=MAX_PEM_LENGTH,
+        write_only=True,
+    )
+    key = _setting(
+        "The unencrypted key of the client certificate, as PEM.",
+        max_length=MAX_PEM_LENGTH,
+        write_only=True,
+    )
+    user = _setting(
+        "An etcd user. Snapshots need the root role.", max_length=MAX_LOGIN_LENGTH
+    )
+    password = _setting(
+        "Kept encrypted, and never shown again.",
+        max_length=MAX_LOGIN_LENGTH,
+        write_only=True,
+    )
+    via = _setting("The SSH host to tunnel through. Only an admin can set it.")
+    server_name = _setting(
+        "The name to expect in the members' certificates. Default: the host of each "
+        "endpoint."
+    )
+    accept = StringListField(
+        default=(),
+        help_text="Codes of warnings to accept: `unencrypted_destination`, "
+        "`no_snapshots`.",
+    )
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        given = {name: "" if value is None else value for name, value in attrs.items()}
+        lists = given.keys() & {"endpoints", "accept"}
+        return given | {name: tuple(given[name]) for name in lists}
+
+
+class ConnectBody(_ConnectionBody):
+    """A cluster that already runs, and the credentials to reach it with."""
+
+    name = StrictCharField(help_text="Lowercase letters, digits and hyphens.")
+    endpoints = _endpoints(required=True)
+
+
+class ConnectionChangeBody(_ConnectionBody):
+    """The settings to change. An empty value removes one."""
+
+    endpoints = _endpoints(required=False)
+    generation = StrictIntegerField(
+        required=False,
+        help_text="Reject the change if the cluster's generation is no longer this.",
+    )

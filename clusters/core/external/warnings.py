@@ -1,0 +1,56 @@
+"""Warnings about connecting an external cluster."""
+
+from collections.abc import Sequence
+
+from clusters.core.errors import Problem
+from clusters.core.external.examination import Examination
+from clusters.core.findings import Finding, FindingLevel
+from clusters.core.text import say
+
+UNENCRYPTED_DESTINATION = "unencrypted_destination"
+NO_SNAPSHOTS = "no_snapshots"
+
+
+def destination_warnings(unencrypted: Sequence[str]) -> tuple[Problem, ...]:
+    if not unencrypted:
+        return ()
+    text = say(
+        "Snapshots contain every key of the cluster, including any secrets. These "
+        "destinations will store them unencrypted: {names}. Remove them, or accept "
+        "“unencrypted_destination”.",
+        names=", ".join(unencrypted),
+    )
+    code = UNENCRYPTED_DESTINATION
+    return (Problem(field="accept", code=code, text=text, can_accept=True),)
+
+
+def permission_warnings(found: Examination) -> tuple[Problem, ...]:
+    if found.permissions.snapshots:
+        return ()
+    text = say(
+        "This etcd user lacks the root role, so the panel can check the cluster's "
+        "health but cannot take snapshots. Give a user with the root role, or accept "
+        "“no_snapshots”."
+    )
+    return (Problem(field="accept", code=NO_SNAPSHOTS, text=text, can_accept=True),)
+
+
+def collect_notes(found: Examination, duplicates: Sequence[str]) -> tuple[Finding, ...]:
+    """Return what the user should know; `duplicates` have the same cluster ID."""
+    if not duplicates:
+        return found.warnings
+    duplicate = Finding(
+        code="duplicate_cluster_id",
+        level=FindingLevel.WARN,
+        text=say(
+            "The cluster ID {id} is also that of {names}.",
+            id=found.cluster_id,
+            names=", ".join(duplicates),
+        ),
+        advice=say(
+            "If it is the same cluster, it is checked and backed up twice. Separate "
+            "clusters share an ID if they were started with the same peer URLs and "
+            "token."
+        ),
+    )
+    return (*found.warnings, duplicate)

@@ -1,0 +1,56 @@
+"""What connecting an external cluster would mean, before anything is saved."""
+
+from dataclasses import dataclass
+
+from clusters.core.errors import Problem
+from clusters.core.external import warnings
+from clusters.core.external.examination import Examination
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.findings import Finding
+from clusters.models import Place
+from clusters.models.examinations import find_clusters_with_id
+from clusters.queries.backups.destinations import DestinationRow, destination_list
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ConnectionPreview:
+    """The normalized settings without their secrets, and what a worker found there.
+
+    `destinations` will get the snapshots. `warnings` must be accepted by their codes,
+    while `notes` only inform. The messages of both are not translated yet.
+    """
+
+    endpoints: tuple[str, ...]
+    via: str
+    server_name: str
+    user: str
+    found: Examination
+    destinations: tuple[DestinationRow, ...]
+    warnings: tuple[Problem, ...]
+    notes: tuple[Finding, ...]
+
+
+def preview_connection(
+    settings: ConnectionSettings, found: Examination, connected_as: str = ""
+) -> ConnectionPreview:
+    """Build the preview; `connected_as` names the cluster if it is connected."""
+    duplicates = find_clusters_with_id(found.cluster_id, other_than=connected_as)
+    return ConnectionPreview(
+        endpoints=settings.endpoints,
+        via=settings.via,
+        server_name=settings.server_name,
+        user=settings.user,
+        found=found,
+        destinations=destination_list(),
+        warnings=(
+            *warnings.permission_warnings(found),
+            *(() if connected_as else destination_warnings()),
+        ),
+        notes=warnings.collect_notes(found, duplicates),
+    )
+
+
+def destination_warnings() -> tuple[Problem, ...]:
+    """Return the warning about destinations that would get unencrypted snapshots."""
+    names = Place.objects.filter(is_encrypted=False).values_list("name", flat=True)
+    return warnings.destination_warnings(list(names))
