@@ -209,10 +209,11 @@ def _map_in_threads(
 
 def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
     """Start the repair or maintenance that is due; return whether one was started."""
+    is_watched_only = cluster.hands_off or not cluster.is_managed
     lacks_keys = bool(cluster.tls) and (
         are_keys_lost(cluster) or Observation.has_unknown_cas(cluster)
     )
-    if cluster.hands_off or lacks_keys or Observation.outdated(cluster):
+    if is_watched_only or lacks_keys or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()
     if names := _find_members_to_restart(cluster, spec, observed):

@@ -6,7 +6,7 @@ from dataclasses import replace
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.lost_data import DataLossRemedy, data_loss_advice
-from clusters.core.health.space import find_fullest_member, get_quota
+from clusters.core.health.space import find_fullest_member, get_quota, is_quota_known
 from clusters.core.health.write_blockers import quota_advice
 from clusters.core.observed import MemberReport
 from clusters.core.quantities import format_in_unit, get_unit_name
@@ -23,23 +23,23 @@ _DEFRAG_TIMEOUT_FLAG = "--command-timeout=60s"
 
 
 def find_alarm_issues(
-    spec: ClusterSpec, serving: Mapping[str, MemberReport]
+    spec: ClusterSpec, serving: Mapping[str, MemberReport], etcdctl: str = ""
 ) -> Iterator[HealthIssue]:
     """Yield the issues for active alarms and a nearly full database.
 
-    An alarm on one member makes etcd refuse writes on all of them.
+    An alarm on one member makes etcd refuse writes on all of them. `etcdctl` is the
+    command with its connection flags, if these do not follow from `spec`.
     """
     raised = {alarm for report in serving.values() for alarm in report.alarms}
     if "CORRUPT" in raised:
-        yield _corruption_issue(spec, serving)
+        yield _corruption_issue(spec, serving, etcdctl or _etcdctl(spec, serving))
     first = find_fullest_member(spec, serving)
     if first is None:
         return
-    share = first.db_size / get_quota(spec, first)
     if "NOSPACE" in raised:
-        yield _no_space_issue(spec, serving, first, has_free_space=share < NEARLY_FULL)
-    elif share >= NEARLY_FULL:
-        yield _quota_issue(spec, serving, first, is_over=share >= 1)
+        yield _no_space_issue(spec, serving, first, etcdctl or _etcdctl(spec, serving))
+    elif _share(spec, first) >= NEARLY_FULL:
+        yield _quota_issue(spec, serving, first, etcdctl or _etcdctl(spec, serving))
 
 
 def with_quota_advice(issue: HealthIssue, name: str, quota: int | None) -> HealthIssue:
@@ -63,6 +63,10 @@ def corrupt_members(
     return found if len(found) < spec.size else []
 
 
+def _share(spec: ClusterSpec, report: MemberReport) -> float:
+    return report.db_size / get_quota(spec, report)
+
+
 def _usage_params(spec: ClusterSpec, report: MemberReport) -> dict[str, str]:
     quota = get_quota(spec, report)
     limit = report.db_size if quota == float("inf") else int(quota)
@@ -78,11 +82,11 @@ def _no_space_issue(
     spec: ClusterSpec,
     serving: Mapping[str, MemberReport],
     fullest: MemberReport,
-    *,
-    has_free_space: bool,
+    etcdctl: str,
 ) -> HealthIssue:
     numbers = _usage_params(spec, fullest)
-    if has_free_space:
+    is_known = is_quota_known(spec, fullest)
+    if is_known and _share(spec, fullest) < NEARLY_FULL:
         return HealthIssue(
             code=IssueCode.NO_SPACE,
             what=say(
@@ -91,21 +95,23 @@ def _no_space_issue(
                 **numbers,
             ),
             do=say("Disarm the alarm."),
-            commands=(_etcdctl(spec, serving, "alarm disarm"),),
+            commands=(f"{etcdctl} alarm disarm",),
         )
     return HealthIssue(
         code=IssueCode.NO_SPACE,
         what=say(
             "No writes: the database is full ({used} of {quota} {unit}).", **numbers
-        ),
+        )
+        if is_known
+        else say("No writes: the database has reached its quota."),
         do=say(
             "Compact old revisions, defragment each member, then disarm the alarm. A "
             "member pauses during its defragmentation. If that does not free enough "
             "space, delete keys first: deletes still work."
         ),
         commands=(
-            *_free_space_commands(spec, serving),
-            _etcdctl(spec, serving, "alarm disarm"),
+            *_free_space_commands(etcdctl, serving),
+            f"{etcdctl} alarm disarm",
         ),
     )
 
@@ -114,12 +120,11 @@ def _quota_issue(
     spec: ClusterSpec,
     serving: Mapping[str, MemberReport],
     fullest: MemberReport,
-    *,
-    is_over: bool,
+    etcdctl: str,
 ) -> HealthIssue:
     numbers = _usage_params(spec, fullest)
     what = say("The database is nearly full: {used} of {quota} {unit}.", **numbers)
-    if is_over:
+    if is_over := _share(spec, fullest) >= 1:
         what = say(
             "The database is over its quota: {used} of {quota} {unit}.",
             **numbers,
@@ -131,22 +136,22 @@ def _quota_issue(
             "Compact old revisions and defragment each member before etcd refuses "
             "writes. A member pauses during its defragmentation."
         ),
-        commands=_free_space_commands(spec, serving),
+        commands=_free_space_commands(etcdctl, serving),
     )
 
 
 def _free_space_commands(
-    spec: ClusterSpec, serving: Mapping[str, MemberReport]
+    etcdctl: str, serving: Mapping[str, MemberReport]
 ) -> tuple[str, str]:
     revision = max(report.revision for report in serving.values())
     return (
-        _etcdctl(spec, serving, f"compact {revision}"),
-        _etcdctl(spec, serving, f"{_DEFRAG_TIMEOUT_FLAG} defrag"),
+        f"{etcdctl} compact {revision}",
+        f"{etcdctl} {_DEFRAG_TIMEOUT_FLAG} defrag",
     )
 
 
 def _corruption_issue(
-    spec: ClusterSpec, serving: Mapping[str, MemberReport]
+    spec: ClusterSpec, serving: Mapping[str, MemberReport], etcdctl: str
 ) -> HealthIssue:
     named = {m.id: m.name for report in serving.values() for m in report.members}
     corrupt_ids = {i for report in serving.values() for i in report.corrupt if i}
@@ -156,7 +161,7 @@ def _corruption_issue(
             code=IssueCode.CORRUPT,
             what=say("No writes: a former member has left a CORRUPT alarm."),
             do=say("Disarm the alarm."),
-            commands=(_etcdctl(spec, serving, "alarm disarm"),),
+            commands=(f"{etcdctl} alarm disarm",),
         )
     what = say(
         "No writes: the members' data differ, and etcd cannot tell which copy is "
@@ -167,7 +172,7 @@ def _corruption_issue(
             "No writes: the data of {names} differs from that of the other members.",
             names=", ".join(sorted(named.get(i, as_hex(i)) for i in corrupt_ids)),
         )
-    names = ", ".join(corrupt_members(spec, serving))
+    names = ", ".join(corrupt_members(spec, serving)) if spec.is_managed else ""
     return HealthIssue(
         code=IssueCode.CORRUPT,
         what=what,
@@ -178,18 +183,16 @@ def _corruption_issue(
             "a healthy member first, then replace the corrupt one. The alarm stays "
             "active until you disarm it (etcdctl alarm disarm)."
         ),
-        commands=(_etcdctl(spec, serving, "endpoint hashkv"),),
+        commands=(f"{etcdctl} endpoint hashkv",),
     )
 
 
-def _etcdctl(
-    spec: ClusterSpec, serving: Mapping[str, MemberReport], arguments: str
-) -> str:
+def _etcdctl(spec: ClusterSpec, serving: Mapping[str, MemberReport]) -> str:
     """Return an etcdctl command for the serving members, with the leader last."""
     names = sorted(serving, key=lambda n: _is_leader(serving[n]))
     endpoints = [spec.published_client(spec.member(name)) for name in names]
     wants_login = any(report.wants_login for report in serving.values())
-    return f"{etcdctl_command(endpoints, wants_login=wants_login)} {arguments}"
+    return etcdctl_command(endpoints, wants_login=wants_login)
 
 
 def _is_leader(report: MemberReport) -> bool:

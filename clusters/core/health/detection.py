@@ -1,6 +1,6 @@
 """Detection of health issues from the members' reports."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.health.alarms import find_alarm_issues
@@ -32,11 +32,15 @@ def find_health_issues(
         *find_alarm_issues(spec, serving),
         *_divergence_issues(divergent),
         *_data_removed_issues(emptied),
-        *_data_reset_issues(watermark),
+        *find_data_reset_issues(watermark),
         *_cluster_id_issues(checked, known_id),
         *_foreign_process_issues(spec, checked.reports),
     ]
-    return tuple(sorted(found, key=lambda one: list(IssueCode).index(one.code)))
+    return most_severe_first(found)
+
+
+def most_severe_first(issues: Iterable[HealthIssue]) -> tuple[HealthIssue, ...]:
+    return tuple(sorted(issues, key=lambda one: list(IssueCode).index(one.code)))
 
 
 def _divergence_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
@@ -71,7 +75,7 @@ def _data_removed_issues(names: Sequence[str]) -> Iterator[HealthIssue]:
         )
 
 
-def _data_reset_issues(watermark: RevisionWatermark) -> Iterator[HealthIssue]:
+def find_data_reset_issues(watermark: RevisionWatermark) -> Iterator[HealthIssue]:
     if watermark.went_back:
         yield HealthIssue(
             code=IssueCode.DATA_RESET,

@@ -55,8 +55,18 @@ class SpaceUsage:
     quota: int | None
 
 
+def is_quota_known(spec: ClusterSpec, report: MemberReport) -> bool:
+    """Return False if a member of an external cluster does not report its quota."""
+    return spec.is_managed or bool(report.quota)
+
+
 def get_quota(spec: ClusterSpec, report: MemberReport) -> float:
-    """Return the quota that the member reports, else that of the definition."""
+    """Return the quota that the member reports, else that of the definition.
+
+    An unknown quota counts as unlimited.
+    """
+    if not is_quota_known(spec, report):
+        return float("inf")
     quota = report.quota or int(spec.options.get("quota_backend_bytes", 0))
     return float("inf") if quota < 0 else quota or DEFAULT_QUOTA
 
@@ -67,7 +77,7 @@ def find_fullest_member(
     """Return the report of the member closest to its quota."""
     return max(
         serving.values(),
-        key=lambda report: report.db_size / get_quota(spec, report),
+        key=lambda report: (report.db_size / get_quota(spec, report), report.db_size),
         default=None,
     )
 
@@ -84,7 +94,7 @@ def get_space_usage(
     quota = get_quota(spec, report)
     return SpaceUsage(
         size=report.db_size,
-        in_use=report.db_size_in_use,
+        in_use=report.db_size_in_use or report.db_size,  # etcd 3.3 reports none
         quota=None if quota == float("inf") else int(quota),
     )
 

@@ -59,6 +59,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine import wiring
+from clusters.engine.external.health_check import observe_external
 from clusters.engine.health import lost_keys, outdated_definition, results, unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
 from clusters.engine.health.divergence import find_divergent_members
@@ -84,6 +85,7 @@ from clusters.models.operation import ACTIVE_STATES
 
 log = logging.getLogger(__name__)
 
+NO_HOSTS = ObservedCluster(installation="")
 _NO_REPORTS: Mapping[str, MemberReport] = {}
 # Members answer their peers at once, even while they bootstrap or have no leader.
 PEER_SECONDS = 0.5
@@ -126,6 +128,9 @@ def observe_cluster(
     start = CheckStart.read(cluster)
     if cluster.generation != start.generation:
         cluster.refresh_from_db()
+    if not cluster.is_managed:
+        observe_external(cluster, start)
+        return NO_HOSTS
     members = _members(cluster)
     spec = cluster.to_spec(members)
     backends = wiring.build_backends(spec)

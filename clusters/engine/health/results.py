@@ -12,6 +12,7 @@ from django.db.models.functions import Now
 
 from clusters.core.health.space import SpaceUsage
 from clusters.core.health.watermark import RevisionWatermark
+from clusters.engine.external.transitions import member_transitions
 from clusters.engine.health import space_samples
 from clusters.models import Cluster, Observation, StateTransition
 
@@ -149,6 +150,7 @@ class _Batch:
         )
         result.observation.facts |= start.as_facts() | reached.as_facts()
         self._replace(old, result.observation)
+        self._transitions += member_transitions(result.observation, stored)
         if result.space and space_samples.is_due(old.seen_at if old else None):
             self._samples[cluster_id] = result.space
         return True

@@ -18,6 +18,7 @@ from clusters.drivers.base import Driver
 from clusters.engine import routing, sweep, wiring
 from clusters.engine.discovery import store_monitor
 from clusters.engine.error_isolation import isolate_errors
+from clusters.engine.external.health_check import observe_external
 from clusters.engine.health import claims, full_check, results, superseded_data
 from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.health.results import CheckResult
@@ -41,6 +42,10 @@ HEALTHY_POOL = Limits(
 )
 GENERAL_POOL = Limits(
     running_per_key=48, active_per_key=3, active=4, active_seconds=2.0
+)
+# The key is the cluster: nothing tells which external clusters share a machine.
+EXTERNAL_POOL = Limits(
+    running_per_key=1, active_per_key=1, active=6, active_seconds=0.25
 )
 # Writes TLS files. Each host has one key for pending files and one for routine checks.
 DELIVERY_POOL = Limits(
@@ -74,6 +79,7 @@ class Monitor:
         self._listings = ListingCache()
         self._healthy_pool = KeyedThreadPool(HEALTHY_POOL)
         self._general_pool = KeyedThreadPool(GENERAL_POOL)
+        self._external_pool = KeyedThreadPool(EXTERNAL_POOL)
         self._delivery_pool = KeyedThreadPool(DELIVERY_POOL)
         self._baselines: dict[uuid.UUID, Baseline] = {}
         self._running: set[Hashable] = set()
@@ -111,7 +117,12 @@ class Monitor:
 
     def finish(self, timeout: float) -> bool:
         """Wait for the running checks and store them; return False on a timeout."""
-        pools = (self._healthy_pool, self._general_pool, self._delivery_pool)
+        pools = (
+            self._healthy_pool,
+            self._general_pool,
+            self._external_pool,
+            self._delivery_pool,
+        )
         is_done = all(pool.wait(timeout) for pool in pools)
         self._store_results()
         return is_done
@@ -145,13 +156,23 @@ class Monitor:
         cluster_id = due.cluster.pk
         self._running.add(cluster_id)
         baseline = self._baselines.get(cluster_id)
-        if is_requested or not baseline or not due.allows_quick_check(baseline):
+        if not due.spec.is_managed:
+            self._start_external(due)
+        elif is_requested or not baseline or not due.allows_quick_check(baseline):
             self._start_full(due, is_requested=is_requested)
         elif baseline.is_expired and len(self._periodic) < MAX_PERIODIC_CHECKS:
             self._periodic.add(cluster_id)
             self._start_full(due, is_requested=False)
         else:
             self._start_quick(due, baseline)
+
+    def _start_external(self, due: DueCluster) -> None:
+        def check() -> None:
+            with isolate_errors(due.cluster):
+                observe_external(due.cluster, due.start)
+
+        cluster_id = due.cluster.pk
+        self._external_pool.submit(cluster_id, partial(self._run, cluster_id, check))
 
     def _start_quick(self, due: DueCluster, baseline: Baseline) -> None:
         check = partial(self._check_quickly, due, baseline)

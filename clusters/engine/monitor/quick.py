@@ -139,7 +139,8 @@ def load(cluster_ids: Collection[uuid.UUID]) -> Iterator[DueCluster]:
     for member in rows:
         member.host = hosts[member.host_id]
         members.setdefault(member.cluster_id, []).append(member)
-    specs = {one: one.to_spec(members.get(one.pk, [])) for one in clusters}
+    found = clusters.select_related("external")
+    specs = {one: one.to_spec(members.get(one.pk, [])) for one in found}
     with_tls = [cluster for cluster, spec in specs.items() if spec.has_certificates]
     authorities: dict[uuid.UUID, list[CertificateAuthority]] = {}
     for authority in CertificateAuthority.objects.filter(cluster__in=with_tls):

@@ -1,0 +1,175 @@
+"""The status of each member of an external cluster, from a survey."""
+
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.external.members import ExternalMember, member_specs
+from clusters.core.external.survey import EndpointAnswer, Survey
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.reachability import HOST_UNREACHABLE, PANEL_CUT_OFF
+from clusters.core.health.status import READ_TIMEOUTS, MemberStatus
+from clusters.core.observed import NO_FORWARDING, NO_LEADER, NO_TUNNEL, MemberReport
+from clusters.core.text import NOTHING, Text, quote, say
+
+NEVER_STARTED = "never_started"
+
+
+@dataclass(frozen=True, slots=True)
+class Diagnosis:
+    """A member's status; the code, cause and advice are empty if nothing is wrong."""
+
+    status: MemberStatus
+    cause: str = ""
+    why: Text = NOTHING
+    advice: Text = NOTHING
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CheckedMember:
+    """One listed member. `url` is where the panel expects it, or "" if nowhere."""
+
+    id: str
+    name: str
+    is_learner: bool
+    url: str
+    diagnosis: Diagnosis
+    report: MemberReport | None = None
+
+    @property
+    def serves(self) -> bool:
+        return self.report is not None and self.report.serves
+
+    @property
+    def is_unchecked(self) -> bool:
+        return self.diagnosis.cause == IssueCode.NOT_REACHABLE
+
+    def as_facts(self) -> dict[str, Any]:
+        diagnosis, report = self.diagnosis, self.report
+        facts = {
+            "id": self.id,
+            "name": self.name,
+            "role": "learner" if self.is_learner else "voter",
+            "status": diagnosis.status.value,
+            "cause": diagnosis.cause,
+            "why": diagnosis.why.as_json() if diagnosis.why else None,
+            "advice": diagnosis.advice.as_json() if diagnosis.advice else None,
+            "serves": self.serves,
+        }
+        if report is None:
+            return facts
+        return facts | {
+            "is_leader": report.leader_id == report.member_id != 0,
+            "version": report.version,
+            "db_size": report.db_size,
+            "db_size_in_use": report.db_size_in_use or None,  # etcd 3.3 reports none
+            "quota": report.quota or None,
+            "raft_index": report.raft_index,
+            "revision": report.revision,
+            "alarms": list(report.alarms),
+        }
+
+
+def own_reports(
+    survey: Survey, members: Sequence[ExternalMember]
+) -> dict[str, MemberReport]:
+    """Return the reports of this cluster's members, by ID.
+
+    A member that does not admit the panel reveals its own ID, but no cluster ID.
+    """
+    ids = {member.id for member in members}
+    anonymous = {
+        as_hex(report.member_id): report
+        for report in (answer.report for answer in survey.answers)
+        if report.reachable and report.member_id and not report.cluster_id
+    }
+    return {key: anonymous[key] for key in ids & set(anonymous)} | dict(survey.reports)
+
+
+def check_members(
+    survey: Survey,
+    members: Sequence[ExternalMember],
+    reports: Mapping[str, MemberReport],
+    connected: Collection[str] = (),
+) -> tuple[CheckedMember, ...]:
+    """Diagnose the members; the others report a connection to the `connected` IDs."""
+    answers = {answer.url: answer for answer in survey.answers}
+    taken = {member.endpoint for member in members}
+    spare = {url for url in answers.keys() - taken if not answers[url].report.reachable}
+    checked = []
+    for member, spec in zip(members, member_specs(members), strict=True):
+        # A member that is down when its endpoint is added has never answered there.
+        url = member.endpoint or next((u for u in member.client_urls if u in spare), "")
+        spare.discard(url)
+        report = reports.get(member.id)
+        if report is not None:
+            diagnosis = _diagnose_answering(member, report)
+        elif url in answers:
+            diagnosis = diagnose_endpoint(
+                answers[url], has_peers=member.id in connected
+            )
+        else:
+            diagnosis = _diagnose_without_endpoint(member)
+        checked.append(
+            CheckedMember(
+                id=member.id,
+                name=spec.name,
+                is_learner=member.is_learner,
+                url=url,
+                diagnosis=diagnosis,
+                report=report,
+            )
+        )
+    return tuple(checked)
+
+
+def diagnose_endpoint(answer: EndpointAnswer, *, has_peers: bool = False) -> Diagnosis:
+    """Explain why an endpoint gives no report of this cluster."""
+    report, url = answer.report, answer.url
+    if report.error in {NO_TUNNEL, NO_FORWARDING}:
+        why = say("The SSH tunnel failed: {why}.", why=quote(report.error))
+        return Diagnosis(MemberStatus.UNKNOWN, HOST_UNREACHABLE, why)
+    if report.reachable and report.cluster_id:
+        why = say(
+            "Another cluster answers at {url}: its ID is {id}.",
+            url=url,
+            id=as_hex(report.cluster_id),
+        )
+        return Diagnosis(MemberStatus.UNREACHABLE, IssueCode.FOREIGN_PROCESS.value, why)
+    why = say("{url} does not answer: {why}.", url=url, why=quote(report.error))
+    advice = say("Check etcd on that machine, and the network from the panel to it.")
+    if report.reachable:
+        why = say("{url} does not admit the panel.", url=url)
+        advice = say("Check the credentials in the connection settings.")
+    if answer.problem is not None:
+        why, advice = answer.problem.text, answer.problem.advice or advice
+    if has_peers:
+        advice = say(
+            "The other members are connected to it, so it runs. Check the panel's "
+            "connection to its client port."
+        )
+        return Diagnosis(MemberStatus.UNREACHABLE, PANEL_CUT_OFF, why, advice)
+    status = MemberStatus.UNKNOWN if report.reachable else MemberStatus.UNREACHABLE
+    return Diagnosis(status, answer.problem.code if answer.problem else "", why, advice)
+
+
+def _diagnose_answering(member: ExternalMember, report: MemberReport) -> Diagnosis:
+    # A learner serves no linearizable reads.
+    if report.serves or (member.is_learner and report.error != NO_LEADER):
+        return Diagnosis(MemberStatus.STARTED)
+    why = quote(report.error)
+    if report.error in READ_TIMEOUTS:
+        why = say("It answers, but its reads time out: it cannot reach a quorum.")
+    return Diagnosis(MemberStatus.STARTED, why=why)
+
+
+def _diagnose_without_endpoint(member: ExternalMember) -> Diagnosis:
+    if not member.name and not member.client_urls:
+        return Diagnosis(
+            MemberStatus.UNSTARTED,
+            NEVER_STARTED,
+            say("It was added to the cluster, but has not started yet."),
+            say("Start it on its machine, or remove it with etcdctl member remove."),
+        )
+    return Diagnosis(MemberStatus.UNKNOWN, IssueCode.NOT_REACHABLE.value)

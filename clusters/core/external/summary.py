@@ -1,0 +1,240 @@
+"""The health summary of an external cluster.
+
+The panel may reach only some members, so the summary claims only what it has seen. One
+linearizable read proves a quorum; silence proves nothing.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.etcd.topology import quorum
+from clusters.core.external.member_health import CheckedMember, diagnose_endpoint
+from clusters.core.external.survey import EndpointAnswer
+from clusters.core.health import lost_keys
+from clusters.core.health.brief import HealthBrief, build_health_brief
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.reachability import HOST_UNREACHABLE
+from clusters.core.health.status import ClusterState, describe_fault_tolerance
+from clusters.core.health.summary import HealthSummary
+from clusters.core.observed import NO_LEADER, MemberReport
+from clusters.core.text import NOTHING, Text, say, say_count
+
+LEARNERS_ONLY = "learners_only"
+LOST_CREDENTIALS = HealthSummary(
+    state=ClusterState.UNKNOWN,
+    what=say(
+        "The panel cannot decrypt this cluster's credentials because its secret key "
+        "has changed, so it can neither check nor back up the cluster."
+    ),
+    do=say(
+        "Add the previous key to ETCDPANEL_SECRET_KEY_FALLBACKS and restart the panel, "
+        "or enter the credentials again in the connection settings."
+    ),
+    code=lost_keys.CODE,
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Findings:
+    """What one check found. `reports` are those of this cluster's members, by ID."""
+
+    known_id: int
+    via: str
+    answers: Sequence[EndpointAnswer]
+    members: Sequence[CheckedMember]
+    reports: Mapping[str, MemberReport]
+
+    @property
+    def voters(self) -> list[CheckedMember]:
+        return [member for member in self.members if not member.is_learner]
+
+    @property
+    def failing(self) -> list[CheckedMember]:
+        return [m for m in self.voters if not (m.serves or m.is_unchecked)]
+
+    @property
+    def foreign(self) -> list[EndpointAnswer]:
+        """The answers of other clusters."""
+        own = {0, self.known_id}
+        return [a for a in self.answers if a.report.cluster_id not in own]
+
+    @property
+    def found_id(self) -> int:
+        """The ID of one other cluster that has taken this one's place, or 0."""
+        ids = {answer.report.cluster_id for answer in self.foreign}
+        return ids.pop() if len(ids) == 1 and not self.reports else 0
+
+
+def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> HealthSummary:
+    """Summarize a check; `issues` are those that any cluster can have."""
+    if not found.reports:
+        return replace(_summarize_without_reports(found), notes=tuple(issues))
+    issues = (*issues, *_endpoint_issues(found))
+    if not any(report.serves for report in found.reports.values()):
+        return replace(_summarize_without_reads(found), notes=tuple(issues))
+    what, why = _describe_serving(found), _describe_failing(found.failing)
+    do = next(
+        (m.diagnosis.advice for m in found.failing if m.diagnosis.advice), NOTHING
+    )
+    first = next((issue for issue in issues if issue.is_threat), None)
+    if first is None:
+        state = ClusterState.DEGRADED if found.failing else ClusterState.HEALTHY
+        code = next((i.code.value for i in issues if i.code == IssueCode.AUTH_ON), "")
+        return HealthSummary(
+            state=state, what=what, why=why, do=do, code=code, notes=tuple(issues)
+        )
+    return HealthSummary(
+        state=ClusterState.DEGRADED,
+        what=first.what,
+        why=_join(what, why),
+        do=_join(first.do, do),
+        code=first.code.value,
+        commands=first.commands,
+        notes=tuple(issue for issue in issues if issue is not first),
+    )
+
+
+def build_external_brief(
+    summary: HealthSummary, issues: Sequence[HealthIssue]
+) -> HealthBrief:
+    """Return the cause and next step for the cluster list."""
+    if summary.code in {issue.code for issue in issues if issue.is_threat}:
+        return build_health_brief(summary, (), issues, restarts=False)
+    if summary.state == ClusterState.HEALTHY:
+        return HealthBrief()
+    has_member_down = summary.state == ClusterState.DEGRADED and not summary.code
+    return HealthBrief(summary.why if has_member_down else summary.what, say("Details"))
+
+
+def _summarize_without_reports(found: Findings) -> HealthSummary:
+    if found.found_id:
+        return _summarize_other_cluster(found)
+    # An endpoint that answers tells more than one that is silent.
+    answer = max(found.answers, key=lambda one: one.report.reachable)
+    diagnosis, report = diagnose_endpoint(answer), answer.report
+    summary = HealthSummary(
+        state=ClusterState.UNREACHABLE,
+        what=say(
+            "No member answers the panel. The cluster may still serve its clients."
+        ),
+        why=diagnosis.why,
+        do=diagnosis.advice,
+        code=diagnosis.cause,
+    )
+    if diagnosis.cause == HOST_UNREACHABLE:
+        what = say(
+            "The panel cannot reach {hosts}, so it cannot tell whether the cluster "
+            "serves.",
+            hosts=found.via,
+        )
+        do = say("Check the panel's connection to {hosts}.", hosts=found.via)
+        return replace(summary, state=ClusterState.UNKNOWN, what=what, do=do)
+    if report.reachable and not report.cluster_id:
+        what = say("etcd does not admit the panel, so the cluster's state is unknown.")
+        code = diagnosis.cause or IssueCode.AUTH_ON.value
+        return replace(summary, state=ClusterState.UNKNOWN, what=what, code=code)
+    return summary
+
+
+def _summarize_other_cluster(found: Findings) -> HealthSummary:
+    return HealthSummary(
+        state=ClusterState.DEGRADED,
+        what=say(
+            "Another cluster answers at {urls}: its ID is {found} instead of {known}.",
+            urls=", ".join(answer.url for answer in found.foreign),
+            found=as_hex(found.found_id),
+            known=as_hex(found.known_id),
+        ),
+        why=say("The panel takes no snapshots of it."),
+        do=say(
+            "If you restored or recreated the cluster, accept the new ID. Otherwise "
+            "correct the endpoints in the connection settings."
+        ),
+        code=IssueCode.OTHER_ID.value,
+    )
+
+
+def _summarize_without_reads(found: Findings) -> HealthSummary:
+    reports = found.reports.values()
+    if all(r.is_learner and r.error != NO_LEADER for r in reports):
+        return HealthSummary(
+            state=ClusterState.UNKNOWN,
+            what=say("Only learners answer the panel, which cannot prove a quorum."),
+            why=_describe_failing(found.failing),
+            do=say("Check the voters, or add the endpoint of one."),
+            code=LEARNERS_ONLY,
+        )
+    needed = quorum(len(found.voters))
+    why = _describe_failing(found.failing)
+    if sum(member.report is None for member in found.voters) >= needed:
+        why = _join(
+            why,
+            say("The members that the panel cannot reach may still have a quorum."),
+        )
+    return HealthSummary(
+        state=ClusterState.NO_QUORUM,
+        what=say("No quorum: no member that answers the panel can serve reads."),
+        why=why,
+        do=say("Check the members on their machines, and the network between them."),
+    )
+
+
+def _describe_serving(found: Findings) -> Text:
+    size, serving = len(found.voters), sum(member.serves for member in found.voters)
+    is_partial = any(member.is_unchecked for member in found.voters)
+    if serving >= quorum(size) and not is_partial:
+        return describe_fault_tolerance(serving, size)
+    return say(
+        "The cluster has a quorum. The panel sees {serving} of {size} members serving.",
+        serving=serving,
+        size=size,
+    )
+
+
+def _describe_failing(failing: Sequence[CheckedMember]) -> Text:
+    text = NOTHING
+    for member in failing:
+        why = say("{name}: {why}", name=member.name, why=member.diagnosis.why)
+        text = _join(text, why)
+    return text
+
+
+def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
+    if foreign := found.foreign:
+        yield HealthIssue(
+            code=IssueCode.FOREIGN_PROCESS,
+            what=diagnose_endpoint(foreign[0]).why,
+            do=say("Correct the endpoints in the connection settings."),
+        )
+    assigned = {member.url for member in found.members}
+    unused = [a for a in found.answers if not (a.report.reachable or a.url in assigned)]
+    if unused:
+        yield HealthIssue(
+            code=IssueCode.ENDPOINT_FAILING,
+            what=diagnose_endpoint(unused[0]).why,
+            do=say(
+                "If no member listens there any more, remove {urls} from the "
+                "connection settings.",
+                urls=", ".join(answer.url for answer in unused),
+            ),
+            is_threat=False,
+        )
+    if names := [member.name for member in found.members if member.is_unchecked]:
+        yield HealthIssue(
+            code=IssueCode.NOT_REACHABLE,
+            what=say_count(
+                len(names),
+                "{names} is not reachable from here, so its state is unknown.",
+                "{names} are not reachable from here, so their state is unknown.",
+                names=", ".join(names),
+            ),
+            do=say("To check every member, add an endpoint for each."),
+            is_threat=False,
+        )
+
+
+def _join(first: Text, second: Text) -> Text:
+    if not (first and second):
+        return first or second
+    return say("{first} {second}", first=first, second=second)

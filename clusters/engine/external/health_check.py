@@ -1,0 +1,168 @@
+"""Check the health of an external cluster, and store the observation. It only reads."""
+
+from collections.abc import Iterator
+from dataclasses import asdict, replace
+from typing import Any
+
+from django.utils import timezone
+
+from clusters.core.etcd.ids import as_hex
+from clusters.core.external.client_command import external_etcdctl
+from clusters.core.external.member_health import check_members, own_reports
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.summary import (
+    LOST_CREDENTIALS,
+    Findings,
+    build_external_brief,
+    summarize_external,
+)
+from clusters.core.health.alarms import find_alarm_issues
+from clusters.core.health.authentication import find_auth_issues
+from clusters.core.health.detection import find_data_reset_issues, most_severe_first
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.reachability import HostWarning
+from clusters.core.health.space import get_space_usage
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+from clusters.engine import wiring
+from clusters.engine.external import metrics
+from clusters.engine.external.membership import store_survey
+from clusters.engine.external.survey import survey_cluster
+from clusters.engine.health import results
+from clusters.engine.health.results import CheckResult, CheckStart
+from clusters.engine.health.threads import network_call
+from clusters.etcd.connection import EtcdConnection
+from clusters.models import Cluster, Observation
+from clusters.models.credentials import LoginLostError
+
+
+def observe_external(cluster: Cluster, start: CheckStart) -> None:
+    """Survey the endpoints; store the members and the health of the cluster."""
+    try:
+        settings = cluster.external.to_settings()
+    except LoginLostError:
+        results.store([_without_credentials(cluster, start)], wait=True)
+        return
+    known_id, known = int(cluster.etcd_id or "0", 16), cluster.external.members
+    etcd = EtcdConnection(wiring.external_access(settings))
+    with network_call():
+        survey = survey_cluster(settings, expected_id=known_id, known=known)
+        members = survey.members or known
+        reports = own_reports(survey, members)
+        scraped = metrics.read_if_due(etcd, members, reports, start)
+    store_survey(cluster, survey)
+    reports = {
+        key: replace(report, quota=report.quota or scraped.quotas.get(key, 0))
+        for key, report in reports.items()
+    }
+    found = Findings(
+        known_id=known_id or survey.cluster_id,
+        via=settings.via,
+        answers=survey.answers,
+        members=check_members(survey, members, reports, scraped.connected),
+        reports=reports,
+    )
+    result = _evaluate(cluster, start, settings, found)
+    result.observation.facts["metrics_at"] = scraped.time
+    results.store([result], wait=True)
+
+
+def _without_credentials(cluster: Cluster, start: CheckStart) -> CheckResult:
+    observation = Observation(
+        cluster_id=cluster.pk,
+        status=LOST_CREDENTIALS.state.value,
+        facts=LOST_CREDENTIALS.as_json() | {"serving": None},
+    )
+    return CheckResult(
+        cluster=cluster,
+        start=start,
+        observation=observation,
+        members=(),
+        reached=RevisionWatermark.from_facts(start.previous),
+        space=None,
+    )
+
+
+def _evaluate(
+    cluster: Cluster, start: CheckStart, settings: ConnectionSettings, found: Findings
+) -> CheckResult:
+    spec, now = cluster.to_spec(), timezone.now().isoformat()
+    serving = [report for report in found.reports.values() if report.serves]
+    revision = max((report.revision for report in serving), default=0)
+    reached = RevisionWatermark.from_facts(start.previous).advance(revision, now)
+    issues = most_severe_first(_find_issues(spec, settings, found, reached))
+    summary = summarize_external(found, issues)
+    space = get_space_usage(spec, found.reports)
+    facts = summary.as_json() | {
+        "brief": build_external_brief(summary, issues).as_json(),
+        "serving": sum(m.serves for m in found.voters) if found.reports else None,
+        "unchecked": sum(member.is_unchecked for member in found.voters),
+        "db_size": max((report.db_size for report in serving), default=None),
+        "space": asdict(space) if space else None,
+        "is_quota_known": any(report.quota for report in serving),
+        "revision": revision or None,
+        "found_id": as_hex(found.found_id) if found.found_id else "",
+        "authentication": max((r.wants_login for r in serving), default=None),
+        "host_warnings": [
+            _as_warning(i) for i in issues if i.code == IssueCode.AUTH_ON
+        ],
+        "members": _member_facts(found, start, now),
+    }
+    return CheckResult(
+        cluster=cluster,
+        start=start,
+        observation=Observation(
+            cluster_id=cluster.pk, status=summary.state.value, facts=facts
+        ),
+        members=(),
+        reached=reached,
+        space=space,
+    )
+
+
+def _find_issues(
+    spec: ClusterSpec,
+    settings: ConnectionSettings,
+    found: Findings,
+    reached: RevisionWatermark,
+) -> Iterator[HealthIssue]:
+    serving = {key: report for key, report in found.reports.items() if report.serves}
+    yield from find_alarm_issues(spec, serving, _etcdctl(settings, found))
+    yield from find_data_reset_issues(reached)
+    has_login = bool(settings.user)
+    yield from find_auth_issues(serving, has_login=has_login, is_undecryptable=False)
+
+
+def _etcdctl(settings: ConnectionSettings, found: Findings) -> str:
+    """Return etcdctl for the endpoints of the serving members, the leader's last."""
+    serving = [member for member in found.members if member.serves and member.url]
+    serving.sort(key=lambda member: bool(member.as_facts()["is_leader"]))
+    return external_etcdctl(
+        list(dict.fromkeys(member.url for member in serving)) or settings.endpoints,
+        has_ca=bool(settings.ca),
+        has_certificate=bool(settings.certificate),
+        user=settings.user,
+    )
+
+
+def _as_warning(issue: HealthIssue) -> dict[str, Any]:
+    """Show missing access in lists too: it stops the snapshots of a healthy cluster."""
+    warning = HostWarning(
+        code=issue.code.value,
+        label=say("no access"),
+        what=issue.what,
+        do=say("Check the credentials in the connection settings."),
+    )
+    return warning.as_json()
+
+
+def _member_facts(found: Findings, start: CheckStart, now: str) -> dict[str, Any]:
+    """Return the facts by member ID; `since` is when each condition began."""
+    stored = {}
+    for member in found.members:
+        facts = member.as_facts()
+        before = start.previous.get("members", {}).get(member.id, {})
+        is_same = all(before.get(key) == facts[key] for key in ("status", "serves"))
+        stored[member.id] = facts | {"since": before["since"] if is_same else now}
+    return stored

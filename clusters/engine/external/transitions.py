@@ -1,0 +1,31 @@
+"""The state changes of an external cluster's members, which have no observations."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import MemberStatus
+from clusters.models import Observation, StateTransition
+
+# Behind a load balancer, members alternate between these without any change.
+_NO_PROBLEM = {
+    (MemberStatus.STARTED.value, ""),
+    (MemberStatus.UNKNOWN.value, IssueCode.NOT_REACHABLE.value),
+}
+
+
+def member_transitions(
+    new: Observation, stored: Mapping[str, Any]
+) -> Iterator[StateTransition]:
+    """Yield unsaved transitions between a cluster's `stored` facts and `new` ones."""
+    for key, facts in new.facts.get("members", {}).items():
+        before = stored.get("members", {}).get(key, {})
+        states = {(one.get("status"), one.get("cause")) for one in (before, facts)}
+        if len(states) > 1 and states != _NO_PROBLEM:
+            yield StateTransition(
+                cluster_id=new.cluster_id,
+                member_name=facts["name"],
+                previous_status=before.get("status", ""),
+                status=facts["status"],
+                code=facts["cause"][:60],
+            )
