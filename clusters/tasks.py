@@ -42,6 +42,8 @@ def run_operation(operation_id: str) -> None:
     if not dispatch.advance_operation(uuid.UUID(operation_id)):
         for row in Operation.claimable().filter(pk=operation_id):
             _forward(run_operation, operation_id, routing.find_host_of_operation(row))
+    elif scheduler.continue_first_backup(uuid.UUID(operation_id)):
+        enqueue_operations()
 
 
 @shared_task

@@ -31,12 +31,12 @@ def on_foreign_host(cluster_field: str) -> Q:
 
 
 def foreign_operations() -> Q:
-    """Select the operations on foreign hosts; one without a cluster carries a spec."""
+    """Select the operations on foreign hosts; a test restore may carry its own spec."""
     names = list(foreign_hosts().values_list("name", flat=True))
     if not names:
         return Q(pk__in=())
-    detached = Operation.claimable().filter(cluster=None)
-    specs = detached.values_list("pk", "request__spec")
+    with_spec = Operation.claimable().filter(request__has_key="spec")
+    specs = with_spec.values_list("pk", "request__spec")
     return on_foreign_host("cluster") | Q(pk__in=_using(specs, names))
 
 
@@ -61,8 +61,8 @@ def find_host_of_spec(spec: Mapping[str, Any] | None) -> Host | None:
 
 
 def find_host_of_operation(operation: Operation) -> Host | None:
-    if operation.cluster_id is None:
-        return find_host_of_spec(operation.request.get("spec"))
+    if "spec" in operation.request:
+        return find_host_of_spec(operation.request["spec"])
     return find_host_of_cluster(operation.cluster_id)
 
 

@@ -8,7 +8,10 @@ from typing import Any
 
 from django.db import transaction
 
-from clusters.actions.backups.upload_verification import verify_uploaded_snapshot
+from clusters.actions.backups.upload_verification import (
+    verify_external_snapshot,
+    verify_uploaded_snapshot,
+)
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster, require_current_definition
 from clusters.actions.operations.preemption import start_preempting
@@ -27,6 +30,10 @@ from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
+from clusters.queries.backups.external import (
+    manual_restore_error,
+    refuse_external_restore,
+)
 from clusters.queries.backups.recovery_preview import preview_recovery
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
@@ -47,6 +54,8 @@ def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
     row = get_snapshot(snapshot_id)
     if row.manifest.get("uploaded"):
         return verify_uploaded_snapshot(actor, row)
+    if row.manifest.get("external"):
+        return verify_external_snapshot(actor, row)
     request = {"name": snapshot_cluster(row).name, "snapshot": row.key}
     return run_idempotent(
         actor,
@@ -70,6 +79,8 @@ def restore_in_place(
     """
     authorize(actor)
     row = get_snapshot(snapshot_id)
+    if row.manifest.get("external"):
+        raise manual_restore_error(row.cluster_name, str(row.pk))
     name = snapshot_cluster(row).name
     _require_confirmation(name, confirm)
     request = {
@@ -110,7 +121,7 @@ def undo_restore(
     `shown` is the ISO time of the restore that the user saw and confirmed.
     """
     authorize(actor)
-    _require_confirmation(find_cluster(name).name, confirm)
+    _require_confirmation(_find_managed_cluster(name).name, confirm)
     request = {
         "name": name,
         "undo": True,
@@ -162,7 +173,7 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
     that the user saw and confirmed.
     """
     authorize(actor)
-    cluster = find_cluster(name)
+    cluster = _find_managed_cluster(name)
     request: dict[str, Any] = {
         "name": cluster.name,
         "accept": [BREAKS_QUORUM, *sorted(accept)],
@@ -226,6 +237,11 @@ def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
     has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
     params = _build_restore_params(cluster) if has_run else {}
     return _start(actor, OperationKind(old.kind), request, params)
+
+
+def _find_managed_cluster(name: str) -> Cluster:
+    refuse_external_restore(name)
+    return find_cluster(name)
 
 
 def _build_restore_params(cluster: Cluster) -> dict[str, Any]:

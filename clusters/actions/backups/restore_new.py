@@ -12,7 +12,9 @@ from clusters.core.backups.restore_settings import (
     RestoreSettings,
 )
 from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.credentials import encrypt_login
 from clusters.queries.backups.restore_preview import build_restore_request
+from clusters.queries.backups.restore_tls import find_external_login
 from clusters.queries.backups.snapshots import get_snapshot
 
 
@@ -44,6 +46,11 @@ def _copy_credentials(operation: Operation, row: Snapshot) -> None:
     known = {
         str(pk): encrypted for pk, encrypted in old.values_list("pk", "sealed_login")
     }
+    needs_login = row.manifest.get("authentication") and not operation.request.get(
+        "tls"
+    )
+    if needs_login and (login := find_external_login(row)):
+        known[row.cluster_uuid] = encrypt_login(login)
     if encrypted := known.get(row.cluster_uuid):
         new = Cluster.objects.filter(name=operation.cluster_name, sealed_login="")
         new.update(sealed_login=encrypted)

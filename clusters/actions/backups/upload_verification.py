@@ -1,4 +1,4 @@
-"""Verify an uploaded snapshot on a host that could run a cluster from it."""
+"""Verify a snapshot whose cluster has no host: an uploaded or an external one."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -7,10 +7,17 @@ from typing import Any
 
 from django.db import transaction
 
-from clusters.actions.submission import Actor, run_idempotent, start_operation
+from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.submission import (
+    Actor,
+    get_active_operation,
+    run_idempotent,
+    start_operation,
+)
 from clusters.core.provisioning.builder import build_spec
-from clusters.models import Operation, Snapshot
+from clusters.models import Cluster, Operation, Snapshot
 from clusters.models.operation import OperationKind
+from clusters.models.verification_hosts import choose_verification_host
 from clusters.queries.backups.restore_request import request_from_snapshot
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
@@ -31,10 +38,35 @@ def _start(actor: Actor, row: Snapshot, request: Mapping[str, Any]) -> Operation
     default = request_from_snapshot(row, row.cluster_name, (), ())
     cluster_request = replace(default, tls=False)  # there is no cluster to have CAs
     spec = build_spec(cluster_request, host_candidates(), discovery_resources())
+    return _start_with(actor, row, request, {"spec": spec.as_json()})
+
+
+def verify_external_snapshot(actor: Actor, row: Snapshot) -> Operation:
+    """Start a test restore, also if the cluster has been disconnected.
+
+    Raises ConflictError if no host fits.
+    """
+    request = {"name": row.cluster_name, "snapshot": row.key}
+
+    def submit() -> Operation:
+        return _start_with(actor, row, request, choose_verification_host(row))
+
+    return run_idempotent(actor, OperationKind.PROVE, request, submit)
+
+
+def _start_with(
+    actor: Actor, row: Snapshot, request: Mapping[str, Any], params: Mapping[str, Any]
+) -> Operation:
+    """Start the operation. `params` are added after hashing the request."""
+    kind, name = OperationKind.PROVE, row.cluster_name
+    named = Cluster.objects.filter(name=name)
+    cluster = next((one for one in named if str(one.pk) == row.cluster_uuid), None)
     with transaction.atomic():
-        operation = start_operation(
-            actor, OperationKind.PROVE, row.cluster_name, request
-        )
-        operation.request = {**request, "spec": spec.as_json()}
+        if cluster is None:
+            operation = start_operation(actor, kind, name, request)
+        else:
+            running = get_active_operation(name)
+            operation = start_preempting(actor, kind, cluster, request, running)
+        operation.request = {**request, **params}
         operation.save(update_fields=["request"])
     return operation

@@ -38,6 +38,8 @@ class DataComparison(StrEnum):
     SILENT = "silent"
     # Not compared: the snapshot was uploaded, or taken from a stopped member.
     UNKNOWN = "unknown"
+    # A member of an external cluster for which the panel has no endpoint.
+    NOT_REACHABLE = "not_reachable"
 
 
 class SnapshotReason(StrEnum):
@@ -71,6 +73,7 @@ class Manifest:
     within one second. `ports` has the client and peer port of each voter.
     `keys_dropped_at` is when the next snapshot held far fewer keys, and
     `schedule_version` when the schedule last changed, both as Unix timestamps.
+    `external` is set for an external cluster, and lists its members.
     """
 
     cluster: str
@@ -100,6 +103,7 @@ class Manifest:
     keys_dropped_at: float = 0
     schedule_version: float = 0
     ports: list[list[int]] = field(default_factory=list)
+    external: Mapping[str, Any] = field(default_factory=dict)
     format: int = 1
 
     @property
@@ -124,7 +128,10 @@ class Manifest:
         return self.has_quorum and DataComparison.OTHER not in self.members.values()
 
     def as_json(self) -> dict[str, Any]:
-        return asdict(self) | {"reason": str(self.reason)}
+        values = asdict(self) | {"reason": str(self.reason)}
+        if not self.external:
+            del values["external"]
+        return values
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
@@ -174,6 +181,7 @@ _VALIDATORS: Mapping[str, Callable[[Any], bool]] = {
     "uploaded": lambda v: v is None or isinstance(v, bool),
     "sequence": lambda v: v is None or (_is_count(v) and v <= _MAX_SEQUENCE),
     **dict.fromkeys(("keys_dropped_at", "schedule_version"), _is_optional_time),
+    "external": lambda v: v is None or isinstance(v, dict),
     # Missing until the first test restore.
     "proof": lambda v: v is None or (isinstance(v, dict) and _is_valid_verification(v)),
 }
@@ -224,7 +232,8 @@ def describe_snapshot(manifest: Manifest) -> Text:
 
 def describe_agreement(manifest: Manifest) -> Text:
     """Describe whether the members held the same data, and which did not."""
-    if manifest.uploaded or not manifest.has_quorum:
+    is_indirect = manifest.external and not manifest.members
+    if manifest.uploaded or not manifest.has_quorum or is_indirect:
         return _not_compared(manifest)
     others = _names(manifest, DataComparison.OTHER)
     if others:
@@ -232,11 +241,22 @@ def describe_agreement(manifest: Manifest) -> Text:
     if len(manifest.members) == 1 or _names(manifest, DataComparison.UNKNOWN):
         stopped = say("from {name}, after writes had stopped", name=manifest.member)
         return say("from the only member") if len(manifest.members) == 1 else stopped
+    return _describe_equal_members(manifest)
+
+
+def _describe_equal_members(manifest: Manifest) -> Text:
     same = sum(
         comparison == DataComparison.SAME for comparison in manifest.members.values()
     )
     if same == len(manifest.members):
         return say("identical on all {count} members", count=same)
+    if manifest.external and not _names(manifest, DataComparison.SILENT):
+        return say(
+            "compared on {same} of {count} members; not reachable from here: {names}",
+            same=same,
+            count=len(manifest.members),
+            names=_names(manifest, DataComparison.NOT_REACHABLE),
+        )
     return say(
         "identical on {same} of {count} members ({names} did not answer)",
         same=same,
@@ -246,6 +266,8 @@ def describe_agreement(manifest: Manifest) -> Text:
 
 
 def _not_compared(manifest: Manifest) -> Text:
+    if manifest.external and manifest.has_quorum:
+        return say("through a load balancer or proxy: members not compared")
     if not manifest.uploaded:
         return say("without a quorum: the newest writes may be missing")
     if not manifest.has_quorum:

@@ -29,4 +29,5 @@ def choose_restore_version(
     newest = max(
         (found for found in compatible if found.major_minor == minor), default=None
     )
-    return str(newest or MINOR_RELEASES[minor].newest)
+    known = MINOR_RELEASES.get(minor)
+    return str(newest or (known.newest if known else snapshot_version))

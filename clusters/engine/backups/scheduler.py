@@ -1,5 +1,6 @@
 """Start scheduled snapshots and their daily verification by a test restore."""
 
+import uuid
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any
@@ -8,6 +9,7 @@ from django.db import IntegrityError, transaction
 from django.db.models import Max
 from django.utils import timezone
 
+from clusters.core.errors import ConflictError
 from clusters.core.text import Text, say
 from clusters.engine import routing
 from clusters.models import Cluster, Event, Operation, Snapshot, SnapshotSchedule
@@ -17,8 +19,10 @@ from clusters.models.operation import (
     FAILED_STATES,
     READ_ONLY_KINDS,
     OperationKind,
+    OperationState,
     Via,
 )
+from clusters.models.verification_hosts import choose_verification_host
 
 # Automatic runs are dropped from the history, after a delay in case one is being read.
 _HISTORY_LIFETIME = timedelta(minutes=10)
@@ -36,7 +40,27 @@ def start_due_snapshots() -> int:
     automatic.exclude(state__in=(*ACTIVE_STATES, *FAILED_STATES)).filter(
         finished_at__lt=now - _HISTORY_LIFETIME
     ).delete()
-    due = [row.cluster for row in _schedules() if _is_due(row, now)]
+    return _start_snapshots(_schedules(), now)
+
+
+def continue_first_backup(finished: uuid.UUID) -> bool:
+    """Start what follows an external cluster's connect or snapshot, if it is due.
+
+    The first backup then waits for no periodic task. Returns whether one was started.
+    """
+    operations = Operation.objects.filter(
+        pk=finished,
+        state=OperationState.SUCCEEDED,
+        kind__in=(OperationKind.CONNECT, OperationKind.SNAPSHOT),
+    )
+    own = _schedules(
+        cluster__in=operations.values("cluster"), cluster__external__isnull=False
+    )
+    return bool(own and (_start_snapshots(own, timezone.now()) or _verify_one(own)))
+
+
+def _start_snapshots(schedules: list[SnapshotSchedule], now: datetime) -> int:
+    due = [row.cluster for row in schedules if _is_due(row, now)]
     reason = say("A snapshot is due.")
     return sum(
         _start_operation(cluster, OperationKind.SNAPSHOT, {}, reason) for cluster in due
@@ -45,37 +69,59 @@ def start_due_snapshots() -> int:
 
 def start_due_verification() -> int:
     """Start at most one verification at a time: each briefly runs its own etcd."""
+    return _verify_one(_schedules())
+
+
+def _verify_one(schedules: list[SnapshotSchedule]) -> int:
     active = Operation.objects.filter(kind=OperationKind.PROVE, state__in=ACTIVE_STATES)
     # One on another worker's machine may wait for as long as that worker is absent.
     if active.exclude(routing.foreign_operations()).exists():
         return 0
     now = timezone.now()
-    for row in _schedules():
+    for row in schedules:
         newest = _find_snapshot_to_verify(row.cluster, now)
         if newest is None or not _may_try(row.cluster, OperationKind.PROVE, now):
             continue
-        if routing.find_host_of_cluster(row.cluster.pk):
+        request = _build_verification_request(row.cluster, newest)
+        if request is None:
             continue
         reason = say("The last test restore was more than a day ago.")
-        if _start_operation(
-            row.cluster, OperationKind.PROVE, {"snapshot": newest.key}, reason
-        ):
+        if _start_operation(row.cluster, OperationKind.PROVE, request, reason):
             return 1
     return 0
 
 
-def _schedules() -> list[SnapshotSchedule]:
-    return list(SnapshotSchedule.objects.select_related("cluster__observation"))
+def _build_verification_request(
+    cluster: Cluster, row: Snapshot
+) -> dict[str, Any] | None:
+    """Return the request, or None if this worker has no host for the test restore."""
+    request = {"snapshot": row.key}
+    if cluster.is_managed:
+        return None if routing.find_host_of_cluster(cluster.pk) else request
+    try:
+        return request | choose_verification_host(row, routing.own_hosts())
+    except ConflictError:  # the cluster's pages report it
+        return None
+
+
+def _schedules(**filters: Any) -> list[SnapshotSchedule]:
+    rows = SnapshotSchedule.objects.filter(**filters)
+    return list(rows.select_related("cluster__observation"))
 
 
 def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
-    """Return whether a snapshot is due; the first is one interval after creation."""
+    """Return whether a snapshot is due.
+
+    The first is due one interval after a create, and at once after a connect.
+    """
     cluster = schedule.cluster
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
-    last = snapshots.aggregate(at=Max("taken_at"))["at"] or cluster.created_at
-    if now - last < timedelta(hours=schedule.hours) or not _is_serving(cluster):
+    last = snapshots.aggregate(at=Max("taken_at"))["at"]
+    if last is None and cluster.is_managed:
+        last = cluster.created_at
+    if last is not None and now - last < timedelta(hours=schedule.hours):
         return False
-    return _may_try(cluster, OperationKind.SNAPSHOT, now)
+    return _is_serving(cluster) and _may_try(cluster, OperationKind.SNAPSHOT, now)
 
 
 def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None:
@@ -89,9 +135,11 @@ def _find_snapshot_to_verify(cluster: Cluster, now: datetime) -> Snapshot | None
 def _may_try(cluster: Cluster, kind: OperationKind, now: datetime) -> bool:
     """Return whether the retry delay since the last attempt has passed."""
     latest = Operation.objects.filter(cluster=cluster, kind=kind).first()
-    return latest is None or (
-        latest.is_over and now - latest.created_at >= _get_retry_delay(latest)
-    )
+    if latest is None or not latest.is_over:
+        return latest is None
+    planned_for = (latest.plan or {}).get("generation", cluster.generation)
+    has_new_connection = not cluster.is_managed and planned_for != cluster.generation
+    return has_new_connection or now - latest.created_at >= _get_retry_delay(latest)
 
 
 def _get_retry_delay(latest: Operation) -> timedelta:

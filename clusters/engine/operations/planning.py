@@ -39,10 +39,8 @@ def freeze_plan(journal: Journal) -> None:
     Starts over if the definition changes meanwhile.
     """
     operation = journal.operation
-    if operation.cluster is None and "spec" in operation.request:
-        _freeze_without_cluster(
-            journal, ClusterSpec.from_json(operation.request["spec"])
-        )
+    if "spec" in operation.request:
+        _freeze_own_spec(journal, ClusterSpec.from_json(operation.request["spec"]))
         return
     while True:
         with suppress(_DefinitionChangedError):
@@ -88,7 +86,7 @@ def _freeze(journal: Journal) -> None:
     )
 
 
-def _freeze_without_cluster(journal: Journal, requested: ClusterSpec) -> None:
+def _freeze_own_spec(journal: Journal, requested: ClusterSpec) -> None:
     """Freeze the plan of an operation whose request carries its own spec."""
     rules, request = journal.operation.rules, journal.operation.request
     spec = rules.target(requested, request)

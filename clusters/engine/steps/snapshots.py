@@ -16,18 +16,20 @@ from clusters.core.backups.manifest import (
 from clusters.core.backups.source import choose_snapshot_source
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.ids import as_hex
+from clusters.core.external.snapshots import is_indirect
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
 from clusters.core.spec import MemberSpec
 from clusters.core.text import say
+from clusters.engine.backups import external_snapshots as external
 from clusters.engine.backups.member_hashes import compare_hashes, fetch_hashes
 from clusters.engine.health.cluster_id import exclude_foreign_reports
 from clusters.engine.job import Job
 from clusters.engine.steps.authentication import UNANSWERED, get_auth_error
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
-from clusters.etcd.snapshots import KeyspaceHash, Snapshots
+from clusters.etcd.snapshots import KeyspaceHash, SnapshotOrigin, Snapshots
 from clusters.models import Cluster, Operation
 from clusters.models.operation import OperationKind, Via
 
@@ -62,7 +64,9 @@ class TakeSnapshot(StepHandler):
         if manifest := catalog.find_by_operation(job.operation, job.spec.name):
             return SnapshotState(taken=manifest)
         answers = probe_with_retry(job, lambda report: report.reachable)
-        reports = exclude_foreign_reports(job.spec, answers)
+        is_managed = job.spec.is_managed
+        select_own = exclude_foreign_reports if is_managed else external.get_own_reports
+        reports = select_own(job.spec, answers)
         return SnapshotState(
             taken=None,
             reports=reports,
@@ -77,6 +81,8 @@ class TakeSnapshot(StepHandler):
                 message=describe_snapshot(observed.taken),
                 result={"key": observed.taken.key},
             )
+        if observed.source is None and not job.spec.is_managed:
+            raise external.explain_no_source(job.spec, observed.reports)
         if observed.source is None:
             return Failed(
                 code="no_member",
@@ -84,7 +90,8 @@ class TakeSnapshot(StepHandler):
                 advice=say("Start a member first, then try again."),
             )
         report = observed.reports[observed.source.name]
-        if error := get_auth_error(job.spec, report):
+        get_error = get_auth_error if job.spec.is_managed else external.get_access_error
+        if error := get_error(job.spec, report):
             if error.code == UNANSWERED:
                 raise error
             return Failed(code=error.code, why=error.text, advice=error.advice)
@@ -101,9 +108,10 @@ class TakeSnapshot(StepHandler):
         if observed.source is None:
             return
         try:
-            _stream_snapshot(job, observed, observed.source)
+            with external.explaining_refusals(job.spec):
+                _stream_snapshot(job, observed, observed.source)
         except Unavailable:
-            job.scratch[_FAILED] = " ".join(
+            job.scratch[_FAILED] = "\n".join(
                 {*_get_failed_sources(job), observed.source.name}
             )
             raise
@@ -122,7 +130,7 @@ def _reason(job: Job) -> SnapshotReason:
 
 def _get_failed_sources(job: Job) -> tuple[str, ...]:
     """Return the members that exited or stopped responding during a transfer."""
-    return tuple(job.scratch.get(_FAILED, "").split())
+    return tuple(job.scratch.get(_FAILED, "").splitlines())
 
 
 def _build_manifest(
@@ -158,11 +166,16 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
     """Save the member's snapshot stream and, in parallel, all members' hashes."""
     client = job.etcd.snapshots(source.name)
     initial = _build_manifest(job, observed, source, client)
+    report, origin = observed.reports[source.name], None
+    if not job.spec.is_managed:
+        initial = external.with_source(initial, job.spec, report)
+        origin = SnapshotOrigin(cluster_id=report.cluster_id, revision=report.revision)
     reachable = [m.name for m in job.spec.voters if observed.reports[m.name].reachable]
-    total = observed.reports[source.name].db_size
+    if is_indirect(job.spec):
+        reachable = [source.name]
     with (
         ThreadPoolExecutor(max_workers=1) as executor,
-        closing(client.copy(job.stop)) as chunks,
+        closing(client.copy(job.stop, origin)) as chunks,
     ):
         # Start the stream first: a member that is hashing would delay it.
         first = next(chunks, b"")
@@ -171,7 +184,7 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
         )
         job.backends.catalog.save(
             initial,
-            _report_progress(job, chain([first], chunks), total),
+            _report_progress(job, chain([first], chunks), report.db_size),
             job.guard,
             lambda manifest: _with_hashes(job, manifest, hashes_future.result()),
         )
@@ -184,11 +197,14 @@ def _with_hashes(
     if source_hash is None:
         text = say("{name} stopped responding.", name=manifest.member)
         raise Unavailable(text, code="member_down")
-    return replace(
+    compared = replace(
         manifest,
         compact_revision=max(source_hash.compact_revision, 0),
         hash_kv=source_hash.hash_kv,
         members=compare_hashes(job.spec.voters, by_member, manifest.member),
+    )
+    return (
+        external.mark_uncompared(job.spec, compared) if manifest.external else compared
     )
 
 

@@ -56,7 +56,7 @@ def is_on_one_machine(cluster: str) -> bool:
     if Place.objects.filter(on_panel_disk=False).exists():
         return False
     hosts = Host.objects.filter(members__cluster__name=cluster)
-    return not any(map(machine_key, hosts))
+    return bool(hosts) and not any(map(machine_key, hosts))
 
 
 def clusters_without_key_copy(name: str = "") -> tuple[str, ...]:

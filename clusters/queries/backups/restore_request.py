@@ -5,10 +5,12 @@ from typing import Any
 from uuid import UUID
 
 from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.restore_settings import raised_quota
 from clusters.core.backups.restore_version import choose_restore_version
 from clusters.core.etcd.releases import known_version
 from clusters.core.etcd.topology import FIRST_PORT, LAST_PORT
 from clusters.core.hosts.default_host import choose_default_host
+from clusters.core.reconfiguration.options import QUOTA, Options
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec
 from clusters.models import Cluster, Host, Operation, Snapshot
@@ -45,7 +47,9 @@ def request_from_snapshot(
         if isinstance(create.get(field), kind)
     }
     host_names = tuple(hosts) or _existing_hosts(inherited.get("hosts", ()))
-    if manifest.uploaded:
+    if manifest.external:
+        inherited["options"] = _with_fitting_quota(inherited.get("options", {}), row)
+    if manifest.uploaded or manifest.external:
         inherited["version"] = _choose_release(manifest, host_names)
     elif version := known_version(str(manifest.etcd_version)):
         # A snapshot taken before an upgrade has the upgrade's target in `create`.
@@ -61,7 +65,7 @@ def request_from_snapshot(
             "cluster_token": f"{name}-{stamp}"[:128],
             "snapshot": row.key,
             "preferred_ports": _old_ports(row),
-            "raise_revision": _is_deleted(row) and not manifest.uploaded,
+            "raise_revision": _takes_over_clients(row, manifest),
             "tls": tls.cas != RestoredCas.NONE,
             "keeps_cas": tls.cas == RestoredCas.SAME,
             "server_names": tls.server_names,
@@ -75,6 +79,20 @@ def default_request(snapshot_id: UUID | str) -> ClusterRequest:
     return request_from_snapshot(row, row.cluster_name, (), ())
 
 
+def _with_fitting_quota(options: Options, row: Snapshot) -> Options:
+    """Raise the quota if needed: before 3.6, an external cluster's is unknown."""
+    quota = raised_quota(options, row.size)
+    return {**options, QUOTA: quota} if quota else options
+
+
+def _takes_over_clients(row: Snapshot, manifest: Manifest) -> bool:
+    """Return whether clients of the old cluster may go on with the new one.
+
+    An external cluster is usually restored to replace it, even while it is connected.
+    """
+    return bool(manifest.external) or (_is_deleted(row) and not manifest.uploaded)
+
+
 def _is_deleted(row: Snapshot) -> bool:
     """Return whether the old cluster is gone, so the new one takes its clients."""
     same_name = Cluster.objects.filter(name=row.cluster_name)
@@ -83,7 +101,7 @@ def _is_deleted(row: Snapshot) -> bool:
 
 def _old_ports(row: Snapshot) -> tuple[tuple[int, int], ...]:
     """Return the ports of the snapshot's cluster, if that was deleted."""
-    if not _is_deleted(row):
+    if not _is_deleted(row) or row.manifest.get("external"):
         return ()
     pairs = row.manifest.get("ports") or _planned_ports(row)
     if not isinstance(pairs, list) or not all(map(_is_port_pair, pairs)):
@@ -113,7 +131,7 @@ def _is_port_pair(pair: object) -> bool:
 
 
 def _choose_release(manifest: Manifest, hosts: Sequence[str]) -> str:
-    """Choose the release for an uploaded snapshot from what the hosts have."""
+    """Choose the release for a snapshot from elsewhere from what the hosts have."""
     candidates = host_candidates()
     names = hosts or [choose_default_host(candidates.values())]
     chosen = [candidates[name] for name in names if name in candidates]

@@ -9,6 +9,7 @@ from typing import Any
 from django.db.models import Q
 from django.utils import timezone
 
+from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.request import ClusterRequest
 from clusters.core.text import Text, say
 from clusters.core.tls_state import TlsState
@@ -16,10 +17,12 @@ from clusters.models import (
     CertificateAuthority,
     Cluster,
     DroppedAuthority,
+    ExternalCluster,
     KeyCopy,
     Snapshot,
 )
 from clusters.models.authorities import TlsKeysLostError
+from clusters.models.credentials import LoginLostError
 from clusters.pki.key_backup import KeyBackup
 
 PASSWORD_NEEDED = say(
@@ -52,6 +55,8 @@ def default_tls(row: Snapshot, name: str) -> RestoreTls:
 
     A snapshot from before TLS was enabled gets TLS too, like a restore in place.
     """
+    if row.manifest.get("external"):  # the panel never had its CAs
+        return _chosen_tls(row, has_tls=_tls_definition(row) is not None)
     named = Cluster.objects.filter(name=row.cluster_name)
     live = next((one for one in named if str(one.pk) == row.cluster_uuid), None)
     if live is not None and TlsState.from_json(live.tls).has_certificates:
@@ -87,8 +92,19 @@ def needs_password(row: Snapshot) -> bool:
     """Return whether the snapshot has authentication on, and no stored credentials."""
     if not row.manifest.get("authentication"):
         return False
+    if row.manifest.get("external"):
+        return find_external_login(row) is None
     named = Cluster.objects.filter(name=row.cluster_name).exclude(sealed_login="")
     return row.cluster_uuid not in map(str, named.values_list("pk", flat=True))
+
+
+def find_external_login(row: Snapshot) -> EtcdLogin | None:
+    """Return the user and password of the snapshot's cluster, if it is connected."""
+    for connection in ExternalCluster.objects.filter(cluster__name=row.cluster_name):
+        with suppress(LoginLostError):
+            if str(connection.pk) == row.cluster_uuid:
+                return connection.to_settings().credentials.login
+    return None
 
 
 def _chosen_tls(row: Snapshot, *, has_tls: bool) -> RestoreTls:
