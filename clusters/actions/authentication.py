@@ -15,6 +15,7 @@ from clusters.models import Cluster, LoginTrial
 from clusters.models.auth import blocking_operation, unconfirmed_error
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import encrypt_login
+from clusters.models.external_rules import require_managed
 
 # Long enough for the sweep to find a request whose task message was lost.
 MAX_WAIT_SECONDS = 15.0
@@ -25,6 +26,7 @@ BRIEF_WAIT_SECONDS = 2.5
 def read_auth(actor: Actor, name: str, *, briefly: bool = False) -> AuthState:
     """Return what etcd reports now; ConflictError if it cannot be asked."""
     authorize(actor, AccessLevel.VIEW)
+    require_managed(name)
     seconds = BRIEF_WAIT_SECONDS if briefly else MAX_WAIT_SECONDS
     return _request_from_worker(
         actor, find_cluster(name), AuthChange(kind=ChangeKind.READ), seconds
@@ -38,6 +40,7 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
     change would lock the panel out or cannot be made now.
     """
     authorize(actor)
+    require_managed(name)
     cluster = find_cluster(name)
     if problems := tuple(validate_change(change)):
         raise SpecError(problems)

@@ -14,6 +14,7 @@ from clusters.core.tls_state import TlsMode, TlsState
 from clusters.models import Cluster, LoginTrial
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.credentials import LoginLostError, encrypt_login
+from clusters.models.external_rules import require_managed
 
 # A member may need a second to check a password, longer on a busy machine.
 MAX_WAIT_SECONDS = 10.0
@@ -33,6 +34,7 @@ def set_login(
     quorum, `login_untested` must be accepted.
     """
     authorize(actor)
+    require_managed(name)
     if problems := tuple(_validate_credentials(user, password)):
         raise SpecError(problems)
     cluster = find_cluster(name)
@@ -58,6 +60,7 @@ def set_login(
 def forget_login(actor: Actor, name: str) -> None:
     """Remove the credentials, leaving the panel only unauthenticated access."""
     authorize(actor)
+    require_managed(name)
     cluster = find_cluster(name)
     if _is_only_copy(cluster):
         raise ConflictError(

@@ -108,6 +108,17 @@ _DEFINITION_FIELDS = (
     "created_by",
     "created_at",
 )
+_EXTERNAL_FIELDS = (
+    "name",
+    "host_kind",
+    "size",
+    "version",
+    "endpoints",
+    "connections",
+    "maintenance",
+    "created_by",
+    "created_at",
+)
 
 
 @admin.register(Cluster)
@@ -154,6 +165,8 @@ class ClusterAdmin(ActionModelAdmin):
     def get_fieldsets(self, request: HttpRequest, obj: Cluster | None = None) -> Any:
         if obj is None:
             return _CREATE_FIELDSETS
+        if not obj.is_managed:
+            return ((_("Configuration"), {"fields": _EXTERNAL_FIELDS}),)
         may_change = self.has_change_permission(request, obj)
         hidden = ("seen_generation",) if may_change else ()
         editable = (*_AUTOMATION_FIELDS, *hidden)
@@ -162,6 +175,21 @@ class ClusterAdmin(ActionModelAdmin):
             (_("Configuration"), {"fields": _DEFINITION_FIELDS}),
         )
 
+    def has_change_permission(
+        self, request: HttpRequest, obj: Cluster | None = None
+    ) -> bool:
+        """Make an external cluster view-only; it has no automation settings."""
+        is_editable = obj is None or obj.is_managed
+        return is_editable and super().has_change_permission(request, obj)
+
+    @admin.display(description=_("endpoints"))
+    def endpoints(self, cluster: Cluster) -> str:
+        return ", ".join(cluster.external.endpoints)
+
+    @admin.display(description=_("maintenance allowed"), boolean=True)
+    def maintenance(self, cluster: Cluster) -> bool:
+        return cluster.external.allows_maintenance
+
     @admin.display(description="TLS")
     def connections(self, cluster: Cluster) -> str:
         return queries.cluster_row(cluster.name).tls_label
@@ -169,7 +197,9 @@ class ClusterAdmin(ActionModelAdmin):
     def get_readonly_fields(
         self, request: HttpRequest, obj: Cluster | None = None
     ) -> tuple[str, ...]:
-        return _DEFINITION_FIELDS if obj else ()
+        if obj is None:
+            return ()
+        return _DEFINITION_FIELDS if obj.is_managed else _EXTERNAL_FIELDS
 
     def get_form(
         self,

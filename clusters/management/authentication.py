@@ -28,6 +28,8 @@ ACTOR = Actor(user=None, via=Via.COMMAND)
 class AuthCommand(PanelCommand):
     """Makes one change, then prints the users and roles."""
 
+    is_managed_only = True
+
     def add_change_arguments(self, parser: CommandParser) -> None:
         """Add the arguments that follow the cluster's name."""
 

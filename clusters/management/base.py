@@ -28,6 +28,7 @@ from clusters.core.errors import (
 )
 from clusters.core.text import say
 from clusters.management.tables import shorten
+from clusters.models.external_rules import require_managed
 from clusters.queries.texts import translate
 
 MAX_LIMIT = 1000
@@ -67,6 +68,8 @@ class PanelCommand(BaseCommand):
     examples: tuple[str, ...] = ()
     # The invocation: `manage.py list_clusters` or `etcdpanel list-clusters`.
     invoked_as = "manage.py"
+    # Refuse an external cluster as the argument `name`, before any prompt.
+    is_managed_only = False
 
     requires_system_checks = ()  # slower than the command itself
     suppressed_base_arguments = {  # noqa: RUF012 (as Django declares it)
@@ -116,6 +119,8 @@ class PanelCommand(BaseCommand):
     def handle(self, *_args: Any, **options: Any) -> None:
         parsed = Namespace(**options)
         try:
+            if self.is_managed_only:
+                require_managed(parsed.name)
             code = self.run(parsed)
         except PanelError as panel_error:
             code = self.report_error(parsed, panel_error)

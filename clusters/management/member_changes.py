@@ -30,6 +30,7 @@ from clusters.management.prompts import (
 )
 from clusters.management.provisioning import ProvisioningCommand
 from clusters.management.tables import format_table
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind, Via
 from clusters.queries import MemberChange, Replacement
 from clusters.queries.members.changes import TLS_KINDS
@@ -77,6 +78,7 @@ class ActionCommand(ProvisioningCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         action = self.action
+        require_permitted(args.name, action.kind)
         call = ActionCall(
             action=action,
             cluster=args.name,

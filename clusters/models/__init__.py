@@ -18,6 +18,7 @@ from clusters.models.external import ExternalCluster
 from clusters.models.host import Host
 from clusters.models.installation import Installation
 from clusters.models.key_copy import KeyCopy
+from clusters.models.maintenance_change import MaintenanceChange
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
 from clusters.models.roles import Restriction
@@ -46,6 +47,7 @@ __all__ = [
     "Installation",
     "KeyCopy",
     "LoginTrial",
+    "MaintenanceChange",
     "Member",
     "MemberCertificate",
     "Observation",

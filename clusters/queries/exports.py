@@ -14,6 +14,7 @@ from clusters.core.exports.tls_files import script_name, tls_notice
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.models import Cluster
+from clusters.models.external_rules import require_managed
 from clusters.queries.compose.yaml_io import dump_compose
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.texts import translate
@@ -58,6 +59,7 @@ class Export:
 
 def export_cluster(name: str, format_name: str) -> Export:
     """Export the cluster as `compose`, `commands`, `systemd` or `zone`."""
+    require_managed(name)
     if format_name not in FORMATS:
         text = say("Choose one of: {names}.", names=", ".join(FORMATS))
         raise SpecError([Problem(field="format", code="format_unknown", text=text)])

@@ -174,6 +174,8 @@ INTERFACES: Mapping[str, LazyText] = {via.value: via.label for via in Via}
 
 # Checkbox labels for accepting warnings; other codes are shown as they are.
 WARNINGS: Mapping[str, LazyText] = {
+    "members_skipped": _("some members are skipped"),
+    "kubernetes_compacts": _("Kubernetes clients may have to start over"),
     "size_even": _("an even number of members"),
     "release_corrupting": _("a version that can corrupt data"),
     "published_beyond_loopback": _("ports that other machines can reach"),

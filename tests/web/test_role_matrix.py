@@ -130,6 +130,7 @@ MATRIX = {
     },
     "clusters/<slug:name>/adopt/": POST,
     "clusters/<slug:name>/accept-id/": POST,
+    "clusters/<slug:name>/maintenance/": FORM,
     "clusters/<slug:name>/ca.crt": READ,
     "clusters/<slug:name>/server-names/": FORM,
     "clusters/<slug:name>/certificates/new/": FORM,
@@ -223,6 +224,10 @@ MATRIX = {
     "api/v1/clusters/<str:name>/resize/": {"post": Probe(OPERATOR, {"size": 5})},
     "api/v1/clusters/<str:name>/adopt/": POST,
     "api/v1/clusters/<str:name>/accept-id/": POST,
+    "api/v1/clusters/<str:name>/maintenance/": {
+        "get": VIEWER,
+        "put": Probe(OPERATOR, {"allowed": True}),
+    },
     "api/v1/clusters/<str:name>/login/": {
         "get": VIEWER,
         "put": Probe(OPERATOR, {"user": "root", "password": "x"}),

@@ -13,6 +13,7 @@ from clusters.actions.tls.server_names import validate_server_names
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Cluster
+from clusters.models.external_rules import require_managed
 
 MAX_REPLACE_AFTER_MINUTES = 1440
 MAX_FREE_SPACE_DAYS = 365
@@ -35,6 +36,7 @@ def change_cluster(
     space. None means never. `server_names` replaces the extra server names.
     """
     authorize(actor)
+    require_managed(name)
     if problems := tuple(_validate_changes(changes)):
         raise SpecError(problems)
     cluster = find_cluster(name)

@@ -21,6 +21,7 @@ from clusters.core.tls.client_certificates import (
 )
 from clusters.models import CertificateAuthority, ClientCertificate, Cluster
 from clusters.models.authorities import TlsKeysLostError, signing_pair
+from clusters.models.external_rules import require_managed
 from clusters.queries.tls.client_certificates import (
     IssuedCertificate,
     build_row,
@@ -49,6 +50,7 @@ def issue_certificate(
     from clusters.pki.inspection import describe
 
     authorize(actor)
+    require_managed(cluster_name)
     name = name.strip()
     with transaction.atomic():
         cluster = Cluster.objects.select_for_update().filter(name=cluster_name).first()
@@ -82,6 +84,7 @@ def issue_certificate(
 def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
     """Add a certificate to the members' revocation list, unless it is on it."""
     authorize(actor)
+    require_managed(cluster_name)
     with transaction.atomic():
         cluster = find_cluster(cluster_name)
         row = find_certificate(cluster, serial)

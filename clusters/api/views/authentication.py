@@ -32,7 +32,7 @@ from clusters.api.responses.authentication import (
 )
 from clusters.api.responses.base import ProblemAnswer, serialize, serialize_many
 from clusters.api.schema import page_serializer
-from clusters.api.views.changes import ClusterApiView
+from clusters.api.views.changes import ManagedClusterApiView
 from clusters.core.auth.change import AuthChange, ChangeKind
 from clusters.queries.authentication import AuthView, auth_events, auth_view
 from clusters.queries.cluster_rows import find_cluster
@@ -44,7 +44,7 @@ _NO_ANSWER = {
 }
 
 
-class AuthApiView(ClusterApiView):
+class AuthApiView(ManagedClusterApiView):
     """Base view that reads or changes the state in etcd."""
 
     def read(self, name: str) -> AuthView:
@@ -232,7 +232,7 @@ class Role(AuthApiView):
         return self.remove(name, ChangeKind.REMOVE_ROLE, role)
 
 
-class Changes(ClusterApiView):
+class Changes(ManagedClusterApiView):
     """The log of changes to users and roles."""
 
     @extend_schema(

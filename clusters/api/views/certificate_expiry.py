@@ -8,11 +8,11 @@ from clusters.api.base import parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.responses.base import serialize
 from clusters.api.responses.certificate_expiry import CertificateExpiryAnswer
-from clusters.api.views.changes import ClusterApiView
+from clusters.api.views.changes import ManagedClusterApiView
 from clusters.queries.tls.expiry import certificate_expiry
 
 
-class MemberCertificates(ClusterApiView):
+class MemberCertificates(ManagedClusterApiView):
     """The certificates that the panel renews, and their CAs."""
 
     @extend_schema(

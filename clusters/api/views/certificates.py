@@ -21,7 +21,7 @@ from clusters.api.responses.certificates import (
     IssuedCertificateAnswer,
 )
 from clusters.api.schema import page_serializer
-from clusters.api.views.changes import ClusterApiView
+from clusters.api.views.changes import ManagedClusterApiView
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.queries.tls.client_certificates import (
     ca_bundle,
@@ -30,7 +30,7 @@ from clusters.queries.tls.client_certificates import (
 )
 
 
-class Certificates(ClusterApiView):
+class Certificates(ManagedClusterApiView):
     """The client certificates of a cluster."""
 
     @extend_schema(
@@ -71,7 +71,7 @@ class Certificates(ClusterApiView):
         )
 
 
-class Certificate(ClusterApiView):
+class Certificate(ManagedClusterApiView):
     """One client certificate."""
 
     @extend_schema(
@@ -84,7 +84,7 @@ class Certificate(ClusterApiView):
         return Response(serialize(CertificateAnswer, certificate_row(name, serial)))
 
 
-class Revoke(ClusterApiView):
+class Revoke(ManagedClusterApiView):
     """Revoke a client certificate."""
 
     @extend_schema(
@@ -101,7 +101,7 @@ class Revoke(ClusterApiView):
         return Response(serialize(CertificateAnswer, certificate_row(name, serial)))
 
 
-class Ca(ClusterApiView):
+class Ca(ManagedClusterApiView):
     """The CA certificates of a cluster's client port."""
 
     @extend_schema(

@@ -16,6 +16,7 @@ from clusters.core.errors import NotFoundError
 from clusters.core.names import is_dns_label
 from clusters.core.text import say
 from clusters.models import Operation
+from clusters.models.external_rules import require_managed
 
 MAX_KEY_LENGTH = 200
 IDEMPOTENCY_KEY = OpenApiParameter(
@@ -54,3 +55,11 @@ class ClusterApiView(ApiView):
             raise NotFoundError(
                 say("There is no such cluster."), code="no_such_cluster"
             )
+
+
+class ManagedClusterApiView(ClusterApiView):
+    """Base view for URLs that do not apply to an external cluster."""
+
+    def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
+        super().initial(request, *args, **kwargs)
+        require_managed(kwargs["name"])

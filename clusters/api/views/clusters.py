@@ -37,9 +37,11 @@ from clusters.api.views.changes import (
     ACCEPTED,
     IDEMPOTENCY_KEY,
     ClusterApiView,
+    ManagedClusterApiView,
     accepted_response,
     idempotency_key,
 )
+from clusters.models.external_rules import require_managed
 from clusters.models.operation import OperationKind
 from clusters.queries import ChangeRequest
 
@@ -109,6 +111,7 @@ class Cluster(ClusterApiView):
         responses={200: ClusterAnswer, 202: ACCEPTED},
     )
     def patch(self, request: Request, name: str) -> Response:
+        require_managed(name)
         parse_query(request, NoQuery)
         body = ChangeBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -154,7 +157,7 @@ class Space(ClusterApiView):
         return Response(serialize(SpaceAnswer, queries.database_space(name)))
 
 
-class Adopt(ClusterApiView):
+class Adopt(ManagedClusterApiView):
     """Update an outdated definition from the running members."""
 
     @extend_schema(

@@ -11,10 +11,10 @@ from clusters.api.requests.base import NoQuery
 from clusters.api.requests.credentials import LoginBody
 from clusters.api.responses.base import serialize
 from clusters.api.responses.credentials import LoginAnswer
-from clusters.api.views.changes import ClusterApiView
+from clusters.api.views.changes import ManagedClusterApiView
 
 
-class ClusterCredentials(ClusterApiView):
+class ClusterCredentials(ManagedClusterApiView):
     """The panel's etcd credentials. The password is write-only."""
 
     http_method_names = ("get", "head", "put", "delete")

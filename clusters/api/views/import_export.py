@@ -31,7 +31,7 @@ from clusters.api.responses.plans import PlanAnswer
 from clusters.api.views.changes import (
     ACCEPTED,
     IDEMPOTENCY_KEY,
-    ClusterApiView,
+    ManagedClusterApiView,
     accepted_response,
     idempotency_key,
 )
@@ -71,7 +71,7 @@ class JsonOrFile(BaseContentNegotiation):
         return DefaultContentNegotiation().select_parser(request, parsers)
 
 
-class Export(ClusterApiView):
+class Export(ManagedClusterApiView):
     """An exported cluster, which runs without the panel."""
 
     renderer_classes = (JSONRenderer, FileRenderer)

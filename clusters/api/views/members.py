@@ -38,6 +38,7 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.core.members.declaration import ClusterAction
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 
 # The plan's serializer, and the schema of a dry run, for kinds that have their own.
@@ -99,6 +100,7 @@ def _handler(action: ClusterAction) -> Any:
     def handle(
         view: ClusterApiView, request: Request, name: str, member: str = ""
     ) -> Response:
+        require_permitted(name, action.kind)
         data = _read_body(request, action) if has_body else _read_query(request)
         call = ActionCall(
             action=action,

@@ -38,6 +38,7 @@ from clusters.api.views.changes import (
     ACCEPTED,
     IDEMPOTENCY_KEY,
     ClusterApiView,
+    ManagedClusterApiView,
     accepted_response,
     idempotency_key,
 )
@@ -229,7 +230,7 @@ class Restore(ApiView):
         )
 
 
-class UndoRestore(ClusterApiView):
+class UndoRestore(ManagedClusterApiView):
     """Return a cluster to its pre-restore data."""
 
     @extend_schema(
@@ -249,7 +250,7 @@ class UndoRestore(ClusterApiView):
         )
 
 
-class Recover(ClusterApiView):
+class Recover(ManagedClusterApiView):
     """Recover a cluster that has permanently lost its quorum."""
 
     @extend_schema(

@@ -537,6 +537,7 @@ CLUSTER_ACTIONS = (
                 "accepts writes. The alarm of a full database or a corrupt member "
                 "stays."
             ),
+            external_description=say("Disarm the alarms that no longer apply."),
             button=say("Clear alarms"),
             icon="bell",
         ),

@@ -54,6 +54,8 @@ class PageText:
     button: Text
     icon: str = "check"
     footnote: Text = NOTHING
+    # Replaces `description` for an external cluster.
+    external_description: Text = NOTHING
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -46,4 +46,5 @@ def _defragment_steps(spec: ClusterSpec) -> Iterator[Step]:
 def _clear_alarm_steps(spec: ClusterSpec) -> Iterator[Step]:
     cause = say("etcd refuses writes while an alarm is active")
     yield Step(kind=StepKind.CLEAR_ALARMS, target=spec.name, cause=cause)
-    yield verify_writes(spec)
+    if spec.is_managed:  # an external cluster gets no test write
+        yield verify_writes(spec)

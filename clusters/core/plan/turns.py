@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
 
-from clusters.core.plan import Step
+from clusters.core.plan import Step, StepKind
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -71,7 +71,7 @@ def split_into_turns(
     """Return the turns of `members`; steps such as downloads belong to no turn."""
     found: list[Turn] = []
     numbered = enumerate(plan)
-    for (target, host), group in groupby(numbered, lambda x: (x[1].target, x[1].host)):
+    for (target, host), group in groupby(numbered, lambda x: _subject(x[1])):
         indexes = [index for index, _step in group]
         if host and target in members:
             number = 1 + sum(turn.member == target for turn in found)
@@ -80,3 +80,9 @@ def split_into_turns(
             )
             found.append(turn)
     return tuple(found)
+
+
+def _subject(step: Step) -> tuple[str, str]:
+    """Return a step's target and host; an external member stands in for its host."""
+    is_on_member = step.kind == StepKind.DEFRAGMENT
+    return step.target, step.host or (step.target if is_on_member else "")

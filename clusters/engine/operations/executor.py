@@ -37,6 +37,7 @@ from clusters.engine.steps import (
     writes,
 )
 from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.external_maintenance import EXTERNAL_HANDLERS
 
 HANDLERS: dict[StepKind, StepHandler] = {
     StepKind.CHECK_HOST: hosts.CheckHost(),
@@ -113,6 +114,8 @@ _RACE_CODES = {"name_taken", "members_changing"}
 def execute_step(job: Job) -> Outcome:
     """Run one attempt at a step, turning backend errors into outcomes."""
     handler = HANDLERS[job.step.kind]
+    if not job.spec.is_managed:
+        handler = EXTERNAL_HANDLERS.get(job.step.kind, handler)
     can_skip = bool(job.step.host) and (
         job.skips_unreachable or handler.is_cleanup(job)
     )

@@ -12,6 +12,7 @@ from typing import Any
 from django.db.models import F
 from django.db.models.functions import Now
 
+from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.observed import MemberReport
 from clusters.core.operations.transitions import (
@@ -241,7 +242,11 @@ def _build_end_entry(
     if problem is not None:
         reason, changes = problem.why, failure_fields(problem)
     elif state == OperationState.SUCCEEDED:
-        reason = row.rules.success or summarize_repair(row)
+        reason = (
+            describe_result(row.kind, row.request)
+            or row.rules.success
+            or summarize_repair(row)
+        )
         changes = {"explanation": reason.as_json()}
     else:  # after a rollback: keep its cause
         reason, changes = Text.from_json(row.explanation), {}

@@ -143,13 +143,16 @@ def build_timeout_failure(job: Job, outcome: NotYet, seconds: int) -> Failed:
         return _registration_timeout_failure(job, outcome, seconds)
     if job.step.kind == StepKind.AWAIT_MEMBER:
         return _member_timeout_failure(job, seconds)
-    if job.step.kind in {StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES}:
+    is_managed = job.spec.is_managed
+    if is_managed and job.step.kind in {StepKind.CLEAR_ALARMS, StepKind.VERIFY_WRITES}:
         return write_failed(job.spec, outcome.why)
     if job.step.kind not in WAITS_FOR_QUORUM:
         return link_failure(outcome, seconds) or Failed(
             code="step_timed_out",
             why=say("After {seconds} s: {why}", seconds=seconds, why=outcome.why),
-            advice=say("Check that the host is reachable, then retry."),
+            advice=say("Check that the host is reachable, then retry.")
+            if is_managed
+            else say("Check the cluster's members and endpoints, then try again."),
         )
     return link_failure(outcome, seconds) or _quorum_failure(job, outcome, seconds)
 

@@ -13,6 +13,7 @@ from clusters.core.health.write_blockers import (
     write_blocker,
     write_failed,
 )
+from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import NOTHING, Text, say
@@ -27,7 +28,7 @@ from clusters.engine.steps.interrupted_members import (
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.etcd.maintenance import Maintenance
 
-_NOT_AUTHORIZED = frozenset(
+NOT_AUTHORIZED = frozenset(
     {CREDENTIALS_REQUIRED, CREDENTIALS_REJECTED, "login_too_weak"}
 )
 # The key in `Job.made` for the result of the test write, and its values.
@@ -48,9 +49,12 @@ class AlarmState:
 class ClearAlarms(StepHandler):
     """Disarm obsolete alarms. An alarm that still applies stays and fails the step."""
 
+    def probe(self, job: Job) -> dict[str, MemberReport]:
+        return probe_members(job.spec, job.backends)
+
     def observe(self, job: Job) -> AlarmState:
         job.reports.clear()  # reports of earlier steps may show alarms disarmed since
-        probed = probe_members(job.spec, job.backends)
+        probed = self.probe(job)
         reports = {name: report for name, report in probed.items() if report.reachable}
         member = next((m for m in job.spec.voters if probed[m.name].serves), None)
         if member is None:
@@ -60,7 +64,7 @@ class ClearAlarms(StepHandler):
         try:
             alarms = client.alarms()
         except BackendError as error:
-            if error.code not in _NOT_AUTHORIZED:
+            if error.code not in NOT_AUTHORIZED:
                 raise
             return AlarmState(calls=client, reports=reports, denied=error.text)
         match = Alarm(CORRUPT, 0) in alarms and _hashes_match(job, probed)
@@ -81,7 +85,7 @@ class ClearAlarms(StepHandler):
             for alarm in sorted(observed.obsolete):
                 observed.calls.disarm(alarm)
         except BackendError as error:
-            if error.code not in _NOT_AUTHORIZED:
+            if error.code not in NOT_AUTHORIZED:
                 raise
             kinds = {alarm.kind for alarm in observed.obsolete}
             raise _as_error(needs_credentials(job.spec, kinds, error.text)) from error
@@ -122,7 +126,7 @@ class VerifyWrites(ClearAlarms):
         except Unavailable:
             raise
         except BackendError as error:
-            if error.code not in _NOT_AUTHORIZED:
+            if error.code not in NOT_AUTHORIZED:
                 # The write itself may have raised an alarm, which explains it better.
                 failure = _find_write_blocker(job, self.observe(job))
                 raise _as_error(
@@ -159,7 +163,7 @@ def _hashes_match(job: Job, reports: Reports) -> bool:
     try:
         hashes = {job.etcd.snapshots(m.name).hashed(0) for m in job.spec.voters}
     except BackendError as error:
-        if error.code not in _NOT_AUTHORIZED:
+        if error.code not in NOT_AUTHORIZED:
             raise
         raise _as_error(needs_credentials(job.spec, [CORRUPT], error.text)) from error
     return len(hashes) == 1

@@ -25,6 +25,7 @@ class Command(PanelCommand):
         "shop --repair off",
         "shop --server-name etcd.example.com",
     )
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -17,6 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List the client certificates of a cluster.")
     examples = ("shop",)
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

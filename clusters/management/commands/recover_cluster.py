@@ -26,6 +26,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
     examples = ("shop --dry-run", "shop --wait", "shop --hosts rack2 --wait")
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

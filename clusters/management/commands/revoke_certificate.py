@@ -20,6 +20,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Revoke a client certificate, for new connections.")
     examples = ("shop app",)
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -22,6 +22,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Store the etcd credentials that the panel uses for a cluster.")
     examples = ("shop --user root", "shop --remove")
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

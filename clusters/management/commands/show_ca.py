@@ -15,6 +15,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Print the CA certificates that clients must trust.")
     examples = ("shop > ca.crt",)
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

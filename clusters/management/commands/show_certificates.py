@@ -19,6 +19,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show when the CAs and member certificates expire.")
     examples = ("shop",)
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

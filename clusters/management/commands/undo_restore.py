@@ -21,6 +21,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Undo a restore in place.")
     examples = ("shop", "shop --confirm shop --wait")
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -115,6 +115,11 @@ class ClusterPage(ClusterRow):
         return tuple(dict.fromkeys(m.address for m in self.members if m.address))
 
     @property
+    def can_maintain(self) -> bool:
+        """Return whether the panel may compact, defragment and clear alarms."""
+        return self.external is None or self.external.allows_maintenance
+
+    @property
     def can_spread(self) -> bool:
         """Return whether there are several members that can run on other machines."""
         is_local = HostKind(self.host_kind).capabilities.local

@@ -17,6 +17,7 @@ from clusters.queries.authentication import (
     last_known_auth,
 )
 from clusters.queries.texts import translate
+from clusters.web.managed_only import managed_only
 from clusters.web.responses import get_actor, handle_panel_errors
 
 _EVENTS = 50
@@ -55,6 +56,7 @@ def load_state(request: HttpRequest, name: str) -> ShownState:
 
 @require_safe
 @handle_panel_errors
+@managed_only
 def show(request: HttpRequest, name: str) -> HttpResponse:
     context = {
         "name": name,

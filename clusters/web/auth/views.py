@@ -15,6 +15,7 @@ from clusters.core.errors import ConflictError, PanelError, SpecError
 from clusters.queries.texts import translate
 from clusters.web.auth import state
 from clusters.web.auth.forms import FORMS, AuthForm
+from clusters.web.managed_only import managed_only
 from clusters.web.responses import (
     error_context,
     error_status,
@@ -28,6 +29,7 @@ _PASSWORD_FIELDS = ("password", "root_password", "repeated")
 @sensitive_post_parameters(*_PASSWORD_FIELDS)
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
+@managed_only
 def edit(request: HttpRequest, name: str, form: AuthForm) -> HttpResponse:
     authorize(actor := get_actor(request))
     if request.method != "POST":

@@ -15,11 +15,13 @@ from clusters.web.backups.restore import (
     form_error_context,
     raises_revision,
 )
+from clusters.web.managed_only import managed_only
 from clusters.web.responses import error_status, get_actor, handle_panel_errors
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
+@managed_only
 def recover(request: HttpRequest, name: str) -> HttpResponse:
     """Preview and start a recovery; afterwards, show its report."""
     authorize(get_actor(request))

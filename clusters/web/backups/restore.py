@@ -20,6 +20,7 @@ from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.undo import undo_problems
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
+from clusters.web.managed_only import managed_only
 from clusters.web.responses import (
     error_context,
     error_status,
@@ -61,6 +62,7 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
+@managed_only
 def undo(request: HttpRequest, name: str) -> HttpResponse:
     """Show the pre-restore data and return to it after confirmation."""
     authorize(get_actor(request))

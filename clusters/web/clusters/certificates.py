@@ -35,6 +35,7 @@ from clusters.queries.tls.client_certificates import (
     require_tls,
 )
 from clusters.queries.tls.delivery import pending_members
+from clusters.web.managed_only import managed_only
 from clusters.web.responses import error_status, get_actor, handle_panel_errors
 
 # Of the certificates that are no longer valid, the card shows the newest.
@@ -64,6 +65,7 @@ def card_context(name: str) -> dict[str, Any]:
 @sensitive_variables()
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
+@managed_only
 def issue(request: HttpRequest, name: str) -> HttpResponse:
     """Show the form, or respond to it with a zip that holds the key's only copy."""
     authorize(get_actor(request))
@@ -89,6 +91,7 @@ def issue(request: HttpRequest, name: str) -> HttpResponse:
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
+@managed_only
 def revoke(request: HttpRequest, name: str, serial: str) -> HttpResponse:
     authorize(get_actor(request))
     certificate = certificate_row(name, serial)
@@ -103,6 +106,7 @@ def revoke(request: HttpRequest, name: str, serial: str) -> HttpResponse:
 
 @require_safe
 @handle_panel_errors
+@managed_only
 def download_ca(_request: HttpRequest, name: str) -> HttpResponse:
     return _attachment(ca_bundle(name).encode(), CA_FILE, "application/x-pem-file")
 

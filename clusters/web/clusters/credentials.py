@@ -13,6 +13,7 @@ from clusters import actions, queries
 from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
 from clusters.queries.texts import translate
+from clusters.web.managed_only import managed_only
 from clusters.web.responses import error_status, get_actor, handle_panel_errors
 
 _DEFAULT_USER = "root"
@@ -21,6 +22,7 @@ _DEFAULT_USER = "root"
 @sensitive_post_parameters("password")
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
+@managed_only
 def set_credentials(request: HttpRequest, name: str) -> HttpResponse:
     """Show or submit the credentials form. The password is never sent back."""
     authorize(get_actor(request))
@@ -41,6 +43,7 @@ def set_credentials(request: HttpRequest, name: str) -> HttpResponse:
 
 @require_POST
 @handle_panel_errors
+@managed_only
 def remove_credentials(request: HttpRequest, name: str) -> HttpResponse:
     actions.forget_login(get_actor(request), name)
     message = _("The etcd credentials for {name} were removed.")

@@ -14,12 +14,14 @@ from clusters.core.tls.extra_names import FIELD
 from clusters.forms import NameList
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.texts import translate
+from clusters.web.managed_only import managed_only
 from clusters.web.parameters import parse_number
 from clusters.web.responses import INVALID, get_actor, handle_panel_errors
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
+@managed_only
 def change(request: HttpRequest, name: str) -> HttpResponse:
     """Show or submit the form."""
     actor = get_actor(request)

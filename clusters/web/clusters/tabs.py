@@ -18,6 +18,7 @@ from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
+from clusters.queries.external.maintenance import maintenance_view
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.backups import snapshots
@@ -121,6 +122,8 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
 
 
 def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
+    if cluster.external:
+        return {}
     return {
         "tls_status": tls_status(cluster.name),
         "is_auth_enabled": is_auth_enabled(cluster.name),
@@ -134,7 +137,15 @@ def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
     before = operation_cursor(request)
     rows, more = queries.operation_list(cluster_name=cluster.name, before=before)
     events = () if before else auth_events(cluster.name, _RECENT_AUTH_EVENTS)
-    return {"operations": rows, "more": more, "before": before, "auth_events": events}
+    return {
+        "operations": rows,
+        "more": more,
+        "before": before,
+        "auth_events": events,
+        "maintenance": maintenance_view(cluster.name)
+        if cluster.external and not before
+        else None,
+    }
 
 
 def _settings(_request: HttpRequest, cluster: ClusterPage) -> Context:

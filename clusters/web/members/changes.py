@@ -20,11 +20,12 @@ from clusters.actions.members.declared import ActionCall, ActionPlan
 from clusters.core.errors import ConflictError, IdempotencyError, Problem, SpecError
 from clusters.core.etcd.topology import SIZES
 from clusters.core.keys import extract_certificates
-from clusters.core.members.declaration import Argument, ClusterAction
+from clusters.core.members.declaration import Argument, ClusterAction, PageText
 from clusters.core.members.validation import BREAKS_QUORUM
 from clusters.core.plan import StepKind
 from clusters.core.provisioning.fields import FieldKind
 from clusters.core.text import Text
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries import MemberChange, Replacement
 from clusters.queries.members.moves import OPERATION_RUNNING
@@ -77,6 +78,7 @@ def action_page(
     request: HttpRequest, name: str, action: ClusterAction, member: str = ""
 ) -> HttpResponse:
     """Show the plan of an action, or submit the action when it is confirmed."""
+    require_permitted(name, action.kind)
     data = request.POST if request.method == "POST" else request.GET
     values = {
         each.name: _value(request.POST if each.is_pem else data, each)
@@ -190,6 +192,12 @@ def _fill_placeholders(text: Text, plan: ActionPlan) -> str:
     )
 
 
+def _description(text: PageText, cluster: str) -> Text:
+    if text.external_description and not queries.cluster_row(cluster).is_managed:
+        return text.external_description
+    return text.description
+
+
 def _render_change(
     request: HttpRequest,
     call: ActionCall,
@@ -215,7 +223,7 @@ def _render_change(
         "moments": plan.ledger.moments if plan.steps else (plan.ledger.now,),
         "kind": action.kind,
         "title": _fill_placeholders(text.title, plan),
-        "does": translate(text.description),
+        "does": translate(_description(text, call.cluster)),
         "button": _fill_placeholders(text.button, plan),
         "icon_of_button": text.icon,
         "foot": translate(text.footnote),

@@ -1,0 +1,232 @@
+"""The maintenance steps as they apply to an external cluster.
+
+The panel knows neither its hosts nor its options, and cannot be sure what answers at an
+endpoint. So each step first checks the IDs, and none makes a test write.
+"""
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+from clusters.core.errors import BackendError
+from clusters.core.external.maintenance import LEADER_NOT_REACHABLE
+from clusters.core.health.write_blockers import CORRUPT, WRITES_BLOCKED
+from clusters.core.observed import MemberReport
+from clusters.core.outcome import Done, Failed, NotYet, Outcome
+from clusters.core.plan import StepKind
+from clusters.core.text import Text, say
+from clusters.engine.job import Job
+from clusters.engine.probes import probe_members
+from clusters.engine.steps import leadership, space, writes
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.membership import MembershipState, fetch_membership
+from clusters.engine.steps.space import PROBE_SECONDS
+from clusters.models import Cluster
+
+# A member that was just defragmented needs a moment to catch up.
+_RECOVERY_SECONDS = 30.0
+# Each probe opens a connection, which a load balancer may send to another member.
+_IDENTITY_PROBES = 3
+_QUOTA_METRIC = re.compile(
+    r"^etcd_server_quota_backend_bytes ([-+.e\d]+)$", re.MULTILINE
+)
+# etcd's value for no quota.
+_NO_QUOTA = -1
+_CHECK_AND_RETRY = say("Check the cluster's members and endpoints, then try again.")
+_USE_ROOT = say("Change the connection to a user with the root role, then try again.")
+
+
+class Compact(space.Compact):
+    """Compact through any member that serves."""
+
+    def observe(self, job: Job) -> space.CompactionTarget | None:
+        _probe_own_cluster(job)
+        return super().observe(job)
+
+    def evaluate(
+        self, job: Job, observed: space.CompactionTarget | None
+    ) -> Outcome | None:
+        outcome = super().evaluate(job, observed)
+        if isinstance(outcome, Failed):
+            return replace(outcome, advice=_CHECK_AND_RETRY)
+        return outcome
+
+    def apply(self, job: Job, observed: space.CompactionTarget | None) -> None:
+        with _external_advice():
+            super().apply(job, observed)
+
+
+class Defragment(space.Defragment):
+    """Defragment a member while it serves; its free disk space is unknown."""
+
+    def observe(self, job: Job) -> space.DatabaseState:
+        for _ in range(_IDENTITY_PROBES):
+            report = job.etcd.probe(job.member.name, PROBE_SECONDS)
+            _require_cluster_id(job, report)
+            _require_member_id(job, job.member.name, report)
+        return space.DatabaseState(report=report, disk_free=None)
+
+    def evaluate(self, job: Job, observed: space.DatabaseState) -> Outcome | None:
+        if observed.report.serves:
+            return super().evaluate(job, observed)
+        reason = say("{name} is not serving.", name=job.member.name)
+        if observed.report.reachable and job.waited < _RECOVERY_SECONDS:
+            return NotYet(why=reason, retry_in=0.2)
+        return Failed(code="member_down", why=reason, advice=_CHECK_AND_RETRY)
+
+    def apply(self, job: Job, observed: space.DatabaseState) -> None:
+        with _external_advice():
+            super().apply(job, observed)
+
+
+class ClearAlarms(writes.ClearAlarms):
+    """Disarm the obsolete alarms once.
+
+    NOSPACE counts as obsolete if the quota is unknown: etcd raises it again at the next
+    write that does not fit.
+    """
+
+    def probe(self, job: Job) -> dict[str, MemberReport]:
+        return {
+            name: replace(report, quota=report.quota or _read_quota(job, name))
+            if report.reachable
+            else report
+            for name, report in _probe_own_cluster(job).items()
+        }
+
+    def observe(self, job: Job) -> writes.AlarmState:
+        with _external_advice():
+            return super().observe(job)
+
+    def evaluate(self, job: Job, observed: writes.AlarmState) -> Outcome | None:
+        if observed.denied:
+            return Failed(code=WRITES_BLOCKED, why=observed.denied, advice=_USE_ROOT)
+        if observed.obsolete and "disarmed" not in job.scratch:
+            return None
+        if observed.alarms:
+            return _alarm_failure({alarm.kind for alarm in observed.alarms})
+        is_unknown = any(each.quota == _NO_QUOTA for each in observed.reports.values())
+        if is_unknown and "disarmed" in job.scratch:
+            return Done(
+                message=say(
+                    "there is no alarm; the quota is unknown, and etcd raises NOSPACE "
+                    "again if the database is still full"
+                )
+            )
+        return Done(message=say("there is no alarm"))
+
+    def apply(self, job: Job, observed: writes.AlarmState) -> None:
+        with _external_advice():
+            super().apply(job, observed)
+        job.scratch["disarmed"] = "yes"
+
+
+class MoveLeader(leadership.MoveLeader):
+    """Ask the leader to hand over; no other member accepts that call."""
+
+    def observe(self, job: Job) -> MembershipState:
+        for name, report in _probe_own_cluster(job).items():
+            _require_member_id(job, name, report)
+        with _external_advice():
+            return fetch_membership(job, PROBE_SECONDS)
+
+    def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
+        outcome = super().evaluate(job, observed)
+        if isinstance(outcome, Failed):
+            return replace(outcome, advice=_CHECK_AND_RETRY)
+        if outcome is None and observed.leader not in observed.serving:
+            return Failed(code="leader_not_reachable", why=LEADER_NOT_REACHABLE)
+        return outcome
+
+    def apply(self, job: Job, observed: MembershipState) -> None:
+        with _external_advice():
+            super().apply(job, observed)
+
+
+EXTERNAL_HANDLERS: dict[StepKind, StepHandler] = {
+    StepKind.COMPACT: Compact(),
+    StepKind.DEFRAGMENT: Defragment(),
+    StepKind.CLEAR_ALARMS: ClearAlarms(),
+    StepKind.MOVE_LEADER: MoveLeader(),
+}
+
+
+def _probe_own_cluster(job: Job) -> dict[str, MemberReport]:
+    reports = probe_members(job.spec, job.backends, PROBE_SECONDS)
+    for report in reports.values():
+        _require_cluster_id(job, report)
+    return reports
+
+
+def _require_cluster_id(job: Job, report: MemberReport) -> None:
+    expected = Cluster.objects.values_list("etcd_id", flat=True).get(name=job.spec.name)
+    if report.reachable and report.cluster_id != int(expected or "0", 16):
+        raise BackendError(
+            say("Another cluster answers at {address}.", address=report.endpoint),
+            code="other_id",
+            advice=_CHECK_AND_RETRY,
+        )
+
+
+def _require_member_id(job: Job, name: str, report: MemberReport) -> None:
+    if report.reachable and report.member_id != job.spec.member_id(
+        job.spec.member(name)
+    ):
+        raise BackendError(
+            say(
+                "Another member than {name} answers at {address}, which may be a load "
+                "balancer.",
+                name=name,
+                address=report.endpoint,
+            ),
+            code="members_hidden",
+            advice=say("Give each member an endpoint of its own, then try again."),
+        )
+
+
+def _read_quota(job: Job, name: str) -> int:
+    """Read the quota from the metrics; Status has it only since etcd 3.6."""
+    found = _QUOTA_METRIC.search(job.etcd.metrics(name, PROBE_SECONDS))
+    try:
+        return int(float(found[1])) if found else _NO_QUOTA
+    except (ValueError, OverflowError):
+        return _NO_QUOTA
+
+
+def _alarm_failure(kinds: set[str]) -> Failed:
+    if CORRUPT in kinds:
+        return Failed(
+            code=WRITES_BLOCKED,
+            why=say("Writes are blocked by a CORRUPT alarm that may still apply."),
+            advice=say(
+                "Replace the corrupt member with the tool that installed the cluster, "
+                "then clear the alarms."
+            ),
+        )
+    return Failed(
+        code=WRITES_BLOCKED,
+        why=say("Writes are blocked (NOSPACE): the database is still at its quota."),
+        advice=say(
+            "Compact and defragment every member. If that is not enough, delete keys "
+            "first, or raise --quota-backend-bytes in the members' configuration."
+        ),
+    )
+
+
+@contextmanager
+def _external_advice() -> Iterator[None]:
+    """Replace advice that names actions which only a managed cluster has."""
+    try:
+        yield
+    except BackendError as error:
+        advice: Text = error.advice
+        if error.code in {*writes.NOT_AUTHORIZED, WRITES_BLOCKED}:
+            advice = _USE_ROOT
+        elif error.code == "disk_full":
+            advice = say(
+                "Restart the member on its machine, which removes the file, and free "
+                "disk space there."
+            )
+        error.advice = advice
+        raise

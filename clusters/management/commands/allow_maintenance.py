@@ -1,0 +1,45 @@
+"""Allow or withdraw maintenance of an external cluster from the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.actions import Actor
+from clusters.actions.external.maintenance import set_maintenance_allowed
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.models.operation import Via
+from clusters.queries.external.maintenance import maintenance_view
+
+
+class Command(PanelCommand):
+    """Changes only the permission; it runs no maintenance."""
+
+    help = gettext_noop("Allow maintenance of an external cluster.")
+    examples = ("prod", "prod --withdraw")
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the cluster"))
+        parser.add_argument(
+            "--withdraw",
+            action="store_true",
+            help=_("make the cluster read-only again"),
+        )
+
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        set_maintenance_allowed(actor, args.name, allowed=not args.withdraw)
+        if args.json:
+            self.print_json(asdict(maintenance_view(args.name)))
+            return ExitCode.DONE
+        message = (
+            _("{name} is read-only.")
+            if args.withdraw
+            else _(
+                "Maintenance of {name} is allowed. Nothing runs until you request it."
+            )
+        )
+        self.print_line(message.replace("{name}", args.name))
+        return ExitCode.DONE
