@@ -42,15 +42,24 @@ def cluster_table(clusters: Sequence[ClusterRow]) -> list[str]:
     headings = (_("NAME"), _("STATE"), _("MEMBERS"), _("PROBLEM"))
     rows = [headings, *map(_cluster_row, clusters)]
     if any(cluster.tls for cluster in clusters):
-        column = ("TLS", *(cluster.tls_state for cluster in clusters))
-        rows = [
-            (*row[:-1], tls, row[-1]) for row, tls in zip(rows, column, strict=True)
-        ]
+        rows = _with_column(rows, ["TLS", *(c.tls_state for c in clusters)])
+    if not all(cluster.is_managed for cluster in clusters):
+        kinds = ("managed" if c.is_managed else "external" for c in clusters)
+        rows = _with_column(rows, [_("KIND"), *map(translate_code, kinds)])
     return format_table(rows)
 
 
+def _with_column(
+    rows: Sequence[tuple[str, ...]], column: Sequence[str]
+) -> list[tuple[str, ...]]:
+    """Insert a column before the last one, which can be long."""
+    return [(*row[:-1], cell, row[-1]) for row, cell in zip(rows, column, strict=True)]
+
+
 def _cluster_row(cluster: ClusterRow) -> tuple[str, ...]:
-    serving = "?" if cluster.serving is None else cluster.serving
+    serving = "?" if cluster.serving is None else str(cluster.serving)
+    if cluster.serving and cluster.unchecked:
+        serving += "+"  # at least
     return (
         cluster.name,
         translate_code(cluster.verdict.state),

@@ -72,6 +72,11 @@ def member_table(members: Sequence[MemberRow]) -> list[str]:
     return format_table([headings, *map(_member_row, members)])
 
 
+def _printable(text: str) -> str:
+    """Drop control characters, which an external cluster may report."""
+    return "".join(filter(str.isprintable, text))
+
+
 def _member_row(member: MemberRow) -> tuple[str, ...]:
     role = translate_code(member.role)
     if member.is_leader:
@@ -82,10 +87,10 @@ def _member_row(member: MemberRow) -> tuple[str, ...]:
         f"{member.id}?" if member.id_is_predicted else member.id,
         translate_code(member.condition),
         role,
-        f"{member.host} ({member.zone})" if member.zone else member.host,
-        member.endpoint,
-        ",".join(member.peer_urls),
-        ",".join(member.client_urls),
-        member.version or "-",
+        f"{member.host} ({member.zone})" if member.zone else member.host or "-",
+        member.endpoint or "-",
+        _printable(",".join(member.peer_urls)),
+        _printable(",".join(member.client_urls)),
+        _printable(member.version) or "-",
         size.replace("\xa0", " "),
     )

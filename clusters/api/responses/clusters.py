@@ -60,7 +60,7 @@ class VerdictAnswer(Answer):
         help_text="The main problem apart from members that are down: corrupt, "
         "definition_outdated, data_removed, data_anew, no_space, other_id, stranger, "
         "partition, quota_exceeded, quota_near, auth_on or host_unreachable; "
-        "otherwise empty."
+        "otherwise empty. For an external cluster, also why no endpoint is usable."
     )
     commands = ListField(
         child=CharField(), help_text="Commands that fix the problem, in order."
@@ -104,8 +104,8 @@ class MemberAnswer(Answer):
         help_text="started, unstarted, unreachable, crash_loop, lost, proxy or unknown."
     )
     condition = CharField(
-        help_text="The status in more detail: also stopped, killed, not_serving or "
-        "joining."
+        help_text="The status in more detail: also stopped, killed, not_serving, "
+        "joining or not_reachable."
     )
     why = CharField()
     advice = CharField(help_text="Recommended action.")
@@ -191,6 +191,10 @@ class ClusterRowAnswer(Answer):
     hands_off = BooleanField(help_text="True if automatic repair is paused.")
     serving = IntegerField(
         allow_null=True, help_text="Number of members that answer reads."
+    )
+    unchecked = IntegerField(
+        help_text="Voters of an external cluster that are not reachable from here. "
+        "They count neither as serving nor as down."
     )
     seen_at = DateTimeField(allow_null=True)
     created_at = DateTimeField()
@@ -334,6 +338,10 @@ class SpaceAnswer(Answer):
         allow_null=True, help_text="Bytes that defragmentation can reclaim."
     )
     quota = IntegerField(allow_null=True, help_text="Bytes. Null: no limit.")
+    is_quota_known = BooleanField(
+        help_text="False if an external cluster does not report its quota, which is "
+        "then null."
+    )
     full_at = DateTimeField(
         allow_null=True,
         help_text="When the database will be full at its current growth rate. Null if "

@@ -17,7 +17,8 @@ from clusters.management.next_step import next_step_lines
 from clusters.management.tables import member_table
 from clusters.queries import ClusterPage, DatabaseSpace
 from clusters.queries.clusters.client_commands import member_list_for_terminal
-from clusters.queries.codes import format_kind
+from clusters.queries.codes import format_kind, translate_code
+from clusters.queries.external.details import ExternalView
 from clusters.queries.texts import translate
 
 
@@ -51,11 +52,13 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
     yield from _health_lines(page)
     yield _("etcd %(version)s, %(mode)s, cluster ID %(id)s, last checked %(when)s") % {
         "version": page.version,
-        "mode": page.bootstrap,
+        "mode": page.bootstrap if page.is_managed else translate_code("external"),
         "id": page.cluster_id,
         "when": f"{page.seen_at:%Y-%m-%d %H:%M:%S} UTC" if page.seen_at else "-",
     }
     yield _("Connections: %s") % page.tls_label
+    if page.external:
+        yield from _external_lines(page.external)
     if page.server_names:
         yield _("Extra server names: %s") % ", ".join(page.server_names)
     yield ""
@@ -79,11 +82,25 @@ def _lines(page: ClusterPage, space: DatabaseSpace) -> Iterator[str]:
         yield _("Last operation: %s") % text
 
 
+def _external_lines(external: ExternalView) -> Iterator[str]:
+    yield _("Endpoints: %s") % ", ".join(external.endpoints)
+    if external.via:
+        yield _("SSH host: %s") % external.via
+    if external.user:
+        yield _("etcd user: %s") % external.user
+    if external.allows_maintenance:
+        yield _("Maintenance is allowed")
+    else:
+        yield _("Read-only: the panel writes nothing to this cluster.")
+
+
 def _database_lines(space: DatabaseSpace) -> Iterator[str]:
     if space.size is None or space.free is None:
         return
     text = _("Database: %(size)s of %(quota)s; defragmenting frees %(free)s.")
-    if space.quota is None:
+    if not space.is_quota_known:
+        text = _("Database: %(size)s, quota unknown; defragmenting frees %(free)s.")
+    elif space.quota is None:
         text = _("Database: %(size)s without a quota; defragmenting frees %(free)s.")
     numbers = {
         "size": filesizeformat(space.size),
@@ -103,7 +120,8 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
     if page.outdated:
         adopt = f"adopt-members {page.name} --fingerprint {page.outdated.fingerprint}"
         yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))
-    for note in summary.notes:
+    warned = {warning.code for warning in page.warnings}
+    for note in (note for note in summary.notes if note.code not in warned):
         yield f"{note.code}: {note.what} {note.do}".rstrip()
         yield from _indented(note.commands)
     for warning in page.warnings:

@@ -35,7 +35,8 @@ class SizeSample(NamedTuple):
 class DatabaseSpace:
     """The database closest to its quota, in bytes; None means unknown.
 
-    `free` is what defragmenting would reclaim. Without a `quota` there is no limit.
+    `free` is what defragmenting would reclaim. Without a `quota` there is no limit,
+    unless `is_quota_known` is false: an external cluster may not report it.
     `full_at` and its message `outlook` are set only during steady growth. `day` has one
     sample per five minutes, `month` one per three hours.
     """
@@ -49,6 +50,7 @@ class DatabaseSpace:
     day: tuple[SizeSample, ...]
     month: tuple[SizeSample, ...]
     compaction_note: str = ""
+    is_quota_known: bool = True
 
 
 def database_space(name: str) -> DatabaseSpace:
@@ -66,12 +68,19 @@ def database_space(name: str) -> DatabaseSpace:
         outlook=_outlook(seconds) if seconds else "",
         day=day,
         month=month,
+        is_quota_known=cluster.is_managed
+        or bool(observed_facts(cluster).get("is_quota_known")),
         compaction_note=_compaction_note(cluster),
     )
 
 
 def _compaction_note(cluster: Cluster) -> str:
-    """Return advice, or "" for a store or if etcd or the panel compacts regularly."""
+    """Return advice, or "" for a store or if etcd or the panel compacts regularly.
+
+    The panel does not know the options of an external cluster.
+    """
+    if not cluster.is_managed:
+        return ""
     is_scheduled = cluster.free_space_days and not cluster.hands_off
     if auto_compacts(cluster.options) or is_scheduled or cluster.serves:
         return ""

@@ -72,6 +72,11 @@ class MemberRow:
     zone: str = ""
     address: str = ""
 
+    @property
+    def key(self) -> str:
+        """Return a key for HTML; only a member on a host has a name that is safe."""
+        return self.name if self.host else self.id
+
 
 def member_rows(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberRow, ...]:
     """Return the rows of a cluster from `find_cluster`."""

@@ -99,9 +99,15 @@ def test_foreign_process_on_a_port_is_reported_once():
     )
 
 
-@pytest.mark.parametrize(
-    "code", set(IssueCode) - {IssueCode.AUTH_ON, IssueCode.LOGGED_IN}
-)
+NO_THREATS = {
+    IssueCode.AUTH_ON,
+    IssueCode.LOGGED_IN,
+    IssueCode.ENDPOINT_FAILING,
+    IssueCode.NOT_REACHABLE,
+}
+
+
+@pytest.mark.parametrize("code", sorted(set(IssueCode) - NO_THREATS))
 def test_every_threat_has_a_short_message(code):
     cause, act = brief_of_statuses([STARTED] * 3, 3, make_issue(code))
     assert cause != "Something threatens it."
