@@ -8,6 +8,7 @@ from clusters.models.certificate import (
     MemberCertificate,
 )
 from clusters.models.check import Check
+from clusters.models.checkup import CheckupDismissal, CheckupEvidence
 from clusters.models.cluster import Cluster, Member, PortLease
 from clusters.models.credential_test import LoginTrial
 from clusters.models.destination import Place, PlaceCopy
@@ -37,6 +38,8 @@ __all__ = [
     "AuthObservation",
     "CertificateAuthority",
     "Check",
+    "CheckupDismissal",
+    "CheckupEvidence",
     "ClientCertificate",
     "Cluster",
     "DiscoveryToken",

@@ -1,0 +1,79 @@
+"""The rule that a recent snapshot is both verified and stored off-site."""
+
+from clusters.core.checkup.exposure import is_exposed
+from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.checkup.results import (
+    DAY,
+    Fix,
+    Item,
+    Results,
+    Severity,
+    format_date,
+    panel_fix,
+)
+from clusters.core.text import Text, say
+
+# Or two snapshot intervals, if that is longer.
+MAX_AGE_DAYS = 7
+
+
+def check_backups(facts: ClusterFacts) -> Results:
+    backups = facts.backups
+    max_age = max(MAX_AGE_DAYS * DAY, 2 * backups.interval_hours * DAY / 24)
+    if (backups.newest_verified or 0) > facts.now - max_age:
+        return
+    evidence, fix = _missing_step(facts, since=facts.now - max_age)
+    lines = [evidence]
+    if backups.newest_verified:
+        lines.append(
+            say(
+                "The newest verified off-site snapshot is from {date}.",
+                date=format_date(backups.newest_verified),
+            )
+        )
+    yield Item(
+        severity=Severity.WARNING if _is_expected(facts) else Severity.INFO,
+        title=say("No recent backup is verified and stored off-site"),
+        evidence=tuple(lines),
+        fix=fix,
+        subject=(backups.newest_verified,),
+    )
+
+
+def _is_expected(facts: ClusterFacts) -> bool:
+    """Return False for a local test cluster, and while the first backup is due."""
+    backups = facts.backups
+    if backups.newest_verified:
+        return True
+    is_new = facts.now - facts.created_at < DAY
+    if is_new and backups.destinations and backups.interval_hours:
+        return False
+    return not facts.is_managed or is_exposed(facts)
+
+
+def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Fix]:
+    backups = facts.backups
+    if not backups.destinations:
+        evidence = say(
+            "There is no backup destination outside the panel's disk. Snapshots of "
+            "this cluster: {count}.",
+            count=backups.snapshots,
+        )
+        return evidence, Fix(
+            text=say("Add a destination: an S3 bucket, or a folder on another disk."),
+            action="add_destination",
+            commands=("etcdpanel add-destination NAME ADDRESS",),
+        )
+    if (backups.newest_copied or 0) <= since:
+        evidence = say(
+            "No snapshot taken since {date} has reached an off-site destination.",
+            date=format_date(since),
+        )
+        text = say("Take a snapshot. If it is not copied, check the destinations.")
+        return evidence, panel_fix(facts, text, "snapshot_cluster")
+    evidence = say(
+        "The snapshot of {date} is stored off-site, but has not passed a test restore.",
+        date=format_date(backups.newest_copied or 0),
+    )
+    text = say("Verify the newest snapshot. With a schedule, the panel does so daily.")
+    return evidence, panel_fix(facts, text, "verify_snapshot")

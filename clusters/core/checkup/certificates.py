@@ -1,0 +1,126 @@
+"""Rules about certificates that expire."""
+
+from collections.abc import Sequence
+
+from clusters.core.checkup.evidence import Certificate
+from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.checkup.results import (
+    DAY,
+    Fix,
+    Item,
+    Results,
+    Severity,
+    Unchecked,
+    format_date,
+    panel_fix,
+)
+from clusters.core.text import Text, say, say_count
+
+NOTICE_DAYS = 30
+# A new CA needs new certificates for every client, which can take weeks.
+CA_NOTICE_DAYS = 90
+CRITICAL_DAYS = 7
+
+_NOT_READ = Unchecked(say("The panel has not read the certificates yet."))
+
+
+def check_server_certificates(facts: ClusterFacts) -> Results:
+    evidence = facts.evidence
+    text = say(
+        "The panel renews these certificates unless their CA expires with them. The "
+        "Security tab shows why it has not."
+    )
+    fix = panel_fix(facts, text, "show_certificates")
+    if not facts.is_managed:
+        fix = Fix(
+            text=say(
+                "Replace the files of --cert-file and --key-file on each member. With "
+                "kubeadm, run `kubeadm certs renew all` and restart the control plane."
+            )
+        )
+    title = say("A server certificate has expired or expires soon")
+    yield from _expiring(facts, evidence.server_certificates, NOTICE_DAYS, title, fix)
+    if evidence.unread_endpoints:
+        urls = ", ".join(evidence.unread_endpoints)
+        yield Unchecked(say("No certificate could be read at {urls}.", urls=urls))
+    elif _awaits_evidence(facts):
+        yield _NOT_READ
+
+
+def check_client_certificates(facts: ClusterFacts) -> Results:
+    if facts.issued_certificates:
+        text = say("Issue a new certificate with the same name, or revoke the old one.")
+        yield Item(
+            severity=Severity.WARNING,
+            title=say("A client certificate has expired or expires soon"),
+            evidence=(facts.issued_certificates,),
+            fix=panel_fix(facts, text, "list_certificates"),
+            subject=tuple(facts.issued_certificates.params.values()),
+        )
+    title = say("The panel's client certificate has expired or expires soon")
+    text = say(
+        "Get a new client certificate and change the connection. Without it, health "
+        "checks and backups stop."
+    )
+    found = facts.evidence.client_certificates
+    yield from _expiring(facts, found, NOTICE_DAYS, title, Fix(text=text))
+    if _awaits_evidence(facts):
+        yield _NOT_READ
+
+
+def check_authorities(facts: ClusterFacts) -> Results:
+    text = say("Rotate the CAs, then issue new certificates for all clients.")
+    fix = panel_fix(facts, text, "rotate_ca")
+    if not facts.is_managed:
+        fix = Fix(
+            text=say(
+                "Add a new CA to the file of --trusted-ca-file, replace all "
+                "certificates, then change the connection."
+            )
+        )
+    title = say("A CA has expired or expires soon")
+    yield from _expiring(facts, facts.evidence.authorities, CA_NOTICE_DAYS, title, fix)
+    if _awaits_evidence(facts):
+        yield _NOT_READ
+
+
+def _awaits_evidence(facts: ClusterFacts) -> bool:
+    """Return whether an endpoint uses TLS and no worker has read its certificates."""
+    evidence = facts.evidence
+    is_read = evidence.server_certificates or evidence.unread_endpoints
+    has_tls = any(url.startswith("https:") for url in facts.endpoints)
+    return has_tls and not is_read
+
+
+def _expiring(
+    facts: ClusterFacts,
+    certificates: Sequence[Certificate],
+    days: int,
+    title: Text,
+    fix: Fix,
+) -> Results:
+    found = [one for one in certificates if one.expires_at < facts.now + days * DAY]
+    if not found:
+        return
+    first = min(one.expires_at for one in found)
+    is_critical = first < facts.now + CRITICAL_DAYS * DAY
+    yield Item(
+        severity=Severity.CRITICAL if is_critical else Severity.WARNING,
+        title=title,
+        evidence=tuple(_describe(one, facts.now) for one in found),
+        fix=fix,
+        subject=tuple(one.fingerprint for one in found),
+    )
+
+
+def _describe(certificate: Certificate, now: float) -> Text:
+    name, date = certificate.name, format_date(certificate.expires_at)
+    if certificate.expires_at <= now:
+        return say("{name}: expired on {date}.", name=name, date=date)
+    return say_count(
+        max(round((certificate.expires_at - now) / DAY), 1),
+        "{name}: expires on {date}, in {count} day.",
+        "{name}: expires on {date}, in {count} days.",
+        name=name,
+        date=date,
+    )

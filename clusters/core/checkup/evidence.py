@@ -1,0 +1,101 @@
+"""The evidence that a worker collects for the check-up. Times are Unix timestamps."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
+from itertools import pairwise
+from typing import Any, Self
+
+# Other flags are not stored, because they can hold passwords and tokens.
+STORED_FLAGS = (
+    "auto-compaction-retention",
+    "listen-client-urls",
+    "listen-peer-urls",
+    "quota-backend-bytes",
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Certificate:
+    """A certificate, by the member or common name under which it is shown."""
+
+    name: str
+    fingerprint: str
+    expires_at: float
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class History:
+    """The range of revisions that a cluster keeps, as read at `read_at`.
+
+    `oldest` is the compact revision, or 1 before the first compaction. It has had this
+    value `since` the cluster was at `revision_since`. `has_advanced` means that the
+    panel has seen it grow.
+    """
+
+    oldest: int
+    revision: int
+    read_at: float
+    since: float
+    revision_since: int
+    has_advanced: bool = False
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Evidence:
+    """The collected values; None if unknown. A managed cluster has only `history`.
+
+    `flags` are the STORED_FLAGS on one member's command line. `quota` is negative if
+    it is disabled. `unread_endpoints` use https but presented no certificate.
+    """
+
+    history: History | None = None
+    quota: int | None = None
+    flags: Mapping[str, str] = field(default_factory=dict)
+    has_authentication: bool | None = None
+    requires_certificate: bool | None = None
+    anonymous_probe_at: float = 0.0
+    server_certificates: tuple[Certificate, ...] = ()
+    client_certificates: tuple[Certificate, ...] = ()
+    authorities: tuple[Certificate, ...] = ()
+    unread_endpoints: tuple[str, ...] = ()
+
+    def as_json(self) -> dict[str, Any]:
+        return asdict(self)
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        values = dict(stored)
+        for name in ("server_certificates", "client_certificates", "authorities"):
+            values[name] = tuple(Certificate(**row) for row in stored.get(name, ()))
+        values["unread_endpoints"] = tuple(stored.get("unread_endpoints", ()))
+        if history := stored.get("history"):
+            values["history"] = History(**history)
+        return cls(**values)
+
+
+def update_history(
+    previous: History | None, oldest: int, revision: int, now: float
+) -> History:
+    """Add a reading. One that goes back, as after a restore, starts a new record."""
+    fresh = History(
+        oldest=oldest,
+        revision=revision,
+        read_at=now,
+        since=now,
+        revision_since=revision,
+    )
+    if previous is None or oldest < previous.oldest or revision < previous.revision:
+        return fresh
+    if oldest > previous.oldest:
+        return replace(fresh, has_advanced=True)
+    return replace(previous, revision=revision, read_at=now)
+
+
+def parse_flags(arguments: Sequence[str]) -> dict[str, str]:
+    """Return the STORED_FLAGS of a command line, in any form that Go accepts."""
+    flags = {}
+    for argument, following in pairwise([*arguments, ""]):
+        name, has_value, value = argument.lstrip("-").partition("=")
+        if argument.startswith("-") and name in STORED_FLAGS:
+            flags[name] = value if has_value else following
+    return flags

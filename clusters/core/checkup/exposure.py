@@ -1,0 +1,150 @@
+"""Rules about ports that other machines can reach without TLS or authentication."""
+
+from collections.abc import Iterable
+from dataclasses import replace
+from ipaddress import ip_address
+from urllib.parse import urlsplit
+
+from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.checkup.results import (
+    NO_ANSWER,
+    Fix,
+    Item,
+    Results,
+    Severity,
+    Unchecked,
+    panel_fix,
+)
+from clusters.core.text import quote, say
+
+_LISTENERS_UNKNOWN = Unchecked(
+    say(
+        "All known URLs are on loopback, but the panel cannot see on which addresses "
+        "the members listen. Check their --listen-client-urls."
+    )
+)
+_CLIENT_TLS_FLAGS = (
+    "--listen-client-urls=https://… --advertise-client-urls=https://… "
+    "--cert-file=server.crt --key-file=server.key"
+)
+_PEER_TLS_FLAGS = (
+    "--listen-peer-urls=https://… --peer-cert-file=peer.crt --peer-key-file=peer.key "
+    "--peer-client-cert-auth --peer-trusted-ca-file=ca.crt"
+)
+
+
+def check_tls(facts: ClusterFacts) -> Results:
+    plain = list(filter(_is_plain, _client_urls(facts)))
+    peer_urls = (*facts.peer_urls, *_listeners(facts, "listen-peer-urls"))
+    clients, peers = _exposed(plain), _exposed(filter(_is_plain, peer_urls))
+    if not (clients or peers):
+        if plain and not _knows_listeners(facts):
+            yield _LISTENERS_UNKNOWN
+        return
+    evidence, flags = [], []
+    if clients:
+        urls = quote(", ".join(clients))
+        evidence.append(say("Clients connect without TLS at {urls}.", urls=urls))
+        flags.append(_CLIENT_TLS_FLAGS)
+    if peers:
+        urls = quote(", ".join(peers))
+        evidence.append(say("Members replicate without TLS at {urls}.", urls=urls))
+        flags.append(_PEER_TLS_FLAGS)
+    external = say(
+        "Restart the members with certificates and https URLs, one at a time. Change "
+        "peer URLs with `etcdctl member update`."
+    )
+    yield Item(
+        severity=Severity.WARNING,
+        title=say("Traffic beyond loopback is not encrypted"),
+        evidence=tuple(evidence),
+        fix=_enable_tls(facts)
+        if facts.is_managed
+        else Fix(text=external, commands=tuple(flags)),
+        subject=(*clients, *peers),
+    )
+
+
+def check_authentication(facts: ClusterFacts) -> Results:
+    """Accept either etcd's authentication or required client certificates."""
+    evidence = facts.evidence
+    if evidence.has_authentication:
+        return
+    urls = _client_urls(facts)
+    unguarded = [u for u in urls if _is_plain(u) or not evidence.requires_certificate]
+    exposed = _exposed(unguarded)
+    if not exposed:
+        if unguarded and not _knows_listeners(facts):
+            yield _LISTENERS_UNKNOWN
+        return
+    if evidence.requires_certificate is None:
+        exposed = list(filter(_is_plain, exposed))
+    if evidence.has_authentication is None or not exposed:
+        yield Unchecked(NO_ANSWER)
+        return
+    line = say(
+        "Authentication is off, and no client certificate is required at {urls}: "
+        "anyone who can connect there can read and write every key.",
+        urls=quote(", ".join(exposed)),
+    )
+    managed = say("Enable authentication, or TLS with client certificates.")
+    external = say(
+        "Require client certificates with --client-cert-auth, or give every client a "
+        "user and then enable authentication."
+    )
+    commands = ("user add root", "user grant-role root root", "auth enable")
+    yield Item(
+        severity=Severity.WARNING,
+        title=say("Clients beyond loopback need no credentials"),
+        evidence=(line,),
+        fix=panel_fix(facts, managed, "enable_auth")
+        if facts.is_managed
+        else Fix(text=external, commands=tuple(f"etcdctl {one}" for one in commands)),
+        subject=tuple(exposed),
+    )
+
+
+def is_exposed(facts: ClusterFacts) -> bool:
+    """Return whether a client URL is known to be beyond loopback."""
+    return bool(_exposed(_client_urls(facts)))
+
+
+def _enable_tls(facts: ClusterFacts) -> Fix:
+    if any(not _is_plain(url) for url in facts.client_urls):
+        text = say("Finish enabling TLS, once all clients use https.")
+        finish = panel_fix(facts, text, "enable_tls", "--finish")
+        return replace(finish, action="finish_tls")
+    text = say("Enable TLS. Clients can switch while the cluster serves both schemes.")
+    return panel_fix(facts, text, "enable_tls")
+
+
+def _client_urls(facts: ClusterFacts) -> tuple[str, ...]:
+    listeners = _listeners(facts, "listen-client-urls")
+    return (*facts.endpoints, *facts.client_urls, *listeners)
+
+
+def _listeners(facts: ClusterFacts, flag: str) -> list[str]:
+    return [url for url in facts.evidence.flags.get(flag, "").split(",") if url]
+
+
+def _knows_listeners(facts: ClusterFacts) -> bool:
+    """Return False if members may listen on more addresses than they advertise."""
+    return facts.is_managed or bool(_listeners(facts, "listen-client-urls"))
+
+
+def _is_plain(url: str) -> bool:
+    return url.startswith("http:")
+
+
+def _exposed(urls: Iterable[str]) -> list[str]:
+    return sorted({url for url in urls if not _is_local(url)})
+
+
+def _is_local(url: str) -> bool:
+    if url.startswith("unix"):
+        return True
+    try:
+        host = urlsplit(url).hostname or ""
+        return host == "localhost" or ip_address(host).is_loopback
+    except ValueError:
+        return False

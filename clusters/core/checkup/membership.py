@@ -1,0 +1,211 @@
+"""Rules about the members' releases and their number."""
+
+from collections import defaultdict
+
+from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.checkup.results import (
+    CHANGING,
+    NO_ANSWER,
+    Fix,
+    Item,
+    Results,
+    Severity,
+    Unchecked,
+    panel_fix,
+)
+from clusters.core.etcd.releases import (
+    MINOR_RELEASES,
+    Advisory,
+    Version,
+    get_advisories,
+)
+from clusters.core.etcd.topology import failures_survived, quorum
+from clusters.core.text import Text, say
+
+DATA_LOSS_ADVISORIES = frozenset(
+    {"release_corrupting", "defrag_crash_inconsistency", "learner_promotion_lost"}
+)
+SUPPORT_ADVISORIES = frozenset({"release_end_of_life", "release_below_security_floor"})
+# The first releases that cannot corrupt a member that receives a snapshot from the
+# leader while it is being defragmented.
+_DEFRAGMENTATION_FIXES = (Version(3, 4, 38), Version(3, 5, 23), Version(3, 6, 5))
+_CHANGELOG = "https://github.com/etcd-io/etcd/blob/main/CHANGELOG/CHANGELOG-{}.{}.md"
+_VERSIONING = "https://etcd.io/docs/v3.6/op-guide/versioning/"
+_OLDEST_KNOWN = min(MINOR_RELEASES)
+_MAX_MANAGED_SIZE = 7
+
+
+def check_data_loss(facts: ClusterFacts) -> Results:
+    versions = _versions(facts)
+    found = {v: advisories for v in versions if (advisories := _data_loss_bugs(v))}
+    if found:
+        is_corrupting = any(a.must_accept for each in found.values() for a in each)
+        title = say("etcd {version} has known data-loss bugs", version=str(min(found)))
+        severity = Severity.CRITICAL if is_corrupting else Severity.WARNING
+        yield _release_item(facts, severity, title, found)
+    if unknown := [v for v in versions if v.major_minor not in MINOR_RELEASES]:
+        yield _unknown_release(unknown[0])
+    elif not versions:
+        yield Unchecked(NO_ANSWER)
+
+
+def check_support(facts: ClusterFacts) -> Results:
+    versions = _versions(facts)
+    found = {v: advisories for v in versions if (advisories := _support_problems(v))}
+    if found:
+        oldest = min(found)
+        title = say("etcd {version} lacks security fixes", version=str(oldest))
+        if found[oldest][0].code == "release_end_of_life":
+            title = say("etcd {version} is past its end of life", version=str(oldest))
+        yield _release_item(facts, Severity.WARNING, title, found)
+    if not versions:
+        yield Unchecked(NO_ANSWER)
+    elif versions[-1].major_minor > max(MINOR_RELEASES):
+        yield _unknown_release(versions[-1])
+
+
+def check_mixed_versions(facts: ClusterFacts) -> Results:
+    if facts.is_changing:
+        yield Unchecked(CHANGING)
+        return
+    names = defaultdict(list)
+    for member in facts.members:
+        names[member.version].append(member.name)
+    silent = names.pop("", [])
+    if len(names) > 1:
+        minors = {tuple(version.split(".")[:2]) for version in names}
+        text = say("Run the same release on all members.")
+        yield Item(
+            severity=Severity.WARNING if len(minors) > 1 else Severity.INFO,
+            title=say("The members run {count} different versions", count=len(names)),
+            evidence=tuple(
+                say("etcd {version}: {names}.", version=version, names=", ".join(each))
+                for version, each in sorted(names.items())
+            ),
+            fix=panel_fix(facts, text, "upgrade_cluster")
+            if facts.is_managed
+            else Fix(text=say("Upgrade the older members, one at a time.")),
+            subject=tuple(names),
+        )
+    if not names:
+        yield Unchecked(NO_ANSWER)
+    elif silent:
+        yield Unchecked(
+            say("The version of {names} is unknown.", names=", ".join(silent))
+        )
+
+
+def check_size(facts: ClusterFacts) -> Results:
+    if facts.is_changing or not facts.size:
+        yield Unchecked(CHANGING if facts.is_changing else NO_ANSWER)
+        return
+    if facts.size % 2:
+        return
+    evidence = say(
+        "The quorum is {quorum} of {size} voters, so the fault tolerance is {count}: "
+        "the same as with one voter less.",
+        quorum=quorum(facts.size),
+        size=facts.size,
+        count=failures_survived(facts.size),
+    )
+    text = say("Add or remove one member.")
+    larger = str(min(facts.size + 1, _MAX_MANAGED_SIZE))
+    yield Item(
+        severity=Severity.INFO if failures_survived(facts.size) else Severity.WARNING,
+        title=say("The cluster has an even number of voters"),
+        evidence=(evidence,),
+        fix=panel_fix(facts, text, "resize_cluster", larger)
+        if facts.is_managed
+        else Fix(
+            text=say(
+                "Add or remove one member with the tool that installed the cluster, or "
+                "with `etcdctl member add` or `etcdctl member remove`."
+            )
+        ),
+        subject=(facts.size,),
+    )
+
+
+def _versions(facts: ClusterFacts) -> list[Version]:
+    """Return the versions in use, oldest first; the stored one if none is reported."""
+    texts = {member.version for member in facts.members} - {""} or {facts.version}
+    releases = (Version.parse(text.partition("-")[0]) for text in texts)
+    return sorted(set(filter(None, releases)))
+
+
+def _data_loss_bugs(version: Version) -> list[Advisory]:
+    known = [a for a in get_advisories(version) if a.code in DATA_LOSS_ADVISORIES]
+    return known + [
+        Advisory(
+            code="defrag_snapshot_corruption",
+            first=version,
+            last=version,
+            text=say(
+                "A member that receives a snapshot from the leader during "
+                "defragmentation can corrupt its data (fixed in {version}).",
+                version=str(fixed),
+            ),
+            source=_CHANGELOG.format(*version.major_minor),
+        )
+        for fixed in _DEFRAGMENTATION_FIXES
+        if fixed.major_minor == version.major_minor and version < fixed
+    ]
+
+
+def _support_problems(version: Version) -> list[Advisory]:
+    if version.major_minor >= _OLDEST_KNOWN:
+        return [a for a in get_advisories(version) if a.code in SUPPORT_ADVISORIES]
+    text = say(
+        "etcd {line} receives no fixes, not even for data loss or security.",
+        line=f"{version.major}.{version.minor}",
+    )
+    return [
+        Advisory(
+            code="release_end_of_life",
+            first=version,
+            last=version,
+            text=text,
+            source=_VERSIONING,
+        )
+    ]
+
+
+def _unknown_release(version: Version) -> Unchecked:
+    return Unchecked(
+        say("The panel has no advisories for etcd {version}.", version=str(version))
+    )
+
+
+def _release_item(
+    facts: ClusterFacts,
+    severity: Severity,
+    title: Text,
+    found: dict[Version, list[Advisory]],
+) -> Item:
+    advisories = {str(a.text): a for each in found.values() for a in each}.values()
+    target = str(_next_release(min(found)))
+    external = say(
+        "Take a snapshot, then upgrade the members to {version}, one at a time. Never "
+        "skip a minor version.",
+        version=target,
+    )
+    managed = say("Upgrade the cluster. The panel proposes the next version.")
+    return Item(
+        severity=severity,
+        title=title,
+        evidence=tuple(advisory.text for advisory in advisories),
+        fix=panel_fix(facts, managed, "upgrade_cluster")
+        if facts.is_managed
+        else Fix(text=external),
+        subject=tuple(found),
+        sources=tuple(dict.fromkeys(advisory.source for advisory in advisories)),
+    )
+
+
+def _next_release(version: Version) -> Version | str:
+    """Return the newest patch of a supported minor version, else the next minor."""
+    own = MINOR_RELEASES.get(version.major_minor)
+    if own and not own.end_of_life:
+        return own.newest
+    following = MINOR_RELEASES.get((version.major, version.minor + 1))
+    return following.newest if following else f"{version.major}.{version.minor + 1}"

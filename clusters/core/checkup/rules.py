@@ -1,0 +1,71 @@
+"""The list of the check-up's rules."""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from clusters.core.checkup import backups, certificates, exposure, membership, storage
+from clusters.core.checkup.facts import ClusterFacts
+from clusters.core.checkup.results import Item, ItemCode, Results, Unchecked
+from clusters.core.text import Text, say
+
+
+class Rule(NamedTuple):
+    """A rule and its topic. It yields at most one item and one `Unchecked`."""
+
+    topic: Text
+    check: Callable[[ClusterFacts], Results]
+
+
+class Checkup(NamedTuple):
+    """The results by code; `items` are ordered by severity, the highest first."""
+
+    items: dict[ItemCode, Item]
+    unchecked: dict[ItemCode, Text]
+    passed: tuple[ItemCode, ...]
+
+
+RULES = {
+    ItemCode.RELEASE_DATA_LOSS: Rule(say("Data-loss bugs"), membership.check_data_loss),
+    ItemCode.RELEASE_UNSUPPORTED: Rule(
+        say("Supported release"), membership.check_support
+    ),
+    ItemCode.MIXED_VERSIONS: Rule(
+        say("Member versions"), membership.check_mixed_versions
+    ),
+    ItemCode.EVEN_SIZE: Rule(say("Number of voters"), membership.check_size),
+    ItemCode.NO_COMPACTION: Rule(say("Compaction"), storage.check_compaction),
+    ItemCode.FRAGMENTATION: Rule(say("Fragmentation"), storage.check_fragmentation),
+    ItemCode.QUOTA: Rule(say("Quota"), storage.check_quota),
+    ItemCode.SERVER_CERTIFICATE: Rule(
+        say("Server certificate expiry"), certificates.check_server_certificates
+    ),
+    ItemCode.CLIENT_CERTIFICATE: Rule(
+        say("Client certificate expiry"), certificates.check_client_certificates
+    ),
+    ItemCode.CA: Rule(say("CA expiry"), certificates.check_authorities),
+    ItemCode.NO_TLS: Rule(say("TLS beyond loopback"), exposure.check_tls),
+    ItemCode.NO_AUTHENTICATION: Rule(
+        say("Authentication beyond loopback"), exposure.check_authentication
+    ),
+    ItemCode.NO_OFFSITE_BACKUP: Rule(say("Off-site backup"), backups.check_backups),
+}
+# A managed discovery store holds only short-lived keys, for members that have no
+# certificates yet.
+_NOT_FOR_STORES = {
+    ItemCode.NO_COMPACTION,
+    ItemCode.NO_TLS,
+    ItemCode.NO_AUTHENTICATION,
+    ItemCode.NO_OFFSITE_BACKUP,
+}
+
+
+def run_checkup(facts: ClusterFacts) -> Checkup:
+    """Apply the rules that concern the cluster."""
+    codes = [c for c in RULES if not (facts.is_store and c in _NOT_FOR_STORES)]
+    results = [(code, result) for code in codes for result in RULES[code].check(facts)]
+    items = [(code, one) for code, one in results if isinstance(one, Item)]
+    return Checkup(
+        items=dict(sorted(items, key=lambda pair: -pair[1].severity.rank)),
+        unchecked={c: one.reason for c, one in results if isinstance(one, Unchecked)},
+        passed=tuple(code for code in codes if code not in dict(results)),
+    )

@@ -1,0 +1,199 @@
+"""Rules about the database: compaction, fragmentation and the quota."""
+
+import shlex
+from collections.abc import Sequence
+
+from clusters.core.checkup.evidence import History
+from clusters.core.checkup.facts import ClusterFacts, MemberFacts
+from clusters.core.checkup.results import (
+    DAY,
+    NO_ANSWER,
+    Fix,
+    Item,
+    Results,
+    Severity,
+    Unchecked,
+    format_bytes,
+    format_date,
+    panel_fix,
+)
+from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.text import Text, say
+
+# Fewer old revisions are not worth an item.
+MIN_REVISIONS = 1_000
+MANY_REVISIONS = 100_000
+# Kubernetes compacts every 5 minutes, and etcd's periodic mode at least hourly.
+STALLED_AFTER = DAY
+MIN_RECLAIMABLE = 100 * 1024**2
+MIN_RECLAIMABLE_OF_QUOTA = 0.1
+# Below the 80% at which the health check reports a nearly full database.
+QUOTA_WARNING = 0.7
+QUOTA_CRITICAL = 0.95
+
+
+def check_compaction(facts: ClusterFacts) -> Results:
+    """Judge by the compact revision, since a client such as Kubernetes may compact."""
+    retention = facts.evidence.flags.get("auto-compaction-retention", "0")
+    if facts.compacts or auto_compacts({"auto_compaction_retention": retention}):
+        return
+    history = facts.evidence.history
+    if history is None:
+        yield Unchecked(say("The panel has not read the compact revision yet."))
+        return
+    if history.revision - history.oldest < MIN_REVISIONS:
+        return
+    is_watched = history.read_at - history.since >= STALLED_AFTER
+    has_grown = history.revision - history.revision_since >= MIN_REVISIONS
+    if history.oldest == 1 or (is_watched and has_grown):
+        yield _compaction_item(facts, history)
+    elif not (history.has_advanced or is_watched):
+        yield Unchecked(
+            say(
+                "The cluster was compacted at revision {revision}. The panel has not "
+                "seen another compaction yet, and waits up to a day for one.",
+                revision=history.oldest,
+            )
+        )
+
+
+def check_fragmentation(facts: ClusterFacts) -> Results:
+    # etcd 3.3 reports 0 as the size in use.
+    measured = [member for member in facts.members if member.db_size_in_use]
+    if not measured:
+        has_answered = any(member.db_size for member in facts.members)
+        reason = say("This release does not report the size in use.")
+        yield Unchecked(reason if has_answered else NO_ANSWER)
+        return
+    quota = max(facts.evidence.quota or 0, 0) or DEFAULT_QUOTA
+    least = min(MIN_RECLAIMABLE, MIN_RECLAIMABLE_OF_QUOTA * quota)
+    found = [m for m in measured if _free(m) >= max(least, m.db_size_in_use)]
+    if found:
+        yield Item(
+            severity=Severity.WARNING,
+            title=say(
+                "Defragmenting would reclaim {size}",
+                size=format_bytes(max(map(_free, found))),
+            ),
+            evidence=tuple(map(_describe_usage, found)),
+            fix=_defragmentation_fix(facts, found),
+        )
+
+
+def check_quota(facts: ClusterFacts) -> Results:
+    fullest = max(facts.members, key=lambda member: member.db_size, default=None)
+    if fullest is None or not fullest.db_size:
+        yield Unchecked(NO_ANSWER)
+        return
+    quota = facts.evidence.quota or DEFAULT_QUOTA
+    share = fullest.db_size / quota
+    if facts.evidence.quota is None:
+        yield Unchecked(
+            say(
+                "The members do not report their quota. The panel compares the "
+                "database of {size} with etcd's default of {quota}.",
+                size=format_bytes(fullest.db_size),
+                quota=format_bytes(quota),
+            )
+        )
+    if share < QUOTA_WARNING:
+        return
+    is_critical = share >= QUOTA_CRITICAL and facts.evidence.quota is not None
+    evidence = say(
+        "The database of {name} has {size}. At the quota of {quota}, etcd refuses "
+        "writes.",
+        name=fullest.name,
+        size=format_bytes(fullest.db_size),
+        quota=format_bytes(quota),
+    )
+    yield Item(
+        severity=Severity.CRITICAL if is_critical else Severity.WARNING,
+        title=say(
+            "The database is at {percent}% of its quota", percent=int(100 * share)
+        ),
+        evidence=(evidence,),
+        fix=_quota_fix(facts, 2 * max(quota, fullest.db_size)),
+        subject=(quota,),
+    )
+
+
+def _free(member: MemberFacts) -> int:
+    return member.db_size - member.db_size_in_use
+
+
+def _describe_usage(member: MemberFacts) -> Text:
+    return say(
+        "{name} uses {used} of its database file of {size}.",
+        name=member.name,
+        used=format_bytes(member.db_size_in_use),
+        size=format_bytes(member.db_size),
+    )
+
+
+def _compaction_item(facts: ClusterFacts, history: History) -> Item:
+    evidence = say(
+        "The cluster has never been compacted: it keeps all {count} revisions.",
+        count=history.revision,
+    )
+    if history.oldest > 1:
+        evidence = say(
+            "The compact revision has been {oldest} since {date}, while the revision "
+            "grew from {first} to {last}.",
+            oldest=history.oldest,
+            date=format_date(history.since),
+            first=history.revision_since,
+            last=history.revision,
+        )
+    managed = say("Turn on auto-compaction. Clients can then read an hour of history.")
+    external = say(
+        "Restart the members with these flags, one at a time. Clients can then read an "
+        "hour of history."
+    )
+    flags = "--auto-compaction-mode=periodic --auto-compaction-retention=1h"
+    options = ("auto_compaction_mode=periodic", "auto_compaction_retention=1h")
+    is_long = history.revision - history.oldest >= MANY_REVISIONS
+    return Item(
+        severity=Severity.WARNING if is_long else Severity.INFO,
+        title=say("Old revisions are not compacted"),
+        evidence=(evidence,),
+        fix=panel_fix(facts, managed, "set_options", *options)
+        if facts.is_managed
+        else Fix(text=external, commands=(flags,)),
+    )
+
+
+def _defragmentation_fix(facts: ClusterFacts, members: Sequence[MemberFacts]) -> Fix:
+    if facts.is_managed or facts.allows_maintenance:
+        text = say("Defragment the members. Each pauses while its file is rewritten.")
+        return panel_fix(facts, text, "defragment_cluster")
+    return Fix(
+        text=say(
+            "Allow maintenance to defragment from the panel, or run these commands one "
+            "at a time, with your TLS and user flags."
+        ),
+        commands=tuple(
+            f"etcdctl --endpoints={shlex.quote(member.endpoint)} "
+            "--command-timeout=60s defrag"
+            for member in sorted(members, key=lambda member: member.is_leader)
+        ),
+    )
+
+
+def _quota_fix(facts: ClusterFacts, larger: int) -> Fix:
+    text = say(
+        "Compact and defragment. If that frees too little, delete keys or raise the "
+        "quota on every member with {flag}.",
+        flag=f"quota_backend_bytes={larger}"
+        if facts.is_managed
+        else f"--quota-backend-bytes={larger}",
+    )
+    if facts.is_managed or facts.allows_maintenance:
+        return panel_fix(facts, text, "free_space")
+    return Fix(
+        text=say(
+            "{first} {second}",
+            first=text,
+            second=say("Allow maintenance to compact and defragment from the panel."),
+        )
+    )

@@ -1,0 +1,1 @@
+"""Collect the evidence for check-ups that health checks do not have."""

@@ -1,0 +1,112 @@
+"""Collect each cluster's evidence when it is due.
+
+A periodic task does this, so the health monitor never waits for it. A claim moves
+`due_at` ahead: a worker that dies costs its cluster one collection.
+"""
+
+import random
+import time
+from dataclasses import replace
+from datetime import timedelta
+
+from django.db.models import Exists, F, OuterRef, Q, QuerySet
+from django.db.models.functions import Now
+from django.utils import timezone
+
+from clusters.core.checkup.evidence import Evidence
+from clusters.core.errors import PanelError
+from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.engine import shutdown, wiring
+from clusters.engine.checkup.external import read_external_evidence
+from clusters.engine.checkup.history import read_history
+from clusters.engine.error_isolation import isolate_errors
+from clusters.engine.health import claims
+from clusters.models import CheckupEvidence, Cluster, Observation, Operation
+from clusters.models.operation import READ_ONLY_KINDS
+
+# A random interval spreads out the clusters that were created together.
+INTERVAL_SECONDS = (600, 900)
+# Until the history has been read once
+RETRY_AFTER = timedelta(minutes=2)
+# One run starts no collection after this time, to free its worker process.
+RUN_SECONDS = 4.0
+MAX_PER_RUN = 50
+
+
+def collect_due() -> int:
+    """Collect evidence, first for new and changed clusters; return their count."""
+    deadline, count = time.monotonic() + RUN_SECONDS, 0
+    for cluster in _due_clusters()[:MAX_PER_RUN]:
+        if time.monotonic() > deadline or shutdown.is_stop_requested():
+            break
+        with isolate_errors(cluster):
+            count += _collect(cluster)
+    return count
+
+
+def _due_clusters() -> QuerySet[Cluster]:
+    """Include external clusters that are down: a certificate may have expired."""
+    later_changes = Operation.objects.filter(
+        cluster=OuterRef("pk"),
+        finished_at__range=(OuterRef("checkup_evidence__started_at"), Now()),
+    ).exclude(kind__in=READ_ONLY_KINDS)
+    is_due = (
+        Q(checkup_evidence=None)
+        | Q(checkup_evidence__due_at__lte=Now())
+        | Q(checkup_evidence__started_at__gt=Now())  # the clock was set back
+        | Q(checkup_evidence__generation__lt=F("generation"))
+        | Exists(later_changes)
+    )
+    can_answer = Q(observation__facts__serving__gt=0) | Q(external__isnull=False)
+    return (
+        claims.monitored_clusters()
+        .filter(is_due, can_answer)
+        .select_related("checkup_evidence", "external__via")
+        .order_by(F("checkup_evidence__due_at").asc(nulls_first=True))
+    )
+
+
+def _collect(cluster: Cluster) -> bool:
+    """Claim the cluster and store its evidence; False if another worker has it."""
+    row = getattr(cluster, "checkup_evidence", None)
+    if not _claim(cluster, row):
+        return False
+    previous = Evidence.from_json(row.values if row else {})
+    if row and row.generation != cluster.generation:
+        previous = replace(previous, anonymous_probe_at=0.0)
+    read = _read_managed_evidence if cluster.is_managed else read_external_evidence
+    rows = CheckupEvidence.objects.filter(pk=cluster.pk, generation=cluster.generation)
+    try:
+        evidence = read(cluster, previous, timezone.now().timestamp())
+    except PanelError:  # lost credentials or keys, which the health check reports
+        return True
+    rows.update(values=evidence.as_json(), collected_at=Now())
+    if evidence.history is None and not auto_compacts(cluster.options):
+        rows.update(due_at=Now() + RETRY_AFTER)
+    return True
+
+
+def _claim(cluster: Cluster, row: CheckupEvidence | None) -> bool:
+    interval = timedelta(seconds=random.uniform(*INTERVAL_SECONDS))  # noqa: S311
+    claim = {
+        "generation": cluster.generation,
+        "started_at": Now(),
+        "due_at": Now() + interval,
+    }
+    rows = CheckupEvidence.objects
+    if row is None:
+        return rows.get_or_create(cluster_id=cluster.pk, defaults=claim)[1]
+    return bool(rows.filter(pk=row.pk, due_at=row.due_at).update(**claim))
+
+
+def _read_managed_evidence(cluster: Cluster, before: Evidence, now: float) -> Evidence:
+    """Read only the history; the definition and health checks supply the rest."""
+    if auto_compacts(cluster.options):
+        return Evidence()
+    serving = Observation.objects.filter(member__cluster=cluster, facts__serves=True)
+    member = serving.values_list("member__name", flat=True).first()
+    if member is None:
+        return before
+    spec = cluster.to_spec()
+    etcd = wiring.build_backends(spec).etcd(spec)
+    return Evidence(history=read_history(etcd, member, before.history, now))

@@ -1,0 +1,127 @@
+"""Read an external cluster's settings and certificates, without writing to it."""
+
+import re
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+
+from clusters.core.checkup.evidence import Certificate, Evidence, parse_flags
+from clusters.core.checkup.results import DAY
+from clusters.core.etcd.access import Credentials, MemberAccess
+from clusters.core.etcd.tls_failure import TlsFailure
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.quantities import parse_integer
+from clusters.engine import wiring
+from clusters.engine.checkup.history import CALL_SECONDS, read_history
+from clusters.engine.external.survey import survey_cluster
+from clusters.etcd.connection import Connection, EtcdConnection
+from clusters.models import Cluster
+
+# A member logs each client that it rejects, so this is probed rarely.
+ANONYMOUS_PROBE_INTERVAL = DAY
+
+_PEM = re.compile(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
+
+
+def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Evidence:
+    """Return fresh evidence; if no member serves, only the certificates are new."""
+    settings, members = cluster.external.to_settings(), cluster.external.members
+    survey = survey_cluster(
+        settings, CALL_SECONDS, int(cluster.etcd_id or "0", 16), members
+    )
+    access_at = wiring.external_access(settings)
+    accesses = {url: access_at(url) for url in settings.endpoints}
+    etcd = EtcdConnection(accesses.__getitem__)
+    names = {m.external_url: m.name for m in cluster.to_spec().members}
+    evidence = _with_certificates(before, etcd, settings, names)
+    serving = [
+        answer
+        for answer in survey.answers
+        if answer.report.serves and answer.report.cluster_id == survey.cluster_id
+    ]
+    if not serving:
+        return evidence
+    # Only the leader's auto-compaction takes effect.
+    chosen = max(serving, key=lambda a: a.report.leader_id == a.report.member_id)
+    flags = parse_flags(etcd.command_line(chosen.url, CALL_SECONDS))
+    evidence = replace(
+        evidence,
+        history=read_history(etcd, chosen.url, before.history, now),
+        flags=flags,
+        quota=parse_integer(flags.get("quota-backend-bytes", "")) or None,
+        has_authentication=any(answer.report.wants_login for answer in serving),
+    )
+    secure = next((a.url for a in serving if a.url.startswith("https:")), None)
+    if secure is None or now - before.anonymous_probe_at < ANONYMOUS_PROBE_INTERVAL:
+        return evidence
+    is_required = _requires_certificate(accesses[secure])
+    return replace(evidence, requires_certificate=is_required, anonymous_probe_at=now)
+
+
+def _requires_certificate(access: MemberAccess) -> bool | None:
+    """Return whether a member that serves the panel refuses an anonymous client."""
+    trust = access.credentials.trust
+    if trust is None or not trust.cert:
+        return False
+    credentials = Credentials(trust=replace(trust, cert="", key=""))
+    anonymous = EtcdConnection(lambda _: replace(access, credentials=credentials))
+    report = anonymous.probe(access.client.url, CALL_SECONDS)
+    if report.reachable:
+        return False
+    return True if report.error == TlsFailure.REFUSED else None
+
+
+def _with_certificates(
+    evidence: Evidence,
+    etcd: Connection,
+    settings: ConnectionSettings,
+    names: Mapping[str, str],
+) -> Evidence:
+    urls = [url for url in settings.endpoints if url.startswith("https:")]
+
+    def read(url: str) -> str:
+        return etcd.served_certificate(url, "client", CALL_SECONDS)
+
+    with ThreadPoolExecutor(max(len(urls), 1)) as threads:
+        served = dict(zip(urls, threads.map(read, urls), strict=True))
+    servers = {url: _describe(pem, names.get(url, url)) for url, pem in served.items()}
+    chain = _PEM.findall(settings.certificate)
+    leaves = [served[url] for url in urls if servers[url]] + chain[:1]
+    return replace(
+        evidence,
+        server_certificates=tuple(filter(None, servers.values())),
+        client_certificates=tuple(filter(None, map(_describe, chain))),
+        authorities=_find_authorities(settings.ca, leaves),
+        unread_endpoints=tuple(url for url in urls if not servers[url]),
+    )
+
+
+def _find_authorities(bundle: str, leaves: Sequence[str]) -> tuple[Certificate, ...]:
+    """Return the CAs in use, so that a retired one in the bundle is not reported.
+
+    Of several that could have signed a certificate, the one that lasts longest counts.
+    """
+    from clusters.pki.inspection import is_issued_by
+
+    described = {pem: ca for pem in _PEM.findall(bundle) if (ca := _describe(pem))}
+    groups = [
+        [ca for pem, ca in described.items() if is_issued_by(leaf, pem)]
+        for leaf in leaves
+    ]
+    groups = list(filter(None, groups)) or [list(described.values())]
+    found = (max(group, key=lambda ca: ca.expires_at) for group in groups if group)
+    return tuple(dict.fromkeys(found))
+
+
+def _describe(pem: str, name: str = "") -> Certificate | None:
+    from clusters.pki.inspection import describe
+
+    try:
+        info = describe(pem)
+    except ValueError:
+        return None
+    return Certificate(
+        name=name or info.common_name or info.serial,
+        fingerprint=info.fingerprint,
+        expires_at=info.not_after.timestamp(),
+    )

@@ -1,0 +1,1 @@
+"""The check-up of a cluster, from stored observations and evidence."""

@@ -1,0 +1,152 @@
+"""Load the facts for a cluster's check-up, in a constant number of queries."""
+
+from dataclasses import replace
+
+from django.db.models import Count, Exists, Max, OuterRef, Q
+from django.utils import timezone
+
+from clusters.core.checkup.evidence import Certificate, Evidence
+from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
+from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.health.space import DEFAULT_QUOTA
+from clusters.core.spec import ClusterSpec, Role
+from clusters.core.text import NOTHING
+from clusters.core.tls_state import TlsMode
+from clusters.models import Cluster, Place, PlaceCopy, Snapshot
+from clusters.models.operation import READ_ONLY_KINDS
+from clusters.queries.cluster_rows import active_operations, observed_facts
+from clusters.queries.health.certificate_warnings import certificate_warnings
+from clusters.queries.members.rows import member_rows
+from clusters.queries.tls.expiry import certificate_expiry
+
+_NO_QUOTA = -1
+
+
+def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
+    """Return the facts of a cluster from `find_cluster`."""
+    spec = cluster.to_spec(cluster.members.all())
+    running = active_operations({cluster.name}).get(cluster.name)
+    # A health check is more recent than the evidence.
+    if (
+        has_authentication := observed_facts(cluster).get("authentication")
+    ) is not None:
+        evidence = replace(evidence, has_authentication=has_authentication)
+    facts = ClusterFacts(
+        name=cluster.name,
+        now=timezone.now().timestamp(),
+        created_at=cluster.created_at.timestamp(),
+        size=cluster.size,
+        version=cluster.version,
+        is_managed=cluster.is_managed,
+        is_store=bool(cluster.serves),
+        is_changing=cluster.is_managed
+        and running is not None
+        and running.kind not in READ_ONLY_KINDS,
+        compacts=auto_compacts(cluster.options)
+        or bool(cluster.free_space_days and not cluster.hands_off),
+        members=_members(cluster, spec),
+        backups=_backups(cluster),
+        evidence=evidence,
+    )
+    if not cluster.is_managed:
+        return _with_connection(facts, cluster)
+    facts = _with_definition(facts, spec)
+    return _with_certificates(facts, cluster) if spec.has_certificates else facts
+
+
+def _members(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberFacts, ...]:
+    urls = {member.name: member.external_url for member in spec.members}
+    return tuple(
+        MemberFacts(
+            name=row.name,
+            version=row.version,
+            db_size=row.db_size or 0,
+            db_size_in_use=row.db_size_in_use or 0,
+            endpoint=urls.get(row.name, ""),
+            is_leader=row.is_leader,
+        )
+        for row in member_rows(cluster, spec)
+        if row.role != Role.PROXY
+    )
+
+
+def _backups(cluster: Cluster) -> BackupFacts:
+    copies = PlaceCopy.objects.filter(
+        snapshot=OuterRef("pk"), place__on_panel_disk=False
+    )
+    snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
+    found = snapshots.alias(is_copied=Exists(copies)).aggregate(
+        count=Count("pk"),
+        copied=Max("taken_at", filter=Q(is_copied=True)),
+        verified=Max("taken_at", filter=Q(is_copied=True, proven_at__isnull=False)),
+    )
+    schedule = getattr(cluster, "snapshot_schedule", None)
+    return BackupFacts(
+        destinations=Place.objects.filter(on_panel_disk=False).count(),
+        snapshots=found["count"],
+        interval_hours=schedule.hours if schedule else 0,
+        newest_copied=found["copied"] and found["copied"].timestamp(),
+        newest_verified=found["verified"] and found["verified"].timestamp(),
+    )
+
+
+def _with_connection(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
+    external, observed = cluster.external, observed_facts(cluster)
+    evidence = facts.evidence
+    if observed.get("is_quota_known") and observed["space"]:
+        evidence = replace(evidence, quota=observed["space"]["quota"] or _NO_QUOTA)
+    return replace(
+        facts,
+        evidence=evidence,
+        allows_maintenance=external.allows_maintenance,
+        endpoints=tuple(external.endpoints),
+        client_urls=tuple(url for m in external.members for url in m.client_urls),
+        peer_urls=tuple(url for m in external.members for url in m.peer_urls),
+    )
+
+
+def _with_definition(facts: ClusterFacts, spec: ClusterSpec) -> ClusterFacts:
+    client_urls, peer_urls = [], []
+    for member in spec.members:
+        tls, address = spec.tls_of(member), spec.bind_address_of(member)
+        schemes = (
+            ("http", "https") if tls.mode == TlsMode.MIXED else (tls.client_scheme,)
+        )
+        client_urls += [f"{one}://{address}:{member.client_port}" for one in schemes]
+        peer_urls.append(f"{tls.peer_scheme}://{address}:{member.peer_port}")
+    quota = int(spec.options.get("quota_backend_bytes", 0)) or DEFAULT_QUOTA
+    return replace(
+        facts,
+        client_urls=tuple(client_urls),
+        peer_urls=tuple(peer_urls),
+        evidence=replace(facts.evidence, quota=quota, requires_certificate=True),
+    )
+
+
+def _with_certificates(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
+    expiry = certificate_expiry(cluster.name)
+    servers = tuple(
+        Certificate(
+            name=row.member,
+            fingerprint=row.serial,
+            expires_at=row.expires_at.timestamp(),
+        )
+        for row in expiry.members
+    )
+    authorities = tuple(
+        Certificate(
+            name=row.common_name,
+            fingerprint=row.fingerprint,
+            expires_at=row.expires_at.timestamp(),
+        )
+        for row in expiry.authorities
+        if row.is_issuer
+    )
+    warnings = {found.code: found.what for _, found in certificate_warnings([cluster])}
+    return replace(
+        facts,
+        issued_certificates=warnings.get("client_certificate_expiring", NOTHING),
+        evidence=replace(
+            facts.evidence, server_certificates=servers, authorities=authorities
+        ),
+    )
