@@ -51,7 +51,7 @@ SUBJECTS = {
         *("options", "upgrade", "downgrade", "restart"),
         *("space", "compact", "defragment", "alarms"),
     },
-    _("Clusters"): {"cluster", "clusters", "credentials"},
+    _("Clusters"): {"cluster", "clusters", "credentials", "connection"},
 }
 SUBJECT_ORDER = (
     *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups"),

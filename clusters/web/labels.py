@@ -201,6 +201,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "passwords_in_clear_text": _("passwords in clear text"),
     "no_root_password": _("a root user without a password"),
     "replaces_panel_password": _("that the panel's own password is discarded"),
+    "unencrypted_destination": _("unencrypted copies of this cluster's data"),
+    "no_snapshots": _("a cluster without backups"),
     "login_untested": _("untested credentials"),
     "machine_unverified": _("an address that may lead to another machine"),
     "host_has_data": _("that the retained data is given up"),

@@ -26,6 +26,7 @@ from clusters.web.clusters import (
 )
 from clusters.web.compose import import_cluster
 from clusters.web.discovery import create_store, stores, tokens
+from clusters.web.external import connection
 from clusters.web.hosts import changes as host_changes
 from clusters.web.hosts import drain
 from clusters.web.hosts import pages as hosts
@@ -64,6 +65,11 @@ urlpatterns = [
     path("clusters/new/preview/", create_cluster.preview, name="cluster_preview"),
     path("clusters/new/check/", create_cluster.start_check, name="check_start"),
     path("clusters/new/check/<uuid:check_id>/", create_cluster.check, name="check"),
+    # Not below clusters/, where "connect" is a legal name.
+    path("connect-cluster/", connection.connect, name="cluster_connect"),
+    path(
+        "clusters/<slug:name>/connection/", connection.change, name="cluster_connection"
+    ),
     path("clusters/import/", import_cluster.create, name="cluster_import"),
     path("clusters/import/preview/", import_cluster.preview, name="import_preview"),
     *(

@@ -103,6 +103,8 @@ MATRIX = {
     "clusters/new/check/": {"post": VIEWER},
     "clusters/new/check/<uuid:check_id>/": READ,
     "clusters/import/": {"get": VIEWER, "post": Probe(OPERATOR, IMPORT)},
+    "connect-cluster/": FORM,
+    "clusters/<slug:name>/connection/": FORM,
     "clusters/import/preview/": {"post": VIEWER},
     "clusters/<slug:name>/": READ,
     **{

@@ -23,6 +23,11 @@ def require_connection(name: str) -> ExternalView:
     return connection
 
 
+def connection_generation(name: str) -> int:
+    """Return the generation, which a form sends back so that a stale one is refused."""
+    return find_cluster(name).generation
+
+
 def tunnel_hosts() -> list[str]:
     """Return the names of the hosts that the panel logs in to over SSH."""
     return [host.name for host in Host.objects.all() if host.uses_ssh]

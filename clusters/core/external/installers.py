@@ -1,0 +1,31 @@
+"""Where common installers keep the certificates that an etcd client needs."""
+
+from typing import NamedTuple
+
+
+class InstallerFiles(NamedTuple):
+    """The folder on an etcd machine, and the names of the files in it."""
+
+    name: str
+    folder: str
+    ca: str
+    certificate: str
+    key: str
+
+
+_RANCHER_FILES = ("server-ca.crt", "client.crt", "client.key")
+INSTALLERS = (
+    InstallerFiles(
+        "kubeadm",
+        "/etc/kubernetes/pki/etcd/",
+        *("ca.crt", "healthcheck-client.crt", "healthcheck-client.key"),
+    ),
+    InstallerFiles("k3s", "/var/lib/rancher/k3s/server/tls/etcd/", *_RANCHER_FILES),
+    InstallerFiles("RKE2", "/var/lib/rancher/rke2/server/tls/etcd/", *_RANCHER_FILES),
+    InstallerFiles(
+        "kubespray",
+        "/etc/ssl/etcd/ssl/",
+        *("ca.pem", "admin-HOST.pem", "admin-HOST-key.pem"),
+    ),
+    InstallerFiles("Autobase", "/etc/etcd/tls/", "ca.crt", "server.crt", "server.key"),
+)

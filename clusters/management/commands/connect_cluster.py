@@ -1,0 +1,69 @@
+"""Connect a cluster that already runs from the command line."""
+
+import os
+from argparse import Namespace
+from dataclasses import replace
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters import actions
+from clusters.actions import Actor
+from clusters.core.errors import SpecError
+from clusters.core.external.request import ConnectRequest
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.management.base import ExitCode
+from clusters.management.external.connection_arguments import (
+    add_connection_arguments,
+    read_connection,
+)
+from clusters.management.external.connection_report import print_preview
+from clusters.management.operation_start import OperationStartCommand
+from clusters.management.prompts import with_accepted_warnings
+from clusters.models import Operation
+from clusters.models.operation import Via
+from clusters.queries import OperationProgress
+
+
+class Command(OperationStartCommand):
+    """Takes etcdctl's flags and variables, and reports what it finds before saving."""
+
+    help = gettext_noop("Connect a running cluster, with etcdctl's flags.")
+    examples = (
+        "pg --endpoints 10.0.0.1:2379 --user root --wait",
+        "k8s --cacert ca.crt --cert c.crt --key c.key",
+        "edge --endpoints 127.0.0.1:2379 --via m1 --dry-run",
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        rule = _("A missing flag is read from its variable, such as ETCDCTL_ENDPOINTS.")
+        parser.description = f"{parser.description}\n{rule}"
+        add_connection_arguments(parser)
+        super().add_arguments(parser)
+
+    def run(self, args: Namespace) -> ExitCode:
+        actor = Actor(user=None, via=Via.COMMAND)
+        request = ConnectRequest(name=args.name, **read_connection(args, os.environ))
+        preview = actions.examine_external_cluster(actor, request)
+        print_preview(self, args, preview)
+        if args.dry_run:
+            return ExitCode.DONE
+
+        def connect(accept: tuple[str, ...]) -> Operation:
+            if problems := unaccepted_problems(preview.warnings, accept):
+                raise SpecError(problems)
+            return actions.connect_cluster(actor, replace(request, accept=accept))
+
+        question = _("Connect it anyway? [y/N] ")
+        operation = with_accepted_warnings(self, args, connect, question)
+        return self.report_operation(args, operation)
+
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(
+            _("%(name)s is connected. Check it with: %(command)s")
+            % {
+                "name": progress.cluster,
+                "command": self.command_line("show_cluster", progress.cluster),
+            }
+        )
