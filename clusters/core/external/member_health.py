@@ -57,7 +57,7 @@ class CheckedMember:
             "advice": diagnosis.advice.as_json() if diagnosis.advice else None,
             "serves": self.serves,
         }
-        if report is None:
+        if report is None or not report.version:  # it did not report its status
             return facts
         return facts | {
             "is_leader": report.leader_id == report.member_id != 0,

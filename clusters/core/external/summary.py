@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.topology import quorum
 from clusters.core.external.member_health import CheckedMember, diagnose_endpoint
-from clusters.core.external.survey import EndpointAnswer
+from clusters.core.external.survey import PROXY_ID, EndpointAnswer
 from clusters.core.health import lost_keys
 from clusters.core.health.brief import HealthBrief, build_health_brief
 from clusters.core.health.issue import HealthIssue, IssueCode
@@ -44,6 +44,17 @@ class Findings:
     answers: Sequence[EndpointAnswer]
     members: Sequence[CheckedMember]
     reports: Mapping[str, MemberReport]
+
+    @property
+    def is_proxied(self) -> bool:
+        """Whether only a gRPC proxy answers, which lists itself as the only member."""
+        return [member.id for member in self.members] == [PROXY_ID]
+
+    @property
+    def serving(self) -> int | None:
+        """The number of voters seen serving, or None if the panel sees no member."""
+        is_known = self.reports and not self.is_proxied
+        return sum(member.serves for member in self.voters) if is_known else None
 
     @property
     def voters(self) -> list[CheckedMember]:
@@ -181,7 +192,9 @@ def _summarize_without_reads(found: Findings) -> HealthSummary:
 
 
 def _describe_serving(found: Findings) -> Text:
-    size, serving = len(found.voters), sum(member.serves for member in found.voters)
+    size, serving = len(found.voters), found.serving
+    if serving is None:
+        return say("The cluster has a quorum. A gRPC proxy hides its members.")
     is_partial = any(member.is_unchecked for member in found.voters)
     if serving >= quorum(size) and not is_partial:
         return describe_fault_tolerance(serving, size)

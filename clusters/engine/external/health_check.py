@@ -93,12 +93,12 @@ def _evaluate(
     reached = RevisionWatermark.from_facts(start.previous).advance(revision, now)
     issues = most_severe_first(_find_issues(spec, settings, found, reached))
     summary = summarize_external(found, issues)
-    space = get_space_usage(spec, found.reports)
+    space = get_space_usage(spec, {k: r for k, r in found.reports.items() if r.version})
     facts = summary.as_json() | {
         "brief": build_external_brief(summary, issues).as_json(),
-        "serving": sum(m.serves for m in found.voters) if found.reports else None,
+        "serving": found.serving,
         "unchecked": sum(member.is_unchecked for member in found.voters),
-        "db_size": max((report.db_size for report in serving), default=None),
+        "db_size": max((report.db_size for report in serving), default=0) or None,
         "space": asdict(space) if space else None,
         "is_quota_known": any(report.quota for report in serving),
         "revision": revision or None,
@@ -117,7 +117,7 @@ def _evaluate(
         ),
         members=(),
         reached=reached,
-        space=space,
+        space=None if found.is_proxied else space,  # each sample is of another member
     )
 
 
@@ -130,8 +130,17 @@ def _find_issues(
     serving = {key: report for key, report in found.reports.items() if report.serves}
     yield from find_alarm_issues(spec, serving, _etcdctl(settings, found))
     yield from find_data_reset_issues(reached)
-    has_login = bool(settings.user)
-    yield from find_auth_issues(serving, has_login=has_login, is_undecryptable=False)
+    own = (a for a in found.answers if a.report.serves and a not in found.foreign)
+    if problem := next((a.problem for a in own if a.problem), None):
+        code = IssueCode.AUTH_ON
+        yield HealthIssue(
+            code=code, what=problem.text, do=problem.advice, is_threat=False
+        )
+    else:
+        has_login = bool(settings.user)
+        yield from find_auth_issues(
+            serving, has_login=has_login, is_undecryptable=False
+        )
 
 
 def _etcdctl(settings: ConnectionSettings, found: Findings) -> str:
@@ -151,8 +160,8 @@ def _as_warning(issue: HealthIssue) -> dict[str, Any]:
     warning = HostWarning(
         code=issue.code.value,
         label=say("no access"),
-        what=issue.what,
-        do=say("Check the credentials in the connection settings."),
+        what=say("{why} Snapshots fail until this is corrected.", why=issue.what),
+        do=issue.do,
     )
     return warning.as_json()
 

@@ -1,17 +1,28 @@
 """Health checks of real clusters that the panel did not create."""
 
+import json
+import shutil
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from clusters import queries
+from clusters import actions, queries
 from clusters.engine import sweep
-from clusters.models import Cluster, Operation, SpaceSample, StateTransition
+from clusters.models import (
+    Cluster,
+    ExternalCluster,
+    Observation,
+    Operation,
+    SpaceSample,
+    StateTransition,
+)
 from clusters.queries import ClusterPage
+from tests.engine.conftest import ACTOR
 from tests.engine.external.rows import store_external
 from tests.external_etcd import running_etcd
+from tests.ports import free_port
 from tests.up.panels import until
 
 pytestmark = pytest.mark.django_db
@@ -26,11 +37,7 @@ def check_until(name: str, condition: Callable[[ClusterPage], object]) -> Cluste
         pages.append(queries.cluster_page(name))
         return bool(condition(pages[-1]))
 
-    try:
-        until(is_met)
-    except AssertionError as error:
-        error.add_note(repr([(page.verdict, page.members) for page in pages[-1:]]))
-        raise
+    until(is_met, explain=lambda: (pages[-1].verdict, pages[-1].members))
     return pages[-1]
 
 
@@ -71,3 +78,100 @@ def test_the_state_follows_the_members_that_the_panel_can_see(tmp_path: Path) ->
         assert "may still serve" in page.verdict.what
         assert (page.serving, len(page.members)) == (None, 3)
     assert not Operation.objects.exists()
+
+
+def test_membership_follows_etcd(tmp_path: Path) -> None:
+    with running_etcd(tmp_path) as etcd:
+        store_external("prod", etcd.settings)
+        peer = f"--peer-urls=http://127.0.0.1:{free_port()}"
+        added = etcd.etcdctl("member", "add", "new", "--learner", peer, "-w", "json")
+        learner = f"{json.loads(added)['member']['ID']:x}"
+        page = check_until("prod", lambda p: len(p.members) == 2 and p.serving)
+        assert (page.verdict.state, page.size) == ("healthy", 1)
+        row = next(member for member in page.members if member.name == learner)
+        assert (row.role, row.status) == ("learner", "unstarted")
+
+        etcd.etcdctl("member", "remove", learner)
+        (member,) = etcd.members
+        member.kill()
+        member.flags.append("--name=Renamed.example")
+        member.start()
+        check_until(
+            "prod", lambda p: [m.name for m in p.members] == ["Renamed.example"]
+        )
+
+
+def test_another_cluster_at_the_address_is_reported_until_accepted(tmp_path) -> None:
+    with running_etcd(tmp_path) as etcd:
+        etcd.etcdctl("put", "key", "value")
+        known = store_external("prod", etcd.settings).etcd_id
+        old = await_state("prod", "healthy").members[0].id
+        (member,) = etcd.members
+        member.kill()
+        shutil.rmtree(member.folder / "data")
+        member.flags.append("--initial-cluster-token=other")
+        member.start()
+        page = check_until("prod", lambda page: page.found_id)
+        assert (page.verdict.code, page.next_act.offer) == ("other_id", "accept")
+        assert (page.cluster_id, [m.id for m in page.members]) == (known, [old])
+        assert page.serving is None
+
+        actions.accept_cluster_id(ACTOR, "prod")
+        accepted = await_state("prod", "healthy")
+        assert (accepted.cluster_id, accepted.went_back) == (page.found_id, False)
+        assert accepted.members[0].id != old
+
+        etcd.etcdctl("put", "key", "value")
+        check_until("prod", lambda _: Observation.objects.filter(facts__revision=2))
+        member.kill()
+        shutil.rmtree(member.folder / "data")
+        member.start()
+        page = check_until("prod", lambda page: page.went_back)
+        assert (page.verdict.code, page.next_act.offer) == ("data_anew", "accept")
+
+
+@pytest.mark.parametrize("has_metrics", [True, False])
+def test_the_quota_is_read_or_unknown_but_never_assumed(tmp_path, has_metrics) -> None:
+    quota = 8192  # less than an empty database
+    flags = [f"--quota-backend-bytes={quota}"]
+    if not has_metrics:
+        flags.append(f"--listen-client-http-urls=http://127.0.0.1:{free_port()}")
+    with running_etcd(tmp_path, line="3.5", flags=flags) as etcd:
+        store_external("prod", etcd.settings)
+        with pytest.raises(AssertionError, match="database space exceeded"):
+            etcd.etcdctl("put", "key", "value")
+        page = check_until(
+            "prod",
+            lambda page: (
+                page.verdict.code == "no_space"
+                and queries.database_space("prod").is_quota_known == has_metrics
+            ),
+        )
+        assert queries.database_space("prod").quota == (quota if has_metrics else None)
+        assert "free space again" not in page.verdict.what
+        assert page.next_act.offer == "type"
+        assert page.verdict.commands[-1].endswith("alarm disarm")
+        ExternalCluster.objects.update(allows_maintenance=True)
+        assert queries.cluster_page("prod").next_act.offer == "free_space"
+
+
+def test_unusable_credentials_do_not_make_the_cluster_down(tmp_path, settings) -> None:
+    with running_etcd(tmp_path) as etcd:
+        etcd.enable_auth()
+        store_external("prod", etcd.settings)
+        page = await_state("prod", "healthy")
+        assert page.warnings == ()
+        assert Observation.objects.get().facts["authentication"] is True
+
+        etcd.etcdctl("user", "add", "backup:right")
+        external = ExternalCluster.objects.get()
+        external.set_settings(replace(etcd.settings, user="backup", password="wrong"))
+        external.save()
+        page = check_until("prod", lambda page: page.warnings)
+        assert (page.verdict.state, page.warnings[0].code) == ("healthy", "auth_on")
+
+        settings.SECRET_KEY = "another key"
+        page = await_state("prod", "unknown")
+        assert page.verdict.code == "secret_key_lost"
+        assert page.external.are_credentials_lost
+        assert [member.status for member in page.members] == ["unknown"]
