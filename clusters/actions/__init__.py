@@ -37,6 +37,7 @@ from clusters.actions.backups.snapshots import (
     take_snapshot,
 )
 from clusters.actions.backups.upload import upload_snapshot
+from clusters.actions.checkup import dismiss_checkup_item, restore_checkup_item
 from clusters.actions.compose import import_cluster
 from clusters.actions.credentials import forget_login, set_login
 from clusters.actions.discovery.stores import (
@@ -120,6 +121,7 @@ __all__ = [
     "delete_store",
     "delete_user",
     "discard_token",
+    "dismiss_checkup_item",
     "dismiss_failure",
     "dismiss_failures",
     "drain_host",
@@ -147,6 +149,7 @@ __all__ = [
     "replace_member",
     "replace_panel_key",
     "restore_as_new",
+    "restore_checkup_item",
     "restore_in_place",
     "resume_operation",
     "retry_operation",

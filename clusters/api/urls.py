@@ -12,6 +12,7 @@ from clusters.api.views import (
     certificate_expiry,
     certificates,
     checks,
+    checkup,
     clusters,
     credentials,
     destinations,
@@ -40,6 +41,7 @@ _ROUTES = [
     path("clusters/<str:name>/", clusters.Cluster.as_view(), name="cluster"),
     *members.action_routes(CLUSTER_ACTIONS),
     *authentication.routes(),
+    *checkup.routes(),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
     path(
         "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"

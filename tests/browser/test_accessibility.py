@@ -91,6 +91,7 @@ def samples(root, docker, tmp_path):
         "operation_id": [running.operation.pk, failed.pk],
         "check_id": [Check.objects.create(spec={}).pk],
         "serial": ["1f"],
+        "code": ["no_offsite_backup"],
         "form": list(FORMATS),
         "token_id": [tokens[0].pk],
         "key": [ApiToken.objects.get().token_key],
