@@ -132,12 +132,16 @@ def _name_field(cluster: Cluster) -> forms.CharField:
 def _render_page(
     admin: ModelAdmin, request: HttpRequest, form: DeletionForm
 ) -> TemplateResponse:
+    only_disconnects = not any(cluster.is_managed for cluster in form.clusters)
     return TemplateResponse(
         request,
         "admin/clusters/cluster/delete.html",
         {
             **admin.admin_site.each_context(request),
-            "title": _("Delete clusters and their data"),
+            "title": _("Disconnect external clusters")
+            if only_disconnects
+            else _("Delete clusters and their data"),
+            "only_disconnects": only_disconnects,
             "opts": admin.opts,
             "media": admin.media,
             "form": form,

@@ -193,13 +193,13 @@ def get_scenario_key(kind):
 
 def get_exclusion_reason(kind, border, mode):
     """Return why a combination is impossible, or "" if it is possible."""
+    if kind == StepKind.EXAMINE_CLUSTER:
+        return "it needs real etcd: tests/scenarios/external kills its worker"
     if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"
-    if mode != "drop":
-        return ""
-    if border not in CALL_BORDERS:
+    if mode == "drop" and border not in CALL_BORDERS:
         return "no answer is awaited there"
-    if border == "before_call" and kind in REPEATABLE_STEPS:
+    if (mode, border) == ("drop", "before_call") and kind in REPEATABLE_STEPS:
         return "a copy or check that is cut off was not done, and is done again"
     return ""
 

@@ -20,7 +20,7 @@ from clusters.actions.submission import (
     concurrent_change_error,
     require_idle,
 )
-from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.errors import Problem, SpecError
 from clusters.core.external.examination import Examination
 from clusters.core.external.request import ConnectionChange
 from clusters.core.external.settings import ConnectionSettings
@@ -30,6 +30,7 @@ from clusters.core.text import say
 from clusters.models import Cluster, ExternalCluster
 from clusters.models.credentials import LoginLostError
 from clusters.models.examinations import store_examination
+from clusters.queries.external.connection_choices import require_connection
 from clusters.queries.external.preview import ConnectionPreview, preview_connection
 
 
@@ -71,11 +72,7 @@ def change_connection(
 
 def _find_connected_cluster(name: str) -> Cluster:
     cluster = find_cluster(name)
-    if cluster.is_managed:
-        raise ConflictError(
-            say("The panel runs {name}, so it has no connection settings.", name=name),
-            code="cluster_not_external",
-        )
+    require_connection(name)
     if not cluster.etcd_id:
         require_idle(name)
     return cluster

@@ -53,7 +53,7 @@ def preview_removal(name: str) -> RemovalView:
         name=cluster.name,
         generation=cluster.generation,
         in_containers=spec.in_containers,
-        members=tuple(_removed_member(spec, member) for member in spec.members),
+        members=tuple(_removed_member(spec, m) for m in spec.members if m.host),
         network=spec.network_name
         if spec.capabilities.networks and spec.owns_network
         else "",

@@ -1,0 +1,32 @@
+# Three members that advertise the names of their containers, which only they resolve.
+x-member: &member
+  image: ${ETCD_IMAGE}
+x-environment: &environment
+  ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
+  ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
+  ETCD_INITIAL_CLUSTER: etcd1=http://etcd1:2380,etcd2=http://etcd2:2380,etcd3=http://etcd3:2380
+services:
+  etcd1:
+    <<: *member
+    ports: ["127.0.0.1:${PORT1}:2379"]
+    environment:
+      <<: *environment
+      ETCD_NAME: etcd1
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd1:2380
+      ETCD_ADVERTISE_CLIENT_URLS: http://etcd1:2379
+  etcd2:
+    <<: *member
+    ports: ["127.0.0.1:${PORT2}:2379"]
+    environment:
+      <<: *environment
+      ETCD_NAME: etcd2
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd2:2380
+      ETCD_ADVERTISE_CLIENT_URLS: http://etcd2:2379
+  etcd3:
+    <<: *member
+    ports: ["127.0.0.1:${PORT3}:2379"]
+    environment:
+      <<: *environment
+      ETCD_NAME: etcd3
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd3:2380
+      ETCD_ADVERTISE_CLIENT_URLS: http://etcd3:2379
