@@ -20,7 +20,17 @@ from clusters.pki.inspection import describe
 # For a worker to begin; `ask_worker` then waits for its result.
 MAX_WAIT_SECONDS = 15.0
 # Other errors belong to the endpoints.
-_FIELD_BY_CODE = {"login_refused": "password", "login_too_weak": "user"}
+_FIELD_BY_CODE = {
+    "login_needed": "user",
+    "login_refused": "password",
+    "status_needs_root": "user",
+    "endpoint_ca_unknown": "ca",
+    "endpoint_ca_expired": "ca",
+    "endpoint_name_mismatch": "server_name",
+    "endpoint_needs_certificate": "certificate",
+    "endpoint_client_expired": "certificate",
+    "endpoint_client_refused": "certificate",
+}
 
 
 def authorize_tunnel(actor: Actor) -> None:

@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from clusters import actions
+from clusters.core.backups.manifest import SnapshotReason
 from clusters.engine import credential_tests
 from clusters.engine.operations import dispatch, executor
 from clusters.models import (
@@ -15,9 +16,11 @@ from clusters.models import (
     ExternalCluster,
     Host,
     LoginTrial,
+    Observation,
     Operation,
     Place,
     Restriction,
+    Snapshot,
     SnapshotSchedule,
 )
 from tests import builders
@@ -253,6 +256,16 @@ def test_via_is_an_ssh_host_that_cannot_be_removed(api, user, host, plain):
     assert Host.objects.filter(name="jump").exists()
 
 
+def test_tunnel_host_keeps_its_pinned_key_at_a_new_address(connected):
+    host, pin = add_ssh_host(), "SHA256:" + "A" * 43
+    Host.objects.update(host_key=pin)
+    Observation.keep("usable", {"host_key": pin}, host=host)
+    ExternalCluster.objects.update(via=host)
+    address = f"ssh://admin@127.0.0.2:{free_port()}"
+    moved = actions.change_host(builders.make_actor(), "jump", address=address)
+    assert moved.host_key == pin
+
+
 def test_viewer_cannot_make_a_worker_dial(api, user, plain):
     Restriction.objects.create(user=user)
     response = api.post(f"{CONNECT}?dry_run=true", {"name": "prod", **plain.body})
@@ -270,3 +283,10 @@ def test_delete_disconnects_an_unreachable_cluster_once(api, etcd, connected):
     assert_nothing_is_saved()
     again = api.send("DELETE", path, Idempotency_Key="k")
     assert again.json()["operation"] == done["id"]
+
+
+def test_disconnect_can_take_a_final_snapshot(api, connected):
+    done = run(api, api.send("DELETE", "/clusters/prod/?confirm=prod&snapshot=true"))
+    assert done["state"] == "succeeded", done
+    assert Snapshot.objects.get().manifest["reason"] == SnapshotReason.BEFORE_DELETE
+    assert_nothing_is_saved()

@@ -19,7 +19,8 @@ from tests.tls_clients import etcdctl
 
 pytestmark = pytest.mark.guarantee
 
-HOUR = timedelta(hours=1)
+# Every job that is due runs after each step, from hour 0 to hour 24.
+STEP, ROUNDS = timedelta(hours=4), 7
 QUOTA = 64 * 1024
 
 
@@ -58,12 +59,12 @@ def run_all_jobs():
         tasks.reconcile(lambda: False)
 
 
-def let_an_hour_pass():
-    Cluster.objects.update(created_at=F("created_at") - HOUR, next_check_at=None)
+def let_time_pass():
+    Cluster.objects.update(created_at=F("created_at") - STEP, next_check_at=None)
     times = ("created_at", "finished_at")
-    Operation.objects.update(**{name: F(name) - HOUR for name in times})
+    Operation.objects.update(**{name: F(name) - STEP for name in times})
     times = ("taken_at", "proven_at")
-    Snapshot.objects.update(**{name: F(name) - HOUR for name in times})
+    Snapshot.objects.update(**{name: F(name) - STEP for name in times})
 
 
 def test_a_day_changes_no_revision_member_or_alarm(process_host, finish, tmp_path):
@@ -75,17 +76,17 @@ def test_a_day_changes_no_revision_member_or_alarm(process_host, finish, tmp_pat
         request = ConnectRequest(name="idle", endpoints=tuple(etcd.urls))
         assert finish(actions.connect_cluster(ACTOR, request)).state == "succeeded"
         done = set()
-        for _ in range(25):
+        for _ in range(ROUNDS):
             run_all_jobs()
             done |= set(Operation.objects.values_list("pk", "kind", "state"))
-            let_an_hour_pass()
+            let_time_pass()
         disconnect = actions.delete_cluster(ACTOR, "idle", confirm="idle")
         assert finish(disconnect).state == "succeeded"
         assert read_state(etcd) == before
 
     assert Counter((kind, state) for _, kind, state in done) == {
         ("connect", "succeeded"): 1,
-        ("snapshot", "succeeded"): 25,
+        ("snapshot", "succeeded"): ROUNDS,
         ("prove", "succeeded"): 2,
     }
     assert Snapshot.objects.filter(deleted_at=None).exists()

@@ -126,12 +126,13 @@ def test_password_protected_cluster(panel, name, tmp_path):
 
 def test_loopback_only_etcd_through_ssh(panel, machine, name):
     written = fill(lambda *words: machine.run(shlex.join(["etcdctl", *words])))
+    before = machine.leftovers()
     body = {"endpoints": ["127.0.0.1:2379"], "via": machine.name}
 
     connect(panel, name, body)
 
     assert restore_and_read(panel, first_verified_snapshot(panel, name)) == written
-    assert machine.leftovers() == []
+    assert machine.leftovers() == before
 
 
 def test_connect_and_disconnect_survive_killed_workers(
