@@ -17,6 +17,7 @@ from clusters.web.backups import (
 from clusters.web.clusters import (
     adoption,
     certificates,
+    checkup,
     credentials,
     detail,
     maintenance,
@@ -115,6 +116,7 @@ urlpatterns = [
         name="certificate_revoke",
     ),
     *auth.routes(),
+    *checkup.routes(),
     *changes.action_routes(CLUSTER_ACTIONS),
     path(
         "clusters/<slug:name>/automatic-repair/",

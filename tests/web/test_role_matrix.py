@@ -40,6 +40,7 @@ SAMPLES = {
     "file": "compose.yml",
     "key": "pnl_0123456789a",
     "serial": "1f",
+    "code": "no_offsite_backup",
     "uidb64": "MQ",
     "token": "abc-def",
 }
@@ -130,6 +131,8 @@ MATRIX = {
         f"clusters/<slug:name>/members/<str:member>/{action}/": PREVIEW
         for action in ("replace", "remove", "move-leader", "stop", "start", "restart")
     },
+    "clusters/<slug:name>/checkup/<slug:code>/dismiss/": POST,
+    "clusters/<slug:name>/checkup/<slug:code>/restore/": POST,
     "clusters/<slug:name>/adopt/": POST,
     "clusters/<slug:name>/accept-id/": POST,
     "clusters/<slug:name>/maintenance/": FORM,
@@ -224,6 +227,9 @@ MATRIX = {
         "post": Probe(OPERATOR, {"options": {"log_level": "warn"}})
     },
     "api/v1/clusters/<str:name>/resize/": {"post": Probe(OPERATOR, {"size": 5})},
+    "api/v1/clusters/<str:name>/checkup/": READ,
+    "api/v1/clusters/<str:name>/checkup/<str:code>/dismiss/": POST,
+    "api/v1/clusters/<str:name>/checkup/<str:code>/restore/": POST,
     "api/v1/clusters/<str:name>/adopt/": POST,
     "api/v1/clusters/<str:name>/accept-id/": POST,
     "api/v1/clusters/<str:name>/maintenance/": {

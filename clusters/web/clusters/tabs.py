@@ -22,7 +22,7 @@ from clusters.queries.external.maintenance import maintenance_view
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.backups import snapshots
-from clusters.web.clusters import certificates
+from clusters.web.clusters import certificates, checkup
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
 from clusters.web.parameters import operation_cursor
 from clusters.web.responses import handle_panel_errors, is_partial_request
@@ -94,6 +94,7 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
         "bar": build_usage_bar(space),
         "operations": cluster.operations[:_RECENT_OPERATIONS],
         **snapshots.card_context(cluster.name, limit=1),
+        **checkup.card_context(cluster),
     }
 
 

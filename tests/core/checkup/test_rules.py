@@ -1,0 +1,265 @@
+"""The check-up's rules, their thresholds and what they cannot decide."""
+
+from dataclasses import replace
+
+import pytest
+
+from clusters.core.checkup.evidence import (
+    Certificate,
+    Evidence,
+    parse_flags,
+    update_history,
+)
+from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
+from clusters.core.checkup.results import DAY, ItemCode, Severity
+from clusters.core.checkup.rules import RULES, run_checkup
+
+NOW = 1_800_000_000
+MIB = 1024**2
+LOCAL = "http://127.0.0.1:2379"
+EVIDENCE = Evidence(
+    history=update_history(None, 1, 5, NOW),
+    quota=2048 * MIB,
+    has_authentication=False,
+    requires_certificate=True,
+)
+
+
+def members(*versions, size=MIB, in_use=MIB):
+    return tuple(
+        MemberFacts(name=f"m{n}", version=one, db_size=size, db_size_in_use=in_use)
+        for n, one in enumerate(versions or ["3.6.17"] * 3)
+    )
+
+
+def checkup(evidence=None, **given):
+    """Run the check-up on a sound managed cluster with these differences."""
+    sound = ClusterFacts(
+        name="shop",
+        now=NOW,
+        created_at=NOW - 30 * DAY,
+        size=3,
+        version="3.6.17",
+        members=members(),
+        client_urls=(LOCAL,),
+        backups=BackupFacts(destinations=1, newest_verified=NOW - DAY),
+        evidence=replace(EVIDENCE, **evidence or {}),
+    )
+    return run_checkup(replace(sound, **given))
+
+
+def severities(result):
+    return {code.value: item.severity.value for code, item in result.items.items()}
+
+
+def certificate(days, fingerprint="a"):
+    return Certificate(name="m0", fingerprint=fingerprint, expires_at=NOW + days * DAY)
+
+
+def history(*readings):
+    """Return the history of (days ago, oldest revision, revision) readings."""
+    found = None
+    for days, oldest, revision in readings:
+        found = update_history(found, oldest, revision, NOW - days * DAY)
+    return found
+
+
+def test_a_sound_cluster_passes_every_rule():
+    assert checkup() == ({}, {}, tuple(ItemCode))
+    assert set(RULES) == set(ItemCode)
+
+
+def test_a_new_loopback_cluster_gets_one_suggestion():
+    result = checkup(created_at=NOW, backups=BackupFacts())
+    assert severities(result) == {"no_offsite_backup": "info"}
+
+
+@pytest.mark.parametrize(
+    ("version", "data_loss", "unsupported"),
+    [
+        ("3.3.25", None, "warning"),
+        ("3.4.23", "warning", "warning"),
+        ("3.4.45", None, "warning"),
+        ("3.5.1", "critical", "warning"),
+        ("3.5.22", "warning", "warning"),
+        ("3.5.23", None, "warning"),
+        ("3.6.0-rc.1", "warning", "warning"),
+        ("3.6.14", None, None),
+    ],
+)
+def test_releases(version, data_loss, unsupported):
+    found = severities(checkup(members=members(version)))
+    assert found.get("release_data_loss") == data_loss
+    assert found.get("release_unsupported") == unsupported
+
+
+@pytest.mark.parametrize(
+    ("version", "target"),
+    [("3.2.26", "3.3"), ("3.3.25", "3.4.45"), ("3.5.1", "3.5.36")],
+)
+def test_the_proposed_upgrade_skips_no_minor_version(version, target):
+    result = checkup(members=members(version), is_managed=False)
+    assert f"to {target}," in str(result.items["release_unsupported"].fix.text)
+
+
+@pytest.mark.parametrize("version", ["3.3.25", "3.9.0"])
+def test_a_release_without_advisories_is_not_passed(version):
+    result = checkup(members=members(version))
+    assert "release_data_loss" in result.unchecked
+    assert "release_unsupported" not in result.passed
+
+
+def test_mixed_versions_name_the_members_except_during_a_change():
+    mixed = members("3.6.17", "3.7.4", "")
+    result = checkup(members=mixed)
+    assert [str(line) for line in result.items["mixed_versions"].evidence] == [
+        "etcd 3.6.17: m0.",
+        "etcd 3.7.4: m1.",
+    ]
+    assert "m2" in str(result.unchecked["mixed_versions"])
+    assert not checkup(members=mixed, size=4, is_changing=True).items
+
+
+@pytest.mark.parametrize(
+    ("size", "severity"), [(1, None), (2, "warning"), (4, "info"), (9, None)]
+)
+def test_even_size(size, severity):
+    assert severities(checkup(size=size)).get("even_size") == severity
+
+
+@pytest.mark.parametrize(
+    ("readings", "outcome"),
+    [
+        ([], "unchecked"),
+        ([(0, 1, 1000)], "passed"),
+        ([(0, 1, 1001)], "info"),
+        ([(0, 1, 200_000)], "warning"),
+        ([(0, 5000, 9000)], "unchecked"),
+        ([(0.01, 5000, 9000), (0, 7000, 11_000)], "passed"),
+        ([(2, 5000, 9000), (0, 5000, 9010)], "passed"),
+        ([(3, 1, 9000), (2, 5000, 9000), (0, 5000, 20_000)], "info"),
+        ([(3, 5000, 90_000), (0, 5000, 9000)], "unchecked"),
+    ],
+)
+def test_compaction_is_judged_by_the_compact_revision(readings, outcome):
+    result = checkup({"history": history(*readings)})
+    other = "unchecked" if "no_compaction" in result.unchecked else "passed"
+    assert severities(result).get("no_compaction", other) == outcome
+
+
+@pytest.mark.parametrize(("retention", "is_on"), [("8", True), ("0", False)])
+def test_auto_compaction_counts_before_its_first_run(retention, is_on):
+    flags = {"auto-compaction-retention": retention}
+    result = checkup({"history": history((0, 1, 5000)), "flags": flags})
+    assert ("no_compaction" in result.passed) == is_on
+
+
+def test_only_harmless_flags_are_kept():
+    arguments = (
+        "etcd --discovery-password=x -quota-backend-bytes 8 --listen-peer-urls=a"
+    )
+    assert parse_flags(arguments.split()) == {
+        "quota-backend-bytes": "8",
+        "listen-peer-urls": "a",
+    }
+
+
+@pytest.mark.parametrize(
+    ("size", "in_use", "expected"),
+    [
+        (90, 1, {}),
+        (400, 201, {}),
+        (400, 200, {"fragmentation": "warning"}),
+        (1433, 1433, {}),
+        (1434, 1434, {"quota": "warning"}),
+        (2000, 2000, {"quota": "critical"}),
+    ],
+)
+def test_space(size, in_use, expected):
+    result = checkup(members=members(size=size * MIB, in_use=in_use * MIB))
+    assert severities(result) == expected
+
+
+def test_unreported_sizes_and_quotas_are_not_passed():
+    result = checkup({"quota": None}, members=members(size=900 * MIB, in_use=0))
+    assert (result.items, set(result.unchecked)) == ({}, {"fragmentation", "quota"})
+    assert "quota" in checkup({"quota": -1}, members=members(size=9000 * MIB)).passed
+
+
+@pytest.mark.parametrize(
+    ("field", "code", "notice"),
+    [
+        ("server_certificates", "server_certificate_expiring", 30),
+        ("client_certificates", "client_certificate_expiring", 30),
+        ("authorities", "ca_expiring", 90),
+    ],
+)
+def test_certificates(field, code, notice):
+    found = [
+        severities(checkup({field: (certificate(days),)})).get(code)
+        for days in (notice, notice - 1, 6, -1)
+    ]
+    assert found == [None, "warning", "critical", "critical"]
+
+
+def test_unread_certificates_are_not_passed():
+    result = checkup(is_managed=False, endpoints=("https://10.0.0.1:2379",))
+    assert {"server_certificate_expiring", "ca_expiring"} <= set(result.unchecked)
+
+
+def test_a_dismissal_ends_with_another_certificate_or_a_higher_severity():
+    def item(*arguments):
+        return checkup({"authorities": (certificate(*arguments),)}).items["ca_expiring"]
+
+    dismissal = item(60).fingerprint, Severity.WARNING
+    assert item(20).is_covered_by(*dismissal)
+    assert not item(60, "b").is_covered_by(*dismissal)
+    assert not item(3).is_covered_by(*dismissal)
+
+
+@pytest.mark.parametrize(
+    ("url", "evidence", "codes"),
+    [
+        ("http://10.0.0.1:2379", {}, {"no_tls", "no_authentication"}),
+        ("http://0.0.0.0:2379", {"has_authentication": True}, {"no_tls"}),
+        ("https://etcd1:2379", {}, set()),
+        ("https://etcd1:2379", {"requires_certificate": False}, {"no_authentication"}),
+        ("http://[::1]:2379", {}, set()),
+        (
+            LOCAL,
+            {"flags": {"listen-client-urls": "http://0.0.0.0:2379"}},
+            {"no_tls", "no_authentication"},
+        ),
+    ],
+)
+def test_exposure_is_judged_by_more_than_a_loopback_endpoint(url, evidence, codes):
+    result = checkup(evidence, is_managed=False, endpoints=(LOCAL,), client_urls=(url,))
+    assert set(result.items) == codes
+
+
+def test_loopback_urls_prove_nothing_without_the_listen_addresses():
+    assert set(checkup(is_managed=False).unchecked) == {"no_tls", "no_authentication"}
+    flags = {"listen-client-urls": LOCAL}
+    assert not checkup({"flags": flags}, is_managed=False).unchecked
+
+
+def test_plain_peer_urls_count():
+    result = checkup(peer_urls=("http://10.0.0.1:2380",))
+    assert "replicate" in str(result.items["no_tls"].evidence[0])
+
+
+@pytest.mark.parametrize(
+    ("backups", "action"),
+    [
+        (BackupFacts(), "add_destination"),
+        (BackupFacts(destinations=1), "snapshot_cluster"),
+        (BackupFacts(destinations=1, newest_copied=NOW), "verify_snapshot"),
+        (
+            BackupFacts(destinations=1, newest_verified=NOW - 8 * DAY),
+            "snapshot_cluster",
+        ),
+    ],
+)
+def test_the_backup_item_names_the_missing_step(backups, action):
+    item = checkup(backups=backups, is_managed=False).items["no_offsite_backup"]
+    assert (item.severity, item.fix.action) == ("warning", action)

@@ -1,0 +1,130 @@
+"""The check-up on the Overview, in REST and on the command line."""
+
+import io
+import json
+
+import pytest
+from django.core.management import call_command
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
+from django.urls import resolve
+from rest_framework.test import APIClient
+
+from clusters.models import CheckupDismissal, Cluster, Observation, Place, Snapshot
+from clusters.queries.checkup.report import checkup_report
+from tests import builders
+
+API = "/api/v1/clusters/shop/"
+PAGE = "/clusters/shop/"
+OLD = "etcd 3.4 has received no fixes"
+
+
+@pytest.fixture
+def cluster(docker):
+    row = builders.cluster_row(
+        "shop", members=2, version="3.4.45", bind_address="10.0.0.5"
+    )
+    return builders.record_observations(row)
+
+
+@pytest.fixture
+def api(ann):
+    rest = APIClient()
+    rest.force_authenticate(ann)
+    return rest
+
+
+def items(response):
+    assert response.status_code == 200, response.json()
+    return {item["code"]: item for item in response.json()["items"]}
+
+
+def run(*arguments):
+    output = io.StringIO()
+    call_command(*arguments, stdout=output)
+    return output.getvalue()
+
+
+def test_rest_lists_items_with_their_fixes_and_what_was_not_checked(cluster, api):
+    response = api.get(f"{API}checkup/")
+    found = items(response)
+    assert set(found) == {
+        *("release_unsupported", "even_size", "no_tls", "no_offsite_backup")
+    }
+    assert found["even_size"]["commands"] == ["etcdpanel resize-cluster shop 3"]
+    assert all(resolve(item["link"]) for item in found.values())
+    unchecked = {rule["code"] for rule in response.json()["unchecked"]}
+    assert unchecked == {"no_compaction", "no_authentication"}
+    assert api.get(API).json()["warnings"] == []
+
+
+def test_a_dismissed_item_returns_with_another_version(cluster, api):
+    path = f"{API}checkup/release_unsupported/"
+    item = items(api.post(f"{path}dismiss/"))["release_unsupported"]
+    assert (item["is_dismissed"], item["dismissed_by"]) == (True, "ann")
+    assert items(api.post(f"{path}dismiss/"))["release_unsupported"] == item
+    assert not items(api.post(f"{path}restore/"))["release_unsupported"]["is_dismissed"]
+
+    api.post(f"{path}dismiss/")
+    Cluster.objects.update(version="3.5.30")
+    builders.record_observations(Cluster.objects.get())
+    assert not checkup_report("shop").item("release_unsupported").is_dismissed
+    stale = api.post(f"{path}dismiss/", {"fingerprint": item["fingerprint"]}, "json")
+    assert (stale.status_code, stale.json()["code"]) == (409, "stale_form")
+
+
+@pytest.mark.parametrize("path", ["quota/dismiss/", "x/dismiss/", "x/restore/"])
+def test_an_item_that_is_not_listed_is_refused(cluster, api, path):
+    response = api.post(f"{API}checkup/{path}")
+    assert response.status_code == 404
+    assert response.json()["code"] == "no_such_checkup_item"
+    assert not CheckupDismissal.objects.exists()
+
+
+def test_dismissing_on_the_overview_also_hides_the_advisory(cluster, client, ann, api):
+    client.force_login(ann)
+    page = client.get(PAGE).content.decode()
+    assert (page.count(OLD), page.count("(also reported above)")) == (2, 1)
+    path = f"{PAGE}checkup/release_unsupported/"
+    page = client.post(f"{path}dismiss/", follow=True).content.decode()
+    assert (page.count(OLD), page.count("Dismissed by ann")) == (1, 1)
+    assert api.get(API).json()["marks"]
+    assert client.post(f"{path}restore/", follow=True).content.decode().count(OLD) == 2
+
+
+def test_commands_show_dismiss_and_restore(cluster):
+    assert "etcdpanel enable-tls shop" in run("show_checkup", "shop")
+    for item in json.loads(run("show_checkup", "shop", "--json"))["items"]:
+        run("dismiss_checkup", "shop", item["code"])
+    assert run("show_checkup", "shop", "--check").count("Dismissed by") == 4
+    run("dismiss_checkup", "shop", "no_tls", "--restore")
+    with pytest.raises(SystemExit, match="5"):
+        run("show_checkup", "shop", "--check")
+
+
+def test_only_a_verified_snapshot_on_another_disk_counts(cluster):
+    def has_passed():
+        return "no_offsite_backup" in {r.code for r in checkup_report("shop").passed}
+
+    place = Place.objects.create(name="nas", where={"address": "/nas"})
+    builders.snapshot_row("shop", hours=2)
+    place.copies.create(snapshot=builders.snapshot_row("shop", is_proven=False))
+    assert not has_passed()
+    place.copies.create(snapshot=Snapshot.objects.exclude(proven_at=None).get())
+    assert has_passed()
+    Place.objects.update(on_panel_disk=True)
+    assert not has_passed()
+
+
+def test_the_query_count_is_constant(cluster):
+    def count(name):
+        with CaptureQueriesContext(connection) as queries:
+            checkup_report(name)
+        return len(queries)
+
+    large = builders.cluster_row("large", members=7, first_port=21_000)
+    builders.record_observations(large)
+    for hours in range(1, 5):
+        builders.snapshot_row("large", hours=hours)
+    assert Observation.objects.filter(member__cluster=large).count() == 7
+    assert count("large") == count("shop") <= 8
