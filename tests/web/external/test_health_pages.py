@@ -1,0 +1,53 @@
+"""The list and the tabs show what the panel knows of an external cluster, no more."""
+
+from dataclasses import replace
+
+import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
+
+from clusters import queries
+from tests.engine.external.surveys import NAMES, answers_of, check_with
+
+
+@pytest.mark.parametrize("tab", ["", "members/", "activity/"])
+def test_every_tab_marks_the_cluster_and_keeps_names_as_text(visitor, tab):
+    check_with("k8s", answers_of([*NAMES, "h", "i"]))
+    page = visitor.get(f"/clusters/k8s/{tab}")
+    assert "External" in page.root.id("cluster-heading").text
+    assert "<b>a/b" not in page.html
+    assert " put " not in page.root.id("connect").text
+
+
+def test_unknown_figures_are_not_shown_as_known(visitor):
+    check_with("k8s", answers_of())
+    overview = visitor.get("/clusters/k8s/").root
+    assert "6 not checked" in overview.id("quorum").text
+    assert "Fault tolerance –" in overview.id("quorum").text
+    assert "quota unknown" in overview.id("database").text
+    members = visitor.get("/clusters/k8s/members/").root.id("members").text
+    assert members.count("not reachable from here") == 6
+    assert "Add a member" not in members
+
+
+def test_a_full_database_offers_commands_for_the_stored_user(visitor):
+    (answer,) = answers_of()
+    full = replace(answer, report=replace(answer.report, alarms=("NOSPACE",)))
+    check_with("k8s", [full], user="backup", password="planted")
+    page = visitor.get("/clusters/k8s/")
+    assert "--user=backup compact 7" in page.root.id("banner").text
+    assert "planted" not in page.html
+
+
+def test_the_list_needs_no_query_per_external_cluster(visitor):
+    def add_and_count(*names):
+        for name in names:
+            check_with(name, answers_of(NAMES[:3], serving=3))
+            check_with(name, answers_of(NAMES[:3], serving=2, silent=1))
+        with CaptureQueriesContext(connection) as captured:
+            assert visitor.get("/").text.count("connection refused") >= len(names)
+            queries.cluster_list()
+        return len(captured)
+
+    add_and_count("first")  # fills the caches
+    assert add_and_count("second") == add_and_count("third", "fourth")
