@@ -37,7 +37,7 @@ class Command(OperationStartCommand):
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        rule = _("A missing flag is read from its variable, such as ETCDCTL_ENDPOINTS.")
+        rule = _("etcdctl's environment variables fill in for missing flags.")
         parser.description = f"{parser.description}\n{rule}"
         add_connection_arguments(parser)
         super().add_arguments(parser)
