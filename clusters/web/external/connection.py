@@ -74,7 +74,7 @@ def change(request: HttpRequest, name: str) -> HttpResponse:
             generation=generation,
         )
         return ConnectionPage(request, draft, stored).render_form()
-    page = ConnectionPage(request, read_draft(request), stored)
+    page = ConnectionPage(request, read_draft(request, stored.user), stored)
     page.draft.name = name
     # After a conflict has been shown, the next attempt goes through.
     shown, page.draft.generation = page.draft.generation, generation

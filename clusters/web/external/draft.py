@@ -55,8 +55,11 @@ class Draft:
 
 
 @sensitive_variables()
-def read_draft(request: HttpRequest) -> Draft:
-    """Return the submitted values on top of the credentials from earlier steps."""
+def read_draft(request: HttpRequest, stored_user: str = "") -> Draft:
+    """Return the submitted values on top of the credentials from earlier steps.
+
+    The user field takes NAME:PASSWORD, unless it is a name whose password is known.
+    """
     sent = request.POST
     added = sent.getlist("add_endpoint") if sent.get("intent") != "edit" else []
     endpoints = " ".join([sent.get("endpoints", ""), *added])[:_MAX_TEXT_LENGTH]
@@ -75,7 +78,7 @@ def read_draft(request: HttpRequest) -> Draft:
         _read_pem(request, name, draft)
     password = sent.get("password", "")[:_MAX_TEXT_LENGTH]
     draft.user = text_param(sent, "user", _MAX_TEXT_LENGTH)
-    if not draft.credentials.get("password"):
+    if not draft.credentials.get("password") and draft.user != stored_user:
         draft.user, password = split_login(draft.user, password)
     if password:
         draft.credentials["password"] = password
