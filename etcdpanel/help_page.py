@@ -49,7 +49,7 @@ SUBJECTS = {
     _("Members"): {"member", "members", "leader", "resize", "spread"},
     _("Maintenance"): {
         *("options", "upgrade", "downgrade", "restart"),
-        *("space", "compact", "defragment", "alarms"),
+        *("space", "compact", "defragment", "alarms", "maintenance"),
     },
     _("Clusters"): {"cluster", "clusters", "credentials", "connection"},
 }

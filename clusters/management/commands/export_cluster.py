@@ -20,6 +20,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Export a cluster so that it runs without the panel.")
     examples = ("shop > compose.yml", "shop --format systemd --to units")
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -26,6 +26,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Issue a client certificate and write its files.")
     examples = ("shop app", "shop patroni --for-gateway --to certs")
+    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -5,6 +5,11 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from clusters.core.errors import Problem
+from clusters.core.external.maintenance import (
+    build_maintenance_request,
+    known_fault_tolerance,
+    maintenance_problems,
+)
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.lost_data import is_lost
 from clusters.core.health.status import MemberStatus
@@ -24,6 +29,7 @@ from clusters.core.members.validation import (
     get_rollout_order,
     quorum_problems,
 )
+from clusters.core.observed import ObservedCluster
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.plan import Plan, format_plan
 from clusters.core.plan.endpoints import EndpointChange
@@ -32,6 +38,7 @@ from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, SafetySnapshot
 from clusters.core.tls.stages import Stage
 from clusters.models import Cluster, Observation
+from clusters.models.external_rules import require_permitted
 from clusters.models.operation import OperationKind
 from clusters.queries.cluster_rows import (
     AdvisoryView,
@@ -39,6 +46,7 @@ from clusters.queries.cluster_rows import (
     observed_facts,
     release_advisories,
 )
+from clusters.queries.external.maintenance import observed_external_members
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
 from clusters.queries.members.confirmation import (
@@ -139,6 +147,9 @@ def member_change(
     `candidates` stand in for the stored hosts when several plans share them.
     """
     cluster = find_cluster(name)
+    if not cluster.is_managed:
+        require_permitted(name, change_request.kind)
+        return _external_change(cluster, change_request)
     spec, observed_members = cluster.to_spec(), _observed_members(cluster)
     if change_request.member:
         change_request = replace(
@@ -213,6 +224,44 @@ def member_change(
     if change_request.kind in TLS_KINDS and is_planned:
         return replace(change, **stage_fields(context))
     return change
+
+
+def _external_change(cluster: Cluster, change_request: ChangeRequest) -> MemberChange:
+    """Preview maintenance of an external cluster, whose members stay the same."""
+    spec, kind = cluster.to_spec(), str(change_request.kind)
+    facts, observed = observed_facts(cluster), observed_external_members(cluster, spec)
+    member = change_request.member and resolve_member_name(spec, change_request.member)
+    request = build_maintenance_request(kind, spec, observed, member)
+    problems = tuple(
+        maintenance_problems(
+            kind, spec, observed, request, has_kubernetes=bool(facts.get("kubernetes"))
+        )
+    )
+    steps: Plan = ()
+    if all(problem.can_accept for problem in problems):
+        rules = OPERATIONS[kind]
+        steps = rules.planner(
+            rules.target(spec, request), ObservedCluster(installation="")
+        )
+    tolerance = known_fault_tolerance(spec, observed)
+    result = {"members": sorted(request["members"])}
+    return MemberChange(
+        cluster=cluster.name,
+        kind=kind,
+        member=member,
+        generation=cluster.generation,
+        size=spec.size,
+        joining=(),
+        leaving=(),
+        hosts=(),
+        ledger=tolerance,
+        seconds=estimate_seconds(steps, facts.get("db_size") or 0),
+        problems=problems,
+        steps=tuple(map(planned_step, steps)),
+        text=format_plan(steps),
+        request=request,
+        fingerprint=plan_fingerprint(cluster, tolerance, result),
+    )
 
 
 def _release_fields(context: ChangeContext) -> dict[str, Any]:

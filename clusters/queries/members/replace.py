@@ -37,6 +37,7 @@ from clusters.core.request import HostCandidate
 from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Member, Observation
+from clusters.models.external_rules import require_managed
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.confirmation import SettingChange, plan_fingerprint
 from clusters.queries.members.lookup import resolve_member_name
@@ -90,6 +91,7 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
 
     Without `host`, the member stays on its host unless that is unusable or drained.
     """
+    require_managed(name)
     if cluster := Cluster.objects.filter(name=name).first():
         member = resolve_member_name(cluster.to_spec(), member)
     row = (
