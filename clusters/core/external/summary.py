@@ -107,15 +107,23 @@ def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> Health
 
 
 def build_external_brief(
-    summary: HealthSummary, issues: Sequence[HealthIssue]
+    summary: HealthSummary, found: Findings, issues: Sequence[HealthIssue]
 ) -> HealthBrief:
     """Return the cause and next step for the cluster list."""
     if summary.code in {issue.code for issue in issues if issue.is_threat}:
         return build_health_brief(summary, (), issues, restarts=False)
     if summary.state == ClusterState.HEALTHY:
         return HealthBrief()
-    has_member_down = summary.state == ClusterState.DEGRADED and not summary.code
-    return HealthBrief(summary.why if has_member_down else summary.what, say("Details"))
+    cause = summary.what
+    if summary.state == ClusterState.DEGRADED and summary.code in {
+        "",
+        IssueCode.AUTH_ON,
+    }:
+        names = ", ".join(member.name for member in found.failing)
+        cause = say("Not seen serving: {names}", names=names)
+    elif found.found_id:
+        cause = say("The members report a different cluster ID")
+    return HealthBrief(cause, say("Details"))
 
 
 def _summarize_without_reports(found: Findings) -> HealthSummary:

@@ -95,7 +95,7 @@ def _evaluate(
     summary = summarize_external(found, issues)
     space = get_space_usage(spec, {k: r for k, r in found.reports.items() if r.version})
     facts = summary.as_json() | {
-        "brief": build_external_brief(summary, issues).as_json(),
+        "brief": build_external_brief(summary, found, issues).as_json(),
         "serving": found.serving,
         "unchecked": sum(member.is_unchecked for member in found.voters),
         "db_size": max((report.db_size for report in serving), default=0) or None,

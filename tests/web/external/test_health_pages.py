@@ -45,7 +45,7 @@ def test_the_list_needs_no_query_per_external_cluster(visitor):
             check_with(name, answers_of(NAMES[:3], serving=3))
             check_with(name, answers_of(NAMES[:3], serving=2, silent=1))
         with CaptureQueriesContext(connection) as captured:
-            assert visitor.get("/").text.count("connection refused") >= len(names)
+            assert visitor.get("/").text.count("Not seen serving") >= len(names)
             queries.cluster_list()
         return len(captured)
 
