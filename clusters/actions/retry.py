@@ -88,7 +88,7 @@ def _resubmit(
 ) -> Operation:
     _require_not_superseded(old)
     cluster = old.cluster
-    if cluster is None:
+    if cluster is None or "spec" in old.request:  # its host is chosen again
         return _retry_without_cluster(actor, kind, old)
     if kind == OperationKind.REPLACE:
         accept, host = old.request["accept"], old.request.get("host", "")

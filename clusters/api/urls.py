@@ -24,6 +24,7 @@ from clusters.api.views import (
     maintenance,
     members,
     operations,
+    restore_commands,
     snapshot_upload,
     snapshots,
     stores,
@@ -120,6 +121,11 @@ _ROUTES = [
         "snapshots/<uuid:snapshot_id>/restore/",
         snapshots.Restore.as_view(),
         name="restore_snapshot",
+    ),
+    path(
+        "snapshots/<uuid:snapshot_id>/restore-commands/",
+        restore_commands.RestoreCommands.as_view(),
+        name="restore_commands",
     ),
     path(
         "snapshots/<uuid:snapshot_id>/fetch/",

@@ -10,6 +10,7 @@ from clusters.web.backups import (
     destinations,
     recovery,
     restore,
+    restore_commands,
     schedules,
     snapshots,
     upload,
@@ -158,6 +159,11 @@ urlpatterns = [
         "snapshots/<uuid:snapshot_id>/restore/",
         restore.restore,
         name="snapshot_restore",
+    ),
+    path(
+        "snapshots/<uuid:snapshot_id>/restore-commands/",
+        restore_commands.show,
+        name="snapshot_restore_commands",
     ),
     path(
         "snapshots/<uuid:snapshot_id>/fetch/", destinations.fetch, name="snapshot_fetch"

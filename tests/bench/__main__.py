@@ -13,6 +13,7 @@ from etcdpanel.up.console import print_error, say
 from tests.bench import machine
 from tests.bench.figures import (
     backups,
+    connect,
     discovery,
     docker,
     health,
@@ -48,6 +49,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "upgrade": rolling.upgrade,
     "tls": tls.measure,
     "backups": backups.measure,
+    "connect": connect.measure,
     "majority": backups.measure_recovery,
     "machines-ssh": machines.measure_ssh,
     "machines-ansible": machines.measure_ansible,

@@ -125,6 +125,7 @@ def test_command_list_is_complete():
         "show_checkup",
         "show_cluster",
         "show_host",
+        "show_restore_commands",
         "show_ssh_key",
         "snapshot_cluster",
         "spread_cluster",

@@ -158,6 +158,7 @@ MATRIX = {
     "snapshots/<uuid:snapshot_id>/delete/": FORM,
     "snapshots/<uuid:snapshot_id>/verify/": POST,
     "snapshots/<uuid:snapshot_id>/restore/": FORM,
+    "snapshots/<uuid:snapshot_id>/restore-commands/": READ,
     "snapshots/<uuid:snapshot_id>/fetch/": POST,
     "destinations/": READ,
     "destinations/new/": FORM,
@@ -292,6 +293,7 @@ MATRIX = {
     "api/v1/snapshots/<uuid:snapshot_id>/file/": {"get": OPERATOR},
     "api/v1/snapshots/<uuid:snapshot_id>/prove/": POST,
     "api/v1/snapshots/<uuid:snapshot_id>/restore/": POST,
+    "api/v1/snapshots/<uuid:snapshot_id>/restore-commands/": READ,
     "api/v1/snapshots/<uuid:snapshot_id>/fetch/": POST,
     "api/v1/places/": {
         "get": VIEWER,

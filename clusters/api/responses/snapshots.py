@@ -23,6 +23,7 @@ class SnapshotAnswer(Answer):
     uploaded = BooleanField(
         help_text="The snapshot was uploaded and belongs to no cluster."
     )
+    is_external = BooleanField(help_text="The snapshot is of an external cluster.")
     taken_at = DateTimeField(help_text="For an uploaded snapshot: the upload time.")
     revision = IntegerField()
     keys = IntegerField()

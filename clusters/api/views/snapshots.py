@@ -38,13 +38,13 @@ from clusters.api.views.changes import (
     ACCEPTED,
     IDEMPOTENCY_KEY,
     ClusterApiView,
-    ManagedClusterApiView,
     accepted_response,
     idempotency_key,
 )
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
 from clusters.core.backups.restore_settings import new_cluster_only
 from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.queries.backups.external import refuse_external_restore
 from clusters.queries.backups.restore_preview import preview_restore
 
 _CHUNK_BYTES = 1 << 18
@@ -230,7 +230,7 @@ class Restore(ApiView):
         )
 
 
-class UndoRestore(ManagedClusterApiView):
+class UndoRestore(ClusterApiView):
     """Return a cluster to its pre-restore data."""
 
     @extend_schema(
@@ -241,6 +241,7 @@ class UndoRestore(ManagedClusterApiView):
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, name: str) -> Response:
+        refuse_external_restore(name)
         parse_query(request, NoQuery)
         body = UndoBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -250,7 +251,7 @@ class UndoRestore(ManagedClusterApiView):
         )
 
 
-class Recover(ManagedClusterApiView):
+class Recover(ClusterApiView):
     """Recover a cluster that has permanently lost its quorum."""
 
     @extend_schema(
@@ -266,6 +267,7 @@ class Recover(ManagedClusterApiView):
         },
     )
     def post(self, request: Request, name: str) -> Response:
+        refuse_external_restore(name)
         is_dry_run = parse_query(request, DryRunQuery)["dry_run"]
         body = RecoverBody(data=request.data, partial=is_dry_run)
         body.is_valid(raise_exception=True)

@@ -14,7 +14,8 @@ from clusters.engine.steps.authentication import UNANSWERED, no_quorum_auth_erro
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.models import Cluster, ExternalCluster
 
-_DENIED = "permission denied"
+# The second is for a certificate whose common name is no user.
+_DENIALS = ("permission denied", "user name not found")
 
 
 def get_own_reports(
@@ -30,7 +31,7 @@ def explain_no_source(
     """Return why no member can give a snapshot."""
     if any(report.port_holder == PortHolder.ETCD for report in reports.values()):
         return snapshots.another_cluster_error(spec.name)
-    if any(_DENIED in report.error for report in reports.values()):
+    if any(_is_denied(report.error) for report in reports.values()):
         return snapshots.needs_root_error(spec.name)  # some releases deny even Status
     return BackendError(
         say("No member of {name} answers.", name=spec.name),
@@ -47,6 +48,8 @@ def get_access_error(spec: ClusterSpec, report: MemberReport) -> BackendError | 
         return _credentials_error(spec.name)
     if not _get_connection(spec).to_settings().user:
         return snapshots.needs_root_error(spec.name)
+    if report.serves and report.cluster_id:  # the snapshot calls name a missing role
+        return None
     if report.error == NO_LEADER:
         return no_quorum_auth_error()
     text = say(
@@ -66,7 +69,7 @@ def explaining_refusals(spec: ClusterSpec) -> Iterator[None]:
         if error.code == CREDENTIALS_REJECTED:
             raise _credentials_error(spec.name) from error
         lacks_role = error.code in {CREDENTIALS_REQUIRED, "login_too_weak"}
-        if lacks_role or (error.code == "snapshot_refused" and _DENIED in str(error)):
+        if lacks_role or (error.code == "snapshot_refused" and _is_denied(str(error))):
             raise snapshots.needs_root_error(spec.name) from error
         raise
 
@@ -92,6 +95,10 @@ def mark_uncompared(spec: ClusterSpec, manifest: Manifest) -> Manifest:
     undialed = (member.name for member in spec.voters if not member.external_url)
     marked = dict.fromkeys(undialed, DataComparison.NOT_REACHABLE.value)
     return replace(manifest, members={**manifest.members, **marked})
+
+
+def _is_denied(message: str) -> bool:
+    return any(denial in message for denial in _DENIALS)
 
 
 def _get_connection(spec: ClusterSpec) -> ExternalCluster:

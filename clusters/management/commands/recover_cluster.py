@@ -17,6 +17,7 @@ from clusters.management.restore_arguments import add_keep_revision
 from clusters.management.tables import format_table
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress, RecoveryView
+from clusters.queries.backups.external import refuse_external_restore
 from clusters.queries.backups.recovery_preview import SurvivorView
 from clusters.queries.texts import translate
 
@@ -26,7 +27,6 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
     examples = ("shop --dry-run", "shop --wait", "shop --hosts rack2 --wait")
-    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -56,6 +56,7 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
+        refuse_external_restore(args.name)
         actor = Actor(user=None, via=Via.COMMAND)
         hosts = [name for part in args.hosts for name in part.split(",") if name]
         found = queries.preview_recovery(args.name, hosts)

@@ -24,6 +24,7 @@ from clusters.management.restore_arguments import (
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
+from clusters.queries.backups.external import manual_restore_error
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
 from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot
@@ -85,8 +86,10 @@ class Command(OperationStartCommand):
         if args.dry_run:
             raise SpecError([new_cluster_only("dry-run")])
         question = _("Type %s to restore it to this snapshot: ")
-        name = queries.snapshot_row(found).cluster
-        confirm = read_confirmation(self, args, name, question)
+        row = queries.snapshot_row(found)
+        if row.is_external:
+            raise manual_restore_error(row.cluster, row.id)
+        confirm = read_confirmation(self, args, row.cluster, question)
         operation = with_accepted_warnings(
             self,
             args,

@@ -14,6 +14,7 @@ from clusters.management.prompts import read_confirmation, with_accepted_warning
 from clusters.management.restore_arguments import add_keep_revision
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
+from clusters.queries.backups.external import refuse_external_restore
 
 
 class Command(OperationStartCommand):
@@ -21,7 +22,6 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Undo a restore in place.")
     examples = ("shop", "shop --confirm shop --wait")
-    is_managed_only = True
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -39,6 +39,7 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
+        refuse_external_restore(args.name)
         actor = Actor(user=None, via=Via.COMMAND)
         question = _("Type %s to return to the pre-restore data: ")
         confirm = read_confirmation(self, args, args.name, question)

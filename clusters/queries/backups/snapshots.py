@@ -72,6 +72,7 @@ class SnapshotRow:
     manifest: Mapping[str, Any]
     is_there: bool
     uploaded: bool
+    is_external: bool
     is_here: bool
     is_coming: bool
     places: tuple[str, ...]
@@ -276,6 +277,7 @@ def _row(
         manifest=row.manifest,
         is_there=row.cluster_uuid in existing,
         uploaded=manifest.uploaded,
+        is_external=bool(manifest.external),
         is_here=row.is_here,
         is_coming=row.wanted_here and not row.is_here,
         places=tuple(sorted(copy.place.name for copy in row.copies.all())),

@@ -11,6 +11,7 @@ from django.views.decorators.http import require_http_methods, require_POST
 from clusters import actions, queries
 from clusters.actions.submission import authorize
 from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.queries.backups.external import refuse_external_restore
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
     snapshot_cluster,
@@ -20,7 +21,6 @@ from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.backups.undo import undo_problems
 from clusters.queries.texts import translate
 from clusters.web.backups import restore_as_new
-from clusters.web.managed_only import managed_only
 from clusters.web.responses import (
     error_context,
     error_status,
@@ -62,10 +62,10 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
-@managed_only
 def undo(request: HttpRequest, name: str) -> HttpResponse:
     """Show the pre-restore data and return to it after confirmation."""
     authorize(get_actor(request))
+    refuse_external_restore(name)
     context: dict[str, Any] = {}
     status = 200
     if request.method == "POST":
@@ -116,7 +116,7 @@ def _render_form(
 
 
 def _in_place_problems(snapshot: queries.SnapshotRow) -> tuple[Problem, ...]:
-    if not snapshot.is_there:
+    if not snapshot.is_there or snapshot.is_external:
         return ()
     row = get_snapshot(snapshot.id)
     cluster = snapshot_cluster(row)

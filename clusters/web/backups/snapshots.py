@@ -1,5 +1,6 @@
 """Pages to list, take, pin and delete snapshots."""
 
+from functools import partial
 from typing import Any
 from uuid import UUID
 
@@ -20,6 +21,7 @@ from clusters.queries.backups.destinations import (
     clusters_without_key_copy,
     deletion_warnings,
 )
+from clusters.queries.backups.external import backup_warnings
 from clusters.queries.backups.snapshots import verification_failure
 from clusters.queries.texts import translate
 from clusters.web.parameters import text_param
@@ -38,6 +40,7 @@ def card_context(name: str, limit: int = _CARD_LIMIT) -> dict[str, Any]:
         "total": queries.snapshot_total(cluster_uuid=cluster),
         "schedule": queries.snapshot_schedule(name),
         "failed_test": verification_failure(cluster),
+        "backup_warnings": partial(backup_warnings, cluster),  # only if external
         "verified": queries.last_verification(cluster),
         "is_on_one_machine": queries.is_on_one_machine(name),
         "lacks_key_copy": bool(clusters_without_key_copy(name)),

@@ -1,0 +1,319 @@
+"""The steps with which an operator restores an external cluster in place."""
+
+import hashlib
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from shlex import quote
+
+from clusters.core.backups.manifest import Manifest
+from clusters.core.backups.revisions import FIRST_ETCDUTL, FIRST_WITH_BUMP, MARGIN
+from clusters.core.errors import ConflictError
+from clusters.core.etcd import ids
+from clusters.core.etcd.releases import Version
+from clusters.core.external import restore_scripts as scripts
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.restore_targets import (
+    INSTALLERS,
+    NAME_PLACEHOLDER,
+    RestoreTarget,
+)
+from clusters.core.external.snapshots import is_behind_proxy
+from clusters.core.text import Text, say
+
+_FIRST_WITH_V3_DEFAULT = Version(3, 4, 0)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoreSource:
+    """A snapshot, and what is known about its cluster now.
+
+    The file is at `panel_url` + `download_path`; the former may be unknown.
+    """
+
+    snapshot_id: str
+    manifest: Manifest
+    members: Sequence[ExternalMember]
+    version: str
+    cluster_id: str
+    highest_revision: int
+    is_connected: bool
+    panel_url: str
+    download_path: str
+
+
+@dataclass(frozen=True, slots=True)
+class Script:
+    """Shell text for one member, or for the panel's machine if `member` is empty."""
+
+    member: str
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class ManualStep:
+    """One step. It has no scripts if the panel does not know the commands."""
+
+    name: str
+    title: Text
+    description: Text
+    scripts: tuple[Script, ...] = ()
+
+
+class ManualRestore:
+    """Builds the steps for one snapshot; raises ConflictError if it cannot.
+
+    Equal inputs give equal commands, so members can be served by separate requests.
+    Other inputs give another token, which keeps mismatched members from joining.
+    """
+
+    def __init__(self, source: RestoreSource, target: RestoreTarget) -> None:
+        self._source, self._target = source, target
+        self._installer = INSTALLERS[target.installer]
+        self._file = f"etcd-snapshot-{source.snapshot_id[:8]}.db"
+        self._version = Version.parse(source.version) or FIRST_WITH_BUMP
+        self._voters = _name_voters(source.members)
+        if not self._voters and not self._installer.reset_program:
+            raise _members_unknown_error(source.manifest.cluster)
+        self._initial_cluster = ",".join(
+            f"{name}={url}" for name, m in self._voters.items() for url in m.peer_urls
+        )
+        # Rounded, so that further writes do not change the commands.
+        gap = max(source.highest_revision - source.manifest.revision, 0)
+        self._bump = (gap // MARGIN + 2) * MARGIN if self._raises_revision else 0
+        inputs = (source.snapshot_id, source.cluster_id, self._initial_cluster)
+        digest = hashlib.sha256(repr((*inputs, self._bump)).encode()).hexdigest()
+        self._token = f"restore-{digest[:8]}"
+        self._new_id = ids.cluster_id(
+            ids.member_id(member.peer_urls, self._token)
+            for member in self._voters.values()
+        )
+
+    @property
+    def new_cluster_id(self) -> str:
+        """Return the ID after the restore, or "" if the installer chooses it."""
+        return "" if self._installer.reset_program else ids.as_hex(self._new_id)
+
+    @property
+    def _raises_revision(self) -> bool:
+        return self._version >= FIRST_WITH_BUMP or self._installer.is_kubernetes
+
+    def notes(self) -> Iterator[Text]:
+        """Yield what the operator must know before the first step."""
+        yield say(
+            "Everything written after the snapshot is lost. Take a snapshot first if "
+            "the cluster still answers."
+        )
+        if self._installer.reset_program:
+            return
+        yield say(
+            "Run the commands as root on each member's machine, in one directory, and "
+            "finish each step on all members before the next. They stop at the first "
+            "error and delete no data."
+        )
+        if not self._source.is_connected:
+            yield say(
+                "The cluster is not connected, so these are its members at the time of "
+                "the snapshot. Check that they are still the same."
+            )
+        if len(self._voters) < len(self._source.members):
+            yield say(
+                "Learners and members that never started are not restored. Stop them "
+                "too, and add them again afterwards."
+            )
+        if not self._raises_revision:
+            yield say(
+                "The tools of etcd {version} cannot raise the revision. Restart all "
+                "clients afterwards: their watches would miss events without an error.",
+                version=str(self._version),
+            )
+        if self._installer.note:
+            yield self._installer.note
+
+    def steps(self) -> Iterator[ManualStep]:
+        yield self._download()
+        if program := self._installer.reset_program:
+            yield _reset_step(program, self._file)
+            yield from self._accept()
+            return
+        yield self._prepare()
+        yield from self._replace_data()
+        yield from self._accept()
+        yield ManualStep(
+            "undo",
+            say("Only to undo: go back to the old data"),
+            say(
+                "Stop all members, run this on each, and start them again. The "
+                "restored data is kept. Save these commands now: once you have "
+                "accepted the new cluster ID, the panel shows those of another restore."
+            ),
+            self._each(lambda _, data: scripts.undo_script(data, self._token)),
+        )
+
+    def _download(self) -> ManualStep:
+        source = self._source
+        text = scripts.download_script(
+            self._file, source.manifest.sha256, source.panel_url, source.download_path
+        )
+        description = say(
+            "Set ETCDPANEL_TOKEN to an operator's API token. If the machine cannot "
+            "reach the panel, copy the file there first (etcdpanel save-snapshot {id} "
+            "{file}); the commands then only check it.",
+            id=source.snapshot_id[:8],
+            file=self._file,
+        )
+        if not source.panel_url:
+            first = say("Set ETCDPANEL_URL to the panel's address.")
+            description = say("{first} {then}", first=first, then=description)
+        names = self._voters or [self._installer.title]
+        each = tuple(Script(name, text) for name in names)
+        return ManualStep("download", say("Download the snapshot"), description, each)
+
+    def _prepare(self) -> ManualStep:
+        has_own_etcdutl = self._version >= FIRST_ETCDUTL
+        uses_etcdutl = has_own_etcdutl or self._raises_revision
+        program = "etcdutl" if uses_etcdutl else "ETCDCTL_API=3 etcdctl"
+        release = max(self._version, FIRST_WITH_BUMP) if self._bump else self._version
+        bump = [f"--bump-revision={self._bump}", "--mark-compacted"]
+
+        def build(name: str, data_dir: str) -> str:
+            flags = [
+                f"--name={name}",
+                f"--initial-advertise-peer-urls={','.join(self._voters[name].peer_urls)}",
+                f"--initial-cluster={self._initial_cluster}",
+                f"--initial-cluster-token={self._token}",
+                *(bump if self._bump else ()),
+            ]
+            sha256, command = (
+                self._source.manifest.sha256,
+                [program, *map(quote, flags)],
+            )
+            return scripts.prepare_script(
+                self._file, sha256, data_dir, self._token, command
+            )
+
+        description = say(
+            "The members may keep running. This needs {program} of etcd {version} or a "
+            "later patch release, and disk space for a second copy of the data. If a "
+            "member has lost its data, first create an empty directory named member in "
+            "its data directory, owned by etcd's user.",
+            program=program.rpartition(" ")[2],
+            version=str(release),
+        )
+        title = say("Restore it next to the current data")
+        return ManualStep("prepare", title, description, self._each(build))
+
+    def _replace_data(self) -> Iterator[ManualStep]:
+        installer, token = self._installer, self._token
+        yield ManualStep(
+            "stop",
+            say("Stop all members"),
+            say("The cluster is down from here on.")
+            if installer.stop
+            else say("Stop etcd with its service manager or container runtime."),
+            self._each(lambda _, data: scripts.stop_script(installer, data)),
+        )
+        yield ManualStep(
+            "switch",
+            say("Switch to the restored data"),
+            say(
+                "The old data stays in the data directory as {folder}. Delete it when "
+                "you no longer need it.",
+                folder=f"before-{token}",
+            ),
+            self._each(lambda _, data: scripts.switch_script(data, token)),
+        )
+        yield ManualStep(
+            "start",
+            say("Start all members"),
+            say("Start etcd with its usual configuration; nothing in it changes."),
+            self._each(lambda _, _data: scripts.start_script(installer)),
+        )
+        yield ManualStep(
+            "verify",
+            say("Check each member"),
+            say(
+                "If etcdctl needs other certificates or a password, set its ETCDCTL_* "
+                "variables first. Users and passwords are those of the snapshot."
+            ),
+            self._each(lambda name, _: self._verify_script(self._voters[name])),
+        )
+
+    def _verify_script(self, member: ExternalMember) -> str:
+        url = next(filter(str.isprintable, member.client_urls), "127.0.0.1:2379")
+        is_v2 = self._version < _FIRST_WITH_V3_DEFAULT
+        return scripts.verify_script(self._installer, url, self._new_id, v2=is_v2)
+
+    def _accept(self) -> Iterator[ManualStep]:
+        if not self._source.is_connected:
+            return
+        words = ["etcdpanel", "accept-cluster-id", self._source.manifest.cluster]
+        words += ["--cluster-id", self.new_cluster_id] if self.new_cluster_id else []
+        yield ManualStep(
+            "accept",
+            say("Accept the new cluster ID in the panel"),
+            say(
+                "Use this command or the cluster's page. Until then, the panel takes "
+                "no snapshots of the cluster."
+            ),
+            (Script("", " ".join(map(quote, words))),),
+        )
+
+    def _each(self, build: Callable[[str, str], str]) -> tuple[Script, ...]:
+        """Build a script for each member from its name and data directory."""
+        pattern = self._target.data_dir
+        built = (
+            Script(name, build(name, pattern.replace(NAME_PLACEHOLDER, name)))
+            for name in self._voters
+        )
+        return tuple(script for script in built if script.text)
+
+
+def _name_voters(members: Sequence[ExternalMember]) -> dict[str, ExternalMember]:
+    """Return the started voters by name; none if their peer URLs are unknown.
+
+    A name that --initial-cluster or a terminal cannot take is replaced by the ID. The
+    member publishes its real name when it starts.
+    """
+    voters = [member for member in members if member.name and not member.is_learner]
+    texts = [text for member in voters for text in (member.id, *member.peer_urls)]
+    is_usable = all(m.peer_urls for m in voters) and all(map(_fits_flag, texts))
+    if is_behind_proxy(members) or not is_usable:
+        return {}
+    taken = Counter(text for member in voters for text in {member.name, member.id})
+    return {
+        m.name if _fits_flag(m.name) and taken[m.name] == 1 else m.id: m for m in voters
+    }
+
+
+def _fits_flag(text: str) -> bool:
+    return bool(text) and text.isprintable() and not set(text) & set(",=")
+
+
+def _reset_step(program: str, file: str) -> ManualStep:
+    return ManualStep(
+        "reset",
+        say("Restore it with {program}", program=program),
+        say(
+            "{program} manages etcd's members itself, so do not use etcdutl. Stop it "
+            "on all servers, run “{command}” on one, and rejoin the others as its "
+            "documentation describes. You need the server token from the time of the "
+            "snapshot ({path}). The panel does not have it, and the snapshot is "
+            "useless to {program} without it.",
+            program=program,
+            command=f"{program} server --cluster-reset "
+            f"--cluster-reset-restore-path=$PWD/{file} --token=TOKEN",
+            path=f"/var/lib/rancher/{program}/server/token",
+        ),
+    )
+
+
+def _members_unknown_error(name: str) -> ConflictError:
+    return ConflictError(
+        say("The panel does not know the members and peer URLs of {name}.", name=name),
+        code="members_unknown",
+        advice=say(
+            "A gRPC proxy hides them. Give the connection a member's own endpoint, or "
+            "restore the snapshot as a new cluster."
+        ),
+    )

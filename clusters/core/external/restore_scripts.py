@@ -1,0 +1,130 @@
+"""Shell scripts that restore a snapshot on a member of an external cluster.
+
+Each runs in a subshell that stops at the first error, so it can be pasted. None deletes
+data. They work inside the data directory, which may be a mount point.
+"""
+
+from collections.abc import Sequence
+from shlex import quote
+
+from clusters.core.external.restore_targets import Installer
+
+_FAIL = "fail() { printf '%s\\n' \"$1\" >&2; exit 1; }"
+_STOP_SECONDS = 120
+_HEALTH_ATTEMPTS = 30
+_TLS_VARIABLES = ("ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY")
+# etcd locks its database for as long as it runs.
+_REQUIRE_STOPPED = (
+    '[ ! -f "$data/member/snap/db" ] || flock -n "$data/member/snap/db" true ||',
+    '  fail "etcd still uses $data. Stop it, then repeat this step."',
+)
+
+
+def _script(*lines: str) -> str:
+    helpers = [_FAIL] if any("fail " in line for line in lines) else []
+    return "\n".join(["(", "set -eu", *helpers, *lines, ")"])
+
+
+def _check_file(file: str, sha256: str) -> str:
+    return f"printf '%s\\n' {quote(f'{sha256}  {file}')} | sha256sum -c -"
+
+
+def download_script(file: str, sha256: str, panel_url: str, path: str) -> str:
+    """Download the file unless it is there; the token stays out of the arguments."""
+    origin = quote(panel_url) if panel_url else '"${ETCDPANEL_URL:?}"'
+    return _script(
+        "umask 077",
+        f"if [ ! -f {file} ]; then",
+        "  printf 'Authorization: Bearer %s\\n' \"${ETCDPANEL_TOKEN:?}\" |",
+        f"    curl -fgsS -H @- -o {file}.part {origin}{quote(path)}",
+        f"  mv {file}.part {file}",
+        "fi",
+        _check_file(file, sha256),
+    )
+
+
+def prepare_script(
+    file: str, sha256: str, data_dir: str, token: str, command: Sequence[str]
+) -> str:
+    """Restore next to the current data, under a name that marks it as complete last.
+
+    `command` is the restore program and its flags, as shell words.
+    """
+    program, *flags = command
+    return _script(
+        f"data={quote(data_dir)}",
+        f'new="$data/{token}"',
+        '[ -d "$data/member" ] || fail "$data/member is missing. Check the data '
+        'directory."',
+        '[ ! -d "$data/member/snap" ] || [ -d "$data/member/wal" ] ||',
+        '  fail "$data/member has no WAL. These commands do not support --wal-dir."',
+        '[ ! -e "$new" ] || fail "$new exists: this step is done."',
+        _check_file(file, sha256),
+        'work=$(mktemp -d "$new.incomplete.XXXXXX")',
+        f'{program} snapshot restore {file} --data-dir="$work/data" \\',
+        " \\\n".join(f"  {flag}" for flag in flags),
+        'chown -R "$(stat -L -c %u:%g "$data/member")" "$work/data"',
+        'mv -T "$work/data/member" "$new"',
+        'rmdir "$work/data" "$work"',
+    )
+
+
+def stop_script(installer: Installer, data_dir: str) -> str:
+    """Stop the member and wait until it has; empty if the installer is unknown."""
+    if not installer.stop:
+        return ""
+    return _script(
+        f"db={quote(f'{data_dir}/member/snap/db')}",
+        *installer.stop,
+        f'[ ! -f "$db" ] || flock -w {_STOP_SECONDS} "$db" true ||',
+        '  fail "etcd still runs."',
+    )
+
+
+def switch_script(data_dir: str, token: str) -> str:
+    return _swap(data_dir, incoming=token, outgoing=f"before-{token}")
+
+
+def undo_script(data_dir: str, token: str) -> str:
+    return _swap(data_dir, incoming=f"before-{token}", outgoing=f"undone-{token}")
+
+
+def _swap(data_dir: str, *, incoming: str, outgoing: str) -> str:
+    """Rename both directories; a second run finishes one that ended in between."""
+    return _script(
+        f"data={quote(data_dir)}",
+        f'new="$data/{incoming}"',
+        f'old="$data/{outgoing}"',
+        '[ -d "$new" ] || fail "$new is missing: this step is done, or not due yet."',
+        *_REQUIRE_STOPPED,
+        'if [ -e "$data/member" ]; then',
+        '  [ ! -e "$old" ] || fail "$old exists. Move it away, then repeat this step."',
+        '  mv -T "$data/member" "$old"',
+        "fi",
+        'mv -T "$new" "$data/member"',
+    )
+
+
+def start_script(installer: Installer) -> str:
+    return _script(*installer.start) if installer.start else ""
+
+
+def verify_script(installer: Installer, url: str, cluster_id: int, *, v2: bool) -> str:
+    """Wait for a quorum, and check that the member belongs to the restored cluster.
+
+    `v2` means that etcdctl defaults to the v2 API.
+    """
+    files = installer.client_files if url.startswith("https:") else ()
+    return _script(
+        *(["export ETCDCTL_API=3"] if v2 else []),
+        f"export ETCDCTL_ENDPOINTS={quote(url)}",
+        *(f"export {n}={file}" for n, file in zip(_TLS_VARIABLES, files, strict=False)),
+        "tries=0",
+        "until etcdctl endpoint health; do",
+        "  tries=$((tries + 1))",
+        f'  [ "$tries" -lt {_HEALTH_ATTEMPTS} ] || fail "The member is not healthy."',
+        "  sleep 1",
+        "done",
+        f"etcdctl endpoint status -w json | grep -q '\"cluster_id\":{cluster_id},' ||",
+        '  fail "The member does not run on the restored data."',
+    )

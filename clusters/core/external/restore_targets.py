@@ -1,0 +1,124 @@
+"""How installers lay out, stop and start etcd, and the options of a manual restore."""
+
+from dataclasses import dataclass
+from typing import Self
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.text import NOTHING, Text, say
+
+OTHER = "other"
+# Stands for the member's name in a data directory.
+NAME_PLACEHOLDER = "{name}"
+MAX_PATH_LENGTH = 1000
+_MANIFESTS = "/etc/kubernetes/manifests"
+_SET_ASIDE = "/etc/kubernetes/stopped-manifests"
+_SYSTEMD_STOP, _SYSTEMD_START = (
+    ("systemctl stop etcd",),
+    # The unit becomes active only once a quorum of members runs.
+    ("systemctl start --no-block etcd",),
+)
+_RESTART_KUBERNETES = say(
+    "Afterwards, restart kube-controller-manager, kube-scheduler and the kubelets, so "
+    "that they drop cached state."
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Installer:
+    """An installer's defaults. `stop` and `start` are shell lines; empty if unknown.
+
+    `client_files` are the CA, certificate and key for etcdctl, as shell words.
+    `reset_program` is set if the installer restores snapshots itself.
+    """
+
+    title: str
+    data_dir: str = "/var/lib/etcd"
+    stop: tuple[str, ...] = ()
+    start: tuple[str, ...] = ()
+    client_files: tuple[str, ...] = ()
+    is_kubernetes: bool = False
+    reset_program: str = ""
+    note: Text = NOTHING
+
+
+def _in(folder: str, *names: str) -> tuple[str, ...]:
+    return tuple(f"{folder}/{name}" for name in names)
+
+
+INSTALLERS = {
+    OTHER: Installer(title=""),
+    "kubeadm": Installer(
+        title="kubeadm",
+        stop=(
+            f"mkdir -p {_SET_ASIDE}",
+            f"for pod in {_MANIFESTS}/kube-apiserver.yaml {_MANIFESTS}/etcd.yaml; do",
+            f'  [ ! -f "$pod" ] || mv "$pod" {_SET_ASIDE}/',
+            "done",
+        ),
+        start=(f"mv {_SET_ASIDE}/*.yaml {_MANIFESTS}/",),
+        client_files=_in(
+            "/etc/kubernetes/pki/etcd",
+            *("ca.crt", "healthcheck-client.crt", "healthcheck-client.key"),
+        ),
+        is_kubernetes=True,
+        note=_RESTART_KUBERNETES,
+    ),
+    "kubespray": Installer(
+        title="kubespray",
+        stop=_SYSTEMD_STOP,
+        start=_SYSTEMD_START,
+        client_files=_in(
+            "/etc/ssl/etcd/ssl",
+            *("ca.pem", 'admin-"$(hostname)".pem', 'admin-"$(hostname)"-key.pem'),
+        ),
+        is_kubernetes=True,
+        note=say(
+            "{first} {then}",
+            first=say("Stop the Kubernetes API servers while you restore."),
+            then=_RESTART_KUBERNETES,
+        ),
+    ),
+    "autobase": Installer(
+        title="Autobase",
+        stop=_SYSTEMD_STOP,
+        start=_SYSTEMD_START,
+        client_files=_in("/etc/etcd/tls", "ca.crt", "server.crt", "server.key"),
+        note=say(
+            "Pause Patroni while you restore (patronictl pause). Before you resume it, "
+            "check that etcd names the current primary."
+        ),
+    ),
+    "debian": Installer(
+        title="Debian, Ubuntu",
+        data_dir="/var/lib/etcd/default",
+        stop=_SYSTEMD_STOP,
+        start=_SYSTEMD_START,
+    ),
+    "k3s": Installer(title="k3s", data_dir="", reset_program="k3s"),
+    "rke2": Installer(title="RKE2", data_dir="", reset_program="rke2"),
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoreTarget:
+    """Where the members keep their data, and which installer runs them."""
+
+    installer: str
+    data_dir: str
+
+    @classmethod
+    def parse(cls, installer: str, data_dir: str) -> Self:
+        """Fill in the defaults for empty values; raise SpecError for invalid ones."""
+        name = installer.strip().lower() or OTHER
+        if name not in INSTALLERS:
+            text = say("Choose one of: {names}.", names=", ".join(INSTALLERS))
+            raise SpecError([Problem(field="installer", code="invalid", text=text)])
+        if not (path := data_dir.strip()):
+            return cls(installer=name, data_dir=INSTALLERS[name].data_dir)
+        path = path.rstrip("/")
+        if path[:1] != "/" or not path.isprintable() or len(path) > MAX_PATH_LENGTH:
+            text = say(
+                "Give etcd's --data-dir as an absolute path, like /var/lib/etcd."
+            )
+            raise SpecError([Problem(field="data_dir", code="invalid", text=text)])
+        return cls(installer=name, data_dir=path)

@@ -1,0 +1,124 @@
+"""The commands that restore a snapshot in place on an external cluster."""
+
+import uuid
+from dataclasses import dataclass
+
+from django.db.models import Max
+from django.urls import reverse
+
+from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import ConflictError
+from clusters.core.external.restore_commands import ManualRestore, RestoreSource, Script
+from clusters.core.external.restore_targets import RestoreTarget
+from clusters.core.external.snapshots import is_behind_proxy, recorded_members
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.text import say
+from clusters.models import Cluster, Snapshot
+from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoreStepView:
+    """One step of a manual restore."""
+
+    name: str
+    title: str
+    description: str
+    scripts: tuple[Script, ...]
+
+    @property
+    def distinct_scripts(self) -> tuple[Script, ...]:
+        """Return each text once, with the names of all members that run it."""
+        members: dict[str, list[str]] = {}
+        for script in self.scripts:
+            members.setdefault(script.text, []).append(script.member)
+        return tuple(Script(", ".join(names), text) for text, names in members.items())
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RestoreCommandsView:
+    """The steps of a manual restore. `cluster_id` is the ID that results, if known."""
+
+    snapshot: str
+    cluster: str
+    installer: str
+    data_dir: str
+    cluster_id: str
+    notes: tuple[str, ...]
+    steps: tuple[RestoreStepView, ...]
+
+
+def restore_commands(
+    snapshot_id: uuid.UUID | str,
+    *,
+    installer: str = "",
+    data_dir: str = "",
+    panel_url: str = "",
+) -> RestoreCommandsView:
+    """Return the commands; raise SpecError or ConflictError if there are none."""
+    row = get_snapshot(snapshot_id)
+    if not row.manifest.get("external"):
+        raise ConflictError(
+            say("This snapshot is not of an external cluster."),
+            code="snapshot_not_external",
+            advice=say("The panel restores it: use Restore, or restore-cluster."),
+        )
+    target = RestoreTarget.parse(installer, data_dir)
+    restore = ManualRestore(_read_source(row, panel_url), target)
+    notes = list(restore.notes())
+    if not row.is_here:
+        notes.append(
+            say("Fetch the snapshot first: it is stored only at a backup destination.")
+        )
+    return RestoreCommandsView(
+        snapshot=str(row.pk),
+        cluster=row.cluster_name,
+        installer=target.installer,
+        data_dir=target.data_dir,
+        cluster_id=restore.new_cluster_id,
+        notes=tuple(map(translate, notes)),
+        steps=tuple(
+            RestoreStepView(
+                name=step.name,
+                title=translate(step.title),
+                description=translate(step.description),
+                scripts=step.scripts,
+            )
+            for step in restore.steps()
+        ),
+    )
+
+
+def _read_source(row: Snapshot, panel_url: str) -> RestoreSource:
+    """Prefer the cluster's current members to those in the manifest."""
+    manifest = Manifest.from_json(row.manifest)
+    cluster = _find_connected(row, manifest)
+    members = recorded_members(manifest.external)
+    if cluster and not is_behind_proxy(cluster.external.members):
+        members = cluster.external.members
+    same_source = Snapshot.objects.filter(cluster_uuid=row.cluster_uuid)
+    watermark = RevisionWatermark.from_facts(observed_facts(cluster) if cluster else {})
+    newest = same_source.aggregate(revision=Max("revision"))["revision"]
+    return RestoreSource(
+        snapshot_id=str(row.pk),
+        manifest=manifest,
+        members=members,
+        version=cluster.version if cluster else str(manifest.etcd_version),
+        cluster_id=cluster.etcd_id if cluster else str(manifest.cluster_id),
+        highest_revision=max(watermark.revision, newest),
+        is_connected=cluster is not None,
+        panel_url=panel_url.rstrip("/"),
+        download_path=reverse("api:snapshot_file", args=[row.pk]),
+    )
+
+
+def _find_connected(row: Snapshot, manifest: Manifest) -> Cluster | None:
+    """Return the snapshot's cluster, also if it was connected again under its name."""
+    named = Cluster.objects.filter(name=row.cluster_name, external__isnull=False)
+    cluster = named.first()
+    is_same = cluster and (
+        str(cluster.pk) == row.cluster_uuid or cluster.etcd_id == manifest.cluster_id
+    )
+    return cluster if is_same else None

@@ -1,0 +1,104 @@
+"""The steps of a manual restore."""
+
+import subprocess
+from dataclasses import replace
+
+import pytest
+
+from clusters.core.errors import ConflictError, SpecError
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.restore_commands import ManualRestore, RestoreSource
+from clusters.core.external.restore_targets import INSTALLERS, RestoreTarget
+from clusters.core.external.snapshots import describe_source, recorded_members
+from tests.manifests import manifest
+
+
+def member(number, name, **known):
+    urls = {
+        "peer_urls": (f"https://10.0.0.{number}:2380",),
+        "client_urls": (f"https://10.0.0.{number}:2379",),
+    }
+    return ExternalMember(**{"id": f"{number}f", "name": name, **urls, **known})
+
+
+SOURCE = RestoreSource(
+    snapshot_id="1f3a9c2e-0000",
+    manifest=manifest(revision=10, sha256="0" * 64),
+    members=(member(1, "a"), member(2, "it's")),
+    version="3.6.5",
+    cluster_id="1",
+    highest_revision=10,
+    is_connected=True,
+    panel_url="",
+    download_path="/file/",
+)
+
+
+def scripts(installer="", **changes):
+    target = RestoreTarget.parse(installer, "")
+    steps = ManualRestore(replace(SOURCE, **changes), target).steps()
+    return {step.name: {s.member: s.text for s in step.scripts} for step in steps}
+
+
+@pytest.mark.parametrize("installer", INSTALLERS)
+def test_scripts_are_valid_shell_and_remove_no_files(installer):
+    text = "\n".join(t for step in scripts(installer).values() for t in step.values())
+    subprocess.run(["sh", "-n"], input=text, text=True, check=True)
+    assert "rm " not in text
+
+
+def test_further_writes_do_not_change_the_commands():
+    assert scripts(highest_revision=5000) == scripts()
+
+
+def test_revision_rises_above_the_highest_one_served_under_another_token():
+    high, usual = scripts(highest_revision=3 * 10**9), scripts()
+    assert "--bump-revision=4000000000" in high["prepare"]["a"]
+    assert high["switch"] != usual["switch"]
+
+
+@pytest.mark.parametrize(
+    ("version", "installer", "program", "raises"),
+    [
+        ("3.3.25", "debian", "ETCDCTL_API=3 etcdctl", False),
+        ("3.5.9", "autobase", "etcdutl", False),
+        ("3.5.10", "autobase", "etcdutl", True),
+        ("3.4.13", "kubeadm", "etcdutl", True),
+    ],
+)
+def test_tool_and_flags_follow_the_release(version, installer, program, raises):
+    text = scripts(installer, version=version)["prepare"]["a"]
+    assert f"\n{program} snapshot restore" in text
+    assert ("--mark-compacted" in text) == raises
+
+
+def test_only_started_voters_are_restored_and_unusable_names_become_ids():
+    names = ("a,b", "c=d", "\x1b[2J", "twice", "twice", "", "ok")
+    members = [member(number, name) for number, name in enumerate(names, 1)]
+    learner = member(9, "learner", is_learner=True)
+    prepared = scripts(members=(*members, learner))["prepare"]
+    assert list(prepared) == ["1f", "2f", "3f", "4f", "5f", "ok"]
+
+
+def test_k3s_is_left_to_its_own_reset():
+    assert list(scripts("k3s")) == ["download", "reset", "accept"]
+
+
+def test_a_proxy_hides_the_members():
+    with pytest.raises(ConflictError) as raised:
+        scripts(members=(ExternalMember(id="0", name="proxy"),))
+    assert raised.value.code == "members_unknown"
+
+
+@pytest.mark.parametrize(
+    ("installer", "data_dir"), [("helm", ""), ("", "etcd"), ("", "/"), ("", "/a\nb")]
+)
+def test_bad_target_is_refused(installer, data_dir):
+    with pytest.raises(SpecError):
+        RestoreTarget.parse(installer, data_dir)
+
+
+def test_manifest_keeps_members_without_endpoints_and_ignores_invalid_ones():
+    stored = describe_source([member(1, "a", endpoint="https://inner:2379")])
+    assert recorded_members(stored) == (member(1, "a"),)
+    assert recorded_members({"members": [*stored["members"], {"id": 1}]}) == ()

@@ -1,0 +1,112 @@
+"""The generated restore commands, run as they stand against real members."""
+
+import json
+import os
+import subprocess
+from functools import partial
+from urllib.parse import urlencode
+
+import pytest
+from django.core.management import call_command
+
+from clusters import actions
+from clusters.engine.health import full_check
+from clusters.models import Cluster
+from tests import dependencies
+from tests.engine.external import backups
+from tests.engine.external.backups import connect, read_keys
+from tests.external_etcd import running_etcd
+from tests.up.panels import until
+
+take = backups.take
+NAMES = ("it's $(touch pwned)", '-a "b" `c`; \\*', "三!")
+# The test server speaks WSGI, which buffers the download.
+pytestmark = pytest.mark.filterwarnings("ignore:StreamingHttpResponse must consume")
+
+
+def run(steps, name, folder, environment):
+    """Run a step's script for each member, and return the finished processes."""
+    scripts = next(step["scripts"] for step in steps if step["name"] == name)
+    assert {script["member"] for script in scripts} == set(NAMES)
+    shell = partial(subprocess.run, capture_output=True, text=True, check=False)
+    return [
+        shell(["sh"], input=script["text"], cwd=folder, env=environment)
+        for script in scripts
+    ]
+
+
+def succeed(finished):
+    assert [done.stderr for done in finished if done.returncode] == []
+
+
+def fail(finished, message):
+    assert all(done.returncode and message in done.stderr for done in finished)
+
+
+def restart_around(etcd, step):
+    for member in etcd.members:
+        member.kill()
+    succeed(step())
+    for member in etcd.members:
+        member.start()
+
+
+@pytest.mark.guarantee
+@pytest.mark.parametrize("line", ["3.4", "3.6"])
+def test_commands_restore_the_keys_and_can_be_undone(
+    take, live_server, admin_client, admin_user, tmp_path, line
+):
+    work = tmp_path / "work"
+    work.mkdir()
+    environment = {
+        "PATH": f"{dependencies.etcd_dir(line)}{os.pathsep}{os.defpath}",
+        "ETCDPANEL_TOKEN": actions.create_token(admin_user.username, "restore"),
+    }
+    with running_etcd(tmp_path / "etcd", line=line, names=NAMES) as etcd:
+        for member in etcd.members:
+            (tmp_path / f"data of {member.name}").symlink_to(member.folder / "data")
+        for number in range(3):
+            etcd.etcdctl("put", f"key-{number}", f"value-{number}")
+        saved, cluster = read_keys(etcd), connect(etcd.settings)
+        row = take()
+        etcd.etcdctl("del", "key-0")
+        etcd.etcdctl("put", "later", "1")
+        later = read_keys(etcd)
+        query = urlencode({"data_dir": f"{tmp_path}/data of {{name}}"})
+        found = admin_client.get(
+            f"/api/v1/snapshots/{row.pk}/restore-commands/?{query}",
+            headers={"host": live_server.url.removeprefix("http://")},
+        ).json()
+        step = partial(run, found["steps"], folder=work, environment=environment)
+
+        succeed(step("download"))
+        (file,) = work.iterdir()
+        content = file.read_bytes()
+        file.write_bytes(content[:-1])
+        fail(step("prepare"), "did NOT match")
+        file.write_bytes(content)
+        fail(step("switch"), "not due yet")
+        succeed(step("prepare"))
+        fail(step("switch"), "etcd still uses")
+        restart_around(etcd, partial(step, "switch"))
+        succeed(step("verify"))
+        assert read_keys(etcd) == saved
+        header = json.loads(etcd.etcdctl("get", "a", "-w", "json"))["header"]
+        assert (header["revision"] > 10**9) == (line != "3.4")
+
+        def sees_new_id():
+            full_check.observe_cluster(cluster)
+            facts = Cluster.objects.get().observation.facts
+            return facts.get("found_id") == found["cluster_id"]
+
+        until(sees_new_id)
+        accept = next(s for s in found["steps"] if s["name"] == "accept")
+        _, command, *arguments = accept["scripts"][0]["text"].split()
+        call_command(command.replace("-", "_"), *arguments)
+        full_check.observe_cluster(Cluster.objects.get())
+        assert take().manifest["cluster_id"] == found["cluster_id"]
+
+        restart_around(etcd, partial(step, "undo"))
+        etcd.wait_healthy()
+        assert read_keys(etcd) == later
+    assert list(work.iterdir()) == [file]

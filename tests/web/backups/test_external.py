@@ -1,0 +1,83 @@
+"""Snapshots of an external cluster in the pages, REST and on the command line."""
+
+import io
+
+import pytest
+from django.core.management import call_command
+
+from clusters.core.external.members import ExternalMember
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.snapshots import describe_source
+from clusters.core.reconfiguration.options import QUOTA
+from clusters.models import Cluster, ExternalCluster, Snapshot
+from clusters.queries.backups.restore_request import default_request
+from tests.stored_snapshots import store_snapshot
+
+MEMBER = ExternalMember(id="1f", name="<b>a</b>", peer_urls=("http://old:2380",))
+
+
+@pytest.fixture
+def row(db, settings, tmp_path):
+    """Return a snapshot of `prod`, whose member has since got another peer URL."""
+    settings.PANEL_HOME = tmp_path
+    cluster = Cluster.objects.create(
+        name="prod", size=1, version="3.6.5", host_kind="external", etcd_id="1"
+    )
+    listed = [MEMBER.as_json() | {"peer_urls": ["http://new:2380"]}]
+    connection = ExternalCluster(cluster=cluster, listed_members=listed)
+    connection.set_settings(ConnectionSettings(endpoints=("http://127.0.0.1:1",)))
+    connection.save()
+    return store_snapshot(
+        tmp_path,
+        cluster="prod",
+        cluster_uuid=str(cluster.pk),
+        etcd_version="3.6.5",
+        create={"size": 1},
+        external=describe_source([MEMBER]),
+    )
+
+
+def test_restore_page_leads_to_the_commands_for_the_current_members(admin_client, row):
+    path = f"/snapshots/{row.pk}/restore-commands/"
+    page = admin_client.get(f"/snapshots/{row.pk}/restore/").text
+    assert path in page
+    assert 'value="in_place"' not in page
+    page = admin_client.get(path, {"installer": "debian"}).text
+    assert "data=/var/lib/etcd/default" in page
+    assert "&lt;b&gt;a&lt;/b&gt;=http://new:2380" in page
+    assert MEMBER.name not in page
+    refused = admin_client.get(path, {"data_dir": "etcd"})
+    assert refused.status_code >= 400
+    assert "absolute path" in refused.text
+
+
+def test_commands_of_a_disconnected_cluster_come_from_the_manifest(admin_client, row):
+    Cluster.objects.all().delete()
+    assert "disconnected" in admin_client.get("/snapshots/").text
+    out = io.StringIO()
+    call_command("show_restore_commands", "prod", "--installer=kubeadm", stdout=out)
+    assert "=http://old:2380" in out.getvalue()
+    assert "accept-cluster-id" not in out.getvalue()
+
+
+def test_refusals_point_to_the_commands(admin_client, row):
+    body = {"confirm": "prod"}
+    for path, more in (
+        (f"snapshots/{row.pk}/restore", {"in_place": True}),
+        ("clusters/prod/undo-restore", {}),
+        ("clusters/prod/recover", {}),
+    ):
+        answer = admin_client.post(f"/api/v1/{path}/", body | more, "application/json")
+        assert answer.json()["code"] == "cluster_not_managed"
+        assert "show-restore-commands" in answer.json()["advice"]
+
+
+def test_backups_tab_says_that_no_host_can_verify(admin_client, row):
+    page = admin_client.get("/clusters/prod/backups/").text
+    assert "no usable host has or can download etcd 3.6" in page
+    assert "same machine as the members" not in page
+
+
+def test_large_snapshot_gets_a_quota_that_it_fits(row):
+    Snapshot.objects.update(size=5 * 1024**3)
+    assert default_request(row.pk).options == {QUOTA: 8 * 1024**3}
