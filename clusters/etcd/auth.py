@@ -90,6 +90,7 @@ class AuthInterceptor(
         call = continuation(details, request)
         # Without a token, etcd takes a client certificate's common name as the user.
         is_denied = call.code() is grpc.StatusCode.PERMISSION_DENIED
+        is_denied = is_denied or _is_unknown_caller(details.method, call)
         if not (is_denied or is_auth_required(_error_message(call))):
             return call
         self.is_wanted, self.is_open = True, False
@@ -190,6 +191,11 @@ def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendErro
         return Unavailable(text, code="member_down")
     text = say("etcd refused: {why}", why=quote(message))
     return BackendError(text, code="login_failed")
+
+
+def _is_unknown_caller(method: str, call: Any) -> bool:
+    """Return whether a maintenance call found no user for the client certificate."""
+    return "Maintenance/" in method and "user name not found" in _error_message(call)
 
 
 def _with_token(details: Any, token: str, seconds: float | None) -> Any:

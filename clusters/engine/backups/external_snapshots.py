@@ -42,14 +42,14 @@ def explain_no_source(
 
 def get_access_error(spec: ClusterSpec, report: MemberReport) -> BackendError | None:
     """Return why a member denies the panel access, or None if it does not."""
-    if not report.wants_login or report.is_authenticated:
+    # After a denied read, the snapshot calls name the missing role.
+    is_admitted = report.serves and report.cluster_id and not report.is_login_refused
+    if not report.wants_login or report.is_authenticated or is_admitted:
         return None
     if report.is_login_refused:
         return _credentials_error(spec.name)
     if not _get_connection(spec).to_settings().user:
         return snapshots.needs_root_error(spec.name)
-    if report.serves and report.cluster_id:  # the snapshot calls name a missing role
-        return None
     if report.error == NO_LEADER:
         return no_quorum_auth_error()
     text = say(
