@@ -208,6 +208,10 @@ MATRIX = {
     "new/": {"get": OPERATOR, "put": OPERATOR},
     # REST
     "api/v1/clusters/": {"get": VIEWER, "post": Probe(OPERATOR, {"name": "a"})},
+    "api/v1/external-clusters/": {
+        "post": Probe(OPERATOR, {"name": "a", "endpoints": ["127.0.0.1:1"]})
+    },
+    "api/v1/clusters/<str:name>/connection/": {"patch": OPERATOR},
     "api/v1/clusters/import/": {"post": Probe(OPERATOR, IMPORT)},
     "api/v1/clusters/<str:name>/": {
         "get": VIEWER,

@@ -28,7 +28,9 @@ def build_settings(request: ConnectRequest) -> ConnectionSettings:
             return fallback
 
     has_tls = _has_tls(request)
-    endpoints = collect(lambda: parse_endpoints(request.endpoints, has_tls=has_tls), ())
+    endpoints = collect(
+        lambda: parse_endpoints(request.endpoints, has_tls=has_tls), request.endpoints
+    )
     ca = collect(lambda: credentials.parse_ca(request.ca), "")
     certificate, key = collect(
         lambda: credentials.parse_client_certificate(request.certificate, request.key),

@@ -38,6 +38,7 @@ _SKIPPED = say("no snapshot could be taken: {why}")
 _FAILED = "failed"
 _REASONS: dict[str, SnapshotReason] = {
     OperationKind.DELETE: SnapshotReason.BEFORE_DELETE,
+    OperationKind.DISCONNECT: SnapshotReason.BEFORE_DELETE,
     OperationKind.RESTORE: SnapshotReason.BEFORE_RESTORE,
     OperationKind.RECOVER: SnapshotReason.RECOVERY,
 }
