@@ -47,6 +47,7 @@ def test_command_list_is_complete():
         "adopt_members",
         "adopt_snapshot_folder",
         "align_cluster",
+        "allow_maintenance",
         "approve_destination",
         "cancel_operation",
         "change_cluster",
