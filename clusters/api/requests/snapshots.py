@@ -114,7 +114,7 @@ class RestoreBody(StrictSerializer):
         default=True,
         help_text="Raise the revision far above the old ones, so that watching clients "
         "notice the restore. Applies in place, or if the snapshot's cluster was "
-        "deleted.",
+        "deleted or is external.",
     )
 
     def new_cluster_settings(self) -> RestoreSettings:

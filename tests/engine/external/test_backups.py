@@ -1,24 +1,32 @@
 """Snapshots of external clusters: taking, verifying and restoring them as managed."""
 
+import shutil
 from dataclasses import replace
 
 import pytest
 
 from clusters import actions, queries
+from clusters.core.backups.destinations import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
 from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.errors import ConflictError
-from clusters.engine import wiring
 from clusters.engine.backups import scheduler
 from clusters.engine.health import full_check
 from clusters.engine.health.divergence import find_divergent_members
 from clusters.etcd.compat import open_client
-from clusters.models import Cluster, Host, Operation, Snapshot
+from clusters.models import Cluster, Host, Operation, Place, Snapshot
 from clusters.queries.backups.external import backup_warnings
 from clusters.queries.backups.restore_request import default_request
+from tests import dependencies
+from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.external.backups import connect, read_manifests
 from tests.external_etcd import ROOT_PASSWORD, running_etcd
+from tests.offline import REPOSITORY
 from tests.ports import free_ports
 from tests.up.panels import until
 
@@ -61,8 +69,15 @@ def test_first_snapshot_is_due_at_once_and_verified_right_after(
 
 
 def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
-    process_host, take, finish, tmp_path
+    process_host, take, finish, tmp_path, settings
 ):
+    (tmp_path / "nas").mkdir()
+    where = DestinationAddress(address=str(tmp_path / "nas"))
+    settings.PANEL_HOME = tmp_path / "home"
+    destination = DestinationRequest(
+        name="nas", where=where, secrets=DestinationSecrets()
+    )
+    actions.add_destination(ACTOR, destination)
     names = ("../a b", "it's", "三")
     with running_etcd(tmp_path / "etcd", names=names) as etcd:
         etcd.etcdctl("put", "a", "1")
@@ -81,9 +96,14 @@ def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
             refused()
         assert raised.value.code == "cluster_not_managed"
         assert "show-restore-commands" in str(raised.value.advice)
-    cluster.delete()
-    Snapshot.objects.all().delete()
-    wiring.get_snapshot_catalog().index()
+    sync_destinations()
+    for model in (Cluster, Place, Snapshot):
+        model.objects.all().delete()
+    shutil.rmtree(settings.PANEL_HOME / "snapshots")
+    actions.add_destination(ACTOR, destination)
+    sync_destinations()
+    assert actions.fetch_snapshot(ACTOR, row.pk).wanted_here
+    sync_destinations()
     assert finish(actions.verify_snapshot(ACTOR, row.pk)).state == "succeeded"
     assert default_request(row.pk).size == 3
     client = open_client("127.0.0.1", restore(finish, row), 30.0)
@@ -111,6 +131,23 @@ def test_restored_cluster_keeps_authentication_and_gets_new_cas(
     assert "node-1" in written
     assert ROOT_PASSWORD not in written
     assert "BEGIN" not in written
+
+
+def test_a_docker_host_verifies_the_snapshot(take, finish, tmp_path):
+    host = Host.objects.create(
+        name="docker",
+        kind="docker",
+        address=dependencies.engine("old"),
+        image_repository=REPOSITORY,
+    )
+    assert full_check.observe_host(host).usable
+    with running_etcd(tmp_path / "etcd", line="3.5") as etcd:
+        etcd.etcdctl("put", "a", "1")
+        connect(etcd.settings)
+        row = take()
+    done = finish(actions.verify_snapshot(ACTOR, row.pk))
+    assert (done.state, done.steps[0].host) == ("succeeded", "docker"), done
+    assert Snapshot.objects.get().manifest["proof"]["same"]
 
 
 def test_no_snapshot_is_taken_from_another_cluster_at_the_address(
