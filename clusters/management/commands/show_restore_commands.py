@@ -8,8 +8,9 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters import queries
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.management.snapshots import add_snapshot_argument
+from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.queries.backups.restore_commands import RestoreStepView, restore_commands
 from clusters.queries.lookup import find_snapshot
 
@@ -41,14 +42,17 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
+        snapshot_id = find_snapshot(args.snapshot)
         found = restore_commands(
-            find_snapshot(args.snapshot),
+            snapshot_id,
             installer=args.installer,
             data_dir=args.data_dir,
         )
         if args.json:
             self.print_json(asdict(found))
             return ExitCode.DONE
+        self.print_table(snapshot_table([queries.snapshot_row(snapshot_id)]))
+        self.print_line()
         for note in found.notes:
             self._print_text(note)
         for number, step in enumerate(found.steps, 1):
