@@ -28,5 +28,5 @@ def endpoint_access(
     if ssh is not None:
         with suppress(BackendError):  # a call through the tunnel fails likewise
             ssh.connect(LOGIN_SECONDS)
-        client = with_tunnel(client, client.host, ssh)
+        client = with_tunnel(client, client.host.strip("[]"), ssh)
     return MemberAccess(client=client, credentials=settings.credentials)

@@ -195,7 +195,8 @@ def build_backends(spec: ClusterSpec) -> Backends:
 
     def connect(current: ClusterSpec) -> Connection:
         if not current.is_managed:
-            return ExternalConnection(current, load_access())
+            etcd_id = external.values_list("cluster__etcd_id", flat=True).first()
+            return ExternalConnection(current, load_access(), int(etcd_id or "0", 16))
         authorities = load_authorities() if current.has_certificates else ()
         credentials = Credentials(login=login)
         return connection_for(current, found, credentials, authorities=authorities)

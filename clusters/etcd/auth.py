@@ -34,6 +34,12 @@ _LOGIN_SECONDS = (1.5, 5.0)
 _CACHED_TOKEN_READ_SECONDS = 5.0
 _REQUIRED_ROLE = "root"
 _READS = ("Range", "HashKV", "Status", "MemberList")
+# etcd 3.3 sends the last two, and without a status code.
+_UNKNOWN_CALLER_MESSAGES = (
+    "user name not found",
+    "auth: user not found",
+    "auth: permission denied",
+)
 _STUBS = {
     "kvstub": "KVStub",
     "clusterstub": "ClusterStub",
@@ -194,8 +200,9 @@ def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendErro
 
 
 def _is_unknown_caller(method: str, call: Any) -> bool:
-    """Return whether a maintenance call found no user for the client certificate."""
-    return "Maintenance/" in method and "user name not found" in _error_message(call)
+    """Return whether a maintenance call rejected the client certificate's user."""
+    is_unknown = _error_message(call).endswith(_UNKNOWN_CALLER_MESSAGES)
+    return "Maintenance/" in method and is_unknown
 
 
 def _with_token(details: Any, token: str, seconds: float | None) -> Any:

@@ -120,7 +120,7 @@ class EtcdConnection(Connection):
 
     def probe(self, member: str, timeout: float) -> MemberReport:
         access = self.access(member)
-        address, login, trust = _client_arguments(access)
+        address, login, trust = client_arguments(access)
         report = self._probe(address, timeout, login, trust)
         if access.client.tunnel is not None:
             report = replace(report, endpoint=access.client.address)
@@ -135,7 +135,7 @@ class EtcdConnection(Connection):
         return report
 
     def probe_proxy(self, member: str, timeout: float) -> bool | None:
-        address, _, trust = _client_arguments(self.access(member))
+        address, _, trust = client_arguments(self.access(member))
         return peers.probe_proxy(address, timeout, trust)
 
     def await_peer_answer(self, member: str, seconds: float) -> bool:
@@ -154,7 +154,7 @@ class EtcdConnection(Connection):
         return read_served_certificate(host, endpoint.port, seconds, trust)
 
     def metrics(self, member: str, seconds: float) -> str:
-        address, _, trust = _client_arguments(self.access(member))
+        address, _, trust = client_arguments(self.access(member))
         try:
             response = http_get(address, "/metrics", seconds, trust)
         except (OSError, ValueError):
@@ -164,25 +164,26 @@ class EtcdConnection(Connection):
     def try_login(self, member: str, login: EtcdLogin) -> None:
         from clusters.etcd.auth import try_login
 
-        address, _, trust = _client_arguments(self.access(member))
+        address, _, trust = client_arguments(self.access(member))
         try_login(address, login, _LOGIN_SECONDS, trust)
 
     def auth_store(self, member: str) -> AuthStore:
-        return EtcdAuthStore(*_client_arguments(self.access(member)))
+        return EtcdAuthStore(*client_arguments(self.access(member)))
 
     def membership(self, member: str) -> Membership:
-        return EtcdMembership(*_client_arguments(self.access(member)))
+        return EtcdMembership(*client_arguments(self.access(member)))
 
     def maintenance(self, member: str) -> Maintenance:
-        return EtcdMaintenance(*_client_arguments(self.access(member)))
+        return EtcdMaintenance(*client_arguments(self.access(member)))
 
     def snapshots(self, member: str) -> Snapshots:
-        return EtcdSnapshots(*_client_arguments(self.access(member)))
+        return EtcdSnapshots(*client_arguments(self.access(member)))
 
 
-def _client_arguments(
+def client_arguments(
     access: MemberAccess,
 ) -> tuple[str, EtcdLogin | None, Trust | None]:
+    """Return the address to dial, the login and the TLS settings of the client port."""
     client = access.client
     return client.dial_address, access.credentials.login, _trust(access, client)
 

@@ -20,7 +20,7 @@ def open_socket(host: str, port: int, seconds: float | None) -> socket.socket:
     """Connect over TCP, or to the socket of a tunnel."""
     if is_tunnel(host):
         return open_tunnel(f"{host}:{port}", seconds)
-    return socket.create_connection((host, port), timeout=seconds)
+    return socket.create_connection((host.strip("[]"), port), timeout=seconds)
 
 
 def open_tunnel(path: str, seconds: float | None) -> socket.socket:

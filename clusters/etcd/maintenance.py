@@ -157,11 +157,15 @@ class EtcdMaintenance(MemberClient):
                 raise rejected from error
             raise
 
-    def _call(self, stub: str, name: str, request: Any, seconds: float) -> Any:
+    def _open(self, seconds: float) -> Any:
         from clusters.etcd.auth import open_member
+
+        return open_member(self._host, self._port, seconds, self._login, self._trust)
+
+    def _call(self, stub: str, name: str, request: Any, seconds: float) -> Any:
         from clusters.etcd.compat import grpc
 
-        client = open_member(self._host, self._port, seconds, self._login, self._trust)
+        client = self._open(seconds)
         try:
             return getattr(getattr(client, stub), name)(request, timeout=seconds)
         except grpc.RpcError as error:

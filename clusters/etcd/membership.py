@@ -146,13 +146,15 @@ class EtcdMembership(MemberClient):
             )
         )
 
-    def _call(self, send: Callable[[Any, Any], Any]) -> Any:
+    def _open(self, seconds: float) -> Any:
         from clusters.etcd.auth import open_member
+
+        return open_member(self._host, self._port, seconds, self._login, self._trust)
+
+    def _call(self, send: Callable[[Any, Any], Any]) -> Any:
         from clusters.etcd.compat import etcdrpc, grpc
 
-        client = open_member(
-            self._host, self._port, CALL_SECONDS, self._login, self._trust
-        )
+        client = self._open(CALL_SECONDS)
         try:
             return send(etcdrpc, client)
         except grpc.RpcError as error:

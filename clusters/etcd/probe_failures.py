@@ -17,7 +17,7 @@ from clusters.etcd.http import http_get
 _CONNECT_SECONDS = 0.3
 _NOT_HTTP2 = "Failed parsing HTTP/2"
 # By OpenSSL's X509_V_ERR_ codes.
-_VERIFY_FAILURES = {
+VERIFY_FAILURES = {
     9: TlsFailure.NOT_YET_VALID,
     10: TlsFailure.EXPIRED,
     **dict.fromkeys((2, 7, 18, 19, 20, 21), TlsFailure.UNKNOWN_AUTHORITY),
@@ -80,7 +80,7 @@ def detect_tls_failure(
 def _classify_handshake_error(error: Exception) -> str:
     for cause in iter_causes(error):
         if isinstance(cause, ssl.SSLCertVerificationError):
-            return _VERIFY_FAILURES.get(cause.verify_code, TlsFailure.INVALID).value
+            return VERIFY_FAILURES.get(cause.verify_code, TlsFailure.INVALID).value
         if isinstance(cause, TimeoutError | ConnectionRefusedError):
             return ""
     # There may be no alert: etcd just closes the connection of a revoked certificate.

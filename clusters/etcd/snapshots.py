@@ -149,13 +149,17 @@ class EtcdSnapshots:
             text = say("Another cluster answers at {name}.", name=name)
             raise Unavailable(text, code="member_down")
 
-    @contextmanager
-    def _client(self) -> Iterator[Any]:
+    def _open(self, seconds: float) -> Any:
         from clusters.etcd.auth import open_member
-        from clusters.etcd.compat import grpc
 
         host, _, port = self._endpoint.rpartition(":")
-        client = open_member(host, int(port), _CALL_SECONDS, self._login, self._trust)
+        return open_member(host, int(port), seconds, self._login, self._trust)
+
+    @contextmanager
+    def _client(self) -> Iterator[Any]:
+        from clusters.etcd.compat import grpc
+
+        client = self._open(_CALL_SECONDS)
         try:
             yield client
         except grpc.RpcError as error:

@@ -7,9 +7,10 @@ the first probe, so web processes never load it.
 
 import re
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from clusters.core.etcd.access import Trust
@@ -78,7 +79,8 @@ def probe_client(
 
     deadline = time.monotonic() + timeout
     try:
-        return _query_member(client, endpoint, deadline, trust)
+        over_http = partial(_fall_back_to_http, endpoint, trust=trust)
+        return query_member(client, endpoint, deadline, over_http)
     except grpc.RpcError as error:
         if _is_unauthenticated(client, message := str(error.details())):
             return _fall_back_to_http(endpoint, message, deadline, trust)
@@ -95,9 +97,16 @@ def probe_client(
         return _unreachable_report(endpoint, failure, other)
 
 
-def _query_member(
-    client: Any, endpoint: str, deadline: float, trust: Trust | None
+def query_member(
+    client: Any,
+    endpoint: str,
+    deadline: float,
+    without_login: Callable[[str, float], MemberReport],
 ) -> MemberReport:
+    """Return the member's report; raise RpcError if Status fails.
+
+    If the read is not authenticated, `without_login(message, deadline)` replaces it.
+    """
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.StatusRequest()
@@ -113,8 +122,8 @@ def _query_member(
         read_error = ""
     is_unauthenticated, message = _is_unauthenticated(client, read_error), read_error
     if is_unauthenticated:
-        http_report = _fall_back_to_http(endpoint, message, deadline, trust)
-        read_error, revision = http_report.error, http_report.revision
+        substitute = without_login(message, deadline)
+        read_error, revision = substitute.error, substitute.revision
     members = _list_members(client, linearizable=not read_error, deadline=deadline)
     alarms, corrupt = parse_alarms(status.errors)
     return MemberReport(

@@ -1,31 +1,47 @@
 """Examine an external cluster before its connection settings are saved."""
 
-from clusters.core.errors import Unavailable
-from clusters.core.etcd.ids import as_hex
-from clusters.core.external.examination import Examination, ExaminedEndpoint
+from collections.abc import Mapping
+
+from clusters.core.etcd.access import MemberAccess
+from clusters.core.external import examination_rules as rules
+from clusters.core.external.examination import Examination
 from clusters.core.external.settings import ConnectionSettings
-from clusters.core.text import say
-from clusters.engine.external.survey import survey_cluster
+from clusters.core.external.survey import EndpointAnswer, build_survey
+from clusters.engine import wiring
+from clusters.etcd.external.survey import probe_endpoints
 
 _SECONDS = 5.0
 
 
 def examine_cluster(settings: ConnectionSettings, expected_id: int = 0) -> Examination:
-    """Return what the endpoints lead to, or raise a BackendError with the cause."""
-    survey = survey_cluster(settings, _SECONDS, expected_id)
-    if not survey.members:
-        text = say("{name} does not answer.", name=settings.endpoints[0])
-        raise Unavailable(text, code="member_down")
-    reports = survey.reports.values()
-    return Examination(
-        cluster_id=as_hex(survey.cluster_id),
-        members=survey.members,
-        endpoints=tuple(
-            ExaminedEndpoint(url=answer.url, route=answer.route)
-            for answer in survey.answers
-        ),
-        versions=tuple(sorted({report.version for report in reports})),
-        db_size=max(report.db_size for report in reports),
-        has_tls=all(url.startswith("https:") for url in settings.endpoints),
-        has_auth=any(report.wants_login for report in reports),
-    )
+    """Return what the endpoints lead to, or raise a BackendError with the cause.
+
+    With `expected_id`, they must lead to that cluster.
+    """
+    from clusters.etcd.external import examination as calls
+
+    access_at = wiring.external_access(settings)
+    accesses = {url: access_at(url) for url in settings.endpoints}
+    answers = calls.probe_without_password(accesses, _SECONDS, expected_id)
+    rules.check_answers(answers, before_login=bool(settings.user))
+    if settings.user:
+        answers = _probe_with_password(accesses, answers, expected_id)
+    answers = calls.find_routes(accesses, answers, _SECONDS)
+    rules.check_answers(answers)
+    survey = build_survey(answers, expected_id)
+    chosen = rules.choose_answer(survey)
+    admission = calls.check_admission(accesses[chosen.url], chosen.report, _SECONDS)
+    return rules.build_examination(settings, survey, admission)
+
+
+def _probe_with_password(
+    accesses: Mapping[str, MemberAccess],
+    anonymous: tuple[EndpointAnswer, ...],
+    expected_id: int,
+) -> tuple[EndpointAnswer, ...]:
+    cluster_id = expected_id or build_survey(anonymous).cluster_id
+    reachable = {a.url: accesses[a.url] for a in anonymous if a.report.reachable}
+    again = {a.url: a for a in probe_endpoints(reachable, _SECONDS, cluster_id)}
+    answers = tuple(again.get(answer.url, answer) for answer in anonymous)
+    rules.check_one_cluster((*anonymous, *answers))
+    return answers

@@ -146,7 +146,7 @@ def _find_issues(
 def _etcdctl(settings: ConnectionSettings, found: Findings) -> str:
     """Return etcdctl for the endpoints of the serving members, the leader's last."""
     serving = [member for member in found.members if member.serves and member.url]
-    serving.sort(key=lambda member: bool(member.as_facts()["is_leader"]))
+    serving.sort(key=lambda member: bool(member.as_facts().get("is_leader")))
     return external_etcdctl(
         list(dict.fromkeys(member.url for member in serving)) or settings.endpoints,
         has_ca=bool(settings.ca),

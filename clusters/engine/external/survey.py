@@ -19,4 +19,5 @@ def survey_cluster(
     """Probe every endpoint, and match the answers to members."""
     access_at = wiring.external_access(settings)
     accesses = {url: access_at(url) for url in settings.endpoints}
-    return build_survey(probe_endpoints(accesses, seconds), expected_id, known)
+    answers = probe_endpoints(accesses, seconds, expected_id, known)
+    return build_survey(answers, expected_id, known)

@@ -1,0 +1,218 @@
+"""Why an endpoint of an external cluster cannot be used.
+
+Unavailable means that the settings may be right. Any other error needs a change.
+"""
+
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.ids import as_hex
+from clusters.core.text import Text, quote, say
+
+OTHER_CLUSTER = "endpoint_other_cluster"
+
+
+def unresolved_error(url: str) -> Unavailable:
+    return Unavailable(
+        say("The host name in {url} cannot be resolved.", url=url),
+        code="endpoint_unresolved",
+        advice=say(
+            "Names of containers and pods resolve only in their own network. Use an "
+            "address that the panel can reach, or connect through an SSH host."
+        ),
+    )
+
+
+def refused_error(url: str) -> Unavailable:
+    return Unavailable(
+        say("{url} refuses connections.", url=url),
+        code="endpoint_refused",
+        advice=say(
+            "Check that etcd is running and that --listen-client-urls includes this "
+            "address. If it listens only on loopback, connect through an SSH host."
+        ),
+    )
+
+
+def unreachable_error(url: str) -> Unavailable:
+    return Unavailable(
+        say("A connection to {url} timed out or found no route.", url=url),
+        code="endpoint_unreachable",
+        advice=say(
+            "Check the address, the machine and its firewall, or connect through an "
+            "SSH host."
+        ),
+    )
+
+
+def silent_error(url: str) -> Unavailable:
+    return Unavailable(
+        say("{url} accepts connections but does not answer.", url=url),
+        code="endpoint_silent",
+        advice=say(
+            "The member may be starting, frozen or overloaded, or a load balancer may "
+            "have no member to forward to. Check etcd's log."
+        ),
+    )
+
+
+def tunnel_error(url: str, cause: BackendError) -> Unavailable:
+    return Unavailable(
+        say("The SSH tunnel to {url} failed. {why}", url=url, why=cause.text),
+        code="endpoint_tunnel_failed",
+        advice=cause.advice,
+    )
+
+
+def peer_port_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} is etcd's peer port, not its client port.", url=url),
+        code="endpoint_is_peer_port",
+        advice=say("Use the port in --listen-client-urls, usually 2379."),
+    )
+
+
+def needs_https_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} expects TLS, but the endpoint says http.", url=url),
+        code="endpoint_needs_https",
+        advice=say(
+            "Use {url}, with the cluster's CA.", url=url.replace("http:", "https:", 1)
+        ),
+    )
+
+
+def needs_http_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} does not use TLS, but the endpoint says https.", url=url),
+        code="endpoint_needs_http",
+        advice=say("Use {url}.", url=url.replace("https:", "http:", 1)),
+    )
+
+
+def without_grpc_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} serves etcd's HTTP pages but not gRPC.", url=url),
+        code="endpoint_without_grpc",
+        advice=say(
+            "Use the port in --listen-client-urls. A load balancer must forward TCP, "
+            "not HTTP."
+        ),
+    )
+
+
+def not_etcd_error(url: str) -> BackendError:
+    return BackendError(
+        say("The program at {url} is not etcd, or does not serve its v3 API.", url=url),
+        code="endpoint_not_etcd",
+        advice=say("Use the port in --listen-client-urls, usually 2379."),
+    )
+
+
+def rejected_error(url: str, message: str) -> Unavailable:
+    return Unavailable(
+        say("{url} did not report its status: {why}", url=url, why=quote(message)),
+        code="endpoint_failed",
+        advice=say("Check etcd's log."),
+    )
+
+
+def other_cluster_error(url: str, found: int, expected: int) -> BackendError:
+    return BackendError(
+        say(
+            "{url} belongs to another cluster: its ID is {found}, not {expected}.",
+            url=url,
+            found=as_hex(found),
+            expected=as_hex(expected),
+        ),
+        code=OTHER_CLUSTER,
+        advice=say(
+            "If you restored or recreated the cluster, accept the new ID. Otherwise "
+            "correct the endpoints in the connection settings."
+        ),
+    )
+
+
+def mixed_clusters_error(one: str, other: str) -> BackendError:
+    return BackendError(
+        say("{one} and {other} belong to different clusters.", one=one, other=other),
+        code="endpoints_of_two_clusters",
+        advice=say("Connect each cluster separately, with its own endpoints."),
+    )
+
+
+def mixed_backends_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} forwards to members of different clusters.", url=url),
+        code="endpoints_of_two_clusters",
+        advice=say("Correct the load balancer, or give an endpoint for each member."),
+    )
+
+
+def login_needed_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} requires authentication, and no user was given.", url=url),
+        code="login_needed",
+        advice=say("Give the name and password of an etcd user with the root role."),
+    )
+
+
+def login_refused_error(url: str, user: str) -> BackendError:
+    return BackendError(
+        say(
+            "{url} rejected the user {user} or its password.", url=url, user=quote(user)
+        ),
+        code="login_refused",
+        advice=say("Give the name and password of an etcd user with the root role."),
+    )
+
+
+def login_without_quorum_error() -> Unavailable:
+    return Unavailable(
+        say("etcd cannot authenticate users without a quorum."),
+        code="login_without_quorum",
+        advice=say("Start a majority of the members."),
+    )
+
+
+def learner_error(url: str) -> Unavailable:
+    return Unavailable(
+        say("{url} is a learner, which cannot authenticate users.", url=url),
+        code="endpoint_is_learner",
+        advice=say("Promote it, or use the endpoints of the voting members."),
+    )
+
+
+def status_needs_root_error(url: str, user: str) -> BackendError:
+    return BackendError(
+        say(
+            "The etcd release at {url} reports its status only to users with the root "
+            "role, which {user} lacks.",
+            url=url,
+            user=quote(user),
+        ),
+        code="status_needs_root",
+        advice=grant_root_advice(user),
+    )
+
+
+def grant_root_advice(user: str) -> Text:
+    return say(
+        "Grant the role (etcdctl user grant-role {user} root), or set other "
+        "credentials.",
+        user=quote(user),
+    )
+
+
+def wrong_member_error(url: str, name: str) -> Unavailable:
+    return Unavailable(
+        say("{url} led to other members than {name}.", url=url, name=name),
+        code="endpoint_other_member",
+        advice=say("Add an endpoint for this member."),
+    )
+
+
+def needs_member_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} is a gRPC proxy, which cannot address a single member.", url=url),
+        code="endpoint_is_proxy",
+        advice=say("Give an endpoint for each member."),
+    )

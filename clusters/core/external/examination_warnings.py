@@ -1,0 +1,115 @@
+"""What users should know about an external cluster before they connect it."""
+
+from collections.abc import Iterator
+from ipaddress import ip_address
+
+from clusters.core.errors import BackendError
+from clusters.core.etcd.access import Endpoint
+from clusters.core.external.endpoint_errors import grant_root_advice
+from clusters.core.external.examination import Examination, ExaminedEndpoint
+from clusters.core.external.members import member_specs
+from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.survey import Route
+from clusters.core.findings import Finding, FindingLevel
+from clusters.core.text import Text, quote, say
+
+
+def as_warning(problem: BackendError) -> Finding:
+    return _warning(problem.code, problem.text, problem.advice)
+
+
+def find_warnings(
+    settings: ConnectionSettings, found: Examination, user: str, *, has_quorum: bool
+) -> Iterator[Finding]:
+    yield from _credential_warnings(settings, found, user)
+    if not has_quorum:
+        yield _warning(
+            "no_quorum",
+            say("No member that answers has a quorum."),
+            say("Start a majority of the members."),
+        )
+    for endpoint in found.endpoints:
+        yield from _endpoint_warnings(endpoint)
+    if missing := [m.name for m in member_specs(found.members) if not m.external_url]:
+        yield _warning(
+            "member_not_reachable",
+            say(
+                "These members are not reachable from here, so the panel cannot check "
+                "them: {names}.",
+                names=quote(", ".join(missing)),
+            ),
+            say("Give an endpoint for each member."),
+        )
+
+
+def _credential_warnings(
+    settings: ConnectionSettings, found: Examination, user: str
+) -> Iterator[Finding]:
+    if not found.permissions.snapshots:
+        yield _warning(
+            "login_too_weak",
+            say(
+                "The etcd user {user} lacks the root role. Health checks work, but "
+                "backups and maintenance do not.",
+                user=quote(user),
+            ),
+            grant_root_advice(user),
+        )
+    if settings.user and not found.has_auth:
+        yield _warning(
+            "login_not_wanted",
+            say("Authentication is disabled, so the password could not be tested."),
+            say("The panel uses it once authentication is enabled."),
+        )
+    exposed = [url for url in settings.endpoints if _is_clear_text(url)]
+    if settings.user and exposed:
+        yield _warning(
+            "password_over_http",
+            say(
+                "The password crosses the network unencrypted to {urls}.",
+                urls=", ".join(exposed),
+            ),
+            say("Use https, or an SSH tunnel to the member's loopback address."),
+        )
+
+
+def _endpoint_warnings(endpoint: ExaminedEndpoint) -> Iterator[Finding]:
+    if endpoint.problem:
+        yield endpoint.problem
+    elif endpoint.route == Route.LOAD_BALANCER:
+        yield _warning(
+            "endpoint_is_balancer",
+            say(
+                "{url} is a load balancer: {count} members answered there. The panel "
+                "cannot tell a member that is down from one that it is not sent to.",
+                url=endpoint.url,
+                count=len(endpoint.member_ids),
+            ),
+            say("Give an endpoint for each member."),
+        )
+    elif endpoint.route == Route.PROXY:
+        yield _warning(
+            "endpoint_is_proxy",
+            say(
+                "{url} is a gRPC proxy, which hides the members. Backups work through "
+                "it, but checks and maintenance of single members do not.",
+                url=endpoint.url,
+            ),
+            say("Give an endpoint for each member."),
+        )
+
+
+def _is_clear_text(url: str) -> bool:
+    """Return whether traffic to the URL leaves its machine unencrypted."""
+    endpoint = Endpoint.from_url(url)
+    if endpoint.scheme == "https" or endpoint.host.lower() == "localhost":
+        return False
+    try:
+        address = ip_address(endpoint.host.strip("[]"))
+    except ValueError:
+        return True
+    return not (getattr(address, "ipv4_mapped", None) or address).is_loopback
+
+
+def _warning(code: str, text: Text, advice: Text) -> Finding:
+    return Finding(code=code, level=FindingLevel.WARN, text=text, advice=advice)

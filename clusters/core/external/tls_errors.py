@@ -1,0 +1,131 @@
+"""Why the TLS handshake with an endpoint of an external cluster failed."""
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from clusters.core.errors import BackendError
+from clusters.core.text import quote, say
+
+_TIME_FORMAT = "%Y-%m-%d %H:%M UTC"
+
+
+def auto_tls_error(url: str) -> BackendError:
+    return BackendError(
+        say(
+            "{url} uses --auto-tls. The panel's gRPC library does not support the "
+            "P-521 key that etcd generates for it.",
+            url=url,
+        ),
+        code="endpoint_auto_tls",
+        advice=say(
+            "Start etcd with --cert-file and --key-file, and an RSA, P-256 or P-384 "
+            "key."
+        ),
+    )
+
+
+def unknown_ca_error(url: str, issuer: str, *, has_ca: bool) -> BackendError:
+    if has_ca:
+        text = say(
+            "The certificate of {url} was issued by {issuer}, not by the given CA.",
+            url=url,
+            issuer=quote(issuer),
+        )
+    else:
+        text = say(
+            "The certificate of {url} was issued by {issuer}, and no CA was given.",
+            url=url,
+            issuer=quote(issuer),
+        )
+    return BackendError(
+        text,
+        code="endpoint_ca_unknown",
+        advice=say(
+            "Give the CA that signed etcd's --cert-file. Under Kubernetes this is "
+            "etcd's own CA, not the API server's."
+        ),
+    )
+
+
+def name_mismatch_error(url: str, name: str, names: Sequence[str]) -> BackendError:
+    return BackendError(
+        say(
+            "The certificate of {url} is not valid for {name}. Its names are: {names}.",
+            url=url,
+            name=name,
+            names=quote(", ".join(names)),
+        ),
+        code="endpoint_name_mismatch",
+        advice=say(
+            "Use one of these names in the endpoint, or give it as the server name "
+            "(server_name)."
+        ),
+    )
+
+
+def server_dates_error(url: str, start: datetime, end: datetime) -> BackendError:
+    return BackendError(
+        say(
+            "The certificate of {url} is valid only from {start} to {end}.",
+            url=url,
+            start=start.strftime(_TIME_FORMAT),
+            end=end.strftime(_TIME_FORMAT),
+        ),
+        code="endpoint_certificate_expired",
+        advice=say("Renew the member's certificate, or correct the panel's clock."),
+    )
+
+
+def ca_dates_error(url: str) -> BackendError:
+    return BackendError(
+        say("The CA of {url} has expired or is not yet valid.", url=url),
+        code="endpoint_ca_expired",
+        advice=say("Give the renewed CA, or correct the panel's clock."),
+    )
+
+
+def handshake_error(url: str, reason: str) -> BackendError:
+    return BackendError(
+        say("The TLS handshake with {url} failed: {why}", url=url, why=quote(reason)),
+        code="endpoint_tls_failed",
+        advice=say("Check the certificates and keys on both sides, and etcd's log."),
+    )
+
+
+def client_missing_error(url: str) -> BackendError:
+    return BackendError(
+        say("{url} requires a client certificate.", url=url),
+        code="endpoint_needs_certificate",
+        advice=say(
+            "Give a client certificate and key from the CA in etcd's --trusted-ca-file."
+        ),
+    )
+
+
+def client_dates_error(url: str, start: datetime, end: datetime) -> BackendError:
+    return BackendError(
+        say(
+            "{url} refused the client certificate, which is valid only from {start} to "
+            "{end}.",
+            url=url,
+            start=start.strftime(_TIME_FORMAT),
+            end=end.strftime(_TIME_FORMAT),
+        ),
+        code="endpoint_client_expired",
+        advice=say("Give a renewed client certificate and its key."),
+    )
+
+
+def client_refused_error(url: str, issuer: str) -> BackendError:
+    return BackendError(
+        say(
+            "{url} refused the client certificate, which was issued by {issuer}.",
+            url=url,
+            issuer=quote(issuer),
+        ),
+        code="endpoint_client_refused",
+        advice=say(
+            "Give a certificate that is from the CA in etcd's --trusted-ca-file, "
+            "allows client authentication and is not revoked."
+        ),
+    )

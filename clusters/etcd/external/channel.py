@@ -1,0 +1,43 @@
+"""One connection to an endpoint, which a TCP load balancer keeps at one member.
+
+This module loads gRPC, so import it where a call is made.
+"""
+
+from functools import cached_property
+from typing import Any
+
+from clusters.core.etcd.access import MemberAccess
+from clusters.etcd.compat import etcdrpc, grpc, open_channel
+from clusters.etcd.connection import client_arguments
+from clusters.etcd.external.identity import ClusterAuthInterceptor
+
+
+class EndpointClient:
+    """A client like `open_member`'s that logs in only to the expected cluster."""
+
+    def __init__(self, access: MemberAccess, expected_id: int = 0) -> None:
+        address, login, trust = client_arguments(access)
+        self.channel = self.auth_channel = open_channel(address, trust)
+        self.auth_interceptor = None
+        if login is not None:
+            self.auth_interceptor = ClusterAuthInterceptor(
+                self.channel, address, login, expected_id
+            )
+            self.auth_channel = grpc.intercept_channel(
+                self.channel, self.auth_interceptor
+            )
+
+    @cached_property
+    def kvstub(self) -> Any:
+        return etcdrpc.KVStub(self.auth_channel)
+
+    @cached_property
+    def clusterstub(self) -> Any:
+        return etcdrpc.ClusterStub(self.auth_channel)
+
+    @cached_property
+    def maintenancestub(self) -> Any:
+        return etcdrpc.MaintenanceStub(self.auth_channel)
+
+    def close(self) -> None:
+        self.channel.close()
