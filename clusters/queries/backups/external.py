@@ -40,7 +40,7 @@ def backup_warnings(cluster_uuid: str) -> tuple[str, ...]:
     rows = Snapshot.objects.filter(cluster_uuid=cluster_uuid, deleted_at=None)
     newest = rows.first()
     taken = Operation.objects.filter(
-        cluster=cluster_uuid, kind=OperationKind.SNAPSHOT, state__in=FAILED_STATES
+        cluster__pk=cluster_uuid, kind=OperationKind.SNAPSHOT, state__in=FAILED_STATES
     )
     failed = taken.order_by("created_at").last()
     warnings = []
