@@ -15,6 +15,7 @@ from django.db.models import QuerySet
 
 from clusters.engine import credential_tests, routing, shutdown, sweep, wiring
 from clusters.engine.backups import destination_sync, scheduler, sync_process
+from clusters.engine.checkup import collector
 from clusters.engine.discovery import store_monitor, token_requests
 from clusters.engine.operations import dispatch
 from clusters.engine.preflight import check_runner
@@ -133,6 +134,11 @@ def _maintain_snapshots() -> None:
 
 
 @shared_task
+def collect_checkup_evidence() -> None:
+    collector.collect_due()
+
+
+@shared_task
 def watch_store(store_id: str) -> None:
     _forward_by_cluster(watch_store, store_id, Store.objects.values_list("cluster"))
     store_monitor.observe_store(int(store_id))
@@ -238,6 +244,8 @@ def reconcile(
     delivery.deliver_due()
     (sweep.check_unclaimed if background_copies else sweep.check_clusters)()
     store_monitor.observe_stores()
+    if not background_copies:  # a repeating caller must stay free for operations
+        collector.collect_due()
     _maintain_snapshots()
     for destination_id in destination_sync.get_due_destinations():
         if not wiring.get_snapshot_catalog().is_usable():

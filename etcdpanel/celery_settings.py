@@ -66,7 +66,7 @@ CELERY_TASK_DEFAULT_QUEUE = "ops"
 # Periodic tasks and their intervals in seconds. One that no worker takes within its
 # interval expires, because the next does the same. Health checks are not among them:
 # each worker runs those in a process of its own (etcdpanel/monitor.py).
-PERIODIC = {"sweep": 5, "watch_snapshots": 10}
+PERIODIC = {"sweep": 5, "watch_snapshots": 10, "collect_checkup_evidence": 10}
 CELERY_TASK_ROUTES = {
     f"clusters.tasks.{name}": {"queue": "sweep"}
     for name in (*PERIODIC, "watch_hosts", "watch_clusters")

@@ -9,8 +9,8 @@ import time
 from bisect import bisect_left
 from typing import Any, NamedTuple
 
-from clusters.core.etcd.access import Trust
-from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.etcd.access import MemberAccess
+from clusters.etcd.connection import _client_arguments as client_arguments
 from clusters.etcd.deadline import seconds_left
 
 # It need not exist.
@@ -25,16 +25,13 @@ class RevisionRange(NamedTuple):
 
 
 def read_revision_range(
-    address: str,
-    login: EtcdLogin | None,
-    trust: Trust | None,
-    expected_oldest: int,
-    seconds: float,
+    access: MemberAccess, expected_oldest: int, seconds: float
 ) -> RevisionRange | None:
     """Return the range, or None on any failure. The right guess saves the search."""
     from clusters.etcd.auth import open_member
     from clusters.etcd.compat import grpc
 
+    address, login, trust = client_arguments(access)
     host, _, port = address.rpartition(":")
     deadline = time.monotonic() + seconds
     client = open_member(host, int(port), seconds, login, trust)
@@ -68,11 +65,12 @@ def _find_oldest(client: Any, expected: int, current: int, deadline: float) -> i
 
 
 def _read(client: Any, revision: int, deadline: float) -> int:
-    """Read at a revision, 0 for the newest, and return the current revision."""
+    """Read at a revision, 0 for the newest, and return the current revision.
+
+    The read is linearizable, because grpc-proxy answers others from its cache.
+    """
     from clusters.etcd.compat import etcdrpc
 
     request = etcdrpc.RangeRequest(key=_KEY, count_only=True, revision=revision)
-    # A member that lags would otherwise look like one that was restored.
-    request.serializable = bool(revision)
     response = client.kvstub.Range(request, timeout=seconds_left(deadline))
     return int(response.header.revision)

@@ -57,11 +57,12 @@ _NOT_FOR_STORES = {
     ItemCode.NO_AUTHENTICATION,
     ItemCode.NO_OFFSITE_BACKUP,
 }
+_ONLY_WITH_TLS = {ItemCode.SERVER_CERTIFICATE, ItemCode.CLIENT_CERTIFICATE, ItemCode.CA}
 
 
 def run_checkup(facts: ClusterFacts) -> Checkup:
     """Apply the rules that concern the cluster."""
-    codes = [c for c in RULES if not (facts.is_store and c in _NOT_FOR_STORES)]
+    codes = [code for code in RULES if _applies(code, facts)]
     results = [(code, result) for code in codes for result in RULES[code].check(facts)]
     items = [(code, one) for code, one in results if isinstance(one, Item)]
     return Checkup(
@@ -69,3 +70,10 @@ def run_checkup(facts: ClusterFacts) -> Checkup:
         unchecked={c: one.reason for c, one in results if isinstance(one, Unchecked)},
         passed=tuple(code for code in codes if code not in dict(results)),
     )
+
+
+def _applies(code: ItemCode, facts: ClusterFacts) -> bool:
+    if code in _ONLY_WITH_TLS:
+        dialed = facts.endpoints or facts.client_urls
+        return any(url.startswith("https:") for url in dialed)
+    return not (facts.is_store and code in _NOT_FOR_STORES)

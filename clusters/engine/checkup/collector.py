@@ -21,6 +21,7 @@ from clusters.engine.checkup.external import read_external_evidence
 from clusters.engine.checkup.history import read_history
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import claims
+from clusters.etcd.connection import EtcdConnection
 from clusters.models import CheckupEvidence, Cluster, Observation, Operation
 from clusters.models.operation import READ_ONLY_KINDS
 
@@ -109,4 +110,6 @@ def _read_managed_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
         return before
     spec = cluster.to_spec()
     etcd = wiring.build_backends(spec).etcd(spec)
-    return Evidence(history=read_history(etcd, member, before.history, now))
+    if not isinstance(etcd, EtcdConnection):  # fake members have no port to dial
+        return before
+    return Evidence(history=read_history(etcd.access(member), before.history, now))

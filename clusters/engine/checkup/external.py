@@ -14,6 +14,7 @@ from clusters.core.quantities import parse_integer
 from clusters.engine import wiring
 from clusters.engine.checkup.history import CALL_SECONDS, read_history
 from clusters.engine.external.survey import survey_cluster
+from clusters.etcd.command_line import read_command_line
 from clusters.etcd.connection import Connection, EtcdConnection
 from clusters.models import Cluster
 
@@ -43,10 +44,10 @@ def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
         return evidence
     # Only the leader's auto-compaction takes effect.
     chosen = max(serving, key=lambda a: a.report.leader_id == a.report.member_id)
-    flags = parse_flags(etcd.command_line(chosen.url, CALL_SECONDS))
+    flags = parse_flags(read_command_line(accesses[chosen.url], CALL_SECONDS))
     evidence = replace(
         evidence,
-        history=read_history(etcd, chosen.url, before.history, now),
+        history=read_history(accesses[chosen.url], before.history, now),
         flags=flags,
         quota=parse_integer(flags.get("quota-backend-bytes", "")) or None,
         has_authentication=any(answer.report.wants_login for answer in serving),

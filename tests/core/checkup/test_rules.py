@@ -41,7 +41,7 @@ def checkup(evidence=None, **given):
         size=3,
         version="3.6.17",
         members=members(),
-        client_urls=(LOCAL,),
+        client_urls=("https://127.0.0.1:2379",),
         backups=BackupFacts(destinations=1, newest_verified=NOW - DAY),
         evidence=replace(EVIDENCE, **evidence or {}),
     )
@@ -70,7 +70,8 @@ def test_a_sound_cluster_passes_every_rule():
 
 
 def test_a_new_loopback_cluster_gets_one_suggestion():
-    result = checkup(created_at=NOW, backups=BackupFacts())
+    result = checkup(created_at=NOW, backups=BackupFacts(), client_urls=(LOCAL,))
+    assert "ca_expiring" not in result.passed
     assert severities(result) == {"no_offsite_backup": "info"}
 
 
@@ -238,9 +239,10 @@ def test_exposure_is_judged_by_more_than_a_loopback_endpoint(url, evidence, code
 
 
 def test_loopback_urls_prove_nothing_without_the_listen_addresses():
-    assert set(checkup(is_managed=False).unchecked) == {"no_tls", "no_authentication"}
+    local = {"is_managed": False, "endpoints": (LOCAL,)}
+    assert set(checkup(**local).unchecked) == {"no_tls", "no_authentication"}
     flags = {"listen-client-urls": LOCAL}
-    assert not checkup({"flags": flags}, is_managed=False).unchecked
+    assert not checkup({"flags": flags}, **local).unchecked
 
 
 def test_plain_peer_urls_count():
