@@ -8,7 +8,6 @@ from clusters.core.checkup.results import (
     Item,
     Results,
     Severity,
-    format_date,
     panel_fix,
 )
 from clusters.core.text import Text, say
@@ -28,7 +27,7 @@ def check_backups(facts: ClusterFacts) -> Results:
         lines.append(
             say(
                 "The newest verified off-site snapshot is from {date}.",
-                date=format_date(backups.newest_verified),
+                date=facts.format_date(backups.newest_verified),
             )
         )
     yield Item(
@@ -67,13 +66,13 @@ def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Fix]:
     if (backups.newest_copied or 0) <= since:
         evidence = say(
             "No snapshot taken since {date} has reached an off-site destination.",
-            date=format_date(since),
+            date=facts.format_date(since),
         )
         text = say("Take a snapshot. If it is not copied, check the destinations.")
         return evidence, panel_fix(facts, text, "snapshot_cluster")
     evidence = say(
         "The snapshot of {date} is stored off-site, but has not passed a test restore.",
-        date=format_date(backups.newest_copied or 0),
+        date=facts.format_date(backups.newest_copied or 0),
     )
     text = say("Verify the newest snapshot. With a schedule, the panel does so daily.")
     return evidence, panel_fix(facts, text, "verify_snapshot")

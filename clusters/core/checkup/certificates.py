@@ -11,7 +11,6 @@ from clusters.core.checkup.results import (
     Results,
     Severity,
     Unchecked,
-    format_date,
     panel_fix,
 )
 from clusters.core.text import Text, say, say_count
@@ -107,18 +106,18 @@ def _expiring(
     yield Item(
         severity=Severity.CRITICAL if is_critical else Severity.WARNING,
         title=title,
-        evidence=tuple(_describe(one, facts.now) for one in found),
+        evidence=tuple(_describe(facts, one) for one in found),
         fix=fix,
         subject=tuple(one.fingerprint for one in found),
     )
 
 
-def _describe(certificate: Certificate, now: float) -> Text:
-    name, date = certificate.name, format_date(certificate.expires_at)
-    if certificate.expires_at <= now:
+def _describe(facts: ClusterFacts, certificate: Certificate) -> Text:
+    name, date = certificate.name, facts.format_date(certificate.expires_at)
+    if certificate.expires_at <= facts.now:
         return say("{name}: expired on {date}.", name=name, date=date)
     return say_count(
-        max(round((certificate.expires_at - now) / DAY), 1),
+        max(round((certificate.expires_at - facts.now) / DAY), 1),
         "{name}: expires on {date}, in {count} day.",
         "{name}: expires on {date}, in {count} days.",
         name=name,

@@ -1,5 +1,6 @@
 """The input of the check-up's rules. Times are Unix timestamps, sizes are bytes."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from clusters.core.checkup.evidence import Evidence
@@ -43,6 +44,7 @@ class ClusterFacts:
 
     name: str
     now: float
+    format_date: Callable[[float], str]
     created_at: float
     size: int
     version: str

@@ -3,7 +3,6 @@
 import hashlib
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import UTC, datetime
 from enum import StrEnum
 
 from clusters.core.checkup.facts import ClusterFacts
@@ -94,7 +93,3 @@ def panel_fix(facts: ClusterFacts, text: Text, action: str, *arguments: str) -> 
 
 def format_bytes(count: int) -> str:
     return f"{format_in_unit(count, count)} {get_unit_name(count)}"
-
-
-def format_date(moment: float) -> str:
-    return f"{datetime.fromtimestamp(moment, UTC):%Y-%m-%d}"

@@ -14,7 +14,6 @@ from clusters.core.checkup.results import (
     Severity,
     Unchecked,
     format_bytes,
-    format_date,
     panel_fix,
 )
 from clusters.core.etcd.auto_compaction import auto_compacts
@@ -141,7 +140,7 @@ def _compaction_item(facts: ClusterFacts, history: History) -> Item:
             "The compact revision has been {oldest} since {date}, while the revision "
             "grew from {first} to {last}.",
             oldest=history.oldest,
-            date=format_date(history.since),
+            date=facts.format_date(history.since),
             first=history.revision_since,
             last=history.revision,
         )

@@ -1,6 +1,7 @@
 """Load the facts for a cluster's check-up, in a constant number of queries."""
 
 from dataclasses import replace
+from datetime import UTC, datetime
 
 from django.db.models import Count, Exists, Max, OuterRef, Q
 from django.utils import timezone
@@ -34,6 +35,7 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
     facts = ClusterFacts(
         name=cluster.name,
         now=timezone.now().timestamp(),
+        format_date=_format_date,
         created_at=cluster.created_at.timestamp(),
         size=cluster.size,
         version=cluster.version,
@@ -52,6 +54,10 @@ def load_facts(cluster: Cluster, evidence: Evidence) -> ClusterFacts:
         return _with_connection(facts, cluster)
     facts = _with_definition(facts, spec)
     return _with_certificates(facts, cluster) if spec.has_certificates else facts
+
+
+def _format_date(moment: float) -> str:
+    return f"{datetime.fromtimestamp(moment, UTC):%Y-%m-%d}"
 
 
 def _members(cluster: Cluster, spec: ClusterSpec) -> tuple[MemberFacts, ...]:

@@ -37,6 +37,7 @@ def checkup(evidence=None, **given):
     sound = ClusterFacts(
         name="shop",
         now=NOW,
+        format_date=str,
         created_at=NOW - 30 * DAY,
         size=3,
         version="3.6.17",
