@@ -1,7 +1,7 @@
 """Read the command line of a member."""
 
 from clusters.core.etcd.access import MemberAccess
-from clusters.etcd.connection import _client_arguments as client_arguments
+from clusters.etcd.connection import client_arguments
 from clusters.etcd.http import http_get
 
 

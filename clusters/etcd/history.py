@@ -10,7 +10,7 @@ from bisect import bisect_left
 from typing import Any, NamedTuple
 
 from clusters.core.etcd.access import MemberAccess
-from clusters.etcd.connection import _client_arguments as client_arguments
+from clusters.etcd.connection import client_arguments
 from clusters.etcd.deadline import seconds_left
 
 # It need not exist.
