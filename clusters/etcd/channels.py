@@ -69,6 +69,24 @@ class ChannelPool:
             client.channel.close()
         return report
 
+    def take(self, address: str, trust: Trust | None) -> Any | None:
+        """Remove and return the channel to HOST:PORT, if one is still connected."""
+        from clusters.etcd.compat import is_connected
+
+        with self._lock:
+            entry = self._open.pop((address, trust), None)
+        if entry and not is_connected(entry.client.channel):
+            entry.client.channel.close()
+            return None
+        return entry.client.channel if entry else None
+
+    def keep(self, address: str, trust: Trust | None, channel: Any) -> None:
+        """Keep a channel open, or close it if the pool is full."""
+        from clusters.etcd.compat import ProbeClient
+
+        if not self._admit((address, trust), ProbeClient(channel)):
+            channel.close()
+
     def close_idle(self, seconds: float = IDLE_SECONDS) -> None:
         """Close the channels that were not used lately, such as of deleted clusters."""
         oldest = time.monotonic() - seconds

@@ -71,22 +71,6 @@ class CheckedMember:
         }
 
 
-def own_reports(
-    survey: Survey, members: Sequence[ExternalMember]
-) -> dict[str, MemberReport]:
-    """Return the reports of this cluster's members, by ID.
-
-    A member that does not admit the panel reveals its own ID, but no cluster ID.
-    """
-    ids = {member.id for member in members}
-    anonymous = {
-        as_hex(report.member_id): report
-        for report in (answer.report for answer in survey.answers)
-        if report.reachable and report.member_id and not report.cluster_id
-    }
-    return {key: anonymous[key] for key in ids & set(anonymous)} | dict(survey.reports)
-
-
 def check_members(
     survey: Survey,
     members: Sequence[ExternalMember],

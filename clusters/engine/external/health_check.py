@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.client_command import external_etcdctl
-from clusters.core.external.member_health import check_members, own_reports
+from clusters.core.external.member_health import check_members
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.summary import (
     LOST_CREDENTIALS,
@@ -32,12 +32,15 @@ from clusters.engine.external.survey import survey_cluster
 from clusters.engine.health import results
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
+from clusters.etcd.channels import ChannelPool
 from clusters.etcd.connection import EtcdConnection
 from clusters.models import Cluster, Observation
 from clusters.models.credentials import LoginLostError
 
 
-def observe_external(cluster: Cluster, start: CheckStart) -> None:
+def observe_external(
+    cluster: Cluster, start: CheckStart, channels: ChannelPool | None = None
+) -> None:
     """Survey the endpoints; store the members and the health of the cluster."""
     try:
         settings = cluster.external.to_settings()
@@ -47,14 +50,15 @@ def observe_external(cluster: Cluster, start: CheckStart) -> None:
     known_id, known = int(cluster.etcd_id or "0", 16), cluster.external.members
     etcd = EtcdConnection(wiring.external_access(settings))
     with network_call():
-        survey = survey_cluster(settings, expected_id=known_id, known=known)
+        survey = survey_cluster(
+            settings, expected_id=known_id, known=known, channels=channels
+        )
         members = survey.members or known
-        reports = own_reports(survey, members)
-        scraped = metrics.read_if_due(etcd, members, reports, start)
+        scraped = metrics.read_if_due(etcd, members, survey.reports, start)
     store_survey(cluster, survey)
     reports = {
         key: replace(report, quota=report.quota or scraped.quotas.get(key, 0))
-        for key, report in reports.items()
+        for key, report in survey.reports.items()
     }
     found = Findings(
         known_id=known_id or survey.cluster_id,

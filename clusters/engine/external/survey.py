@@ -7,6 +7,7 @@ from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import Survey, build_survey
 from clusters.engine import wiring
 from clusters.engine.probes import PROBE_TIMEOUT
+from clusters.etcd.channels import ChannelPool
 from clusters.etcd.external.survey import probe_endpoints
 
 
@@ -15,9 +16,10 @@ def survey_cluster(
     seconds: float = PROBE_TIMEOUT,
     expected_id: int = 0,
     known: Sequence[ExternalMember] = (),
+    channels: ChannelPool | None = None,
 ) -> Survey:
     """Probe every endpoint, and match the answers to members."""
     access_at = wiring.external_access(settings)
     accesses = {url: access_at(url) for url in settings.endpoints}
-    answers = probe_endpoints(accesses, seconds, expected_id, known)
+    answers = probe_endpoints(accesses, seconds, expected_id, known, channels)
     return build_survey(answers, expected_id, known)

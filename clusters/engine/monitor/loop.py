@@ -47,6 +47,8 @@ GENERAL_POOL = Limits(
 EXTERNAL_POOL = Limits(
     running_per_key=1, active_per_key=1, active=6, active_seconds=0.25
 )
+# An open channel would hide that new connections fail, as with an expired certificate.
+REDIAL_SECONDS = 60.0
 # Writes TLS files. Each host has one key for pending files and one for routine checks.
 DELIVERY_POOL = Limits(
     running_per_key=4, active_per_key=2, active=3, active_seconds=1.0
@@ -157,7 +159,7 @@ class Monitor:
         self._running.add(cluster_id)
         baseline = self._baselines.get(cluster_id)
         if not due.spec.is_managed:
-            self._start_external(due)
+            self._start_external(due, is_requested=is_requested)
         elif is_requested or not baseline or not due.allows_quick_check(baseline):
             self._start_full(due, is_requested=is_requested)
         elif baseline.is_expired and len(self._periodic) < MAX_PERIODIC_CHECKS:
@@ -166,12 +168,16 @@ class Monitor:
         else:
             self._start_quick(due, baseline)
 
-    def _start_external(self, due: DueCluster) -> None:
+    def _start_external(self, due: DueCluster, *, is_requested: bool) -> None:
+        cluster_id = due.cluster.pk
+        must_dial = self._record_run_if_due(("dial", cluster_id), REDIAL_SECONDS)
+        may_reuse = due.is_healthy and not (is_requested or must_dial)
+        channels = self.channels if may_reuse else None
+
         def check() -> None:
             with isolate_errors(due.cluster):
-                observe_external(due.cluster, due.start)
+                observe_external(due.cluster, due.start, channels)
 
-        cluster_id = due.cluster.pk
         self._external_pool.submit(cluster_id, partial(self._run, cluster_id, check))
 
     def _start_quick(self, due: DueCluster, baseline: Baseline) -> None:

@@ -7,6 +7,7 @@ from functools import cached_property
 from typing import Any
 
 from clusters.core.etcd.access import MemberAccess
+from clusters.etcd.channels import ChannelPool
 from clusters.etcd.compat import etcdrpc, grpc, open_channel
 from clusters.etcd.connection import client_arguments
 from clusters.etcd.external.identity import ClusterAuthInterceptor
@@ -15,9 +16,18 @@ from clusters.etcd.external.identity import ClusterAuthInterceptor
 class EndpointClient:
     """A client like `open_member`'s that logs in only to the expected cluster."""
 
-    def __init__(self, access: MemberAccess, expected_id: int = 0) -> None:
+    def __init__(
+        self,
+        access: MemberAccess,
+        expected_id: int = 0,
+        channels: ChannelPool | None = None,
+    ) -> None:
         address, login, trust = client_arguments(access)
-        self.channel = self.auth_channel = open_channel(address, trust)
+        self._channels, self._key = channels, (address, trust)
+        pooled = None if channels is None else channels.take(address, trust)
+        self.channel = self.auth_channel = pooled or open_channel(address, trust)
+        # Set to return the channel to the pool instead of closing it.
+        self.is_reusable = False
         self.auth_interceptor = None
         if login is not None:
             self.auth_interceptor = ClusterAuthInterceptor(
@@ -40,4 +50,7 @@ class EndpointClient:
         return etcdrpc.MaintenanceStub(self.auth_channel)
 
     def close(self) -> None:
-        self.channel.close()
+        if self._channels is not None and self.is_reusable:
+            self._channels.keep(*self._key, self.channel)
+        else:
+            self.channel.close()

@@ -14,6 +14,7 @@ from clusters.core.external import endpoint_errors as errors
 from clusters.core.external.survey import EndpointAnswer, is_proxy
 from clusters.core.observed import NO_LEADER, MemberReport
 from clusters.etcd.auth_errors import is_auth_failed, is_auth_required
+from clusters.etcd.channels import ChannelPool
 from clusters.etcd.compat import ProbeClient, etcdrpc, grpc
 from clusters.etcd.deadline import seconds_left
 from clusters.etcd.external.channel import EndpointClient
@@ -35,13 +36,17 @@ _LEARNER_MESSAGE = "not supported for learner"
 
 
 def probe_endpoint(
-    access: MemberAccess, seconds: float, expected_id: int = 0
+    access: MemberAccess,
+    seconds: float,
+    expected_id: int = 0,
+    channels: ChannelPool | None = None,
 ) -> EndpointAnswer:
     """Return the status, and the problem if there is one; never raise."""
     url = access.client.url
-    with closing(EndpointClient(access, expected_id)) as client:
+    with closing(EndpointClient(access, expected_id, channels)) as client:
         try:
             report, problem = _query(client, access, seconds)
+            client.is_reusable = report.serves
         except OtherClusterError as error:
             report, problem = _identity_report(access, error.identity), None
         except grpc.RpcError as error:

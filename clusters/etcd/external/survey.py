@@ -9,6 +9,7 @@ from clusters.core.etcd.access import MemberAccess
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.survey import EndpointAnswer, Route
+from clusters.etcd.channels import ChannelPool
 
 # A balancer that chooses at random then misses a member once in thousands of searches.
 DIALS_PER_MEMBER = 8
@@ -21,15 +22,17 @@ def probe_endpoints(
     seconds: float,
     expected_id: int = 0,
     known: Sequence[ExternalMember] = (),
+    channels: ChannelPool | None = None,
 ) -> tuple[EndpointAnswer, ...]:
     """Probe the endpoints, given by URL, concurrently; never raise.
 
     An endpoint is dialed once, unless other `known` members answered there before.
+    With `channels`, that first connection is reused.
     """
     from clusters.etcd.external.probe import probe_endpoint
 
     def probe(url: str) -> EndpointAnswer:
-        answer = probe_endpoint(accesses[url], seconds, expected_id)
+        answer = probe_endpoint(accesses[url], seconds, expected_id, channels)
         before = {member.id for member in known if member.endpoint == url}
         if len(before) > 1 and not answer.report.reachable:
             # A balancer forwards to a dead member until its own check notices.

@@ -13,6 +13,7 @@ from clusters.engine import sweep
 from clusters.models import (
     Cluster,
     ExternalCluster,
+    Host,
     Observation,
     Operation,
     SpaceSample,
@@ -21,8 +22,11 @@ from clusters.models import (
 from clusters.queries import ClusterPage
 from tests.engine.conftest import ACTOR
 from tests.engine.external.rows import store_external
+from tests.engine.external.test_routes import grpc_proxy
+from tests.engine.external.test_tunnel import gateways  # noqa: F401 (a fixture)
 from tests.external_etcd import running_etcd
 from tests.ports import free_port
+from tests.tcp_balancer import tcp_balancer
 from tests.up.panels import until
 
 pytestmark = pytest.mark.django_db
@@ -174,4 +178,28 @@ def test_unusable_credentials_do_not_make_the_cluster_down(tmp_path, settings) -
         page = await_state("prod", "unknown")
         assert page.verdict.code == "secret_key_lost"
         assert page.external.are_credentials_lost
+        assert [member.status for member in page.members] == ["unknown"]
+
+
+def test_a_balancer_and_a_proxy_are_healthy_routes(tmp_path: Path) -> None:
+    with (
+        running_etcd(tmp_path, 3) as etcd,
+        tcp_balancer(etcd.urls) as balancer,
+        grpc_proxy(etcd, tmp_path) as proxied,
+    ):
+        store_external("lb", replace(etcd.settings, endpoints=(balancer.url,)))
+        assert check_until("lb", lambda p: p.serving == 3).verdict.state == "healthy"
+        store_external("proxied", proxied)
+        page = await_state("proxied", "healthy")
+        assert (page.serving, "gRPC proxy" in page.verdict.what) == (None, True)
+        assert not SpaceSample.objects.filter(cluster__name="proxied").exists()
+
+
+def test_the_state_is_unknown_while_the_ssh_host_is_away(gateways, tmp_path) -> None:  # noqa: F811 (the fixture)
+    with running_etcd(tmp_path) as etcd:
+        store_external("prod", replace(etcd.settings, via="up"))
+        await_state("prod", "healthy")
+        ExternalCluster.objects.update(via=Host.objects.get(name="down"))
+        page = await_state("prod", "unknown")
+        assert page.verdict.code == "host_unreachable"
         assert [member.status for member in page.members] == ["unknown"]

@@ -1,6 +1,8 @@
 """The monitor checks external clusters, each on its own."""
 
+import re
 from threading import Event
+from unittest.mock import patch
 
 import pytest
 from django.db import connection
@@ -8,6 +10,9 @@ from django.db import connection
 from clusters.core.external.survey import Survey
 from clusters.engine.external import health_check
 from clusters.engine.monitor.loop import Monitor
+from clusters.etcd.compat import open_channel
+from clusters.etcd.external import channel
+from clusters.etcd.http import http_get
 from clusters.models import Observation
 from tests.engine.external.rows import store_external
 from tests.engine.external.surveys import answers_of, check_with
@@ -55,3 +60,33 @@ def test_hung_clusters_do_not_delay_another(monitor, tmp_path, monkeypatch):
             check_until_healthy(monitor, "prod")
         finally:
             release.set()
+
+
+def test_idle_checks_reuse_the_channel_and_the_token(monitor, tmp_path):
+    def counts():
+        """Return how often etcd checked a password, and the Raft index."""
+        page = http_get(etcd.urls[0].removeprefix("http://"), "/metrics", 60, None).text
+        logins = re.findall(
+            r'^grpc_server_started_total.*"Authenticate".*', page, re.MULTILINE
+        )
+        return logins, Observation.objects.get().facts["members"][member]["raft_index"]
+
+    def check():
+        make_due()
+        monitor.tick()
+        assert monitor.finish(TIMEOUT_SECONDS)
+        return Observation.objects.filter(status="healthy").exists()
+
+    with running_etcd(tmp_path) as etcd:
+        etcd.enable_auth()
+        member = store_external("prod", etcd.settings).external.members[0].id
+        until(lambda: check() and len(monitor.channels) == 1)
+
+        def is_next_check_free():
+            before = check() and counts()
+            with patch.object(channel, "open_channel", wraps=open_channel) as dial:
+                return check() and counts() == before and not dial.called
+
+        until(is_next_check_free)
+        etcd.members[0].kill()
+        until(lambda: not check())
