@@ -200,9 +200,9 @@ def _translate_error(endpoint: str, error: Any, login: EtcdLogin) -> BackendErro
 
 
 def _is_unknown_caller(method: str, call: Any) -> bool:
-    """Return whether a maintenance call rejected the client certificate's user."""
+    """Return whether a call that needs root rejected the certificate's user."""
     is_unknown = _error_message(call).endswith(_UNKNOWN_CALLER_MESSAGES)
-    return "Maintenance/" in method and is_unknown
+    return is_unknown and ("Maintenance/" in method or method.endswith("/Compact"))
 
 
 def _with_token(details: Any, token: str, seconds: float | None) -> Any:

@@ -16,6 +16,7 @@ from clusters.engine.checkup.history import CALL_SECONDS, read_history
 from clusters.engine.external.survey import survey_cluster
 from clusters.etcd.command_line import read_command_line
 from clusters.etcd.connection import Connection, EtcdConnection
+from clusters.etcd.external.kubernetes import has_kubernetes
 from clusters.models import Cluster
 
 # A member logs each client that it rejects, so this is probed rarely.
@@ -49,6 +50,8 @@ def read_external_evidence(cluster: Cluster, before: Evidence, now: float) -> Ev
         evidence,
         history=read_history(accesses[chosen.url], before.history, now),
         flags=flags,
+        has_kubernetes=before.has_kubernetes
+        or has_kubernetes(accesses[chosen.url], CALL_SECONDS),
         quota=parse_integer(flags.get("quota-backend-bytes", "")) or None,
         has_authentication=any(answer.report.wants_login for answer in serving),
     )

@@ -53,13 +53,15 @@ def read_if_due(
     with ThreadPoolExecutor(max_workers=len(urls)) as threads:
         found = threads.map(lambda url: etcd.metrics(url, PROBE_TIMEOUT), urls.values())
         pages = dict(zip(urls, found, strict=True))
-    quotas |= {key: quota for key, page in pages.items() if (quota := _quota(page))}
+    quotas |= {
+        key: quota for key, page in pages.items() if (quota := parse_quota(page))
+    }
     peers = [p for p in map(parse_active_peers, pages.values()) if p is not None]
     connected = frozenset.intersection(*peers) if peers else frozenset()
     return Scraped(start.time, quotas, frozenset(map(as_hex, connected)))
 
 
-def _quota(page: str) -> int:
+def parse_quota(page: str) -> int:
     if match := _QUOTA.search(page):
         with suppress(ValueError, OverflowError):
             return int(float(match[1]))

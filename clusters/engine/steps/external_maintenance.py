@@ -1,10 +1,9 @@
 """The maintenance steps as they apply to an external cluster.
 
-The panel knows neither its hosts nor its options, and cannot be sure what answers at an
-endpoint. So each step first checks the IDs, and none makes a test write.
+The panel knows neither its hosts nor its options, so the advice names no action on
+them. The connection verifies which cluster and member answer each call.
 """
 
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -16,21 +15,16 @@ from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
+from clusters.engine.external.metrics import parse_quota
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps import leadership, space, writes
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.membership import MembershipState, fetch_membership
 from clusters.engine.steps.space import PROBE_SECONDS
-from clusters.models import Cluster
 
 # A member that was just defragmented needs a moment to catch up.
 _RECOVERY_SECONDS = 30.0
-# Each probe opens a connection, which a load balancer may send to another member.
-_IDENTITY_PROBES = 3
-_QUOTA_METRIC = re.compile(
-    r"^etcd_server_quota_backend_bytes ([-+.e\d]+)$", re.MULTILINE
-)
 # etcd's value for no quota.
 _NO_QUOTA = -1
 _CHECK_AND_RETRY = say("Check the cluster's members and endpoints, then try again.")
@@ -39,10 +33,6 @@ _USE_ROOT = say("Change the connection to a user with the root role, then try ag
 
 class Compact(space.Compact):
     """Compact through any member that serves."""
-
-    def observe(self, job: Job) -> space.CompactionTarget | None:
-        _probe_own_cluster(job)
-        return super().observe(job)
 
     def evaluate(
         self, job: Job, observed: space.CompactionTarget | None
@@ -61,10 +51,7 @@ class Defragment(space.Defragment):
     """Defragment a member while it serves; its free disk space is unknown."""
 
     def observe(self, job: Job) -> space.DatabaseState:
-        for _ in range(_IDENTITY_PROBES):
-            report = job.etcd.probe(job.member.name, PROBE_SECONDS)
-            _require_cluster_id(job, report)
-            _require_member_id(job, job.member.name, report)
+        report = job.etcd.probe(job.member.name, PROBE_SECONDS)
         return space.DatabaseState(report=report, disk_free=None)
 
     def evaluate(self, job: Job, observed: space.DatabaseState) -> Outcome | None:
@@ -92,7 +79,9 @@ class ClearAlarms(writes.ClearAlarms):
             name: replace(report, quota=report.quota or _read_quota(job, name))
             if report.reachable
             else report
-            for name, report in _probe_own_cluster(job).items()
+            for name, report in probe_members(
+                job.spec, job.backends, PROBE_SECONDS
+            ).items()
         }
 
     def observe(self, job: Job) -> writes.AlarmState:
@@ -126,8 +115,6 @@ class MoveLeader(leadership.MoveLeader):
     """Ask the leader to hand over; no other member accepts that call."""
 
     def observe(self, job: Job) -> MembershipState:
-        for name, report in _probe_own_cluster(job).items():
-            _require_member_id(job, name, report)
         with _external_advice():
             return fetch_membership(job, PROBE_SECONDS)
 
@@ -152,46 +139,9 @@ EXTERNAL_HANDLERS: dict[StepKind, StepHandler] = {
 }
 
 
-def _probe_own_cluster(job: Job) -> dict[str, MemberReport]:
-    reports = probe_members(job.spec, job.backends, PROBE_SECONDS)
-    for report in reports.values():
-        _require_cluster_id(job, report)
-    return reports
-
-
-def _require_cluster_id(job: Job, report: MemberReport) -> None:
-    expected = Cluster.objects.values_list("etcd_id", flat=True).get(name=job.spec.name)
-    if report.reachable and report.cluster_id != int(expected or "0", 16):
-        raise BackendError(
-            say("Another cluster answers at {address}.", address=report.endpoint),
-            code="other_id",
-            advice=_CHECK_AND_RETRY,
-        )
-
-
-def _require_member_id(job: Job, name: str, report: MemberReport) -> None:
-    if report.reachable and report.member_id != job.spec.member_id(
-        job.spec.member(name)
-    ):
-        raise BackendError(
-            say(
-                "Another member than {name} answers at {address}, which may be a load "
-                "balancer.",
-                name=name,
-                address=report.endpoint,
-            ),
-            code="members_hidden",
-            advice=say("Give each member an endpoint of its own, then try again."),
-        )
-
-
 def _read_quota(job: Job, name: str) -> int:
     """Read the quota from the metrics; Status has it only since etcd 3.6."""
-    found = _QUOTA_METRIC.search(job.etcd.metrics(name, PROBE_SECONDS))
-    try:
-        return int(float(found[1])) if found else _NO_QUOTA
-    except (ValueError, OverflowError):
-        return _NO_QUOTA
+    return parse_quota(job.etcd.metrics(name, PROBE_SECONDS)) or _NO_QUOTA
 
 
 def _alarm_failure(kinds: set[str]) -> Failed:

@@ -3,12 +3,13 @@
 from dataclasses import dataclass
 from datetime import datetime
 
+from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import ConflictError
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.validation import ObservedMembers
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
-from clusters.models import Cluster, ExternalCluster
+from clusters.models import CheckupEvidence, Cluster, ExternalCluster
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.codes import format_actor
 from clusters.queries.members.rows import member_rows
@@ -60,6 +61,12 @@ def find_maintainable(name: str) -> ExternalCluster:
             code="cluster_not_external",
         )
     return cluster.external
+
+
+def is_used_by_kubernetes(cluster: Cluster) -> bool:
+    """Return whether the check-up has found the keys of Kubernetes."""
+    row = CheckupEvidence.objects.filter(cluster=cluster).first()
+    return bool(row and Evidence.from_json(row.values).has_kubernetes)
 
 
 def observed_external_members(cluster: Cluster, spec: ClusterSpec) -> ObservedMembers:

@@ -46,7 +46,10 @@ from clusters.queries.cluster_rows import (
     observed_facts,
     release_advisories,
 )
-from clusters.queries.external.maintenance import observed_external_members
+from clusters.queries.external.maintenance import (
+    is_used_by_kubernetes,
+    observed_external_members,
+)
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
 from clusters.queries.members.confirmation import (
@@ -234,7 +237,7 @@ def _external_change(cluster: Cluster, change_request: ChangeRequest) -> MemberC
     request = build_maintenance_request(kind, spec, observed, member)
     problems = tuple(
         maintenance_problems(
-            kind, spec, observed, request, has_kubernetes=bool(facts.get("kubernetes"))
+            kind, spec, observed, request, has_kubernetes=is_used_by_kubernetes(cluster)
         )
     )
     steps: Plan = ()

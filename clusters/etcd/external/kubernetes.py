@@ -1,0 +1,22 @@
+"""Detect whether Kubernetes stores its objects in a cluster."""
+
+from contextlib import closing
+
+from clusters.core.etcd.access import MemberAccess
+
+# Every API server creates it, unless --etcd-prefix moves all of its keys. One key is
+# cheap to look up; counting a prefix walks the index.
+_KEY = b"/registry/namespaces/kube-system"
+
+
+def has_kubernetes(access: MemberAccess, seconds: float) -> bool | None:
+    """Return None if the key cannot be looked up. No value is read."""
+    from clusters.etcd.compat import etcdrpc, grpc
+    from clusters.etcd.external.channel import EndpointClient
+
+    request = etcdrpc.RangeRequest(key=_KEY, count_only=True, serializable=True)
+    with closing(EndpointClient(access)) as client:
+        try:
+            return bool(client.kvstub.Range(request, timeout=seconds).count)
+        except grpc.RpcError:
+            return None
