@@ -181,7 +181,7 @@ def test_unusable_credentials_do_not_make_the_cluster_down(tmp_path, settings) -
         assert [member.status for member in page.members] == ["unknown"]
 
 
-def test_a_balancer_and_a_proxy_are_healthy_routes(tmp_path: Path) -> None:
+def test_indirect_routes_are_told_from_failed_members(tmp_path: Path) -> None:
     with (
         running_etcd(tmp_path, 3) as etcd,
         tcp_balancer(etcd.urls) as balancer,
@@ -193,6 +193,13 @@ def test_a_balancer_and_a_proxy_are_healthy_routes(tmp_path: Path) -> None:
         page = await_state("proxied", "healthy")
         assert (page.serving, "gRPC proxy" in page.verdict.what) == (None, True)
         assert not SpaceSample.objects.filter(cluster__name="proxied").exists()
+
+        with tcp_balancer(etcd.urls[2:]) as relay:
+            urls = (*etcd.urls[:2], relay.url)
+            store_external("cut", replace(etcd.settings, endpoints=urls))
+            check_until("cut", lambda page: page.serving == 3)
+        page = check_until("cut", lambda p: p.members[2].cause == "panel_cut_off")
+        assert (page.verdict.state, page.serving) == ("degraded", 2)
 
 
 def test_the_state_is_unknown_while_the_ssh_host_is_away(gateways, tmp_path) -> None:  # noqa: F811 (the fixture)
