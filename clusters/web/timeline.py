@@ -23,6 +23,7 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.CHECK_DISCOVERY: gettext_lazy("Checks"),
     StepKind.CHECK_MEMBER: gettext_lazy("Checks"),
     StepKind.CHECK_CHANGE: gettext_lazy("Checks"),
+    StepKind.EXAMINE_CLUSTER: gettext_lazy("Checks"),
     StepKind.PULL_IMAGE: gettext_lazy("Downloads"),
     StepKind.CHECK_PATHS: gettext_lazy("Network paths"),
     StepKind.CREATE_NETWORK: gettext_lazy("Network and storage"),

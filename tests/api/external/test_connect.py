@@ -290,3 +290,12 @@ def test_disconnect_can_take_a_final_snapshot(api, connected):
     assert done["state"] == "succeeded", done
     assert Snapshot.objects.get().manifest["reason"] == SnapshotReason.BEFORE_DELETE
     assert_nothing_is_saved()
+
+
+def test_operation_pages_are_titled_connect_and_disconnect(api, client, user, etcd):
+    failed, done = connect(api, etcd, password="wrong"), connect(api, etcd)
+    gone = run(api, api.send("DELETE", "/clusters/prod/?confirm=prod"))
+    client.force_login(user)
+    pages = [client.get(f"/operations/{one['id']}/") for one in (failed, done, gone)]
+    titles = ("Connect prod", "Connect prod", "Disconnect prod")
+    assert all(title in page.text for title, page in zip(titles, pages, strict=True))
