@@ -17,7 +17,7 @@ from clusters.etcd.fake_auth_store import FakeAuthStore
 from clusters.etcd.fake_client import call_fake
 from clusters.etcd.maintenance import Maintenance
 from clusters.etcd.membership import Membership
-from clusters.etcd.snapshots import KeyspaceHash, SnapshotOrigin, Snapshots
+from clusters.etcd.snapshots import KeyspaceHash, Snapshots
 
 
 class FakeConnection(Connection):
@@ -188,11 +188,7 @@ class FakeSnapshots:
             call_fake(self._socket_path, "member_keys", revision, self._endpoint)
         )
 
-    def copy(
-        self,
-        stop: Callable[[], bool],  # noqa: ARG002 (it is quick)
-        origin: SnapshotOrigin | None = None,  # noqa: ARG002 (it has no load balancer)
-    ) -> Generator[bytes]:
+    def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:  # noqa: ARG002 (it is quick)
         whole = bytes.fromhex(
             call_fake(self._socket_path, "member_copy", self._endpoint)
         )

@@ -39,14 +39,6 @@ class KeyspaceHash:
     compact_revision: int
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class SnapshotOrigin:
-    """The cluster that a snapshot must come from, and a revision that it must have."""
-
-    cluster_id: int
-    revision: int
-
-
 class Snapshots(Protocol):
     """Snapshot calls for one member.
 
@@ -60,13 +52,10 @@ class Snapshots(Protocol):
         """Return the key count, using a local read that needs no quorum."""
         ...
 
-    def copy(
-        self, stop: Callable[[], bool], origin: SnapshotOrigin | None = None
-    ) -> Generator[bytes]:
+    def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:
         """Stream the database; the last 32 bytes are the SHA-256 of the rest.
 
-        Raises Unavailable once `stop()` is true, or if the member does not match
-        `origin`: behind a load balancer, each connection may reach another one.
+        Raises Unavailable once `stop()` is true.
         """
         ...
 
@@ -122,32 +111,15 @@ class EtcdSnapshots:
         with self._client() as client:
             return int(client.kvstub.Range(request, timeout=_CALL_SECONDS).count)
 
-    def copy(
-        self, stop: Callable[[], bool], origin: SnapshotOrigin | None = None
-    ) -> Generator[bytes]:
+    def copy(self, stop: Callable[[], bool]) -> Generator[bytes]:
         with self._client() as client:
-            if origin is not None:
-                self._require_origin(client, origin)
-            elif self._login is not None:  # a stream fails too late for a retry
+            if self._login is not None:  # a stream fails too late for a retry
                 serializable_read(client, _CALL_SECONDS)
             # The request message is empty.
             call = client.auth_channel.unary_stream(SNAPSHOT_METHOD)(b"")
             watchdog = _StallWatchdog(call, stop, self._stall_seconds)
             with watchdog.running():
                 yield from watchdog.blobs()
-
-    def _require_origin(self, client: Any, origin: SnapshotOrigin) -> None:
-        from clusters.etcd.compat import etcdrpc
-
-        # etcd rejects a revision that the member has not applied yet.
-        request = etcdrpc.RangeRequest(
-            key=b"\0", count_only=True, serializable=True, revision=origin.revision
-        )
-        header = client.kvstub.Range(request, timeout=_CALL_SECONDS).header
-        if header.cluster_id != origin.cluster_id:
-            name = display_address(self._endpoint)
-            text = say("Another cluster answers at {name}.", name=name)
-            raise Unavailable(text, code="member_down")
 
     def _open(self, seconds: float) -> Any:
         from clusters.etcd.auth import open_member

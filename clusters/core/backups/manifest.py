@@ -232,8 +232,8 @@ def describe_snapshot(manifest: Manifest) -> Text:
 
 def describe_agreement(manifest: Manifest) -> Text:
     """Describe whether the members held the same data, and which did not."""
-    is_indirect = manifest.external and not manifest.members
-    if manifest.uploaded or not manifest.has_quorum or is_indirect:
+    is_proxied = manifest.external and not manifest.members
+    if manifest.uploaded or not manifest.has_quorum or is_proxied:
         return _not_compared(manifest)
     others = _names(manifest, DataComparison.OTHER)
     if others:
@@ -267,7 +267,7 @@ def _describe_equal_members(manifest: Manifest) -> Text:
 
 def _not_compared(manifest: Manifest) -> Text:
     if manifest.external and manifest.has_quorum:
-        return say("through a load balancer or proxy: members not compared")
+        return say("through a gRPC proxy: members not compared")
     if not manifest.uploaded:
         return say("without a quorum: the newest writes may be missing")
     if not manifest.has_quorum:

@@ -1,52 +1,25 @@
-"""What a snapshot of an external cluster records, and which members it may use."""
+"""What a snapshot of an external cluster records, and why none can be taken."""
 
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from clusters.core.errors import BackendError
-from clusters.core.etcd.ids import as_hex
 from clusters.core.etcd.options import OPTIONS
 from clusters.core.etcd.topology import SIZES
 from clusters.core.external.members import ExternalMember
+from clusters.core.external.survey import PROXY_ID
 from clusters.core.health.space import DEFAULT_QUOTA
-from clusters.core.observed import MemberReport, PortHolder
+from clusters.core.observed import MemberReport
 from clusters.core.reconfiguration.options import QUOTA
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 
 ANOTHER_CLUSTER = "snapshot_of_other_cluster"
 NEEDS_ROOT = "snapshot_needs_root"
-# grpc-proxy lists only itself, with this member ID.
-_PROXY_ID = "0"
-
-
-def own_reports(
-    cluster_id: str, reports: Mapping[str, MemberReport]
-) -> dict[str, MemberReport]:
-    """Return the reports, marking those of another cluster as unreachable.
-
-    A changed ID counts only once a user has accepted it. A member that refuses the
-    credentials reports none.
-    """
-    return {
-        name: MemberReport(
-            endpoint=report.endpoint, reachable=False, port_holder=PortHolder.ETCD
-        )
-        if report.cluster_id and as_hex(report.cluster_id) != cluster_id
-        else report
-        for name, report in reports.items()
-    }
 
 
 def is_behind_proxy(members: Collection[ExternalMember]) -> bool:
-    return any(member.id == _PROXY_ID for member in members)
-
-
-def is_indirect(spec: ClusterSpec) -> bool:
-    """Return whether a load balancer or proxy chooses the member that answers."""
-    urls = [member.external_url for member in spec.members if member.external_url]
-    has_proxy = any(member.etcd_id == _PROXY_ID for member in spec.members)
-    return has_proxy or len(set(urls)) < len(urls)
+    return any(member.id == PROXY_ID for member in members)
 
 
 def describe_source(members: Sequence[ExternalMember]) -> dict[str, Any]:

@@ -12,17 +12,10 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine.steps.authentication import UNANSWERED, no_quorum_auth_error
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
-from clusters.models import Cluster, ExternalCluster
+from clusters.models import ExternalCluster
 
 # The second is for a certificate whose common name is no user.
 _DENIALS = ("permission denied", "user name not found")
-
-
-def get_own_reports(
-    spec: ClusterSpec, reports: Mapping[str, MemberReport]
-) -> Mapping[str, MemberReport]:
-    cluster_id = Cluster.objects.values_list("etcd_id", flat=True).get(name=spec.name)
-    return snapshots.own_reports(cluster_id, reports)
 
 
 def explain_no_source(
@@ -42,9 +35,7 @@ def explain_no_source(
 
 def get_access_error(spec: ClusterSpec, report: MemberReport) -> BackendError | None:
     """Return why a member denies the panel access, or None if it does not."""
-    # After a denied read, the snapshot calls name the missing role.
-    is_admitted = report.serves and report.cluster_id and not report.is_login_refused
-    if not report.wants_login or report.is_authenticated or is_admitted:
+    if not report.wants_login or report.is_authenticated:
         return None
     if report.is_login_refused:
         return _credentials_error(spec.name)
@@ -90,7 +81,7 @@ def with_source(
 
 def mark_uncompared(spec: ClusterSpec, manifest: Manifest) -> Manifest:
     """Distinguish the members that the panel cannot dial from silent ones."""
-    if snapshots.is_indirect(spec):
+    if snapshots.is_behind_proxy(snapshots.recorded_members(manifest.external)):
         return replace(manifest, members={}, member="", member_id="")
     undialed = (member.name for member in spec.voters if not member.external_url)
     marked = dict.fromkeys(undialed, DataComparison.NOT_REACHABLE.value)

@@ -16,7 +16,6 @@ from clusters.core.backups.manifest import (
 from clusters.core.backups.source import choose_snapshot_source
 from clusters.core.errors import Unavailable
 from clusters.core.etcd.ids import as_hex
-from clusters.core.external.snapshots import is_indirect
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.quantities import DISK_NEEDED, format_in_unit, get_unit_name
@@ -29,7 +28,7 @@ from clusters.engine.steps import external_snapshots as external
 from clusters.engine.steps.authentication import UNANSWERED, get_auth_error
 from clusters.engine.steps.base import StepHandler
 from clusters.engine.steps.health import probe_with_retry
-from clusters.etcd.snapshots import KeyspaceHash, SnapshotOrigin, Snapshots
+from clusters.etcd.snapshots import KeyspaceHash, Snapshots
 from clusters.models import Cluster, Operation
 from clusters.models.operation import OperationKind, Via
 
@@ -64,10 +63,11 @@ class TakeSnapshot(StepHandler):
         catalog = job.backends.catalog
         if manifest := catalog.find_by_operation(job.operation, job.spec.name):
             return SnapshotState(taken=manifest)
-        answers = probe_with_retry(job, lambda report: report.reachable)
-        is_managed = job.spec.is_managed
-        select_own = exclude_foreign_reports if is_managed else external.get_own_reports
-        reports = select_own(job.spec, answers)
+        reports: Mapping[str, MemberReport] = probe_with_retry(
+            job, lambda report: report.reachable
+        )
+        if job.spec.is_managed:  # an external connection admits only the accepted ID
+            reports = exclude_foreign_reports(job.spec, reports)
         return SnapshotState(
             taken=None,
             reports=reports,
@@ -167,16 +167,13 @@ def _stream_snapshot(job: Job, observed: SnapshotState, source: MemberSpec) -> N
     """Save the member's snapshot stream and, in parallel, all members' hashes."""
     client = job.etcd.snapshots(source.name)
     initial = _build_manifest(job, observed, source, client)
-    report, origin = observed.reports[source.name], None
+    report = observed.reports[source.name]
     if not job.spec.is_managed:
         initial = external.with_source(initial, job.spec, report)
-        origin = SnapshotOrigin(cluster_id=report.cluster_id, revision=report.revision)
     reachable = [m.name for m in job.spec.voters if observed.reports[m.name].reachable]
-    if is_indirect(job.spec):
-        reachable = [source.name]
     with (
         ThreadPoolExecutor(max_workers=1) as executor,
-        closing(client.copy(job.stop, origin)) as chunks,
+        closing(client.copy(job.stop)) as chunks,
     ):
         # Start the stream first: a member that is hashing would delay it.
         first = next(chunks, b"")

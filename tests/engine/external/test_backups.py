@@ -25,9 +25,11 @@ from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.conftest import ACTOR
 from tests.engine.external import backups
 from tests.engine.external.backups import connect, read_manifests
+from tests.engine.external.test_routes import grpc_proxy, survey_again
 from tests.external_etcd import ROOT_PASSWORD, running_etcd
 from tests.offline import REPOSITORY
 from tests.ports import free_ports
+from tests.tcp_balancer import tcp_balancer
 from tests.up.panels import until
 
 process_host, take = backups.process_host, backups.take
@@ -148,6 +150,28 @@ def test_a_docker_host_verifies_the_snapshot(take, finish, tmp_path):
     done = finish(actions.verify_snapshot(ACTOR, row.pk))
     assert (done.state, done.steps[0].host) == ("succeeded", "docker"), done
     assert Snapshot.objects.get().manifest["proof"]["same"]
+
+
+def test_snapshots_through_a_load_balancer_and_a_proxy_are_verified(
+    process_host, take, finish, tmp_path
+):
+    def back_up(settings):
+        cluster = connect(settings)
+        until(lambda: survey_again(cluster).members)
+        row = take()
+        assert finish(actions.verify_snapshot(ACTOR, row.pk)).state == "succeeded"
+        cluster.delete()
+        return queries.snapshot_row(row.pk)
+
+    with running_etcd(tmp_path / "etcd", 3) as etcd:
+        etcd.etcdctl("put", "a", "1")
+        etcd.enable_auth()
+        with tcp_balancer(etcd.urls) as balancer:
+            balanced = back_up(replace(etcd.settings, endpoints=(balancer.url,)))
+        with grpc_proxy(etcd, tmp_path) as settings:
+            proxied = back_up(settings)
+    assert (balanced.keys, balanced.is_sound, proxied.keys) == (1, True, 1)
+    assert proxied.agreement == "through a gRPC proxy: members not compared"
 
 
 def test_no_snapshot_is_taken_from_another_cluster_at_the_address(
