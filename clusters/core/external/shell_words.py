@@ -93,9 +93,11 @@ def _token_text(token: re.Match[str], variables: Mapping[str, str]) -> str:
 
 def _expand(token: re.Match[str], variables: Mapping[str, str]) -> str:
     name = token["braced"] or token["bare"]
-    value = variables.get(name, token["default"])
-    is_known = value is not None and len(value) <= _MAX_VALUE_LENGTH
-    return value if is_known else _gap(f"${name}")
+    default: str | None = token["default"]
+    value = variables.get(name, default)
+    if value is None or len(value) > _MAX_VALUE_LENGTH:
+        return _gap(f"${name}")
+    return value
 
 
 def _gap(text: str) -> str:
