@@ -4,9 +4,9 @@ Managed clusters and unknown names pass, so these checks can precede all others.
 read the database on every call, because maintenance can be withdrawn at any time.
 """
 
-from clusters.core.external.refusals import ExternalUse, find_refusal
+from clusters.core.external.refusals import find_refusal
 from clusters.core.names import is_dns_label
-from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.operations.kinds import OPERATIONS, ExternalUse
 from clusters.models.external import ExternalCluster
 
 

@@ -20,10 +20,9 @@ from clusters.core.external.members import ExternalMember
 from clusters.core.external.refusals import (
     MAINTENANCE_NOT_ALLOWED,
     NOT_MANAGED,
-    ExternalUse,
 )
 from clusters.core.external.settings import ConnectionSettings
-from clusters.core.operations.kinds import OPERATIONS, select_kinds
+from clusters.core.operations.kinds import OPERATIONS, ExternalUse, select_kinds
 from clusters.core.spec import HostKind
 from clusters.models import Cluster, ExternalCluster, Observation, Operation
 from tests import builders

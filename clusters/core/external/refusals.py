@@ -1,22 +1,11 @@
 """What the panel may do to an external cluster, and the errors for the rest."""
 
-from enum import Enum, auto
-
 from clusters.core.errors import ConflictError
+from clusters.core.operations.kinds import ExternalUse
 from clusters.core.text import say
 
 NOT_MANAGED = "cluster_not_managed"
 MAINTENANCE_NOT_ALLOWED = "maintenance_not_allowed"
-
-
-class ExternalUse(Enum):
-    """Whether an action applies to an external cluster."""
-
-    NEVER = auto()
-    # It writes through the client port, so the user must have allowed maintenance.
-    MAINTENANCE = auto()
-    # It changes nothing in the cluster.
-    ALWAYS = auto()
 
 
 def find_refusal(

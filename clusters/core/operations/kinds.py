@@ -6,10 +6,9 @@ planner.
 
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 from typing import Any
 
-from clusters.core.external.refusals import ExternalUse
 from clusters.core.health.status import ClusterState
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan
@@ -86,6 +85,16 @@ class ClusterPermission(StrEnum):
     ADD = "add"
     CHANGE = "change"
     DELETE = "delete"
+
+
+class ExternalUse(Enum):
+    """Whether an action applies to an external cluster."""
+
+    NEVER = auto()
+    # It writes through the client port, so the user must have allowed maintenance.
+    MAINTENANCE = auto()
+    # It changes nothing in the cluster.
+    ALWAYS = auto()
 
 
 def unchanged_spec(spec: ClusterSpec, _request: Mapping[str, Any]) -> ClusterSpec:

@@ -1,7 +1,7 @@
 """The worker's own check that an operation may act on an external cluster."""
 
 from clusters.core.errors import BackendError, ConflictError
-from clusters.core.external.refusals import ExternalUse
+from clusters.core.operations.kinds import ExternalUse
 from clusters.core.outcome import Failed
 from clusters.core.text import say
 from clusters.models import Operation

@@ -1,18 +1,13 @@
-"""The permission to maintain an external cluster, and the members to act on."""
+"""The permission to maintain an external cluster."""
 
 from dataclasses import dataclass
 from datetime import datetime
 
-from clusters.core.checkup.evidence import Evidence
 from clusters.core.errors import ConflictError
-from clusters.core.health.status import MemberStatus
-from clusters.core.members.validation import ObservedMembers
-from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import say
-from clusters.models import CheckupEvidence, Cluster, ExternalCluster
+from clusters.models import ExternalCluster
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.codes import format_actor
-from clusters.queries.members.rows import member_rows
 
 _MAX_CHANGES = 20
 
@@ -61,21 +56,3 @@ def find_maintainable(name: str) -> ExternalCluster:
             code="cluster_not_external",
         )
     return cluster.external
-
-
-def is_used_by_kubernetes(cluster: Cluster) -> bool:
-    """Return whether the check-up has found the keys of Kubernetes."""
-    row = CheckupEvidence.objects.filter(cluster=cluster).first()
-    return bool(row and Evidence.from_json(row.values).has_kubernetes)
-
-
-def observed_external_members(cluster: Cluster, spec: ClusterSpec) -> ObservedMembers:
-    """Return the voters that served at the last check, if that was recent."""
-    rows = [
-        row
-        for row in member_rows(cluster, spec)
-        if row.condition == MemberStatus.STARTED and row.role == Role.VOTER
-    ]
-    serving = frozenset(row.name for row in rows)
-    leader = next((row.name for row in rows if row.is_leader), "")
-    return ObservedMembers(serving=serving, running=serving, leader=leader)

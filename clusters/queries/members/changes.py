@@ -46,16 +46,16 @@ from clusters.queries.cluster_rows import (
     observed_facts,
     release_advisories,
 )
-from clusters.queries.external.maintenance import (
-    is_used_by_kubernetes,
-    observed_external_members,
-)
 from clusters.queries.hosts.candidates import host_candidates
 from clusters.queries.members.change_requests import ChangeContext, ChangeRequest
 from clusters.queries.members.confirmation import (
     SettingChange,
     plan_fingerprint,
     setting_changes,
+)
+from clusters.queries.members.external import (
+    is_used_by_kubernetes,
+    observed_external_members,
 )
 from clusters.queries.members.lookup import resolve_member_name
 from clusters.queries.members.moves import MemberMove, build_move_request, move_fields

@@ -1,0 +1,26 @@
+"""What is known about an external cluster when its maintenance is planned."""
+
+from clusters.core.checkup.evidence import Evidence
+from clusters.core.health.status import MemberStatus
+from clusters.core.members.validation import ObservedMembers
+from clusters.core.spec import ClusterSpec, Role
+from clusters.models import CheckupEvidence, Cluster
+from clusters.queries.members.rows import member_rows
+
+
+def is_used_by_kubernetes(cluster: Cluster) -> bool:
+    """Return whether the check-up has found the keys of Kubernetes."""
+    row = CheckupEvidence.objects.filter(cluster=cluster).first()
+    return bool(row and Evidence.from_json(row.values).has_kubernetes)
+
+
+def observed_external_members(cluster: Cluster, spec: ClusterSpec) -> ObservedMembers:
+    """Return the voters that served at the last check, if that was recent."""
+    rows = [
+        row
+        for row in member_rows(cluster, spec)
+        if row.condition == MemberStatus.STARTED and row.role == Role.VOTER
+    ]
+    serving = frozenset(row.name for row in rows)
+    leader = next((row.name for row in rows if row.is_leader), "")
+    return ObservedMembers(serving=serving, running=serving, leader=leader)
