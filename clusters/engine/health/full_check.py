@@ -59,10 +59,10 @@ from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import Text, quote, say
 from clusters.drivers.base import Driver, networks_of
 from clusters.engine import wiring
-from clusters.engine.external.health_check import observe_external
 from clusters.engine.health import lost_keys, outdated_definition, results, unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id, verify_reports
 from clusters.engine.health.divergence import find_divergent_members
+from clusters.engine.health.external_check import observe_external
 from clusters.engine.health.host_check import observe_host as observe_host  # noqa: PLC0414 (re-exported)
 from clusters.engine.health.member_diagnosis import (
     diagnose_down_member,

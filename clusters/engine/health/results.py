@@ -12,8 +12,8 @@ from django.db.models.functions import Now
 
 from clusters.core.health.space import SpaceUsage
 from clusters.core.health.watermark import RevisionWatermark
-from clusters.engine.external.transitions import member_transitions
 from clusters.engine.health import space_samples
+from clusters.engine.health.external_transitions import member_transitions
 from clusters.models import Cluster, Observation, StateTransition
 
 log = logging.getLogger(__name__)

@@ -18,8 +18,8 @@ from clusters.drivers.base import Driver
 from clusters.engine import routing, sweep, wiring
 from clusters.engine.discovery import store_monitor
 from clusters.engine.error_isolation import isolate_errors
-from clusters.engine.external.health_check import observe_external
 from clusters.engine.health import claims, full_check, results, superseded_data
+from clusters.engine.health.external_check import observe_external
 from clusters.engine.health.pool import KeyedThreadPool, Limits
 from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import database_slot, logged_errors

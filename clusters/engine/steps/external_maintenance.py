@@ -15,7 +15,7 @@ from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
 from clusters.core.text import Text, say
-from clusters.engine.external.metrics import parse_quota
+from clusters.engine.health.external_metrics import parse_quota
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
 from clusters.engine.steps import leadership, space, writes

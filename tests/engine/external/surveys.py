@@ -7,7 +7,7 @@ from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, build_survey
 from clusters.core.observed import ListedMember, MemberReport
 from clusters.core.spec import HostKind
-from clusters.engine.external import health_check, metrics
+from clusters.engine.health import external_check, external_metrics
 from clusters.engine.health.full_check import observe_cluster
 from clusters.models import Cluster, ExternalCluster
 
@@ -60,8 +60,12 @@ def check_with(name, answers, **settings):
     known_id = int(cluster.etcd_id or "0", 16)
     survey = build_survey(answers, known_id, cluster.external.members)
     with (
-        patch.object(health_check, "survey_cluster", return_value=survey),
-        patch.object(metrics, "read_if_due", return_value=metrics.Scraped(0, {})),
+        patch.object(external_check, "survey_cluster", return_value=survey),
+        patch.object(
+            external_metrics,
+            "read_if_due",
+            return_value=external_metrics.Scraped(0, {}),
+        ),
     ):
         observe_cluster(cluster)
     return cluster

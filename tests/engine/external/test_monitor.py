@@ -8,7 +8,7 @@ import pytest
 from django.db import connection
 
 from clusters.core.external.survey import Survey
-from clusters.engine.external import health_check
+from clusters.engine.health import external_check
 from clusters.engine.monitor.loop import Monitor
 from clusters.etcd.compat import open_channel
 from clusters.etcd.external import channel
@@ -41,7 +41,7 @@ def check_until_healthy(monitor, name):
 
 
 def test_hung_clusters_do_not_delay_another(monitor, tmp_path, monkeypatch):
-    survey, release, waiting = health_check.survey_cluster, Event(), []
+    survey, release, waiting = external_check.survey_cluster, Event(), []
 
     def hang(settings, **arguments):
         if settings.endpoints == tuple(etcd.urls):
@@ -52,7 +52,7 @@ def test_hung_clusters_do_not_delay_another(monitor, tmp_path, monkeypatch):
 
     for number in range(8):
         check_with(f"hung-{number}", answers_of())
-    monkeypatch.setattr(health_check, "survey_cluster", hang)
+    monkeypatch.setattr(external_check, "survey_cluster", hang)
     with running_etcd(tmp_path) as etcd:
         try:
             until(lambda: monitor.tick() or len(waiting) == 8)

@@ -26,10 +26,9 @@ from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.engine import wiring
-from clusters.engine.external import metrics
 from clusters.engine.external.membership import store_survey
 from clusters.engine.external.survey import survey_cluster
-from clusters.engine.health import results
+from clusters.engine.health import external_metrics, results
 from clusters.engine.health.results import CheckResult, CheckStart
 from clusters.engine.health.threads import network_call
 from clusters.etcd.channels import ChannelPool
@@ -54,7 +53,7 @@ def observe_external(
             settings, expected_id=known_id, known=known, channels=channels
         )
         members = survey.members or known
-        scraped = metrics.read_if_due(etcd, members, survey.reports, start)
+        scraped = external_metrics.read_if_due(etcd, members, survey.reports, start)
     store_survey(cluster, survey)
     reports = {
         key: replace(report, quota=report.quota or scraped.quotas.get(key, 0))
