@@ -1,12 +1,9 @@
 """Why the TLS handshake with an endpoint of an external cluster failed."""
 
 from collections.abc import Sequence
-from datetime import datetime
 
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
-
-_TIME_FORMAT = "%Y-%m-%d %H:%M UTC"
 
 
 def auto_tls_error(url: str) -> BackendError:
@@ -63,13 +60,13 @@ def name_mismatch_error(url: str, name: str, names: Sequence[str]) -> BackendErr
     )
 
 
-def server_dates_error(url: str, start: datetime, end: datetime) -> BackendError:
+def server_dates_error(url: str, start: str, end: str) -> BackendError:
     return BackendError(
         say(
             "The certificate of {url} is valid only from {start} to {end}.",
             url=url,
-            start=start.strftime(_TIME_FORMAT),
-            end=end.strftime(_TIME_FORMAT),
+            start=start,
+            end=end,
         ),
         code="endpoint_certificate_expired",
         advice=say("Renew the member's certificate, or correct the panel's clock."),
@@ -102,14 +99,14 @@ def client_missing_error(url: str) -> BackendError:
     )
 
 
-def client_dates_error(url: str, start: datetime, end: datetime) -> BackendError:
+def client_dates_error(url: str, start: str, end: str) -> BackendError:
     return BackendError(
         say(
             "{url} refused the client certificate, which is valid only from {start} to "
             "{end}.",
             url=url,
-            start=start.strftime(_TIME_FORMAT),
-            end=end.strftime(_TIME_FORMAT),
+            start=start,
+            end=end,
         ),
         code="endpoint_client_expired",
         advice=say("Give a renewed client certificate and its key."),

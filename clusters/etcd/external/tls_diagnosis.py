@@ -77,7 +77,7 @@ def _server_problem(
         case TlsFailure.EXPIRED | TlsFailure.NOT_YET_VALID if _is_current(info):
             return errors.ca_dates_error(url)
         case TlsFailure.EXPIRED | TlsFailure.NOT_YET_VALID:
-            return errors.server_dates_error(url, info.not_before, info.not_after)
+            return errors.server_dates_error(url, *_dates(info))
     return errors.handshake_error(url, error.verify_message)
 
 
@@ -86,12 +86,17 @@ def _client_problem(url: str, trust: Trust) -> BackendError:
         return errors.client_missing_error(url)
     info = describe(trust.cert)
     if not _is_current(info):
-        return errors.client_dates_error(url, info.not_before, info.not_after)
+        return errors.client_dates_error(url, *_dates(info))
     return errors.client_refused_error(url, _issuer(trust.cert))
 
 
 def _is_current(info: CertificateInfo) -> bool:
     return info.not_before <= datetime.now(UTC) <= info.not_after
+
+
+def _dates(info: CertificateInfo) -> tuple[str, str]:
+    start, end = (f"{t:%Y-%m-%d %H:%M} UTC" for t in (info.not_before, info.not_after))
+    return start, end
 
 
 def _issuer(pem: str) -> str:

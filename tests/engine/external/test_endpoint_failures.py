@@ -5,7 +5,6 @@ from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
-from aetcd.rpc import rpc_pb2_grpc as services
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Endpoint, MemberAccess
@@ -17,6 +16,7 @@ from clusters.etcd.external import diagnosis
 from tests.ports import free_ports
 
 HEADER = {"cluster_id": 7, "member_id": 9}
+services = etcdrpc.rpc_pb2_grpc
 
 
 class RootOnlyStatus(
