@@ -15,7 +15,7 @@ class _Verified:
     """Makes a client get each connection from `connect` instead of dialing."""
 
     def __init__(self, access: MemberAccess, connect: Callable[[], Any]) -> None:
-        super().__init__(*client_arguments(access))
+        super().__init__(*client_arguments(access))  # type: ignore[call-arg]  # a mixin
         self._url, self._connect = access.client.url, connect
 
     def _open(self, seconds: float) -> Any:  # noqa: ARG002 (each call has a timeout)

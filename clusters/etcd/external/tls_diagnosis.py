@@ -78,7 +78,8 @@ def _server_problem(
             return errors.ca_dates_error(url)
         case TlsFailure.EXPIRED | TlsFailure.NOT_YET_VALID:
             return errors.server_dates_error(url, *_dates(info))
-    return errors.handshake_error(url, error.verify_message)
+        case _:
+            return errors.handshake_error(url, error.verify_message)
 
 
 def _client_problem(url: str, trust: Trust) -> BackendError:

@@ -244,10 +244,10 @@ def test_lost_quorum_is_not_taken_for_wrong_credentials(tmp_path):
         etcd.enable_auth()
         etcd.members[1].kill()
 
-        def answer():
-            return survey_cluster(etcd.settings).answers[0]
+        def report_without_quorum():
+            answer = survey_cluster(etcd.settings).answers[0]
+            return answer.problem.code == "login_without_quorum" and answer.report
 
-        until(lambda: answer().problem.code == "login_without_quorum")
-        report = answer().report
+        report = until(report_without_quorum)
     assert (report.serves, report.is_login_refused) == (False, False)
     assert report.cluster_id
