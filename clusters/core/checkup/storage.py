@@ -109,7 +109,7 @@ def check_quota(facts: ClusterFacts) -> Results:
     yield Item(
         severity=Severity.CRITICAL if is_critical else Severity.WARNING,
         title=say(
-            "The database is at {percent}% of its quota", percent=int(100 * share)
+            "The database is at {share} of its quota", share=f"{int(100 * share)}%"
         ),
         evidence=(evidence,),
         fix=_quota_fix(facts, 2 * max(quota, fullest.db_size)),
