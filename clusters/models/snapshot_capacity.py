@@ -85,7 +85,8 @@ def get_keys_in_use() -> set[str]:
 def get_capped_clusters() -> set[str]:
     """Return clusters with a current schedule, and those this panel deleted.
 
-    A cluster that the database merely does not know may still be running.
+    A cluster that the database merely does not know may still be running. So may a
+    disconnected one, even if a managed cluster of its name was deleted since.
     """
     current = SnapshotSchedule.objects.filter(is_stale=False)
     alive = {str(pk) for pk in Cluster.objects.values_list("pk", flat=True)}
@@ -93,7 +94,8 @@ def get_capped_clusters() -> set[str]:
         kind=OperationKind.DELETE, state=OperationState.SUCCEEDED
     )
     deleted_at = dict(deletes.values_list("cluster_name").annotate(Max("finished_at")))
-    owners = Snapshot.objects.values_list("cluster_uuid", "cluster_name")
+    of_managed = Snapshot.objects.exclude(manifest__has_key="external")
+    owners = of_managed.values_list("cluster_uuid", "cluster_name")
     return {str(pk) for pk in current.values_list("cluster", flat=True)} | {
         cluster
         for cluster, name, newest in owners.annotate(Max("taken_at"))
