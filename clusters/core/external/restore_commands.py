@@ -22,6 +22,7 @@ from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.text import Text, say
 
 _FIRST_WITH_V3_DEFAULT = Version(3, 4, 0)
+_FIRST_WITHOUT_V2 = Version(3, 6, 0)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -121,6 +122,11 @@ class ManualRestore:
                 "Learners and members that never started are not restored. Stop them "
                 "too, and add them again afterwards."
             )
+        if self._version < _FIRST_WITHOUT_V2 and not self._installer.is_kubernetes:
+            yield say(
+                "A snapshot has only the keys of the v3 API. If clients use the v2 "
+                "API, their keys are missing after the restore."
+            )
         if not self._raises_revision:
             yield say(
                 "The tools of etcd {version} cannot raise the revision. Restart all "
@@ -184,10 +190,8 @@ class ManualRestore:
                 f"--initial-cluster-token={self._token}",
                 *(bump if self._bump else ()),
             ]
-            sha256, command = (
-                self._source.manifest.sha256,
-                [program, *map(quote, flags)],
-            )
+            sha256 = self._source.manifest.sha256
+            command = [program, *map(quote, flags)]
             return scripts.prepare_script(
                 self._file, sha256, data_dir, self._token, command
             )

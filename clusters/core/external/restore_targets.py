@@ -27,7 +27,7 @@ _RESTART_KUBERNETES = say(
 class Installer:
     """An installer's defaults. `stop` and `start` are shell lines; empty if unknown.
 
-    `client_files` are the CA, certificate and key for etcdctl, as shell words.
+    `client_files` are the CA, certificate and key for etcdctl; the shell expands them.
     `reset_program` is set if the installer restores snapshots itself.
     """
 
@@ -69,7 +69,7 @@ INSTALLERS = {
         start=_SYSTEMD_START,
         client_files=_in(
             "/etc/ssl/etcd/ssl",
-            *("ca.pem", 'admin-"$(hostname)".pem', 'admin-"$(hostname)"-key.pem'),
+            *("ca.pem", "admin-$(hostname).pem", "admin-$(hostname)-key.pem"),
         ),
         is_kubernetes=True,
         note=say(
@@ -84,8 +84,11 @@ INSTALLERS = {
         start=_SYSTEMD_START,
         client_files=_in("/etc/etcd/tls", "ca.crt", "server.crt", "server.key"),
         note=say(
-            "Pause Patroni while you restore (patronictl pause). Before you resume it, "
-            "check that etcd names the current primary."
+            "Patroni keeps its pause flag and leader key in etcd, so the restore "
+            "resets both. First run patronictl pause --wait, then stop Patroni on all "
+            "nodes; PostgreSQL keeps running. After the restore, wait until the old "
+            "leader key has expired (Patroni's ttl), and start Patroni on the current "
+            "primary first."
         ),
     ),
     "debian": Installer(

@@ -66,8 +66,17 @@ def restore_commands(
             advice=say("The panel restores it: use Restore, or restore-cluster."),
         )
     target = RestoreTarget.parse(installer, data_dir)
-    restore = ManualRestore(_read_source(row, panel_url), target)
+    source = _read_source(row, panel_url)
+    restore = ManualRestore(source, target)
     notes = list(restore.notes())
+    name = row.cluster_name
+    if not source.is_connected and Cluster.objects.filter(name=name).exists():
+        warning = say(
+            "This snapshot is of an earlier cluster named {name}, not of the one that "
+            "has this name now. Check which machines you run the commands on.",
+            name=name,
+        )
+        notes.insert(0, warning)
     if not row.is_here:
         notes.append(
             say("Fetch the snapshot first: it is stored only at a backup destination.")

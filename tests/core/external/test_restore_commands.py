@@ -1,5 +1,7 @@
 """The steps of a manual restore."""
 
+import os
+import socket
 import subprocess
 from dataclasses import replace
 
@@ -102,3 +104,26 @@ def test_manifest_keeps_members_without_endpoints_and_ignores_invalid_ones():
     stored = describe_source([member(1, "a", endpoint="https://inner:2379")])
     assert recorded_members(stored) == (member(1, "a"),)
     assert recorded_members({"members": [*stored["members"], {"id": 1}]}) == ()
+
+
+def test_check_prefers_the_operators_certificates(tmp_path):
+    etcdctl = tmp_path / "etcdctl"
+    etcdctl.write_text('#!/bin/sh\necho "$ETCDCTL_CACERT $ETCDCTL_CERT"\n')
+    etcdctl.chmod(0o700)
+    done = subprocess.run(
+        ["sh"],
+        input=scripts("kubespray")["verify"]["a"],
+        env={"PATH": f"{tmp_path}:{os.defpath}", "ETCDCTL_CACERT": "my ca.pem"},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    default = f"/etc/ssl/etcd/ssl/admin-{socket.gethostname()}.pem"
+    assert done.stdout == f"my ca.pem {default}\n"
+
+
+@pytest.mark.parametrize(("version", "warns"), [("3.5.21", True), ("3.6.5", False)])
+def test_releases_with_the_v2_api_warn_that_its_keys_are_lost(version, warns):
+    source, target = replace(SOURCE, version=version), RestoreTarget.parse("", "")
+    notes = ManualRestore(source, target).notes()
+    assert any("v2 API" in str(note) for note in notes) == warns

@@ -1,15 +1,19 @@
 """Snapshots of an external cluster in the pages, REST and on the command line."""
 
 import io
+from datetime import timedelta
 
 import pytest
 from django.core.management import call_command
+from django.utils import timezone
 
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.snapshots import describe_source
 from clusters.core.reconfiguration.options import QUOTA
-from clusters.models import Cluster, ExternalCluster, Snapshot
+from clusters.models import Cluster, ExternalCluster, Operation, Snapshot
+from clusters.models.snapshot_capacity import get_capped_clusters
+from clusters.queries.backups.restore_commands import restore_commands
 from clusters.queries.backups.restore_request import default_request
 from tests.stored_snapshots import store_snapshot
 
@@ -81,3 +85,21 @@ def test_backups_tab_says_that_no_host_can_verify(admin_client, row):
 def test_large_snapshot_gets_a_quota_that_it_fits(row):
     Snapshot.objects.update(size=5 * 1024**3)
     assert default_request(row.pk).options == {QUOTA: 8 * 1024**3}
+
+
+def test_commands_warn_if_another_cluster_has_the_name_now(row):
+    assert "earlier cluster" not in " ".join(restore_commands(row.pk).notes)
+    Cluster.objects.all().delete()
+    other = Cluster.objects.create(name="prod", size=1, host_kind="external")
+    ExternalCluster.objects.create(cluster=other)
+    assert "earlier cluster named prod" in restore_commands(row.pk).notes[0]
+
+
+def test_deleting_a_managed_namesake_does_not_expose_snapshots_to_the_cap(row):
+    Cluster.objects.all().delete()
+    managed = Cluster.objects.create(name="prod", size=1)
+    Operation.open_for(managed, "delete", {}, via="form")
+    Operation.objects.update(state="succeeded", finished_at=timezone.now())
+    Snapshot.objects.update(taken_at=timezone.now() - timedelta(days=1))
+    managed.delete()
+    assert row.cluster_uuid not in get_capped_clusters()
