@@ -78,8 +78,9 @@ def _test_settings(request: LoginTrial) -> None:
     """Examine the external cluster behind settings that are not saved yet."""
     if not request.begin():
         return
+    expected_id = int(request.change["expected_id"], 16)
     try:
-        found = examine_cluster(request.to_settings())
+        found = examine_cluster(request.to_settings(), expected_id)
     except BackendError as error:
         request.end(CredentialTestState.REFUSED, error_to_json(error))
     else:

@@ -10,6 +10,7 @@ from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.etcd.ids import as_hex
 from clusters.core.external.settings import ConnectionSettings
 from clusters.models.cluster import Cluster
 from clusters.models.credentials import LoginLostError, decrypt_login
@@ -36,7 +37,8 @@ class LoginTrial(models.Model):
     AuthState after it. `problem` says why it failed.
 
     Without `cluster`, it is a test of an external cluster's connection settings, which
-    are in `sealed_login`; `result` is then the Examination.
+    are in `sealed_login`. `change` then has the cluster ID that they must lead to
+    (0 for any), and `result` is the Examination.
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
@@ -86,8 +88,9 @@ class LoginTrial(models.Model):
         return self.cluster
 
     @classmethod
-    def of_settings(cls, settings: ConnectionSettings) -> Self:
-        return cls(sealed_login=encrypt_fields(asdict(settings)))
+    def of_settings(cls, settings: ConnectionSettings, expected_id: int = 0) -> Self:
+        sealed = encrypt_fields(asdict(settings))
+        return cls(sealed_login=sealed, change={"expected_id": as_hex(expected_id)})
 
     def to_settings(self) -> ConnectionSettings:
         """Return the settings to test; DecryptionError if the secret key differs."""

@@ -21,6 +21,7 @@ from clusters.actions.submission import (
     require_idle,
 )
 from clusters.core.errors import Problem, SpecError
+from clusters.core.external.endpoint_errors import OTHER_CLUSTER
 from clusters.core.external.examination import Examination
 from clusters.core.external.request import ConnectionChange
 from clusters.core.external.settings import ConnectionSettings
@@ -57,8 +58,7 @@ def change_connection(
     settings = change_settings(current, change)
     if problems := tuple(settings_problems(settings)):
         raise SpecError(problems)
-    found = examine_by_worker(settings)
-    _require_same_cluster(cluster, found)
+    found = _examine_same_cluster(cluster, settings)
     preview = preview_connection(settings, found, connected_as=name)
     if dry_run:
         return preview
@@ -90,13 +90,19 @@ def _read_settings(external: ExternalCluster) -> ConnectionSettings:
         )
 
 
-def _require_same_cluster(cluster: Cluster, found: Examination) -> None:
-    if found.cluster_id == cluster.etcd_id:
-        return
+def _examine_same_cluster(
+    cluster: Cluster, settings: ConnectionSettings
+) -> Examination:
+    """Examine the settings; another cluster is refused before it gets a password."""
+    try:
+        return examine_by_worker(settings, int(cluster.etcd_id or "0", 16))
+    except SpecError as error:
+        if error.problems[0].code != OTHER_CLUSTER:
+            raise
     text = say(
-        "These settings lead to another cluster: its ID is {found}, and that of {name} "
-        "is {expected}. Correct the endpoints, or connect it under another name.",
-        found=found.cluster_id,
+        "These settings lead to another cluster than {name}, whose ID is {expected}. "
+        "If you restored it, accept its new ID first. Otherwise correct the endpoints, "
+        "or connect the other cluster under another name.",
         name=cluster.name,
         expected=cluster.etcd_id,
     )
@@ -104,7 +110,9 @@ def _require_same_cluster(cluster: Cluster, found: Examination) -> None:
 
 
 def _save(cluster: Cluster, settings: ConnectionSettings, found: Examination) -> None:
-    rows = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
+    rows = Cluster.objects.filter(
+        pk=cluster.pk, generation=cluster.generation, etcd_id=cluster.etcd_id
+    )
     with transaction.atomic():
         lock_tunnel_host(settings)
         if problems := tuple(settings_problems(settings)):

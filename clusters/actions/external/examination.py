@@ -85,9 +85,14 @@ def _via_problems(via: str) -> Iterator[Problem]:
     yield Problem(field="via", code=code, text=text)
 
 
-def examine_by_worker(settings: ConnectionSettings) -> Examination:
-    """Return what a worker finds; SpecError names the cause if it cannot connect."""
-    request = LoginTrial.of_settings(settings)
+def examine_by_worker(
+    settings: ConnectionSettings, expected_id: int = 0
+) -> Examination:
+    """Return what a worker finds; SpecError names the cause if it cannot connect.
+
+    With `expected_id`, the endpoints must lead to that cluster.
+    """
+    request = LoginTrial.of_settings(settings, expected_id)
     answer = ask_worker(request, enqueue_credentials_test, MAX_WAIT_SECONDS)
     if answer.state == CredentialTestState.KEPT:
         return Examination.from_json(answer.result)

@@ -221,6 +221,17 @@ def test_settings_that_fail_or_lead_elsewhere_are_not_saved(api, plain, connecte
     assert ExternalCluster.objects.get().to_settings() == before
 
 
+def test_stored_password_is_not_sent_to_another_cluster(api, connected, monkeypatch):
+    Cluster.objects.update(etcd_id="1")
+    logins = []
+    monkeypatch.setattr(
+        "clusters.etcd.auth.AuthInterceptor._fetch_token",
+        lambda *arguments: logins.append(arguments) or "",
+    )
+    assert codes(api.send("PATCH", CONNECTION, {})) == {"endpoints": "other_cluster"}
+    assert not logins
+
+
 def test_lost_credentials_can_be_replaced(api, etcd, connected):
     ExternalCluster.objects.update(encrypted_credentials="from another secret key")
     assert api.send("PATCH", CONNECTION, etcd.body).status_code == 200
