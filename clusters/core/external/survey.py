@@ -11,6 +11,8 @@ from clusters.core.observed import ListedMember, MemberReport
 
 # A gRPC proxy lists itself as the only member, with this ID.
 PROXY_ID = "0"
+# Replaces NUL, which PostgreSQL cannot store. Both are unprintable.
+_SUBSTITUTE = "\x1a"
 
 
 class Route(StrEnum):
@@ -95,7 +97,7 @@ def build_survey(
     members = (
         ExternalMember(
             id=as_hex(listed.id),
-            name=listed.name,
+            name=listed.name.replace("\0", _SUBSTITUTE),
             peer_urls=listed.peer_urls,
             client_urls=listed.client_urls,
             is_learner=listed.is_learner,

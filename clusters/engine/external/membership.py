@@ -12,7 +12,8 @@ def store_survey(cluster: Cluster, survey: Survey) -> None:
     """Store the members, size, oldest version and cluster ID, also in `cluster`.
 
     The generation stays: it counts the changes that users make. Nothing is stored if
-    one was made since `cluster` was read, or if no member listed the members.
+    one was made or a cluster ID accepted since `cluster` was read, or if no member
+    listed the members.
     """
     if not survey.members:
         return
@@ -28,7 +29,9 @@ def store_survey(cluster: Cluster, survey: Survey) -> None:
     if is_same and listed == cluster.external.listed_members:
         return
     with transaction.atomic():
-        rows = Cluster.objects.filter(pk=cluster.pk, generation=cluster.generation)
+        rows = Cluster.objects.filter(
+            pk=cluster.pk, generation=cluster.generation, etcd_id=cluster.etcd_id
+        )
         if not rows.update(**columns):
             return
         ExternalCluster.objects.filter(pk=cluster.pk).update(listed_members=listed)
