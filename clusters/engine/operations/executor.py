@@ -8,6 +8,7 @@ from clusters.core.plan import StepKind
 from clusters.core.text import say
 from clusters.drivers.fence import fenced
 from clusters.engine import failpoints
+from clusters.engine.external.advice import external_advice
 from clusters.engine.job import Job
 from clusters.engine.steps import (
     change_checks,
@@ -130,7 +131,8 @@ def execute_step(job: Job) -> Outcome:
         retry_in = min(max(_MIN_RETRY_SECONDS, job.waited), _MAX_RETRY_SECONDS)
         return NotYet(why=error.text, retry_in=retry_in)
     except BackendError as error:
-        return Failed(code=error.code, why=error.text, advice=error.advice)
+        advice = error.advice if job.spec.is_managed else external_advice(error)
+        return Failed(code=error.code, why=error.text, advice=advice)
 
 
 def _attempt(handler: StepHandler, job: Job) -> Outcome:

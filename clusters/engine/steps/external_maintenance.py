@@ -4,8 +4,6 @@ The panel knows neither its hosts nor its options, so the advice names no action
 them. The connection verifies which cluster and member answer each call.
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 
 from clusters.core.errors import BackendError
@@ -14,7 +12,8 @@ from clusters.core.health.write_blockers import CORRUPT, WRITES_BLOCKED
 from clusters.core.observed import MemberReport
 from clusters.core.outcome import Done, Failed, NotYet, Outcome
 from clusters.core.plan import StepKind
-from clusters.core.text import Text, say
+from clusters.core.text import say
+from clusters.engine.external.advice import USE_ROOT
 from clusters.engine.health.external_metrics import parse_quota
 from clusters.engine.job import Job
 from clusters.engine.probes import probe_members
@@ -28,7 +27,6 @@ _RECOVERY_SECONDS = 30.0
 # etcd's value for no quota.
 _NO_QUOTA = -1
 _CHECK_AND_RETRY = say("Check the cluster's members and endpoints, then try again.")
-_USE_ROOT = say("Change the connection to a user with the root role, then try again.")
 
 
 class Compact(space.Compact):
@@ -41,10 +39,6 @@ class Compact(space.Compact):
         if isinstance(outcome, Failed):
             return replace(outcome, advice=_CHECK_AND_RETRY)
         return outcome
-
-    def apply(self, job: Job, observed: space.CompactionTarget | None) -> None:
-        with _external_advice():
-            super().apply(job, observed)
 
 
 class Defragment(space.Defragment):
@@ -63,8 +57,15 @@ class Defragment(space.Defragment):
         return Failed(code="member_down", why=reason, advice=_CHECK_AND_RETRY)
 
     def apply(self, job: Job, observed: space.DatabaseState) -> None:
-        with _external_advice():
+        try:
             super().apply(job, observed)
+        except BackendError as error:
+            if error.code == "disk_full":
+                error.advice = say(
+                    "Restart the member on its machine, which removes the file, and "
+                    "free disk space there."
+                )
+            raise
 
 
 class ClearAlarms(writes.ClearAlarms):
@@ -84,13 +85,9 @@ class ClearAlarms(writes.ClearAlarms):
             ).items()
         }
 
-    def observe(self, job: Job) -> writes.AlarmState:
-        with _external_advice():
-            return super().observe(job)
-
     def evaluate(self, job: Job, observed: writes.AlarmState) -> Outcome | None:
         if observed.denied:
-            return Failed(code=WRITES_BLOCKED, why=observed.denied, advice=_USE_ROOT)
+            return Failed(code=WRITES_BLOCKED, why=observed.denied, advice=USE_ROOT)
         if observed.obsolete and "disarmed" not in job.scratch:
             return None
         if observed.alarms:
@@ -106,8 +103,7 @@ class ClearAlarms(writes.ClearAlarms):
         return Done(message=say("there is no alarm"))
 
     def apply(self, job: Job, observed: writes.AlarmState) -> None:
-        with _external_advice():
-            super().apply(job, observed)
+        super().apply(job, observed)
         job.scratch["disarmed"] = "yes"
 
 
@@ -115,8 +111,7 @@ class MoveLeader(leadership.MoveLeader):
     """Ask the leader to hand over; no other member accepts that call."""
 
     def observe(self, job: Job) -> MembershipState:
-        with _external_advice():
-            return fetch_membership(job, PROBE_SECONDS)
+        return fetch_membership(job, PROBE_SECONDS)
 
     def evaluate(self, job: Job, observed: MembershipState) -> Outcome | None:
         outcome = super().evaluate(job, observed)
@@ -125,10 +120,6 @@ class MoveLeader(leadership.MoveLeader):
         if outcome is None and observed.leader not in observed.serving:
             return Failed(code="leader_not_reachable", why=LEADER_NOT_REACHABLE)
         return outcome
-
-    def apply(self, job: Job, observed: MembershipState) -> None:
-        with _external_advice():
-            super().apply(job, observed)
 
 
 EXTERNAL_HANDLERS: dict[StepKind, StepHandler] = {
@@ -162,21 +153,3 @@ def _alarm_failure(kinds: set[str]) -> Failed:
             "first, or raise --quota-backend-bytes in the members' configuration."
         ),
     )
-
-
-@contextmanager
-def _external_advice() -> Iterator[None]:
-    """Replace advice that names actions which only a managed cluster has."""
-    try:
-        yield
-    except BackendError as error:
-        advice: Text = error.advice
-        if error.code in {*writes.NOT_AUTHORIZED, WRITES_BLOCKED}:
-            advice = _USE_ROOT
-        elif error.code == "disk_full":
-            advice = say(
-                "Restart the member on its machine, which removes the file, and free "
-                "disk space there."
-            )
-        error.advice = advice
-        raise

@@ -10,6 +10,7 @@ from clusters.core.external import snapshots
 from clusters.core.observed import NO_LEADER, MemberReport, PortHolder
 from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
+from clusters.engine.external.advice import CHANGE_CREDENTIALS
 from clusters.engine.steps.authentication import UNANSWERED, no_quorum_auth_error
 from clusters.etcd.auth_errors import CREDENTIALS_REJECTED, CREDENTIALS_REQUIRED
 from clusters.models import ExternalCluster
@@ -51,14 +52,12 @@ def get_access_error(spec: ClusterSpec, report: MemberReport) -> BackendError | 
 
 @contextmanager
 def explaining_refusals(spec: ClusterSpec) -> Iterator[None]:
-    """Replace advice about credentials that applies only to managed clusters."""
+    """Report etcd's different refusals of an external snapshot under one code."""
     try:
         yield
     except BackendError as error:
         if spec.is_managed:
             raise
-        if error.code == CREDENTIALS_REJECTED:
-            raise _credentials_error(spec.name) from error
         lacks_role = error.code in {CREDENTIALS_REQUIRED, "login_too_weak"}
         if lacks_role or (error.code == "snapshot_refused" and _is_denied(str(error))):
             raise snapshots.needs_root_error(spec.name) from error
@@ -100,5 +99,5 @@ def _credentials_error(name: str) -> BackendError:
     return BackendError(
         say("{name} rejected the panel's user name or password.", name=name),
         code=CREDENTIALS_REJECTED,
-        advice=say("Change the credentials of the connection."),
+        advice=CHANGE_CREDENTIALS,
     )
