@@ -7,16 +7,15 @@ from clusters.core.etcd.access import MemberAccess
 from clusters.core.external.endpoint_errors import needs_member_error
 from clusters.etcd.connection import client_arguments
 from clusters.etcd.maintenance import EtcdMaintenance
-from clusters.etcd.member_client import MemberClient
 from clusters.etcd.membership import CALL_SECONDS, EtcdMembership
 from clusters.etcd.snapshots import EtcdSnapshots
 
 
-class _Verified(MemberClient):
+class _Verified:
     """Makes a client get each connection from `connect` instead of dialing."""
 
     def __init__(self, access: MemberAccess, connect: Callable[[], Any]) -> None:
-        super().__init__(*client_arguments(access))
+        super().__init__(*client_arguments(access))  # type: ignore[call-arg]  # a mixin
         self._url, self._connect = access.client.url, connect
 
     def _open(self, seconds: float) -> Any:  # noqa: ARG002 (each call has a timeout)
