@@ -24,6 +24,7 @@ def addresses():
         "<slug:key>": "pnl_0123456789a",
         "<int:user_id>": "1",
         "<slug:serial>": "1f",
+        "<slug:code>": "even_size",
     }
     for pattern in urlpatterns:
         if pattern.name in PUBLIC_VIEWS:
