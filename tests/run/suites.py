@@ -37,15 +37,21 @@ def _test_files(pattern: str) -> tuple[str, ...]:
 BACKUP_SCENARIOS = _test_files("tests/scenarios/backups/test_*.py")
 MACHINE_SCENARIOS = _test_files("tests/scenarios/machines/test_*.py")
 TLS_SCENARIOS = _test_files("tests/scenarios/tls/test_*.py")
+# These run real members, also in the engine's tests.
+EXTERNAL = (
+    *_test_files("tests/scenarios/external/test_*.py"),
+    *_test_files("tests/engine/external/test_*.py"),
+    *_test_files("tests/engine/checkup/test_*.py"),
+)
 LIFECYCLE_SCENARIOS = tuple(
     file
     for file in _test_files("tests/scenarios/**/test_*.py")
-    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS + TLS_SCENARIOS
+    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS + TLS_SCENARIOS + EXTERNAL
 )
 ENGINE = tuple(
     file
     for file in _test_files("tests/engine/**/test_*.py")
-    if file not in POSTGRES_ONLY
+    if file not in POSTGRES_ONLY + EXTERNAL
 )
 TOP_LEVEL_TESTS = _test_files("tests/test_*.py")
 
@@ -115,6 +121,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
     Suite(name="browser", paths=("tests/browser",)),
     Suite(name="sequences", paths=("tests/sequences",)),
+    Suite(name="external", paths=EXTERNAL),
     Suite(name="faults-panel", paths=("tests/faults/panel",)),
     Suite(name="faults-outside", paths=("tests/faults/outside",)),
     Suite(name="compatibility", paths=("tests/promises",)),
