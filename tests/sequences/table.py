@@ -10,6 +10,7 @@ from tests.sequences.snapshots import Snapshot
 from tests.sequences.steps import (
     authentication,
     backups,
+    external,
     faults,
     machines,
     members,
@@ -272,6 +273,7 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(tls.revoke, "", (all_up, tls_is(ON, ROTATING)), weight=3),
     StepDefinition(tls.renew, "", (all_up, tls_is(ON, ROTATING))),
+    StepDefinition(external.connect, "connect disconnect", (all_up,), weight=0),
 )
 TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}
 

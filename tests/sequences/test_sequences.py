@@ -16,11 +16,11 @@ RUNS = {
         host="processes",
         tls=True,
         sequence="snapshot revoke replace:2 upgrade resize:5 prove:1 restore:1 "
-        "recover:running",
+        "recover:running connect",
     ),
     "recovery and a full quota": Run(
         host="processes",
-        sequence="recover-lagging fill clear-alarms recover:killed quota:raise",
+        sequence="recover-lagging fill connect clear-alarms recover:killed quota:raise",
     ),
     "docker": Run(
         host="docker",
