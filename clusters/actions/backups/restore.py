@@ -28,11 +28,12 @@ from clusters.core.plan.restore import PRE_RESTORE_DATA
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import say
 from clusters.models import Cluster, Operation, Snapshot, StepRecord
+from clusters.models.external_rules import require_managed
 from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
 from clusters.queries.backups.external import (
     manual_restore_error,
-    refuse_external_restore,
+    refuse_external_recovery,
 )
 from clusters.queries.backups.recovery_preview import preview_recovery
 from clusters.queries.backups.restore_validation import (
@@ -121,7 +122,8 @@ def undo_restore(
     `shown` is the ISO time of the restore that the user saw and confirmed.
     """
     authorize(actor)
-    _require_confirmation(_find_managed_cluster(name).name, confirm)
+    require_managed(name)
+    _require_confirmation(find_cluster(name).name, confirm)
     request = {
         "name": name,
         "undo": True,
@@ -173,7 +175,8 @@ def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywor
     that the user saw and confirmed.
     """
     authorize(actor)
-    cluster = _find_managed_cluster(name)
+    refuse_external_recovery(name)
+    cluster = find_cluster(name)
     request: dict[str, Any] = {
         "name": cluster.name,
         "accept": [BREAKS_QUORUM, *sorted(accept)],
@@ -237,11 +240,6 @@ def retry_restore(actor: Actor, old: Operation, cluster: Cluster) -> Operation:
     has_run = steps.filter(kind=StepKind.START_MEMBER).exists()
     params = _build_restore_params(cluster) if has_run else {}
     return _start(actor, OperationKind(old.kind), request, params)
-
-
-def _find_managed_cluster(name: str) -> Cluster:
-    refuse_external_restore(name)
-    return find_cluster(name)
 
 
 def _build_restore_params(cluster: Cluster) -> dict[str, Any]:

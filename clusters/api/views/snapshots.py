@@ -44,7 +44,8 @@ from clusters.api.views.changes import (
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
 from clusters.core.backups.restore_settings import new_cluster_only
 from clusters.core.errors import NotFoundError, Problem, SpecError
-from clusters.queries.backups.external import refuse_external_restore
+from clusters.models.external_rules import require_managed
+from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.restore_preview import preview_restore
 
 _CHUNK_BYTES = 1 << 18
@@ -241,7 +242,7 @@ class UndoRestore(ClusterApiView):
         responses={202: ACCEPTED},
     )
     def post(self, request: Request, name: str) -> Response:
-        refuse_external_restore(name)
+        require_managed(name)
         parse_query(request, NoQuery)
         body = UndoBody(data=request.data)
         body.is_valid(raise_exception=True)
@@ -267,7 +268,7 @@ class Recover(ClusterApiView):
         },
     )
     def post(self, request: Request, name: str) -> Response:
-        refuse_external_restore(name)
+        refuse_external_recovery(name)
         is_dry_run = parse_query(request, DryRunQuery)["dry_run"]
         body = RecoverBody(data=request.data, partial=is_dry_run)
         body.is_valid(raise_exception=True)

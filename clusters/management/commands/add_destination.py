@@ -20,6 +20,7 @@ from clusters.management.destinations import (
 )
 from clusters.management.files import read_text_file
 from clusters.models.operation import Via
+from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.texts import translate
 
 # Secrets come from files because `ps` shows arguments.
@@ -61,6 +62,8 @@ class Command(PanelCommand):
         )
         values |= {"name": args.name, "address": args.address}
         values |= {name: _read_file_option(args, name) for name in _FILE_FIELDS}
+        if not values["passphrase"] and (warning := unencrypted_copies_warning()):
+            self.print_error(warning)
         actor = Actor(user=None, via=Via.COMMAND)
         destination = wait_for_sync(
             actions.add_destination(actor, build_destination_request(values)).name

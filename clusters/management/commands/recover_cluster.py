@@ -17,7 +17,7 @@ from clusters.management.restore_arguments import add_keep_revision
 from clusters.management.tables import format_table
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress, RecoveryView
-from clusters.queries.backups.external import refuse_external_restore
+from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.recovery_preview import SurvivorView
 from clusters.queries.texts import translate
 
@@ -56,7 +56,7 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        refuse_external_restore(args.name)
+        refuse_external_recovery(args.name)
         actor = Actor(user=None, via=Via.COMMAND)
         hosts = [name for part in args.hosts for name in part.split(",") if name]
         found = queries.preview_recovery(args.name, hosts)

@@ -12,9 +12,9 @@ from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
+from clusters.models.external_rules import require_managed
 from clusters.models.operation import Via
 from clusters.queries import OperationProgress
-from clusters.queries.backups.external import refuse_external_restore
 
 
 class Command(OperationStartCommand):
@@ -39,7 +39,7 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        refuse_external_restore(args.name)
+        require_managed(args.name)
         actor = Actor(user=None, via=Via.COMMAND)
         question = _("Type %s to return to the pre-restore data: ")
         confirm = read_confirmation(self, args, args.name, question)

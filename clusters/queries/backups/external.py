@@ -1,10 +1,10 @@
-"""Why an external cluster is not backed up, verified or restored by the panel."""
+"""Refusals and warnings about the backups of external clusters."""
 
 from clusters.core.errors import ConflictError
 from clusters.core.external.refusals import NOT_MANAGED
-from clusters.core.names import is_dns_label
 from clusters.core.text import say
 from clusters.models import ExternalCluster, Operation, Snapshot
+from clusters.models.external_rules import require_managed
 from clusters.models.operation import FAILED_STATES, OperationKind
 from clusters.models.verification_hosts import choose_verification_host
 from clusters.queries.texts import translate, translate_stored
@@ -26,13 +26,25 @@ def manual_restore_error(name: str, snapshot: str) -> ConflictError:
     )
 
 
-def refuse_external_restore(name: str) -> None:
-    """Raise ConflictError if the cluster is external; other names pass."""
-    if (
-        is_dns_label(name)
-        and ExternalCluster.objects.filter(cluster__name=name).exists()
-    ):
-        raise manual_restore_error(name, name)
+def refuse_external_recovery(name: str) -> None:
+    """Refuse like `require_managed`, but point to the restore commands."""
+    try:
+        require_managed(name)
+    except ConflictError:
+        raise manual_restore_error(name, name) from None
+
+
+def unencrypted_copies_warning() -> str:
+    """Name the external clusters that an unencrypted destination would get, if any."""
+    rows = ExternalCluster.objects.order_by("cluster__name")
+    if not (names := ", ".join(rows.values_list("cluster__name", flat=True))):
+        return ""
+    text = say(
+        "An unencrypted destination also gets the snapshots of these external "
+        "clusters, with all their keys and secrets: {names}.",
+        names=names,
+    )
+    return translate(text)
 
 
 def backup_warnings(cluster_uuid: str) -> tuple[str, ...]:

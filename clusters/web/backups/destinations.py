@@ -17,6 +17,7 @@ from clusters import actions, queries
 from clusters.actions.backups.destinations import authorize_key_approval
 from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
+from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.web.backups.destination_forms import (
     FOLDER,
     AccessKeyForm,
@@ -55,22 +56,27 @@ def add(request: HttpRequest) -> HttpResponse:
     if request.method != "POST":
         form = DestinationForm({"kind": FOLDER, "encrypt": "yes"})
         form.errors.clear()
-        return render(request, "destinations/form.html", {"form": form})
+        return _render_form(request, form, HTTPStatus.OK)
     form = DestinationForm(request.POST)
     if not form.is_valid():
-        status: int = HTTPStatus.UNPROCESSABLE_ENTITY
-        return render(request, "destinations/form.html", {"form": form}, status=status)
+        return _render_form(request, form, HTTPStatus.UNPROCESSABLE_ENTITY)
     try:
         destination = actions.add_destination(get_actor(request), form.to_request())
     except SpecError as error:
         form.add_problems(error.problems)
-        status = error_status(error)
-        return render(request, "destinations/form.html", {"form": form}, status=status)
+        return _render_form(request, form, error_status(error))
     message = _("Added {name}. Checking the destination now.").replace(
         "{name}", destination.name
     )
     messages.success(request, message)
     return redirect("places")
+
+
+def _render_form(
+    request: HttpRequest, form: DestinationForm, status: int
+) -> HttpResponse:
+    context = {"form": form, "external_warning": unencrypted_copies_warning()}
+    return render(request, "destinations/form.html", context, status=status)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])

@@ -9,7 +9,7 @@ from django.views.decorators.http import require_http_methods
 from clusters import actions, queries
 from clusters.actions.submission import authorize
 from clusters.core.errors import ConflictError, SpecError
-from clusters.queries.backups.external import refuse_external_restore
+from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.texts import translate
 from clusters.web.backups.restore import (
     choices_context,
@@ -24,7 +24,7 @@ from clusters.web.responses import error_status, get_actor, handle_panel_errors
 def recover(request: HttpRequest, name: str) -> HttpResponse:
     """Preview and start a recovery; afterwards, show its report."""
     authorize(get_actor(request))
-    refuse_external_restore(name)
+    refuse_external_recovery(name)
     if request.method == "POST":
         return _handle_submit(request, name)
     found, report = queries.preview_recovery(name), queries.recovery_report(name)

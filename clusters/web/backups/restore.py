@@ -11,7 +11,7 @@ from django.views.decorators.http import require_http_methods, require_POST
 from clusters import actions, queries
 from clusters.actions.submission import authorize
 from clusters.core.errors import ConflictError, Problem, SpecError
-from clusters.queries.backups.external import refuse_external_restore
+from clusters.models.external_rules import require_managed
 from clusters.queries.backups.restore_validation import (
     in_place_problems,
     snapshot_cluster,
@@ -65,7 +65,7 @@ def restore(request: HttpRequest, snapshot_id: UUID) -> HttpResponse:
 def undo(request: HttpRequest, name: str) -> HttpResponse:
     """Show the pre-restore data and return to it after confirmation."""
     authorize(get_actor(request))
-    refuse_external_restore(name)
+    require_managed(name)
     context: dict[str, Any] = {}
     status = 200
     if request.method == "POST":

@@ -91,13 +91,15 @@ def test_new_panel_verifies_and_restores_the_snapshot_of_a_disconnected_cluster(
     assert find_divergent_members(cluster) == ()
     for refused in (
         lambda: actions.restore_in_place(ACTOR, row.pk, confirm="prod"),
-        lambda: actions.undo_restore(ACTOR, "prod", confirm="prod"),
         lambda: actions.recover_cluster(ACTOR, "prod", confirm="prod"),
     ):
         with pytest.raises(ConflictError) as raised:
             refused()
         assert raised.value.code == "cluster_not_managed"
         assert "show-restore-commands" in str(raised.value.advice)
+    with pytest.raises(ConflictError) as raised:
+        actions.undo_restore(ACTOR, "prod", confirm="prod")
+    assert raised.value.code == "cluster_not_managed"
     sync_destinations()
     for model in (Cluster, Place, Snapshot):
         model.objects.all().delete()

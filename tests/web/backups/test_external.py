@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 from django.core.management import call_command
+from django.urls import reverse
 from django.utils import timezone
 
 from clusters.core.external.members import ExternalMember
@@ -68,7 +69,6 @@ def test_refusals_point_to_the_commands(admin_client, row):
     body = {"confirm": "prod"}
     for path, more in (
         (f"snapshots/{row.pk}/restore", {"in_place": True}),
-        ("clusters/prod/undo-restore", {}),
         ("clusters/prod/recover", {}),
     ):
         answer = admin_client.post(f"/api/v1/{path}/", body | more, "application/json")
@@ -103,3 +103,22 @@ def test_deleting_a_managed_namesake_does_not_expose_snapshots_to_the_cap(row):
     Snapshot.objects.update(taken_at=timezone.now() - timedelta(days=1))
     managed.delete()
     assert row.cluster_uuid not in get_capped_clusters()
+
+
+def test_undo_does_not_advise_another_restore(admin_client, row):
+    path = "/api/v1/clusters/prod/undo-restore/"
+    answer = admin_client.post(path, {"confirm": "prod"}, "application/json").json()
+    assert answer["code"] == "cluster_not_managed"
+    assert "show-restore-commands" not in answer["advice"]
+
+
+def test_adding_an_unencrypted_destination_names_the_cluster(
+    admin_client, row, monkeypatch, tmp_path
+):
+    warning = "external clusters, with all their keys and secrets: prod."
+    assert warning in admin_client.get(reverse("place_new")).text
+    monkeypatch.setattr("clusters.management.destinations.SYNC_TIMEOUT_SECONDS", 0)
+    errors = io.StringIO()
+    folder = str(tmp_path / "nas")
+    call_command("add_destination", "nas", folder, stdout=io.StringIO(), stderr=errors)
+    assert warning in errors.getvalue()
