@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from typing import Self
 
 from clusters.core.errors import Problem, SpecError
+from clusters.core.external.installers import AUTOBASE, KUBEADM, KUBESPRAY
 from clusters.core.text import NOTHING, Text, say
 
 OTHER = "other"
@@ -12,11 +13,9 @@ NAME_PLACEHOLDER = "{name}"
 MAX_PATH_LENGTH = 1000
 _MANIFESTS = "/etc/kubernetes/manifests"
 _SET_ASIDE = "/etc/kubernetes/stopped-manifests"
-_SYSTEMD_STOP, _SYSTEMD_START = (
-    ("systemctl stop etcd",),
-    # The unit becomes active only once a quorum of members runs.
-    ("systemctl start --no-block etcd",),
-)
+_SYSTEMD_STOP = ("systemctl stop etcd",)
+# The unit becomes active only once a quorum of members runs.
+_SYSTEMD_START = ("systemctl start --no-block etcd",)
 _RESTART_KUBERNETES = say(
     "Afterwards, restart kube-controller-manager, kube-scheduler and the kubelets, so "
     "that they drop cached state."
@@ -41,10 +40,6 @@ class Installer:
     note: Text = NOTHING
 
 
-def _in(folder: str, *names: str) -> tuple[str, ...]:
-    return tuple(f"{folder}/{name}" for name in names)
-
-
 INSTALLERS = {
     OTHER: Installer(title=""),
     "kubeadm": Installer(
@@ -56,10 +51,7 @@ INSTALLERS = {
             "done",
         ),
         start=(f"mv {_SET_ASIDE}/*.yaml {_MANIFESTS}/",),
-        client_files=_in(
-            "/etc/kubernetes/pki/etcd",
-            *("ca.crt", "healthcheck-client.crt", "healthcheck-client.key"),
-        ),
+        client_files=KUBEADM.paths,
         is_kubernetes=True,
         note=_RESTART_KUBERNETES,
     ),
@@ -67,10 +59,7 @@ INSTALLERS = {
         title="kubespray",
         stop=_SYSTEMD_STOP,
         start=_SYSTEMD_START,
-        client_files=_in(
-            "/etc/ssl/etcd/ssl",
-            *("ca.pem", "admin-$(hostname).pem", "admin-$(hostname)-key.pem"),
-        ),
+        client_files=tuple(p.replace("HOST", "$(hostname)") for p in KUBESPRAY.paths),
         is_kubernetes=True,
         note=say(
             "{first} {then}",
@@ -82,7 +71,7 @@ INSTALLERS = {
         title="Autobase",
         stop=_SYSTEMD_STOP,
         start=_SYSTEMD_START,
-        client_files=_in("/etc/etcd/tls", "ca.crt", "server.crt", "server.key"),
+        client_files=AUTOBASE.paths,
         note=say(
             "Patroni keeps its pause flag and leader key in etcd, so the restore "
             "resets both. First run patronictl pause --wait, then stop Patroni on all "
