@@ -25,6 +25,7 @@ from clusters.queries.health.recommended_actions import (
     RecommendedActionView,
     recommended_actions,
 )
+from clusters.queries.health.snapshot_failures import snapshot_failed_at
 from clusters.queries.health.summaries import (
     IS_FRESH,
     HealthSummaryView,
@@ -127,6 +128,7 @@ def with_observation(*, of_members: bool = False) -> QuerySet[Cluster]:
     rows = rows.annotate(
         is_fresh=IS_FRESH,
         has_superseded=has_superseded_members(),
+        snapshot_failed_at=snapshot_failed_at(),
         **storage_state(),
     )
     return rows.prefetch_related(Prefetch("members", members))

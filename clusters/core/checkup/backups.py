@@ -42,7 +42,7 @@ def check_backups(facts: ClusterFacts) -> Results:
 def _is_expected(facts: ClusterFacts) -> bool:
     """Return False for a local test cluster, and while the first backup is due."""
     backups = facts.backups
-    if backups.newest_verified:
+    if backups.newest_verified or backups.failure:
         return True
     is_new = facts.now - facts.created_at < DAY
     if is_new and backups.destinations and backups.interval_hours:
@@ -52,6 +52,9 @@ def _is_expected(facts: ClusterFacts) -> bool:
 
 def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Fix]:
     backups = facts.backups
+    if backups.failure:
+        cause, advice = backups.failure
+        return cause, panel_fix(facts, advice, "snapshot_cluster")
     if not backups.destinations:
         evidence = say(
             "There is no backup destination outside the panel's disk. Snapshots of "

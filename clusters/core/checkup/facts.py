@@ -21,13 +21,17 @@ class MemberFacts:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class BackupFacts:
-    """The off-site destinations, and when the newest snapshots there were taken."""
+    """The off-site destinations, and when the newest snapshots there were taken.
+
+    `failure` is the cause and the advice if the last attempt to take one failed.
+    """
 
     destinations: int = 0
     snapshots: int = 0
     interval_hours: int = 0
     newest_copied: float | None = None
     newest_verified: float | None = None
+    failure: tuple[Text, Text] | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

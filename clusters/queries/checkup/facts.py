@@ -17,6 +17,10 @@ from clusters.models import Cluster, Place, PlaceCopy, Snapshot
 from clusters.models.operation import READ_ONLY_KINDS
 from clusters.queries.cluster_rows import active_operations, observed_facts
 from clusters.queries.health.certificate_warnings import certificate_warnings
+from clusters.queries.health.snapshot_failures import (
+    describe_failure,
+    snapshot_failures,
+)
 from clusters.queries.members.rows import member_rows
 from clusters.queries.tls.expiry import certificate_expiry
 
@@ -83,11 +87,15 @@ def _backups(cluster: Cluster) -> BackupFacts:
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk), deleted_at=None)
     found = snapshots.alias(is_copied=Exists(copies)).aggregate(
         count=Count("pk"),
+        newest=Max("taken_at"),
         copied=Max("taken_at", filter=Q(is_copied=True)),
         verified=Max("taken_at", filter=Q(is_copied=True, proven_at__isnull=False)),
     )
     schedule = getattr(cluster, "snapshot_schedule", None)
+    newest = {str(cluster.pk): found["newest"]}
+    failed = snapshot_failures([cluster], newest).get(cluster.pk)
     return BackupFacts(
+        failure=describe_failure(failed) if failed else None,
         destinations=Place.objects.filter(on_panel_disk=False).count(),
         snapshots=found["count"],
         interval_hours=schedule.hours if schedule else 0,

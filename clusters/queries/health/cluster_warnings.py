@@ -1,11 +1,11 @@
 """Problems of a cluster that its members' health does not show, such as late backups.
 
 Every interface shows them beside the state, and `list-clusters --check` fails on any.
-To add one, write a function like `_overdue_backups` and list it in `cluster_warnings`.
+To add one, write a function like `_missing_backups` and list it in `cluster_warnings`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 
 from django.db.models import Max, Q, Subquery
@@ -19,6 +19,10 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Host, Installation, Operation, Place, Snapshot
 from clusters.models.folder_identity import ForeignFolderError
 from clusters.queries.health.certificate_warnings import certificate_warnings
+from clusters.queries.health.snapshot_failures import (
+    describe_failure,
+    snapshot_failures,
+)
 from clusters.queries.health.superseded import superseded_warnings
 from clusters.queries.texts import translate
 
@@ -31,12 +35,16 @@ COPY_GRACE = timedelta(hours=6)
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterWarning:
-    """One problem: a stable `code`, a short `label`, what is wrong and what to do."""
+    """One problem: a stable `code`, a short `label`, what is wrong and what to do.
+
+    `operation` is the ID of the failed operation, if the problem is one.
+    """
 
     code: str
     label: str
     what: str
     do: str
+    operation: str = ""
 
 
 WarningIterator = Iterator[tuple[Cluster, ClusterWarning]]
@@ -57,7 +65,7 @@ def cluster_warnings(
         *_superseded_members(remaining),
         *_certificate_problems(remaining),
         *_unfinished_tls_changes(remaining, running),
-        *_overdue_backups(remaining),
+        *_missing_backups(remaining),
         *_storage_problems(remaining),
         *_destination_problems(remaining),
     ):
@@ -129,11 +137,16 @@ def _unfinished_tls_changes(
             yield cluster, _warning(found.code, found.label, found.what, found.do)
 
 
-def _overdue_backups(clusters: Sequence[Cluster]) -> WarningIterator:
+def _missing_backups(clusters: Sequence[Cluster]) -> WarningIterator:
     scheduled = {str(c.pk): c for c in clusters if hasattr(c, "snapshot_schedule")}
     snapshots = Snapshot.objects.filter(cluster_uuid__in=scheduled, deleted_at=None)
     newest = dict(snapshots.values_list("cluster_uuid").annotate(Max("taken_at")))
+    failures = snapshot_failures(clusters, newest)
     for key, cluster in scheduled.items():
+        if failed := failures.get(cluster.pk):
+            label = say("backup failed")
+            found = _warning("backup_failed", label, *describe_failure(failed))
+            yield cluster, replace(found, operation=str(failed.pk))
         interval = timedelta(hours=cluster.snapshot_schedule.hours)
         due = newest.get(key, cluster.created_at) + interval
         if timezone.now() > due + BACKUP_GRACE:

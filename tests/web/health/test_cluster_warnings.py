@@ -37,6 +37,16 @@ def backup_overdue(cluster):
     builders.snapshot_row(hours=3)
 
 
+def backup_failed(cluster):
+    SnapshotSchedule.objects.create(cluster=cluster, hours=24)
+    builders.snapshot_row(hours=3)
+    return builders.operation_row(
+        kind="snapshot",
+        state="errored",
+        explanation=say("There is no space left.").as_json(),
+    )
+
+
 def copy_overdue(_cluster):
     builders.snapshot_row(hours=7)
     destination()
@@ -56,7 +66,14 @@ def command(*arguments):
 
 
 @pytest.mark.parametrize(
-    "cause", [destination_failing, backup_overdue, copy_overdue, operation_paused]
+    "cause",
+    [
+        destination_failing,
+        backup_failed,
+        backup_overdue,
+        copy_overdue,
+        operation_paused,
+    ],
 )
 def test_every_interface_shows_the_warning(cluster, visitor, admin_client, cause):
     assert command("list_clusters", "--check")[0] == 0
@@ -74,6 +91,16 @@ def test_every_interface_shows_the_warning(cluster, visitor, admin_client, cause
     code, out = command("list_clusters", "--check")
     assert code == 5
     assert warning["what"][:30] in out
+
+
+def test_a_failed_snapshot_is_shown_until_one_succeeds(cluster, visitor):
+    failed = backup_failed(cluster)
+    page = visitor.get("/clusters/a/")
+    assert "The last attempt failed." in page.root.id("last-backup").text
+    assert "no space left" in page.root.id("checkup-no_offsite_backup").text
+    assert f"/operations/{failed.pk}/" in page.html
+    builders.snapshot_row(hours=0)
+    assert queries.cluster_page("a").warnings == ()
 
 
 def test_backups_on_time_raise_no_warning(cluster):
