@@ -181,7 +181,7 @@ def learner_error(url: str) -> Unavailable:
     )
 
 
-def status_needs_root_error(url: str, user: str) -> BackendError:
+def status_needs_root_error(url: str, user: str, *, has_login: bool) -> BackendError:
     return BackendError(
         say(
             "The etcd release at {url} reports its status only to users with the root "
@@ -190,11 +190,20 @@ def status_needs_root_error(url: str, user: str) -> BackendError:
             user=quote(user),
         ),
         code="status_needs_root",
-        advice=grant_root_advice(user),
+        advice=grant_root_advice(user, has_login=has_login),
     )
 
 
-def grant_root_advice(user: str) -> Text:
+def grant_root_advice(user: str, *, has_login: bool) -> Text:
+    """Without a login, `user` is a common name, which etcd may not know as a user."""
+    if not has_login:
+        return say(
+            "Without a password, etcd takes the client certificate's common name as "
+            "the user. Give the name and password of a user with the root role, or "
+            "create this user if it is missing (etcdctl user add {user} --no-password) "
+            "and grant the role (etcdctl user grant-role {user} root).",
+            user=quote(user),
+        )
     return say(
         "Grant the role (etcdctl user grant-role {user} root), or set other "
         "credentials.",

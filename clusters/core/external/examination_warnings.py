@@ -13,6 +13,8 @@ from clusters.core.external.survey import Route
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import Text, quote, say
 
+LACKS_ROOT = "login_too_weak"
+
 
 def as_warning(problem: BackendError) -> Finding:
     return _warning(problem.code, problem.text, problem.advice)
@@ -34,8 +36,8 @@ def find_warnings(
         yield _warning(
             "member_not_reachable",
             say(
-                "These members are not reachable from here, so the panel cannot check "
-                "them: {names}.",
+                "None of the given endpoints leads to these members, so the panel "
+                "cannot check them and shows them as not reachable from here: {names}.",
                 names=quote(", ".join(missing)),
             ),
             say("Give an endpoint for each member."),
@@ -47,13 +49,13 @@ def _credential_warnings(
 ) -> Iterator[Finding]:
     if not found.permissions.snapshots:
         yield _warning(
-            "login_too_weak",
+            LACKS_ROOT,
             say(
                 "The etcd user {user} lacks the root role. Health checks work, but "
                 "backups and maintenance do not.",
                 user=quote(user),
             ),
-            grant_root_advice(user),
+            grant_root_advice(user, has_login=bool(settings.user)),
         )
     if settings.user and not found.has_auth:
         yield _warning(

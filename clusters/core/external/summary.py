@@ -246,8 +246,10 @@ def _endpoint_issues(found: Findings) -> Iterator[HealthIssue]:
             code=IssueCode.NOT_REACHABLE,
             what=say_count(
                 len(names),
-                "{names} is not reachable from here, so its state is unknown.",
-                "{names} are not reachable from here, so their state is unknown.",
+                "{names} is not reachable from here: no endpoint was given that leads "
+                "to it, so its state is unknown.",
+                "{names} are not reachable from here: no endpoint was given that leads "
+                "to them, so their state is unknown.",
                 names=", ".join(names),
             ),
             do=say("To check every member, add an endpoint for each."),

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from clusters.core.errors import Problem
 from clusters.core.external.examination import Examination
+from clusters.core.external.examination_warnings import LACKS_ROOT
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.text import say
 
@@ -27,11 +28,10 @@ def destination_warnings(unencrypted: Sequence[str]) -> tuple[Problem, ...]:
 def permission_warnings(found: Examination) -> tuple[Problem, ...]:
     if found.permissions.snapshots:
         return ()
-    text = say(
-        "This etcd user lacks the root role, so the panel can check the cluster's "
-        "health but cannot take snapshots. Give a user with the root role, or accept "
-        "“no_snapshots”."
-    )
+    text = say("To connect without backups, accept “no_snapshots”.")
+    if cause := next((one for one in found.warnings if one.code == LACKS_ROOT), None):
+        why = say("{first} {then}", first=cause.text, then=cause.advice)
+        text = say("{first} {then}", first=why, then=text)
     return (Problem(field="accept", code=NO_SNAPSHOTS, text=text, can_accept=True),)
 
 

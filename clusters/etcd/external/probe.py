@@ -140,7 +140,10 @@ def _login_problem(
     if is_auth_required(message):
         return errors.login_needed_error(url)
     if is_user_denied(message):
-        return errors.status_needs_root_error(url, user_name(access))
+        has_login = access.credentials.login is not None
+        return errors.status_needs_root_error(
+            url, user_name(access), has_login=has_login
+        )
     if report.serves:
         return errors.rejected_error(url, message)
     is_learner = report.is_learner

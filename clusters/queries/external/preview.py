@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from clusters.core.errors import Problem
 from clusters.core.external import warnings
 from clusters.core.external.examination import Examination
+from clusters.core.external.examination_warnings import LACKS_ROOT
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.findings import Finding
 from clusters.models import Place
@@ -35,6 +36,7 @@ def preview_connection(
 ) -> ConnectionPreview:
     """Build the preview; `connected_as` names the cluster if it is connected."""
     duplicates = find_clusters_with_id(found.cluster_id, other_than=connected_as)
+    notes = warnings.collect_notes(found, duplicates)
     return ConnectionPreview(
         endpoints=settings.endpoints,
         via=settings.via,
@@ -46,7 +48,7 @@ def preview_connection(
             *warnings.permission_warnings(found),
             *(() if connected_as else destination_warnings()),
         ),
-        notes=warnings.collect_notes(found, duplicates),
+        notes=tuple(note for note in notes if note.code != LACKS_ROOT),  # a warning
     )
 
 

@@ -10,6 +10,7 @@ from clusters.core.external.examination_rules import (
 )
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.survey import EndpointAnswer, build_survey
+from clusters.core.external.warnings import permission_warnings
 from clusters.core.observed import ListedMember, MemberReport
 
 ROOT = Admission(user="root", has_auth=True, is_root=True)
@@ -62,3 +63,14 @@ def test_single_members_with_equal_ids_are_told_apart_by_their_urls():
     check_answers([answer("http://a:1"), answer("http://alias:1", "http://a:1")])
     with pytest.raises(BackendError, match="different clusters"):
         check_answers([answer("http://a:1"), answer("http://b:1")])
+
+
+@pytest.mark.parametrize("user", ["", "client"])
+def test_a_common_name_may_have_to_become_a_user_first(user):
+    one = answer("https://a:1")
+    settings = ConnectionSettings(endpoints=(one.url,), user=user)
+    weak = Admission(user="client", has_auth=True, is_root=False)
+    found = build_examination(settings, build_survey([one]), weak)
+    (warning,) = permission_warnings(found)
+    assert "user grant-role client root" in str(warning.text)
+    assert ("user add client --no-password" in str(warning.text)) == (not user)

@@ -27,6 +27,8 @@ def test_unknown_figures_are_not_shown_as_known(visitor):
     assert "quota unknown" in overview.id("database").text
     members = visitor.get("/clusters/k8s/members/").root.id("members").text
     assert members.count("not reachable from here") == 6
+    assert members.count("no endpoint given") == 6
+    assert members.count("seen for") == 1
     assert "Add a member" not in members
 
 
