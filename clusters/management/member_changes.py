@@ -14,6 +14,7 @@ from clusters.actions.members.declared import ActionCall, ActionPlan
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.members.fault_tolerance import QuorumState
+from clusters.core.plan import StepKind
 from clusters.core.provisioning.fields import CONTAINER_FIELDS, FieldKind
 from clusters.management.arguments import (
     add_argument,
@@ -219,9 +220,12 @@ def change_lines(
         (_("meanwhile"), tolerance.during),
         (_("afterwards"), tolerance.after),
     )
-    yield from format_table(
-        [headings, *(_tolerance_row(when, state) for when, state in moments)]
-    )
+    table = [headings, *(_tolerance_row(when, state) for when, state in moments)]
+    has_hosts = any(state.on_one_host for _when, state in moments)
+    yield from format_table([row if has_hosts else row[:-1] for row in table])
+    is_defragmented = any(step.kind == StepKind.DEFRAGMENT for step in preview.steps)
+    if is_defragmented and tolerance.now.voters == 1:
+        yield _("The only voter serves no requests while it is defragmented.")
     if isinstance(preview, MemberChange) and preview.way:
         rows = ((each.version, each.reason, each.back) for each in preview.way)
         yield from format_table([(_("VERSION"), _("REASON"), _("ROLLBACK")), *rows])

@@ -32,6 +32,8 @@ def next_step_lines(page: ClusterPage) -> Iterator[str]:
         manual = action.commands or manual
     if action is not None and action.offer in COMMANDS:
         command = COMMANDS[action.offer].format(name=page.name, act=action)
+        if action.offer == ActionKind.ACCEPT and page.found_id:
+            command += f" --cluster-id {page.found_id}"
         yield f"    etcdpanel {command}"
         if manual:
             yield _("With etcdctl:")

@@ -52,12 +52,18 @@ def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
     if len(found) == 1:
         return found[0]
     text = say("There is no snapshot {id}.", id=reference)
+    if by_cluster and _is_cluster(reference):
+        text = say("{name} has no snapshots yet.", name=reference)
     if found:
         text = say(
             "Several snapshot IDs begin with {id}. Enter more characters.", id=reference
         )
     problem = Problem(field="snapshot", code="no_such_snapshot", text=text)
     raise SpecError([problem])
+
+
+def _is_cluster(name: str) -> bool:
+    return Cluster.objects.filter(name=name).exists()
 
 
 def _newest_snapshot(name: str) -> list[uuid.UUID]:

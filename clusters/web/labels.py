@@ -174,6 +174,7 @@ INTERFACES: Mapping[str, LazyText] = {via.value: via.label for via in Via}
 
 # Checkbox labels for accepting warnings; other codes are shown as they are.
 WARNINGS: Mapping[str, LazyText] = {
+    "unsafe_defragmentation": _("this release can corrupt a member"),
     "members_skipped": _("some members are skipped"),
     "kubernetes_compacts": _("Kubernetes clients may have to start over"),
     "size_even": _("an even number of members"),

@@ -31,14 +31,16 @@ def check_server_certificates(facts: ClusterFacts) -> Results:
     )
     fix = panel_fix(facts, text, "show_certificates")
     if not facts.is_managed:
-        fix = Fix(
-            text=say(
-                "Replace the files of --cert-file and --key-file on each member. With "
-                "kubeadm, run `kubeadm certs renew all` and restart the control plane."
+        text = say("Replace the files of --cert-file and --key-file on each member.")
+        if evidence.has_kubernetes is not False:
+            kubeadm = say(
+                "With kubeadm, run `kubeadm certs renew all` and restart the control "
+                "plane."
             )
-        )
-    title = say("A server certificate has expired or expires soon")
-    yield from _expiring(facts, evidence.server_certificates, NOTICE_DAYS, title, fix)
+            text = say("{first} {second}", first=text, second=kubeadm)
+        fix = Fix(text=text)
+    what = say("A server certificate")
+    yield from _expiring(facts, evidence.server_certificates, NOTICE_DAYS, what, fix)
     if evidence.unread_endpoints:
         urls = ", ".join(evidence.unread_endpoints)
         yield Unchecked(say("No certificate could be read at {urls}.", urls=urls))
@@ -56,13 +58,13 @@ def check_client_certificates(facts: ClusterFacts) -> Results:
             fix=panel_fix(facts, text, "list_certificates"),
             subject=tuple(facts.issued_certificates.params.values()),
         )
-    title = say("The panel's client certificate has expired or expires soon")
+    what = say("The panel's client certificate")
     text = say(
         "Get a new client certificate and change the connection. Without it, health "
         "checks and backups stop."
     )
     found = facts.evidence.client_certificates
-    yield from _expiring(facts, found, NOTICE_DAYS, title, Fix(text=text))
+    yield from _expiring(facts, found, NOTICE_DAYS, what, Fix(text=text))
     if _awaits_evidence(facts):
         yield _NOT_READ
 
@@ -77,8 +79,8 @@ def check_authorities(facts: ClusterFacts) -> Results:
                 "certificates, then change the connection."
             )
         )
-    title = say("A CA has expired or expires soon")
-    yield from _expiring(facts, facts.evidence.authorities, CA_NOTICE_DAYS, title, fix)
+    what = say("A CA")
+    yield from _expiring(facts, facts.evidence.authorities, CA_NOTICE_DAYS, what, fix)
     if _awaits_evidence(facts):
         yield _NOT_READ
 
@@ -95,7 +97,7 @@ def _expiring(
     facts: ClusterFacts,
     certificates: Sequence[Certificate],
     days: int,
-    title: Text,
+    what: Text,
     fix: Fix,
 ) -> Results:
     found = [one for one in certificates if one.expires_at < facts.now + days * DAY]
@@ -105,11 +107,26 @@ def _expiring(
     is_critical = first < facts.now + CRITICAL_DAYS * DAY
     yield Item(
         severity=Severity.CRITICAL if is_critical else Severity.WARNING,
-        title=title,
+        title=_title(facts, what, first),
         evidence=tuple(_describe(facts, one) for one in found),
         fix=fix,
         subject=tuple(one.fingerprint for one in found),
     )
+
+
+def _title(facts: ClusterFacts, what: Text, expires_at: float) -> Text:
+    if expires_at <= facts.now:
+        return say("{what} has expired", what=what)
+    return say_count(
+        _days_left(facts, expires_at),
+        "{what} expires in {count} day",
+        "{what} expires in {count} days",
+        what=what,
+    )
+
+
+def _days_left(facts: ClusterFacts, expires_at: float) -> int:
+    return max(round((expires_at - facts.now) / DAY), 1)
 
 
 def _describe(facts: ClusterFacts, certificate: Certificate) -> Text:
@@ -117,7 +134,7 @@ def _describe(facts: ClusterFacts, certificate: Certificate) -> Text:
     if certificate.expires_at <= facts.now:
         return say("{name}: expired on {date}.", name=name, date=date)
     return say_count(
-        max(round((certificate.expires_at - facts.now) / DAY), 1),
+        _days_left(facts, certificate.expires_at),
         "{name}: expires on {date}, in {count} day.",
         "{name}: expires on {date}, in {count} days.",
         name=name,

@@ -13,6 +13,7 @@ from clusters.core.checkup.results import (
     Unchecked,
     panel_fix,
 )
+from clusters.core.etcd.defragmentation import missing_fix
 from clusters.core.etcd.releases import (
     MINOR_RELEASES,
     Advisory,
@@ -26,9 +27,6 @@ DATA_LOSS_ADVISORIES = frozenset(
     {"release_corrupting", "defrag_crash_inconsistency", "learner_promotion_lost"}
 )
 SUPPORT_ADVISORIES = frozenset({"release_end_of_life", "release_below_security_floor"})
-# The first releases that cannot corrupt a member that receives a snapshot from the
-# leader while it is being defragmented.
-_DEFRAGMENTATION_FIXES = (Version(3, 4, 38), Version(3, 5, 23), Version(3, 6, 5))
 _CHANGELOG = "https://github.com/etcd-io/etcd/blob/main/CHANGELOG/CHANGELOG-{}.{}.md"
 _VERSIONING = "https://etcd.io/docs/v3.6/op-guide/versioning/"
 _OLDEST_KNOWN = min(MINOR_RELEASES)
@@ -135,7 +133,10 @@ def _versions(facts: ClusterFacts) -> list[Version]:
 
 def _data_loss_bugs(version: Version) -> list[Advisory]:
     known = [a for a in get_advisories(version) if a.code in DATA_LOSS_ADVISORIES]
-    return known + [
+    if (fixed := missing_fix(version)) is None:
+        return known
+    return [
+        *known,
         Advisory(
             code="defrag_snapshot_corruption",
             first=version,
@@ -146,9 +147,7 @@ def _data_loss_bugs(version: Version) -> list[Advisory]:
                 version=str(fixed),
             ),
             source=_CHANGELOG.format(*version.major_minor),
-        )
-        for fixed in _DEFRAGMENTATION_FIXES
-        if fixed.major_minor == version.major_minor and version < fixed
+        ),
     ]
 
 

@@ -10,7 +10,7 @@ from clusters.core.quantities import format_in_unit, get_unit_name
 from clusters.core.text import Text, say
 
 DAY = 86_400
-NO_ANSWER = say("No member has reported this yet.")
+NO_ANSWER = say("No member reported this at the last check.")
 CHANGING = say("An operation is changing the cluster.")
 
 

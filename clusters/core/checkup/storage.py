@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Sequence
+from dataclasses import replace
 
 from clusters.core.checkup.evidence import History
 from clusters.core.checkup.facts import ClusterFacts, MemberFacts
@@ -17,6 +18,7 @@ from clusters.core.checkup.results import (
     panel_fix,
 )
 from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.text import Text, say
 
@@ -76,7 +78,7 @@ def check_fragmentation(facts: ClusterFacts) -> Results:
                 size=format_bytes(max(map(_free, found))),
             ),
             evidence=tuple(map(_describe_usage, found)),
-            fix=_defragmentation_fix(facts, found),
+            fix=_with_risk(facts, _defragmentation_fix(facts, found)),
         )
 
 
@@ -112,7 +114,7 @@ def check_quota(facts: ClusterFacts) -> Results:
             "The database is at {share} of its quota", share=f"{int(100 * share)}%"
         ),
         evidence=(evidence,),
-        fix=_quota_fix(facts, 2 * max(quota, fullest.db_size)),
+        fix=_with_risk(facts, _quota_fix(facts, 2 * quota * max(round(share), 1))),
         subject=(quota,),
     )
 
@@ -160,6 +162,14 @@ def _compaction_item(facts: ClusterFacts, history: History) -> Item:
         if facts.is_managed
         else Fix(text=external, commands=(flags,)),
     )
+
+
+def _with_risk(facts: ClusterFacts, fix: Fix) -> Fix:
+    """Add a warning if the members' release is not safe to defragment."""
+    risk = describe_risk((m.version for m in facts.members), len(facts.members))
+    if not risk:
+        return fix
+    return replace(fix, text=say("{first} {second}", first=fix.text, second=risk))
 
 
 def _defragmentation_fix(facts: ClusterFacts, members: Sequence[MemberFacts]) -> Fix:

@@ -162,7 +162,7 @@ def _support_advisories(version: Version) -> tuple[Advisory, ...]:
                 first=version,
                 last=version,
                 text=say(
-                    "etcd {line} has received no fixes since {day}. Choose a newer "
+                    "etcd {line} has received no fixes since {day}. Use a newer "
                     "minor version.",
                     line=f"{version.major}.{version.minor}",
                     day=minor_release.end_of_life,

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from clusters.core.errors import Problem
+from clusters.core.etcd.defragmentation import describe_risk
 from clusters.core.etcd.topology import failures_left, quorum
 from clusters.core.members.fault_tolerance import FaultTolerance, QuorumState
 from clusters.core.members.validation import (
@@ -15,6 +16,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec, Role
 from clusters.core.text import NOTHING, Text, say
 
 MEMBERS_SKIPPED = "members_skipped"
+UNSAFE_DEFRAGMENTATION = "unsafe_defragmentation"
 KUBERNETES_COMPACTS = "kubernetes_compacts"
 LEADER_NOT_REACHABLE = say(
     "The leader is not reachable from here, and only the leader can hand over. Add an "
@@ -57,6 +59,10 @@ def maintenance_problems(
         yield from _leader_problems(spec.member(request["members"][0]), observed)
     else:
         yield from _skip_warnings(spec, request["skipped"])
+        risk = describe_risk(observed.releases, len(spec.members))
+        if risk and kind in _DEFRAGMENTS:
+            code = UNSAFE_DEFRAGMENTATION
+            yield Problem(field="members", code=code, text=risk, can_accept=True)
         if has_kubernetes and kind in _COMPACTS:
             yield _kubernetes_warning()
 

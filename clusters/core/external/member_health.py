@@ -126,8 +126,11 @@ def diagnose_endpoint(answer: EndpointAnswer, *, has_peers: bool = False) -> Dia
     if report.reachable:
         why = say("{url} does not admit the panel.", url=url)
         advice = say("Check the credentials in the connection settings.")
-    if answer.problem is not None:
-        why, advice = answer.problem.text, answer.problem.advice or advice
+    if (problem := answer.problem) is not None:
+        why = problem.text
+        # That advice is about choosing an endpoint; this one has been chosen.
+        if problem.code != "endpoint_refused":
+            advice = problem.advice or advice
     if has_peers:
         advice = say(
             "The other members are connected to it, so it runs. Check the panel's "
@@ -142,7 +145,7 @@ def _diagnose_answering(member: ExternalMember, report: MemberReport) -> Diagnos
     # A learner serves no linearizable reads.
     if report.serves or (member.is_learner and report.error != NO_LEADER):
         return Diagnosis(MemberStatus.STARTED)
-    why = quote(report.error)
+    why = say("It answers, but serves no reads: {why}.", why=quote(report.error))
     if report.error in READ_TIMEOUTS:
         why = say("It answers, but its reads time out: it cannot reach a quorum.")
     return Diagnosis(MemberStatus.STARTED, why=why)

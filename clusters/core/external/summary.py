@@ -98,7 +98,7 @@ def summarize_external(found: Findings, issues: Sequence[HealthIssue]) -> Health
     return HealthSummary(
         state=ClusterState.DEGRADED,
         what=first.what,
-        why=_join(what, why),
+        why=_join(what, why) if len(found.voters) > 1 else why,
         do=_join(first.do, do),
         code=first.code.value,
         commands=first.commands,

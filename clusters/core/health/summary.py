@@ -146,7 +146,8 @@ def summarize_health(
     return HealthSummary(
         state=ClusterState.DEGRADED if is_served else state,
         what=first.what if is_served else _join_messages(what, first.what),
-        why=_join_messages(what, why) if is_served else why,
+        # Beside a threat, “the only member is healthy” would contradict it.
+        why=_join_messages(what, why) if is_served and len(members) > 1 else why,
         do=_join_messages(first.do, do),
         code=first.code.value,
         commands=first.commands,

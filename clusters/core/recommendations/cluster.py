@@ -22,7 +22,7 @@ from clusters.core.recommendations.members import (
     recommend_replacement,
     recommend_snapshot,
 )
-from clusters.core.text import Text, say
+from clusters.core.text import NOTHING, Text, say
 
 
 def recommend_action(situation: ClusterSituation) -> RecommendedAction | None:
@@ -120,14 +120,29 @@ def _for_commands(situation: ClusterSituation) -> RecommendedAction:
         words=_command_label(situation),
         commands=situation.commands,
     )
-    if situation.lacks_credentials or situation.is_read_only:
+    if situation.lacks_credentials:
         return manual
+    if situation.is_read_only:
+        return replace(manual, does=_maintenance_hint(situation))
     if _only_alarm_remains(situation):
         return replace(manual, offer=ActionKind.CLEAR_ALARMS)
     if situation.code not in SPACE_CODES:
         return manual
     does = say("Compacts and defragments the database, then clears the alarm.")
     return replace(manual, offer=ActionKind.FREE_SPACE, does=does)
+
+
+def _maintenance_hint(situation: ClusterSituation) -> Text:
+    """Name the commands with which the panel could do it on an external cluster."""
+    is_alarm = _only_alarm_remains(situation)
+    if not (is_alarm or situation.code in SPACE_CODES):
+        return NOTHING
+    return say(
+        "The panel can do this once you allow maintenance: etcdpanel allow-maintenance "
+        "{name}, then etcdpanel {command} {name}.",
+        name=situation.spec.name,
+        command="clear-alarms" if is_alarm else "free-space",
+    )
 
 
 def _only_alarm_remains(situation: ClusterSituation) -> bool:

@@ -125,7 +125,7 @@ def _describe(pem: str, name: str = "") -> Certificate | None:
     except ValueError:
         return None
     return Certificate(
-        name=name or info.common_name or info.serial,
+        name=name or (f"CN={info.common_name}" if info.common_name else info.serial),
         fingerprint=info.fingerprint,
         expires_at=info.not_after.timestamp(),
     )

@@ -11,6 +11,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.core.health.issue import IssueCode
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.next_step import next_step_lines
@@ -122,7 +123,8 @@ def _health_lines(page: ClusterPage) -> Iterator[str]:
         yield from _indented((*page.outdated.differences, f"etcdpanel {adopt}"))
     warned = {warning.code for warning in page.warnings}
     for note in (note for note in summary.notes if note.code not in warned):
-        yield f"{note.code}: {note.what} {note.do}".rstrip()
+        prefix = "" if note.code == IssueCode.LOGGED_IN else f"{note.code}: "
+        yield f"{prefix}{note.what} {note.do}".rstrip()
         yield from _indented(note.commands)
     for warning in page.warnings:
         yield f"{warning.code}: {warning.what} {warning.do}".rstrip()

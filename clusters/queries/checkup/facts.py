@@ -149,7 +149,7 @@ def _with_certificates(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
     )
     authorities = tuple(
         Certificate(
-            name=row.common_name,
+            name=f"CN={row.common_name}",
             fingerprint=row.fingerprint,
             expires_at=row.expires_at.timestamp(),
         )

@@ -23,4 +23,7 @@ def observed_external_members(cluster: Cluster, spec: ClusterSpec) -> ObservedMe
     ]
     serving = frozenset(row.name for row in rows)
     leader = next((row.name for row in rows if row.is_leader), "")
-    return ObservedMembers(serving=serving, running=serving, leader=leader)
+    releases = frozenset(row.version for row in rows if row.version)
+    return ObservedMembers(
+        serving=serving, running=serving, leader=leader, releases=releases
+    )

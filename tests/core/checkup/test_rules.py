@@ -204,6 +204,32 @@ def test_certificates(field, code, notice):
     assert found == [None, "warning", "critical", "critical"]
 
 
+@pytest.mark.parametrize(
+    ("days", "title"), [(5, "expires in 5 days"), (-1, "has expired")]
+)
+def test_the_title_says_when_a_certificate_expires(days, title):
+    evidence = {"server_certificates": (certificate(days),), "has_kubernetes": False}
+    item = checkup(evidence, is_managed=False).items[ItemCode.SERVER_CERTIFICATE]
+    assert str(item.title) == f"A server certificate {title}"
+    assert "kubeadm" not in str(item.fix.text)
+
+
+def test_the_proposed_quota_is_a_multiple_of_the_current_one():
+    full = members(size=17 * MIB, in_use=17 * MIB)
+    item = checkup({"quota": 16 * MIB}, members=full).items[ItemCode.QUOTA]
+    assert f"={32 * MIB}" in str(item.fix.text)
+
+
+@pytest.mark.parametrize(
+    ("versions", "is_risky"),
+    [(["3.4.23"] * 3, True), (["3.4.23"], False), (["3.5.5"], True), ([], False)],
+)
+def test_a_release_that_defragments_unsafely_is_upgraded_first(versions, is_risky):
+    result = checkup(members=members(*versions, size=2000 * MIB))
+    for code in (ItemCode.FRAGMENTATION, ItemCode.QUOTA):
+        assert ("Upgrade first" in str(result.items[code].fix.text)) == is_risky
+
+
 def test_unread_certificates_are_not_passed():
     result = checkup(is_managed=False, endpoints=("https://10.0.0.1:2379",))
     assert {"server_certificate_expiring", "ca_expiring"} <= set(result.unchecked)

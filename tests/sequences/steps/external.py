@@ -25,7 +25,8 @@ def connect(world: World, _: str) -> None:
         what = f"the first snapshot lacks writes: {summarize_keys(lost)}"
         raise GuaranteeError(5, what)
     rest.run("PUT", f"{path}maintenance/", {"allowed": True}).require_success()
-    rest.run("POST", f"{path}defragment/", {}).require_success()
+    risk = {"accept": ["unsafe_defragmentation"]}  # of older releases
+    rest.run("POST", f"{path}defragment/", risk).require_success()
     rest.run("DELETE", f"{path}?confirm={name}").require_success()
 
 
