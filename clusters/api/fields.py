@@ -39,7 +39,17 @@ class StrictSerializer(serializers.Serializer[Any]):
         return value
 
     def _unknown(self, name: str) -> ErrorDetail:
-        near = difflib.get_close_matches(name[:MAX_NAME_LENGTH], self.fields, n=1)
+        name = name[:MAX_NAME_LENGTH]
+        # A shortened or extended name, such as cacert for ca, beats a vague match.
+        near = (
+            difflib.get_close_matches(name, self.fields, n=1, cutoff=0.8)
+            or [
+                f
+                for f in self.fields
+                if name.startswith(f) or f.startswith(name or " ")
+            ]
+            or difflib.get_close_matches(name, self.fields, n=1)
+        )
         if near:
             text = gettext("Unknown field. Did you mean “{name}”?")
             return ErrorDetail(text.format(name=near[0]), code="unknown_field")

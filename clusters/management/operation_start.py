@@ -145,7 +145,14 @@ class OperationStartCommand(PanelCommand):
             write(_("Error code: %(code)s") % {"code": progress.error_code})
         if progress.can_skip_snapshot:
             write(
-                _("The safety snapshot was not taken, so the cluster was not changed.")
+                _(
+                    "The final snapshot was not taken, so the cluster is still "
+                    "connected."
+                )
+                if progress.kind == "disconnect"
+                else _(
+                    "The safety snapshot was not taken, so the cluster was not changed."
+                )
             )
             retry = self.command_line("retry_operation", progress.id, "--no-snapshot")
             write(_("To continue without a snapshot: %s") % retry)

@@ -15,7 +15,9 @@ def add_settings_arguments(parser: CommandParser) -> None:
         "--version",
         default="",
         metavar="X.Y.Z",
-        help=_("etcd version (default: the one that wrote the snapshot)"),
+        help=_(
+            "etcd version (default: the snapshot's; if external, the closest available)"
+        ),
     )
     group.add_argument(
         "--size",

@@ -1,6 +1,6 @@
 """The snapshot table and the argument that selects a snapshot."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from django.core.management.base import CommandParser
 from django.template.defaultfilters import filesizeformat
@@ -30,6 +30,7 @@ def snapshot_table(rows: Sequence[SnapshotRow]) -> list[str]:
         _("REASON"),
         _("EXPIRES (UTC)"),
         _("MEMBERS"),
+        _("NOTES"),
     )
     return format_table([headings, *map(_snapshot_row, rows)])
 
@@ -46,4 +47,16 @@ def _snapshot_row(row: SnapshotRow) -> tuple[str, ...]:
         row.reason_label,
         f"{row.expires_at:%Y-%m-%d %H:%M}" if row.expires_at else "-",
         row.agreement,
+        _(", ").join(_notes(row)),
     )
+
+
+def _notes(row: SnapshotRow) -> Iterator[str]:
+    if row.proof_failed:
+        yield _("verification failed")
+    else:
+        yield _("verified") if row.proven_at else _("not verified")
+    if row.before_key_drop:
+        yield _("last before a sharp drop in keys")
+    if not (row.is_there or row.uploaded):
+        yield _("cluster disconnected") if row.is_external else _("cluster deleted")

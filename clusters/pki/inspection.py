@@ -45,6 +45,18 @@ def chain_expiry(pem: str) -> datetime:
     return min(certificate.not_valid_after_utc for certificate in chain)
 
 
+def list_identities(pem: str) -> list[tuple[str, str, datetime]]:
+    """Return each certificate's subject, issuer and expiry; ValueError if none."""
+    return [
+        (
+            one.subject.rfc4514_string(),
+            one.issuer.rfc4514_string(),
+            one.not_valid_after_utc,
+        )
+        for one in x509.load_pem_x509_certificates(pem.encode())
+    ]
+
+
 def is_issued_by(pem: str, ca: str) -> bool:
     """Return whether the first certificate of `ca` signed the first one of `pem`."""
     leaf, issuer = (x509.load_pem_x509_certificate(one.encode()) for one in (pem, ca))

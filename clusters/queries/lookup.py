@@ -7,6 +7,7 @@ from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
+from clusters.queries.snapshot_losses import find_last_before_reset
 
 _ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 
@@ -60,6 +61,23 @@ def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
         )
     problem = Problem(field="snapshot", code="no_such_snapshot", text=text)
     raise SpecError([problem])
+
+
+def find_snapshot_to_restore(reference: str) -> uuid.UUID:
+    """Like `find_snapshot`, but a name never selects data that went back."""
+    found = find_snapshot(reference)
+    row = Snapshot.objects.get(pk=found)
+    if row.cluster_name == reference and (before := find_last_before_reset(row)):
+        text = say(
+            "The newest snapshot of {name}, {id}, was taken after its data went back. "
+            "The last one before that is {before}. Give the ID of the one to restore.",
+            name=reference,
+            id=str(found)[:8],
+            before=str(before.pk)[:8],
+        )
+        code = "snapshot_after_reset"
+        raise SpecError([Problem(field="snapshot", code=code, text=text)])
+    return found
 
 
 def _is_cluster(name: str) -> bool:

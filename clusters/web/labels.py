@@ -33,7 +33,7 @@ class StateStyle:
 CLUSTER: Mapping[str, StateStyle] = {
     ClusterState.HEALTHY: StateStyle(_("healthy"), "good", "check"),
     ClusterState.DEGRADED: StateStyle(_("degraded"), "warn", "alert"),
-    "read-only": StateStyle(_("read-only"), "bad", "cross"),
+    "read-only": StateStyle(_("no writes"), "bad", "cross"),
     ClusterState.NO_QUORUM: StateStyle(_("no quorum"), "bad", "cross"),
     ClusterState.UNREACHABLE: StateStyle(_("unreachable"), "bad", "cross"),
     ClusterState.CREATING: StateStyle(_("being created"), "busy", "turning"),

@@ -12,7 +12,7 @@ from typing import Any, Self
 
 from clusters.core.hosts.container_settings import SETTINGS
 from clusters.core.spec import LOOPBACK, ClusterSpec
-from clusters.core.text import Text, say
+from clusters.core.text import Text, say, say_count
 
 # A snapshot's FOLDER/NAME, without the extension of its two files.
 KEY = re.compile(r"[A-Za-z0-9][-\w.]{0,99}/[A-Za-z0-9][-\w.]{0,99}", re.ASCII)
@@ -222,7 +222,9 @@ def reason_label(manifest: Manifest) -> Text:
 
 def describe_snapshot(manifest: Manifest) -> Text:
     """Describe the key count, the revision and the members' agreement."""
-    contents = say(
+    contents = say_count(
+        manifest.keys,
+        "{keys} key, revision {revision}",
         "{keys} keys, revision {revision}",
         keys=f"{manifest.keys:,}",
         revision=manifest.revision,
@@ -248,6 +250,8 @@ def _describe_equal_members(manifest: Manifest) -> Text:
     same = sum(
         comparison == DataComparison.SAME for comparison in manifest.members.values()
     )
+    if same == len(manifest.members) == 2:  # noqa: PLR2004
+        return say("identical on both members")
     if same == len(manifest.members):
         return say("identical on all {count} members", count=same)
     if manifest.external and not _names(manifest, DataComparison.SILENT):

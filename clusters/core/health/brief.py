@@ -122,12 +122,22 @@ def _issue_brief(summary: HealthSummary, issues: Sequence[HealthIssue]) -> Healt
     Without a quorum the down members take precedence, unless a foreign process holds a
     port or the definition is outdated.
     """
-    found = next((one.code for one in issues if one.is_threat), None)
+    first = next((one for one in issues if one.is_threat), None)
+    if first is None:
+        return HealthBrief()
+    found = first.code
     leads = summary.state == ClusterState.DEGRADED or found in {
         IssueCode.FOREIGN_PROCESS,
         IssueCode.DEFINITION_OUTDATED,
     }
-    return HealthBrief(*_THREATS[found]) if found and leads else HealthBrief()
+    if not leads:
+        return HealthBrief()
+    is_freed = [one.endswith("disarm") for one in first.commands] == [True]
+    if found == IssueCode.NO_SPACE and is_freed:
+        return HealthBrief(
+            say("No writes: the database was full"), say("Clear the alarm")
+        )
+    return HealthBrief(*_THREATS[found])
 
 
 def _down_member_briefs(

@@ -1,5 +1,7 @@
 """Plans to connect and disconnect an external cluster. Neither changes it."""
 
+from dataclasses import replace
+
 from clusters.core.observed import ObservedCluster
 from clusters.core.plan import Plan, Step, StepKind
 from clusters.core.plan.order import in_sequence
@@ -16,4 +18,6 @@ def plan_connect(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
 def plan_disconnect(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
     cause = say("the cluster is being disconnected")
     forget = Step(kind=StepKind.FORGET_CLUSTER, target=spec.name, cause=cause)
-    return in_sequence([*safety_snapshot_steps(spec), forget])
+    final = say("a final snapshot was requested")
+    snapshot = [replace(step, cause=final) for step in safety_snapshot_steps(spec)]
+    return in_sequence([*snapshot, forget])

@@ -132,7 +132,7 @@ def _create_steps(spec: ClusterSpec, observed: ObservedCluster) -> Iterator[Step
     yield from (step for step in setup if step not in networks)
     yield from (*checks, *networks)
     if spec.raises_revision:
-        cause = say("clients of the deleted cluster may reconnect")
+        cause = say("clients of the original cluster may reconnect")
         yield Step(kind=StepKind.PREPARE_RESTORE, target=spec.name, cause=cause)
     yield from discovery_setup_steps(spec, observed)
     for member in spec.members:

@@ -28,7 +28,7 @@ from clusters.queries.backups.external import manual_restore_error
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
 from clusters.queries.backups.restore_tls import tls_of_request
 from clusters.queries.backups.snapshots import get_snapshot
-from clusters.queries.lookup import find_snapshot
+from clusters.queries.lookup import find_snapshot_to_restore
 from clusters.queries.texts import translate
 
 
@@ -57,7 +57,9 @@ class Command(OperationStartCommand):
             action="append",
             default=[],
             metavar="NAME",
-            help=_("host of the new cluster (default: those of the old one)"),
+            help=_(
+                "host of the new cluster (default: those of the old one, if managed)"
+            ),
         )
         parser.add_argument(
             "--accept",
@@ -77,7 +79,7 @@ class Command(OperationStartCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         actor = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(args.snapshot)
+        found = find_snapshot_to_restore(args.snapshot)
         settings = parse_restore_settings(args)
         if args.new_name:
             settings = replace(settings, raise_revision=not args.keep_revision)

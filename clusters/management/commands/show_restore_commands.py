@@ -12,7 +12,7 @@ from clusters import queries
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.queries.backups.restore_commands import RestoreStepView, restore_commands
-from clusters.queries.lookup import find_snapshot
+from clusters.queries.lookup import find_snapshot_to_restore
 
 _WIDTH = 78
 
@@ -42,7 +42,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        snapshot_id = find_snapshot(args.snapshot)
+        snapshot_id = find_snapshot_to_restore(args.snapshot)
         found = restore_commands(
             snapshot_id,
             installer=args.installer,

@@ -21,8 +21,8 @@ class DisconnectCommand(OperationStartCommand):
         removal = queries.preview_removal(args.name)
         if not args.json:
             message = _(
-                "%s is an external cluster, so it is only disconnected. It keeps "
-                "running with all its data, and its snapshots are kept."
+                "The external cluster %s is only disconnected: it keeps running with "
+                "all its data, and its snapshots are kept."
             )
             self.print_line(message % removal.name)
         question = _("Type %s to disconnect it: ")

@@ -16,6 +16,7 @@ from clusters.core.text import say
 from clusters.models import Cluster, Snapshot
 from clusters.queries.backups.snapshots import get_snapshot
 from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.snapshot_losses import find_last_before_loss
 from clusters.queries.texts import translate
 
 
@@ -75,6 +76,14 @@ def restore_commands(
             "This snapshot is of an earlier cluster named {name}, not of the one that "
             "has this name now. Check which machines you run the commands on.",
             name=name,
+        )
+        notes.insert(0, warning)
+    if before := find_last_before_loss(row):
+        warning = say(
+            "This snapshot was taken after the cluster had lost data. The last one "
+            "before that is {id}, from {when} UTC.",
+            id=str(before.pk)[:8],
+            when=f"{before.taken_at:%Y-%m-%d %H:%M}",
         )
         notes.insert(0, warning)
     if not row.is_here:

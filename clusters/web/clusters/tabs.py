@@ -18,6 +18,7 @@ from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.authentication import auth_events, is_auth_enabled
 from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
+from clusters.queries.external.certificates import stored_certificates
 from clusters.queries.external.maintenance import maintenance_view
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
@@ -124,7 +125,7 @@ def _backups(_request: HttpRequest, cluster: ClusterPage) -> Context:
 
 def _security(_request: HttpRequest, cluster: ClusterPage) -> Context:
     if cluster.external:
-        return {}
+        return {"stored": stored_certificates(cluster.name)}
     return {
         "tls_status": tls_status(cluster.name),
         "is_auth_enabled": is_auth_enabled(cluster.name),

@@ -310,3 +310,12 @@ def test_operation_pages_are_titled_connect_and_disconnect(api, client, user, et
     pages = [client.get(f"/operations/{one['id']}/") for one in (failed, done, gone)]
     titles = ("Connect prod", "Connect prod", "Disconnect prod")
     assert all(title in page.text for title, page in zip(titles, pages, strict=True))
+
+
+@pytest.mark.parametrize(
+    ("given", "meant"), [("cacert", "ca"), ("cert", "certificate")]
+)
+def test_a_flag_name_of_etcdctl_leads_to_its_field(admin_client, given, meant):
+    body = {"name": "prod", "endpoints": ["http://127.0.0.1:1"], given: "x"}
+    answer = admin_client.post("/api/v1/external-clusters/", body, "application/json")
+    assert f"Did you mean “{meant}”?" in str(answer.json())

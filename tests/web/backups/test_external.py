@@ -8,14 +8,17 @@ from django.core.management import call_command
 from django.urls import reverse
 from django.utils import timezone
 
+from clusters.core.errors import SpecError
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.external.snapshots import describe_source
+from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.reconfiguration.options import QUOTA
-from clusters.models import Cluster, ExternalCluster, Operation, Snapshot
+from clusters.models import Cluster, ExternalCluster, Observation, Operation, Snapshot
 from clusters.models.snapshot_capacity import get_capped_clusters
 from clusters.queries.backups.restore_commands import restore_commands
 from clusters.queries.backups.restore_request import default_request
+from clusters.queries.lookup import find_snapshot_to_restore
 from tests.stored_snapshots import store_snapshot
 
 MEMBER = ExternalMember(id="1f", name="<b>a</b>", peer_urls=("http://old:2380",))
@@ -122,3 +125,35 @@ def test_adding_an_unencrypted_destination_names_the_cluster(
     folder = str(tmp_path / "nas")
     call_command("add_destination", "nas", folder, stdout=io.StringIO(), stderr=errors)
     assert warning in errors.getvalue()
+
+
+def test_a_name_does_not_select_a_snapshot_of_data_that_went_back(row, tmp_path):
+    def at(minutes):
+        return row.taken_at + timedelta(minutes=minutes)
+
+    empty = store_snapshot(
+        tmp_path,
+        b"no keys",
+        cluster="prod",
+        cluster_uuid=row.cluster_uuid,
+        external=row.manifest["external"],
+        revision=1,
+        taken_at=f"{at(2):%Y-%m-%dT%H:%M:%SZ}",
+    )
+    assert find_snapshot_to_restore("prod") == empty.pk
+    seen = RevisionWatermark(revision=9, seen_at=at(1).isoformat())
+    facts = seen.advance(1, at(3).isoformat()).as_facts()
+    Observation.keep("degraded", facts, cluster=Cluster.objects.get())
+    with pytest.raises(SpecError) as raised:
+        find_snapshot_to_restore("prod")
+    assert f"before that is {str(row.pk)[:8]}" in str(raised.value.problems[0].text)
+    assert find_snapshot_to_restore(str(empty.pk)) == empty.pk
+    assert str(row.pk)[:8] in restore_commands(empty.pk).notes[0]
+    assert "lost data" not in restore_commands(row.pk).notes[0]
+
+
+def test_the_list_marks_the_snapshots_of_a_disconnected_cluster(row):
+    Cluster.objects.all().delete()
+    out = io.StringIO()
+    call_command("list_snapshots", stdout=out)
+    assert out.getvalue().rstrip().endswith("not verified, cluster disconnected")

@@ -5,8 +5,11 @@ from dataclasses import replace
 import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
+from django.utils import timezone
 
 from clusters import queries
+from clusters.models import ExternalCluster
+from clusters.pki.certificates import create_ca
 from tests.engine.external.surveys import NAMES, answers_of, check_with
 
 
@@ -53,3 +56,21 @@ def test_the_list_needs_no_query_per_external_cluster(visitor):
 
     add_and_count("first")  # fills the caches
     assert add_and_count("second") == add_and_count("third", "fourth")
+
+
+def test_the_list_says_that_only_the_alarm_remains(visitor):
+    (answer,) = answers_of()
+    freed = replace(answer.report, alarms=("NOSPACE",), quota=1 << 30)
+    check_with("k8s", [replace(answer, report=freed)])
+    assert "No writes: the database was full" in visitor.get("/").text
+
+
+def test_the_security_tab_names_the_stored_certificates(visitor):
+    ca = create_ca("etcd-ca", timezone.now())
+    check_with("k8s", answers_of(), ca=ca.certificate)
+    external = ExternalCluster.objects.get()
+    external.set_settings(replace(external.to_settings(), endpoints=("https://a:1",)))
+    external.save()
+    card = visitor.get("/clusters/k8s/security/").root.id("access").text
+    assert "issued by CN=etcd-ca" in card
+    assert ", expires on 20" in card

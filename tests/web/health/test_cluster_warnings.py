@@ -117,13 +117,13 @@ def test_a_schedule_that_never_took_a_snapshot_is_overdue(cluster):
 
 
 @pytest.mark.parametrize("code", ["no_space", "corrupt"])
-def test_a_cluster_with_an_alarm_is_labelled_read_only(
+def test_a_cluster_with_an_alarm_is_labelled_no_writes(
     cluster, visitor, admin_client, code
 ):
     Observation.keep("degraded", {"serving": 3, "code": code}, cluster=cluster)
     for address in ("/", "/clusters/a/"):
         page = visitor.get(address)
-        assert "read-only" in page.text
+        assert "no writes" in page.text
         assert "badge tone-bad" in page.html
     summary = admin_client.get("/api/v1/clusters/a/").json()["verdict"]
     assert (summary["state"], summary["code"]) == ("degraded", code)
