@@ -26,6 +26,7 @@ from clusters.etcd.auth_errors import (
 from clusters.etcd.compat import etcdrpc, grpc, open_client
 from clusters.etcd.deadline import seconds_left
 from clusters.etcd.dialing import display_address
+from clusters.etcd.login_backoff import LoginBackoff
 
 _MAX_TOKENS = 1000
 # A busy member takes a second to authenticate; without a quorum it never responds.
@@ -48,6 +49,7 @@ _STUBS = {
 }
 # This process's auth tokens, by endpoint and credentials.
 _tokens: dict[tuple[str, EtcdLogin], str] = {}
+_backoff = LoginBackoff()
 
 
 def open_member(
@@ -80,12 +82,14 @@ class AuthInterceptor(
     """Adds an auth token to one client's calls when the member requires it.
 
     `is_wanted`: a call was rejected for lack of credentials. `is_open`: the last
-    authenticated call succeeded.
+    authenticated call succeeded. Set `backs_off` for a periodic check, so that it does
+    not try a rejected password every time.
     """
 
     def __init__(self, channel: Any, endpoint: str, login: EtcdLogin) -> None:
         self.is_wanted = False
         self.is_open = False
+        self.backs_off = False
         self._channel = channel
         self._key = (endpoint, login)
 
@@ -145,7 +149,15 @@ class AuthInterceptor(
         return call
 
     def _fetch_token(self, seconds: float) -> str:
-        token = _authenticate(self._channel, self._key[1], seconds)
+        if self.backs_off:
+            _backoff.check(self._key, time.monotonic())
+        try:
+            token = _authenticate(self._channel, self._key[1], seconds)
+        except grpc.RpcError as error:
+            if self.backs_off and is_auth_failed(_error_message(error)):
+                _backoff.record_rejection(self._key, error, time.monotonic())
+            raise
+        _backoff.forget(self._key)
         if len(_tokens) >= _MAX_TOKENS:
             _tokens.clear()
         _tokens[self._key] = token

@@ -61,6 +61,7 @@ class ChannelPool:
             report = probe_client(client, address, timeout, trust)
         else:  # the interceptor records whether this probe needed the credentials
             interceptor = AuthInterceptor(client.channel, address, login)
+            interceptor.backs_off = True
             channel = grpc.intercept_channel(client.channel, interceptor)
             report = probe_client(
                 ProbeClient(channel, interceptor), address, timeout, trust

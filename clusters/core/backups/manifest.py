@@ -215,7 +215,9 @@ def reason_label(manifest: Manifest) -> Text:
         SnapshotReason.BEFORE_CHANGE: say("before a change"),
         SnapshotReason.BEFORE_RESTORE: say("before a restore"),
         SnapshotReason.RECOVERY: say("for a recovery"),
-        SnapshotReason.BEFORE_DELETE: say("before deletion"),
+        SnapshotReason.BEFORE_DELETE: say("before disconnecting")
+        if manifest.external
+        else say("before deletion"),
     }
     return labels[manifest.reason]
 

@@ -45,7 +45,8 @@ def _is_expected(facts: ClusterFacts) -> bool:
     if backups.newest_verified or backups.failure:
         return True
     is_new = facts.now - facts.created_at < DAY
-    if is_new and backups.destinations and backups.interval_hours:
+    has_usable = backups.destinations > len(backups.unusable)
+    if is_new and has_usable and backups.interval_hours:
         return False
     return not facts.is_managed or is_exposed(facts)
 
@@ -66,10 +67,16 @@ def _missing_step(facts: ClusterFacts, since: float) -> tuple[Text, Fix]:
             action="add_destination",
             commands=("etcdpanel add-destination NAME ADDRESS",),
         )
+    if len(backups.unusable) == backups.destinations:
+        return backups.unusable[0], Fix(
+            text=say("Repair the destination, or add another one."),
+            action="add_destination",
+            commands=("etcdpanel list-destinations",),
+        )
     if (backups.newest_copied or 0) <= since:
         evidence = say(
             "No snapshot taken since {date} has reached an off-site destination.",
-            date=facts.format_date(since),
+            date=facts.format_date(max(since, facts.created_at)),
         )
         text = say("Take a snapshot. If it is not copied, check the destinations.")
         return evidence, panel_fix(facts, text, "snapshot_cluster")

@@ -24,6 +24,7 @@ class BackupFacts:
     """The off-site destinations, and when the newest snapshots there were taken.
 
     `failure` is the cause and the advice if the last attempt to take one failed.
+    `unusable` has the cause for each destination that fails.
     """
 
     destinations: int = 0
@@ -31,6 +32,7 @@ class BackupFacts:
     interval_hours: int = 0
     newest_copied: float | None = None
     newest_verified: float | None = None
+    unusable: tuple[Text, ...] = ()
     failure: tuple[Text, Text] | None = None
 
 

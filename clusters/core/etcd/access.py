@@ -81,9 +81,11 @@ class Credentials:
 class MemberAccess:
     """The endpoints of one member as the panel dials them, and its credentials.
 
-    `peer` is None if the panel cannot reach the member's peer port.
+    `peer` is None if the panel cannot reach the member's peer port. `is_periodic`
+    marks a recurring check, which backs off if its password is rejected.
     """
 
     client: Endpoint
     peer: Endpoint | None = None
     credentials: Credentials = Credentials()
+    is_periodic: bool = False

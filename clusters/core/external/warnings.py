@@ -17,7 +17,8 @@ def destination_warnings(unencrypted: Sequence[str]) -> tuple[Problem, ...]:
         return ()
     text = say(
         "Snapshots contain every key of the cluster, including any secrets. These "
-        "destinations will store them unencrypted: {names}. Remove them, or accept "
+        "destinations will store them unencrypted: {names}. Replace each with a "
+        "destination that has a passphrase, which affects all clusters, or accept "
         "“unencrypted_destination”.",
         names=", ".join(unencrypted),
     )

@@ -1,6 +1,7 @@
 """Survey an external cluster from this worker."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from clusters.core.external.members import ExternalMember
 from clusters.core.external.settings import ConnectionSettings
@@ -17,9 +18,14 @@ def survey_cluster(
     expected_id: int = 0,
     known: Sequence[ExternalMember] = (),
     channels: ChannelPool | None = None,
+    *,
+    is_periodic: bool = False,
 ) -> Survey:
     """Probe every endpoint, and match the answers to members."""
     access_at = wiring.external_access(settings)
-    accesses = {url: access_at(url) for url in settings.endpoints}
+    accesses = {
+        url: replace(access_at(url), is_periodic=is_periodic)
+        for url in settings.endpoints
+    }
     answers = probe_endpoints(accesses, seconds, expected_id, known, channels)
     return build_survey(answers, expected_id, known)

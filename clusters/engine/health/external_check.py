@@ -50,7 +50,11 @@ def observe_external(
     etcd = EtcdConnection(wiring.external_access(settings))
     with network_call():
         survey = survey_cluster(
-            settings, expected_id=known_id, known=known, channels=channels
+            settings,
+            expected_id=known_id,
+            known=known,
+            channels=channels,
+            is_periodic=True,
         )
         members = survey.members or known
         scraped = external_metrics.read_if_due(etcd, members, survey.reports, start)
@@ -136,9 +140,12 @@ def _find_issues(
     own = (a for a in found.answers if a.report.serves and a not in found.foreign)
     if problem := next((a.problem for a in own if a.problem), None):
         code = IssueCode.AUTH_ON
-        yield HealthIssue(
-            code=code, what=problem.text, do=problem.advice, is_threat=False
+        where = say(
+            "Change the credentials with etcdpanel change-connection {name}.",
+            name=spec.name,
         )
+        do = say("{first} {second}", first=problem.advice, second=where)
+        yield HealthIssue(code=code, what=problem.text, do=do, is_threat=False)
     else:
         has_login = bool(settings.user)
         yield from find_auth_issues(

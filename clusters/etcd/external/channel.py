@@ -33,6 +33,7 @@ class EndpointClient:
             self.auth_interceptor = ClusterAuthInterceptor(
                 self.channel, address, login, expected_id
             )
+            self.auth_interceptor.backs_off = access.is_periodic
             self.auth_channel = grpc.intercept_channel(
                 self.channel, self.auth_interceptor
             )

@@ -17,6 +17,7 @@ from clusters.models import Cluster, Place, PlaceCopy, Snapshot
 from clusters.models.operation import READ_ONLY_KINDS
 from clusters.queries.cluster_rows import active_operations, observed_facts
 from clusters.queries.health.certificate_warnings import certificate_warnings
+from clusters.queries.health.cluster_warnings import describe_failing_destination
 from clusters.queries.health.snapshot_failures import (
     describe_failure,
     snapshot_failures,
@@ -94,9 +95,11 @@ def _backups(cluster: Cluster) -> BackupFacts:
     schedule = getattr(cluster, "snapshot_schedule", None)
     newest = {str(cluster.pk): found["newest"]}
     failed = snapshot_failures([cluster], newest).get(cluster.pk)
+    places = list(Place.objects.filter(on_panel_disk=False).order_by("name"))
     return BackupFacts(
         failure=describe_failure(failed) if failed else None,
-        destinations=Place.objects.filter(on_panel_disk=False).count(),
+        destinations=len(places),
+        unusable=tuple(describe_failing_destination(one) for one in places if one.code),
         snapshots=found["count"],
         interval_hours=schedule.hours if schedule else 0,
         newest_copied=found["copied"] and found["copied"].timestamp(),

@@ -1,5 +1,6 @@
 """What connecting an external cluster would mean, before anything is saved."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 from clusters.core.errors import Problem
@@ -7,10 +8,12 @@ from clusters.core.external import warnings
 from clusters.core.external.examination import Examination
 from clusters.core.external.examination_warnings import LACKS_ROOT
 from clusters.core.external.settings import ConnectionSettings
-from clusters.core.findings import Finding
+from clusters.core.findings import Finding, FindingLevel
+from clusters.core.text import Text
 from clusters.models import Place
 from clusters.models.examinations import find_clusters_with_id
 from clusters.queries.backups.destinations import DestinationRow, destination_list
+from clusters.queries.health.cluster_warnings import describe_failing_destination
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,7 +39,7 @@ def preview_connection(
 ) -> ConnectionPreview:
     """Build the preview; `connected_as` names the cluster if it is connected."""
     duplicates = find_clusters_with_id(found.cluster_id, other_than=connected_as)
-    notes = warnings.collect_notes(found, duplicates)
+    notes = (*warnings.collect_notes(found, duplicates), *_destination_notes())
     return ConnectionPreview(
         endpoints=settings.endpoints,
         via=settings.via,
@@ -56,3 +59,13 @@ def destination_warnings() -> tuple[Problem, ...]:
     """Return the warning about destinations that would get unencrypted snapshots."""
     names = Place.objects.filter(is_encrypted=False).values_list("name", flat=True)
     return warnings.destination_warnings(list(names))
+
+
+def _destination_notes() -> Iterator[Finding]:
+    for destination in Place.objects.exclude(code="").order_by("name"):
+        yield Finding(
+            code="destination_failing",
+            level=FindingLevel.WARN,
+            text=describe_failing_destination(destination),
+            advice=Text.from_json(destination.cure),
+        )

@@ -211,15 +211,19 @@ def _newer_key_copies(
         yield cluster, _warning("key_copy_newer", say("CA keys not saved"), what, do)
 
 
-def _failing_destination(
-    destination: Place, clusters: Sequence[Cluster]
-) -> WarningIterator:
-    """Warn every cluster that has snapshots or a schedule."""
-    what = say(
+def describe_failing_destination(destination: Place) -> Text:
+    return say(
         "The backup destination {name} is failing. {why}",
         name=destination.name,
         why=Text.from_json(destination.reason),
     )
+
+
+def _failing_destination(
+    destination: Place, clusters: Sequence[Cluster]
+) -> WarningIterator:
+    """Warn every cluster that has snapshots or a schedule."""
+    what = describe_failing_destination(destination)
     do = Text.from_json(destination.cure)
     found = _warning("destination_failing", say("destination failing"), what, do)
     snapshots = Snapshot.objects.filter(deleted_at=None).order_by()

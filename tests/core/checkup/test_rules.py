@@ -13,6 +13,7 @@ from clusters.core.checkup.evidence import (
 from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
 from clusters.core.checkup.results import DAY, ItemCode, Severity
 from clusters.core.checkup.rules import RULES, run_checkup
+from clusters.core.text import say
 
 NOW = 1_800_000_000
 MIB = 1024**2
@@ -292,3 +293,10 @@ def test_plain_peer_urls_count():
 def test_the_backup_item_names_the_missing_step(backups, action):
     item = checkup(backups=backups, is_managed=False).items["no_offsite_backup"]
     assert (item.severity, item.fix.action) == ("warning", action)
+
+
+def test_a_failing_destination_does_not_lower_the_backup_item():
+    failing = BackupFacts(destinations=1, interval_hours=1, unusable=(say("Full."),))
+    result = checkup(backups=failing, is_managed=False, created_at=NOW)
+    item = result.items[ItemCode.NO_OFFSITE_BACKUP]
+    assert (item.severity, item.evidence) == ("warning", failing.unusable)

@@ -10,6 +10,7 @@ import pytest
 
 from clusters import actions, queries
 from clusters.engine import sweep
+from clusters.etcd.login_backoff import LoginBackoff
 from clusters.models import (
     Cluster,
     ExternalCluster,
@@ -179,6 +180,24 @@ def test_unusable_credentials_do_not_make_the_cluster_down(tmp_path, settings) -
         assert page.verdict.code == "secret_key_lost"
         assert page.external.are_credentials_lost
         assert [member.status for member in page.members] == ["unknown"]
+
+
+def test_a_rejected_password_is_not_tried_at_every_check(tmp_path, monkeypatch) -> None:
+    clock = iter(range(0, 10_000, 20))
+    record = LoginBackoff.record_rejection
+    monkeypatch.setattr(
+        LoginBackoff,
+        "record_rejection",
+        lambda self, key, error, now: record(self, key, error, now + next(clock)),
+    )
+    with running_etcd(tmp_path) as etcd:
+        etcd.enable_auth()
+        store_external("prod", replace(etcd.settings, password="wrong"))
+        for _ in range(5):
+            page = check_until("prod", lambda page: page.warnings)
+    assert "rejected the user root" in page.warnings[0].what
+    assert "change-connection prod" in page.warnings[0].do
+    assert next(clock) <= 60  # at most three attempts
 
 
 def test_indirect_routes_are_told_from_failed_members(tmp_path: Path) -> None:
