@@ -51,6 +51,7 @@ from clusters.actions.discovery.tokens import discard_token, new_token
 from clusters.actions.drain import drain_host
 from clusters.actions.external.connect import connect_cluster, examine_external_cluster
 from clusters.actions.external.connection import change_connection
+from clusters.actions.external.maintenance import set_maintenance_allowed
 from clusters.actions.health.automation import change_cluster, set_repair_paused
 from clusters.actions.health.cluster_id import accept_cluster_id
 from clusters.actions.host_removal import remove_host
@@ -159,6 +160,7 @@ __all__ = [
     "rotate_secret_key",
     "set_hands_off",
     "set_login",
+    "set_maintenance_allowed",
     "set_repair_paused",
     "start_check",
     "take_member_back",

@@ -96,6 +96,7 @@ ACTION_NAMES = (
     "set_hands_off",
     "set_repair_paused",
     "set_login",
+    "set_maintenance_allowed",
     "start_check",
     "take_member_back",
     "roll_back_member",

@@ -322,6 +322,7 @@ def test_space_endpoint_returns_size_and_samples(api, create):
 
     assert body == {
         **space,
+        "is_quota_known": True,
         "free": 200,
         "full_at": None,
         "compaction_note": "Auto-compaction is off: old revisions fill the database "

@@ -4,7 +4,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from clusters.actions.external.maintenance import set_maintenance_allowed
+from clusters.actions import set_maintenance_allowed
 from clusters.api.base import parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.maintenance import MaintenanceBody

@@ -7,8 +7,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions import Actor
-from clusters.actions.external.maintenance import set_maintenance_allowed
+from clusters.actions import Actor, set_maintenance_allowed
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.models.operation import Via
 from clusters.queries.external.maintenance import maintenance_view

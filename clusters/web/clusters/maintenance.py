@@ -6,7 +6,7 @@ from django.shortcuts import redirect, render
 from django.utils.translation import gettext as _
 from django.views.decorators.http import require_http_methods
 
-from clusters.actions.external.maintenance import set_maintenance_allowed
+from clusters.actions import set_maintenance_allowed
 from clusters.actions.submission import authorize
 from clusters.queries.external.maintenance import maintenance_view
 from clusters.web.responses import get_actor, handle_panel_errors
