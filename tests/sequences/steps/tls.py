@@ -42,7 +42,8 @@ def undo_rotation(world: World, _: str) -> None:
 
 
 def replace_ca(world: World, _: str) -> None:
-    _run_stage(world, "rotate-ca/", ON, at_once=True, confirm=world.name)
+    body = {"at_once": True, "confirm": world.name, "accept": ["breaks_quorum"]}
+    _run_stage(world, "rotate-ca/", ON, **body)
     world.refused = world.files
     world.issue_certificate()
 
