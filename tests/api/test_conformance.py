@@ -92,6 +92,7 @@ def known(create, monkeypatch):
         "user": "app",
         "role": "app",
         "serial": "1f",
+        "code": "no_offsite_backup",
         "operation_id": log.id,
         "check_id": str(check.pk),
         "token_id": str(token.pk),
