@@ -39,15 +39,11 @@ class StrictSerializer(serializers.Serializer[Any]):
         return value
 
     def _unknown(self, name: str) -> ErrorDetail:
-        name = name[:MAX_NAME_LENGTH]
+        name, known = name[:MAX_NAME_LENGTH], [*self.fields.keys()]
         # A shortened or extended name, such as cacert for ca, beats a vague match.
         near = (
             difflib.get_close_matches(name, self.fields, n=1, cutoff=0.8)
-            or [
-                f
-                for f in self.fields
-                if name.startswith(f) or f.startswith(name or " ")
-            ]
+            or [f for f in known if name.startswith(f) or f.startswith(name or " ")]
             or difflib.get_close_matches(name, self.fields, n=1)
         )
         if near:

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import (
+    BEHIND_PROXY,
     NO_ANSWER,
     Fix,
     Item,
@@ -80,7 +81,7 @@ def check_authentication(facts: ClusterFacts) -> Results:
     if evidence.requires_certificate is None:
         exposed = list(filter(_is_plain, exposed))
     if evidence.has_authentication is None or not exposed:
-        yield Unchecked(NO_ANSWER)
+        yield Unchecked(BEHIND_PROXY if facts.is_behind_proxy else NO_ANSWER)
         return
     line = say(
         "Authentication is off, and no client certificate is required at {urls}: "

@@ -56,6 +56,7 @@ class ClusterFacts:
     version: str
     is_managed: bool = True
     is_store: bool = False
+    is_behind_proxy: bool = False
     is_changing: bool = False
     allows_maintenance: bool = False
     compacts: bool = False

@@ -4,6 +4,7 @@ from collections import defaultdict
 
 from clusters.core.checkup.facts import ClusterFacts
 from clusters.core.checkup.results import (
+    BEHIND_PROXY,
     CHANGING,
     NO_ANSWER,
     Fix,
@@ -45,6 +46,8 @@ def check_data_loss(facts: ClusterFacts) -> Results:
         yield _unknown_release(unknown[0])
     elif not versions:
         yield Unchecked(NO_ANSWER)
+    elif not facts.is_managed:
+        yield from _unseen_members(facts)
 
 
 def check_support(facts: ClusterFacts) -> Results:
@@ -60,6 +63,8 @@ def check_support(facts: ClusterFacts) -> Results:
         yield Unchecked(NO_ANSWER)
     elif versions[-1].major_minor > max(MINOR_RELEASES):
         yield _unknown_release(versions[-1])
+    elif not facts.is_managed:
+        yield from _unseen_members(facts)
 
 
 def check_mixed_versions(facts: ClusterFacts) -> Results:
@@ -69,7 +74,7 @@ def check_mixed_versions(facts: ClusterFacts) -> Results:
     names = defaultdict(list)
     for member in facts.members:
         names[member.version].append(member.name)
-    silent = names.pop("", [])
+    names.pop("", None)
     if len(names) > 1:
         minors = {tuple(version.split(".")[:2]) for version in names}
         text = say("Run the same release on all members.")
@@ -87,13 +92,24 @@ def check_mixed_versions(facts: ClusterFacts) -> Results:
         )
     if not names:
         yield Unchecked(NO_ANSWER)
-    elif silent:
+    else:
+        yield from _unseen_members(facts)
+
+
+def _unseen_members(facts: ClusterFacts) -> Results:
+    """Yield why the versions of some members are unknown, if they are."""
+    if facts.is_behind_proxy:
+        yield Unchecked(BEHIND_PROXY)
+    elif silent := [member.name for member in facts.members if not member.version]:
         yield Unchecked(
             say("The version of {names} is unknown.", names=", ".join(silent))
         )
 
 
 def check_size(facts: ClusterFacts) -> Results:
+    if facts.is_behind_proxy:
+        yield Unchecked(BEHIND_PROXY)
+        return
     if facts.is_changing or not facts.size:
         yield Unchecked(CHANGING if facts.is_changing else NO_ANSWER)
         return

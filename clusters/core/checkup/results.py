@@ -11,6 +11,7 @@ from clusters.core.text import Text, say
 
 DAY = 86_400
 NO_ANSWER = say("No member reported this at the last check.")
+BEHIND_PROXY = say("A gRPC proxy hides the members. Give an endpoint for each.")
 CHANGING = say("An operation is changing the cluster.")
 
 

@@ -14,6 +14,7 @@ from clusters.core.external.shell_words import (
     UNCLOSED_QUOTE,
     as_written,
     clean_text,
+    expand_braces,
     gaps,
     split_commands,
 )
@@ -184,7 +185,8 @@ def _describe(call: _Call) -> PastedCommand:
         settings.get("user", ""), settings.get("password", "")
     )
     values = {**settings, "user": user, "password": password}
-    endpoints = flags.split_endpoints(as_written(settings.get("endpoints", "")))
+    written = as_written(settings.get("endpoints", ""))
+    endpoints = flags.split_endpoints(expand_braces(written))
     notes = [*flags.unsupported_flags(settings), *_gap_notes(values)]
     if not endpoints and not settings.get("discovery_srv"):
         endpoints = (flags.DEFAULT_ENDPOINT,)

@@ -38,6 +38,10 @@ _REPLACEMENTS = {
     "unclosed": UNCLOSED_QUOTE,
     "dash": "--",  # word processors turn `--` into a dash
 }
+_DIGIT_RANGE = re.compile(r"\{([0-9])\.\.([0-9])\}")
+_ALTERNATIVES = re.compile(
+    r"(?<![^,\s])([^,{}\s]{0,300})\{([\w.:-]+(?:,[\w.:-]+){1,19})\}([^,{}\s]{0,300})"
+)
 # Bounds a value that doubles with each assignment.
 _MAX_VALUE_LENGTH = 4096
 
@@ -75,6 +79,21 @@ def gaps(word: str) -> list[str]:
 def as_written(word: str) -> str:
     """Return a word with its gaps spelled as in the pasted text."""
     return word.replace(_MARK, "")
+
+
+def expand_braces(items: str) -> str:
+    """Expand one `{a,b}` or `{1..3}` in each item of a comma-separated list."""
+
+    def digits(found: re.Match[str]) -> str:
+        first, last = sorted(map(int, found.groups()))
+        return "{" + ",".join(map(str, range(first, last + 1))) + "}"
+
+    return _ALTERNATIVES.sub(
+        lambda found: ",".join(
+            found[1] + one + found[3] for one in found[2].split(",")
+        ),
+        _DIGIT_RANGE.sub(digits, items),
+    )
 
 
 def _token_text(token: re.Match[str], variables: Mapping[str, str]) -> str:

@@ -154,7 +154,10 @@ def _is_serving(cluster: Cluster) -> bool:
     A down cluster is already reported, and its existing snapshots are what matters.
     """
     observation = getattr(cluster, "observation", None)
-    return observation is not None and bool(observation.facts.get("serving"))
+    facts = observation.facts if observation else {}
+    # A gRPC proxy hides how many members serve, but only a served read has a revision.
+    has_read = not cluster.is_managed and facts.get("revision")
+    return bool(facts.get("serving") or has_read)
 
 
 def _start_operation(

@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.core.checkup.evidence import Certificate, Evidence
 from clusters.core.checkup.facts import BackupFacts, ClusterFacts, MemberFacts
 from clusters.core.etcd.auto_compaction import auto_compacts
+from clusters.core.external.snapshots import is_behind_proxy
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.spec import ClusterSpec, Role
 from clusters.core.text import NOTHING
@@ -115,6 +116,7 @@ def _with_connection(facts: ClusterFacts, cluster: Cluster) -> ClusterFacts:
     return replace(
         facts,
         evidence=evidence,
+        is_behind_proxy=is_behind_proxy(external.members),
         allows_maintenance=external.allows_maintenance,
         endpoints=tuple(external.endpoints),
         client_urls=tuple(url for m in external.members for url in m.client_urls),

@@ -80,6 +80,7 @@ class ConnectionPage:
             "offered_urls": ()
             if self.locks_endpoints
             else preview.found.unconfirmed_urls,
+            "has_new_endpoints": bool(self.request.POST.getlist("add_endpoint")),
             "is_refused": is_refused,
             "idempotency_key": uuid4(),
         }

@@ -155,3 +155,9 @@ def test_any_text_gives_settings_or_a_clear_error(text: str) -> None:
     with suppress(SpecError):
         found = parse_pasted_command(text)
         assert "\0" not in "".join([*found.endpoints, *found.paths.values()])
+
+
+@pytest.mark.parametrize("hosts", ["e{1,2}:2379", "e{1..2}:2379"])
+def test_braces_in_endpoints_are_expanded(hosts):
+    command = parse_pasted_command(f"etcdctl --endpoints={hosts},lb:2379 member list")
+    assert command.endpoints == ("e1:2379", "e2:2379", "lb:2379")

@@ -86,6 +86,7 @@ def test_a_pasted_command_leads_to_a_connected_cluster(visitor, etcd):
     assert found.root.one("input", name="add_endpoint")["value"] == etcd.urls[1]
 
     both = submit(visitor, found, "save", add_endpoint=etcd.urls[1])
+    assert "The endpoints were added and tested." in both.text
     assert not both.root.all("input", name="add_endpoint")
     unaccepted = submit(visitor, both, "save")
     assert unaccepted.status == 422

@@ -8,8 +8,10 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from clusters import queries
-from clusters.models import ExternalCluster
+from clusters.engine.backups.scheduler import start_due_snapshots
+from clusters.models import ExternalCluster, SnapshotSchedule
 from clusters.pki.certificates import create_ca
+from clusters.queries.checkup.report import checkup_report
 from tests.engine.external.surveys import NAMES, answers_of, check_with
 
 
@@ -74,3 +76,29 @@ def test_the_security_tab_names_the_stored_certificates(visitor):
     card = visitor.get("/clusters/k8s/security/").root.id("access").text
     assert "issued by CN=etcd-ca" in card
     assert ", expires on 20" in card
+
+
+def proxy_answers():
+    (answer,) = answers_of(["proxy"])
+    itself = replace(answer.report.members[0], id=0)
+    report = replace(answer.report, member_id=0, members=(itself,))
+    return [replace(answer, report=report)]
+
+
+@pytest.mark.parametrize(
+    ("answers", "due"),
+    [(proxy_answers(), 1), (answers_of(), 1), (answers_of(serving=0, silent=1), 0)],
+)
+def test_a_snapshot_is_due_whenever_a_read_succeeds(db, answers, due):
+    SnapshotSchedule.objects.create(cluster=check_with("k8s", answers), hours=1)
+    assert start_due_snapshots() == due
+
+
+@pytest.mark.parametrize(
+    ("answers", "more"), [(proxy_answers(), {"even_size"}), (answers_of(), set())]
+)
+def test_the_checkup_does_not_pass_members_that_it_cannot_see(db, answers, more):
+    check_with("k8s", answers)
+    unchecked = {rule.code for rule in checkup_report("k8s").unchecked}
+    releases = {"release_data_loss", "release_unsupported", "mixed_versions"}
+    assert unchecked & {"even_size", *releases} == releases | more
