@@ -29,6 +29,8 @@ _REQUEST_ID = re.compile(r"[A-Za-z0-9._-]{1,64}")
 class ApiView(APIView):
     """Base JSON view: requires a session or token and adds a request ID."""
 
+    # For the schema: a GET answers 409 for an object to which the URL does not apply.
+    reads_can_conflict = False
     authentication_classes = (BearerAuthentication, SessionAuthentication)
     permission_classes: tuple[type[BasePermission], ...] = (IsAuthenticated,)
     parser_classes: tuple[type[BaseParser], ...] = (JsonParser,)

@@ -47,6 +47,7 @@ class PanelSchema(AutoSchema):
             *_COMMON_ERRORS,
             *(_PATH_ERRORS if "path" in locations else ()),
             *(() if self.method == "GET" else _WRITE_ERRORS),
+            *((409,) if getattr(self.view, "reads_can_conflict", False) else ()),
             *((422,) if "header" in locations and self.method != "GET" else ()),
         )
 

@@ -141,14 +141,23 @@ def test_body_defaults_match_request_defaults():
     assert store.as_request() == StoreRequest(name="a")
 
 
-# These need an answer from etcd, or a cluster with TLS.
+# These need an answer from etcd, or apply only to managed or to external clusters.
 READS_THAT_CONFLICT = {
     "/api/v1/clusters/{name}/auth/",
+    "/api/v1/clusters/{name}/auth/changes/",
     "/api/v1/clusters/{name}/auth/roles/",
     "/api/v1/clusters/{name}/auth/roles/{role}/",
     "/api/v1/clusters/{name}/auth/users/",
     "/api/v1/clusters/{name}/auth/users/{user}/",
     "/api/v1/clusters/{name}/ca/",
+    "/api/v1/clusters/{name}/certificates/",
+    "/api/v1/clusters/{name}/certificates/{serial}/",
+    "/api/v1/clusters/{name}/credentials/",
+    "/api/v1/clusters/{name}/export/",
+    "/api/v1/clusters/{name}/login/",
+    "/api/v1/clusters/{name}/maintenance/",
+    "/api/v1/clusters/{name}/member-certificates/",
+    "/api/v1/snapshots/{snapshot_id}/restore-commands/",
 }
 
 

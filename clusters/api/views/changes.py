@@ -60,6 +60,8 @@ class ClusterApiView(ApiView):
 class ManagedClusterApiView(ClusterApiView):
     """Base view for URLs that do not apply to an external cluster."""
 
+    reads_can_conflict = True
+
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)
         require_managed(kwargs["name"])

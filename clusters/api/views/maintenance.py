@@ -18,6 +18,7 @@ class Maintenance(ClusterApiView):
     """Whether the panel may change an external cluster on request."""
 
     http_method_names = ("get", "head", "put")
+    reads_can_conflict = True
 
     @extend_schema(
         operation_id="show_maintenance",

@@ -16,6 +16,8 @@ from clusters.queries.backups.restore_commands import restore_commands
 class RestoreCommands(ApiView):
     """The shell commands for each member."""
 
+    reads_can_conflict = True
+
     @extend_schema(
         operation_id="show_restore_commands",
         summary="Show the commands that restore an external cluster in place",
