@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests import dependencies
+from tests.engine.external.test_routes import grpc_proxy
 from tests.external_etcd import ROOT_PASSWORD, running_etcd
 from tests.machines.private import start_machines
 from tests.offline import REPOSITORY
@@ -122,6 +123,14 @@ def test_password_protected_cluster(panel, name, tmp_path):
         login = f"--user=root:{ROOT_PASSWORD}"
         assert restore_and_read(panel, snapshot, login) == written
     assert ROOT_PASSWORD not in panel.panel.output
+
+
+def test_cluster_behind_a_grpc_proxy_is_backed_up_unasked(panel, name, tmp_path):
+    with running_etcd(tmp_path) as etcd, grpc_proxy(etcd, tmp_path) as proxied:
+        written = fill(etcd.etcdctl)
+        connect(panel, name, {"endpoints": proxied.endpoints})
+        snapshot = first_verified_snapshot(panel, name)
+    assert restore_and_read(panel, snapshot) == written
 
 
 def test_loopback_only_etcd_through_ssh(panel, machine, name):
