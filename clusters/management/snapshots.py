@@ -54,8 +54,8 @@ def _snapshot_row(row: SnapshotRow) -> tuple[str, ...]:
 def _notes(row: SnapshotRow) -> Iterator[str]:
     if row.proof_failed:
         yield _("verification failed")
-    else:
-        yield _("verified") if row.proven_at else _("not verified")
+    elif row.proven_at:
+        yield _("verified")
     if row.before_key_drop:
         yield _("last before a sharp drop in keys")
     if not (row.is_there or row.uploaded):

@@ -156,4 +156,4 @@ def test_the_list_marks_the_snapshots_of_a_disconnected_cluster(row):
     Cluster.objects.all().delete()
     out = io.StringIO()
     call_command("list_snapshots", stdout=out)
-    assert out.getvalue().rstrip().endswith("not verified, cluster disconnected")
+    assert out.getvalue().rstrip().endswith("  cluster disconnected")
