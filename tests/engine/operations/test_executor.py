@@ -8,6 +8,7 @@ from clusters.core.text import say
 from clusters.engine.job import Job
 from clusters.engine.operations import executor
 from clusters.engine.steps.base import StepHandler
+from tests.builders import spec
 
 
 class UnavailableHandler(StepHandler):
@@ -21,6 +22,6 @@ class UnavailableHandler(StepHandler):
 def test_retry_delay_grows_with_the_time_waited(monkeypatch, waited, retry_in):
     monkeypatch.setitem(executor.HANDLERS, StepKind.COMPACT, UnavailableHandler())
     step = Step(kind=StepKind.COMPACT, target="a", cause=say("a test"))
-    calls = dict.fromkeys(("spec", "backends", "guard", "stop", "progress"))
-    job = Job(step=step, operation="", fence=1, waited=waited, **calls)
+    calls = dict.fromkeys(("backends", "guard", "stop", "progress"))
+    job = Job(spec=spec(), step=step, operation="", fence=1, waited=waited, **calls)
     assert executor.execute_step(job).retry_in == retry_in
