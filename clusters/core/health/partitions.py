@@ -1,7 +1,9 @@
 """Detection of network partitions from the peer connections that members report.
 
 etcd tells whether a connection between two members is up, not which direction fails.
-It marks one as down within about five seconds.
+If packets are dropped, 3.4 marks it as down after five seconds, but later versions only
+when TCP gives up, after minutes. The leader's byte counters show it at once, because
+followers answer each heartbeat.
 """
 
 import re
@@ -23,6 +25,14 @@ _ACTIVE_PEER = re.compile(
     r'^etcd_network_active_peers\{[^}]*\bRemote="([0-9a-f]+)"[^}]*\} [1-9]',
     re.MULTILINE,
 )
+_RECEIVED_BYTES = re.compile(
+    r'^etcd_network_peer_received_bytes_total\{From="([0-9a-f]+)"\} (\S+)', re.MULTILINE
+)
+
+
+def parse_received_bytes(metrics: str) -> dict[int, str]:
+    """Return the counter of received bytes for each peer's ID, as etcd prints it."""
+    return {int(peer, 16): count for peer, count in _RECEIVED_BYTES.findall(metrics)}
 
 
 def parse_active_peers(metrics: str) -> frozenset[int] | None:

@@ -1,13 +1,23 @@
 """Read from the members of a cluster on several machines which peers they reach."""
 
+import threading
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 
-from clusters.core.health.partitions import ActivePeers, parse_active_peers
+from clusters.core.etcd.options import DEFAULT_HEARTBEAT
+from clusters.core.health.partitions import (
+    ActivePeers,
+    parse_active_peers,
+    parse_received_bytes,
+)
 from clusters.core.observed import MemberReport
 from clusters.core.spec import ClusterSpec
 from clusters.engine.probes import PROBE_TIMEOUT
 from clusters.etcd.connection import Connection
+
+# A follower is silent if it has answered none of this many heartbeats.
+_HEARTBEATS = 5
+_MAX_WAIT_SECONDS = 2.5
 
 
 def read_active_peers(
@@ -18,6 +28,26 @@ def read_active_peers(
     if not names or len(spec.hosts) == 1:
         return {}
     with ThreadPoolExecutor(max_workers=len(names)) as threads:
-        pages = threads.map(lambda name: etcd.metrics(name, PROBE_TIMEOUT), names)
-        found = dict(zip(names, map(parse_active_peers, pages), strict=True))
-    return {name: peers for name, peers in found.items() if peers is not None}
+        found = threads.map(lambda name: etcd.metrics(name, PROBE_TIMEOUT), names)
+        pages = dict(zip(names, found, strict=True))
+    parsed = {name: parse_active_peers(page) for name, page in pages.items()}
+    active = {name: peers for name, peers in parsed.items() if peers is not None}
+    serving = {report.member_id for report in reports.values() if report.serves}
+    for name, peers in active.items():
+        if reports[name].leader_id == reports[name].member_id:
+            active[name] -= _find_silent(spec, etcd, name, pages[name], peers - serving)
+    return active
+
+
+def _find_silent(
+    spec: ClusterSpec, etcd: Connection, leader: str, page: str, ids: frozenset[int]
+) -> set[int]:
+    """Return those of the followers that send the leader nothing after `page`."""
+    before = {peer: n for peer, n in parse_received_bytes(page).items() if peer in ids}
+    heartbeat = int(spec.options.get("heartbeat_interval", DEFAULT_HEARTBEAT))
+    seconds = _HEARTBEATS * max(heartbeat, DEFAULT_HEARTBEAT) / 1000
+    if not before or seconds > _MAX_WAIT_SECONDS:
+        return set()
+    threading.Event().wait(seconds)
+    after = parse_received_bytes(etcd.metrics(leader, PROBE_TIMEOUT))
+    return {peer for peer, count in before.items() if after.get(peer) == count}

@@ -68,6 +68,10 @@ def test_panel_that_is_cut_off_does_not_call_the_cluster_down(site):
     assert (unknown["serving"], unknown["failures_survived"]) == (None, 0)
 
     site.machines.restore()
+    site.wait_healthy(name)
+    # Between two followers, etcd itself takes minutes to notice dropped packets.
+    leader = site.leader_machine(name)
+    second = second if leader is first else leader
     first.block(second)
     path = f"{first.name} cannot reach {second.name}"
     split = wait_for(site, name, lambda c: path in c["verdict"]["what"])
