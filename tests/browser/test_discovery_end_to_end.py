@@ -242,7 +242,7 @@ def test_tutorial_compose_file_is_imported_exported_and_deleted(tab, names, tmp_
     page.fill("#id_compose", text)
     page.get_by_label("Name", exact=True).fill(cluster)
     open_settings(page)
-    page.get_by_label("Version").fill(dependencies.etcd_dir(ETCD_MINOR_VERSION).name)
+    page.fill("#id_version", dependencies.etcd_dir(ETCD_MINOR_VERSION).name)
     page.select_option("#id_host", "docker")
     expect(page.locator("#plan")).to_contain_text(f"127.0.0.1:{published[0]}")
     expect(page.locator("#plan")).to_contain_text("ade526d28b1f92f7")

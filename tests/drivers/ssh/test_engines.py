@@ -128,19 +128,21 @@ def test_a_socket_path_stays_text_in_the_diagnosis(over_ssh, machine):
 
 def test_a_connection_lost_during_a_call_is_not_a_missing_volume(over_ssh, machine):
     driver = over_ssh()
-    assert driver.find_volume("a") is None
+    driver.create_volume("data", {})
     has_unread_request = "ss -Hx | awk '/docker.sock/ && $3 > 0' | grep -q ."
     machine.run("systemctl kill --signal=STOP --kill-who=main docker")
     with ThreadPoolExecutor() as threads:
         try:
-            lookup = threads.submit(driver.find_volume, "a")
+            lookup = threads.submit(driver.find_volume, "data")
             until(lambda: lookup.done() or machine.succeeds(has_unread_request), bool)
             machine.run(END_SESSIONS)
         finally:
             machine.run("systemctl kill --signal=CONT --kill-who=main docker")
 
-    assert isinstance(lookup.exception(), Unavailable)
-    until(lambda: code_of(driver.find_volume, "a"), lambda code: not code)
+    # The lookup is repeated once, and succeeds if the new connection is up in time.
+    assert isinstance(lookup.exception(), Unavailable) or lookup.result() is not None
+    until(lambda: code_of(driver.find_volume, "data"), lambda code: not code)
+    driver.remove_volume("data")
 
 
 def test_the_panels_own_ports_say_nothing_about_a_remote_engine(over_ssh, over_tls):
