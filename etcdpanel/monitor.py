@@ -130,7 +130,9 @@ def _has_exited(process: subprocess.Popen[bytes]) -> bool:
 
 def run(worker_pid: int, heartbeat_fd: int) -> None:
     """Run health checks until the worker is gone."""
-    from clusters.engine.monitor.loop import Monitor  # needs django.setup()
+    # These need django.setup().
+    from clusters.engine.monitor.loop import Monitor
+    from etcdpanel.monitor_jobs import start_jobs
 
     gc.set_threshold(_GC_THRESHOLD)
     sys.setswitchinterval(_SWITCH_SECONDS)
@@ -139,6 +141,7 @@ def run(worker_pid: int, heartbeat_fd: int) -> None:
         Path("/proc/self/comm").write_text(PROCESS_NAME)
     threading.Thread(target=_exit_with, args=[worker_pid], daemon=True).start()
     monitor = Monitor(max_channels=_raise_open_files_limit() // 2)
+    start_jobs()
     monitor.run_forever(after_tick=partial(send_heartbeat, heartbeat_fd))
 
 

@@ -1,5 +1,6 @@
 """Database models: desired state, operations in progress, and observed state."""
 
+from clusters.models.alert import Alert, AlertRuleOverride, Silence
 from clusters.models.api_token import ApiToken
 from clusters.models.auth import AuthEvent, AuthObservation
 from clusters.models.certificate import (
@@ -33,6 +34,8 @@ from clusters.models.tls_delivery import TlsDelivery
 from clusters.models.transition import StateTransition
 
 __all__ = [
+    "Alert",
+    "AlertRuleOverride",
     "ApiToken",
     "AuthEvent",
     "AuthObservation",
@@ -59,6 +62,7 @@ __all__ = [
     "PlaceCopy",
     "PortLease",
     "Restriction",
+    "Silence",
     "Snapshot",
     "SnapshotSchedule",
     "SpaceSample",

@@ -1,0 +1,1 @@
+"""Evaluate alert rules, and change thresholds and silences."""

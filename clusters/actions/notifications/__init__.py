@@ -1,0 +1,1 @@
+"""Change notification channels, and enqueue deliveries."""

@@ -1,0 +1,1 @@
+"""Alert rules, and when their alerts fire, repeat and resolve."""

@@ -1,0 +1,36 @@
+"""What a notification says about one alert."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from clusters.core.alerts.rules import RuleName, Severity
+from clusters.core.text import Text
+
+
+class EventKind(StrEnum):
+    """Why a notification is sent."""
+
+    FIRING = "firing"
+    REPEATED = "repeated"
+    RESOLVED = "resolved"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AlertEvent:
+    """An alert that has fired, still fires, or has resolved.
+
+    `subject` names the cluster, host or destination. `path` is the page that shows the
+    problem, without the panel's address. Times are Unix timestamps.
+    """
+
+    kind: EventKind
+    alert_id: str
+    rule: RuleName
+    severity: Severity
+    subject: str
+    clusters: tuple[str, ...]
+    cause: Text
+    next_step: Text
+    path: str
+    fired_at: float
+    resolved_at: float | None = None

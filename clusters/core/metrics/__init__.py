@@ -1,0 +1,1 @@
+"""Members' metrics: parsing, samples and downsampling."""

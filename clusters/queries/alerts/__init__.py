@@ -1,0 +1,1 @@
+"""Read alerts, their rules and silences."""

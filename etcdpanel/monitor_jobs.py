@@ -1,0 +1,34 @@
+"""The periodic jobs that run beside the health checks, each in a thread of its own."""
+
+import threading
+import time
+from collections.abc import Callable
+from typing import NamedTuple
+
+from clusters.engine.health.threads import logged_errors
+
+
+class Job(NamedTuple):
+    """A function that is called every `seconds`, or at once if it took longer."""
+
+    name: str
+    seconds: float
+    tick: Callable[[], object]
+
+
+def start_jobs() -> None:
+    for job in _create_jobs():
+        threading.Thread(target=_repeat, args=[job], name=job.name, daemon=True).start()
+
+
+def _create_jobs() -> list[Job]:
+    return []
+
+
+def _repeat(job: Job) -> None:
+    pause = threading.Event()
+    while True:
+        ends = time.monotonic() + job.seconds
+        with logged_errors():
+            job.tick()
+        pause.wait(ends - time.monotonic())
