@@ -162,6 +162,12 @@ def s3_binary() -> Path:
     return require(found[-1] if found else None, "no S3 server", _install_command("s3"))
 
 
+def prometheus_dir() -> Path:
+    """Return the folder with `prometheus` and `promtool`."""
+    found = _testbed_file("bin/prometheus/.built")
+    return require(found, "no Prometheus", _install_command("prometheus")).parent
+
+
 def kube_apiserver() -> Path:
     """Return the kube-apiserver binary, which the test starts itself."""
     found = max(
