@@ -1,0 +1,27 @@
+"""Change the settings of a built-in alert rule, or reset them."""
+
+from clusters.actions.submission import Actor, authorize
+from clusters.core.alerts.rule_settings import Setting, find_rule, parse_settings
+from clusters.models import AlertRuleOverride
+
+
+def change_alert_rule(
+    actor: Actor, name: str, *, enabled: bool | None = None, **settings: Setting
+) -> None:
+    """Turn a rule on or off, and set `threshold`, `hold_seconds` or `repeat_seconds`.
+
+    A setting that is None returns to its default; one that is left out stays.
+    """
+    authorize(actor)
+    rule = find_rule(name)
+    values = parse_settings(rule, settings)
+    if enabled is not None:
+        values["is_enabled"] = enabled
+    if values:
+        AlertRuleOverride.objects.update_or_create(rule=rule.name, defaults=values)
+
+
+def reset_alert_rule(actor: Actor, name: str) -> None:
+    """Turn a rule on, with its default settings. Idempotent."""
+    authorize(actor)
+    AlertRuleOverride.objects.filter(rule=find_rule(name).name).delete()

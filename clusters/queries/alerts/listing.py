@@ -1,0 +1,189 @@
+"""Current and past alerts."""
+
+import json
+import re
+import uuid
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+
+from django.db.models import Case, Count, Q, QuerySet, When
+
+from clusters.core.alerts.rules import RULES, RuleName, Severity
+from clusters.core.errors import NotFoundError
+from clusters.core.text import say
+from clusters.models import Alert
+from clusters.models.alert import AlertState
+from clusters.queries.texts import translate, translate_stored
+
+PAGE_SIZE = 50
+CURRENT, ALL = "current", "all"
+STATE_FILTERS = (CURRENT, *AlertState.values, ALL)
+# A position, not a row: the last alert of a page may be deleted before the next is read.
+CURSOR = re.compile(r"^([0-9]{1,17})-([0-9a-f]{32})$")
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_MICROSECOND = timedelta(microseconds=1)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AlertRow:
+    """An alert. `path` is the page that shows its problem."""
+
+    id: str
+    rule: str
+    title: str
+    severity: str
+    state: str
+    is_silenced: bool
+    subject: str
+    clusters: tuple[str, ...]
+    host: str
+    cause: str
+    next_step: str
+    path: str
+    started_at: datetime
+    fired_at: datetime | None
+    notified_at: datetime | None
+    resolved_at: datetime | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AlertFilter:
+    """Selects alerts. `cluster` is a name, also that of a deleted cluster."""
+
+    state: str = CURRENT
+    severity: str = ""
+    rule: str = ""
+    cluster: str = ""
+
+
+def alert_list(
+    selection: AlertFilter, *, before: str = "", limit: int = PAGE_SIZE
+) -> tuple[tuple[AlertRow, ...], str | None]:
+    """Return one page of alerts, newest first, and the cursor of the next page."""
+    rows = _select(selection).order_by("-started_at", "-pk")
+    if position := CURSOR.fullmatch(before):
+        moment = _EPOCH + int(position[1]) * _MICROSECOND
+        same_moment = Q(started_at=moment, pk__lt=uuid.UUID(position[2]))
+        rows = rows.filter(Q(started_at__lt=moment) | same_moment)
+    found = list(rows[: limit + 1])
+    cursor = _cursor(found[limit - 1]) if len(found) > limit else None
+    return tuple(map(_row, found[:limit])), cursor
+
+
+def alerts_by_urgency(
+    selection: AlertFilter, *, offset: int = 0, limit: int | None = None
+) -> tuple[AlertRow, ...]:
+    """Return firing, then silenced, then pending alerts; critical ones lead each."""
+    rows = _select(selection).order_by(
+        Case(When(state=AlertState.FIRING, then=0), default=1),
+        "is_silenced",
+        Case(When(severity=Severity.CRITICAL, then=0), default=1),
+        "-started_at",
+        "-pk",
+    )
+    return tuple(map(_row, rows[offset : None if limit is None else offset + limit]))
+
+
+def alerts_between(
+    cluster: str, start: datetime, end: datetime
+) -> tuple[AlertRow, ...]:
+    """Return a cluster's alerts that were firing at any time in a range, oldest first."""
+    rows = Alert.objects.select_related("host").filter(
+        Q(resolved_at=None) | Q(resolved_at__gte=start),
+        clusters__name=cluster,
+        fired_at__lte=end,
+    )
+    return tuple(map(_row, rows.order_by("fired_at", "pk")))
+
+
+def past_alerts(cluster: str, limit: int) -> tuple[AlertRow, ...]:
+    """Return a cluster's newest resolved alerts, without those of a former namesake."""
+    rows = _select(AlertFilter(state=AlertState.RESOLVED)).filter(
+        clusters__name=cluster
+    )
+    return tuple(map(_row, rows.order_by("-started_at", "-pk")[:limit]))
+
+
+def alert_row(alert_id: uuid.UUID) -> AlertRow:
+    alert = Alert.objects.select_related("host").filter(pk=alert_id).first()
+    if alert is None:
+        text = say("There is no alert {id}.", id=str(alert_id))
+        raise NotFoundError(text, code="no_such_alert")
+    return _row(alert)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AlertCounts:
+    """Current alerts by kind. `critical` and `warning` count unsilenced firing ones."""
+
+    critical: int
+    warning: int
+    silenced: int
+    pending: int
+
+    @property
+    def firing(self) -> int:
+        return self.critical + self.warning
+
+    @property
+    def total(self) -> int:
+        return self.firing + self.silenced + self.pending
+
+
+def alert_counts(selection: AlertFilter | None = None) -> AlertCounts:
+    """Count the current alerts in one query."""
+    firing = Q(state=AlertState.FIRING, is_silenced=False)
+    counts = _select(selection or AlertFilter()).aggregate(
+        critical=Count("pk", filter=firing & Q(severity=Severity.CRITICAL)),
+        warning=Count("pk", filter=firing & Q(severity=Severity.WARNING)),
+        silenced=Count("pk", filter=Q(state=AlertState.FIRING, is_silenced=True)),
+        pending=Count("pk", filter=Q(state=AlertState.PENDING)),
+    )
+    return AlertCounts(**counts)
+
+
+def rule_title(name: str) -> str:
+    """Return a rule's title, or its name if this release does not know it."""
+    return translate(RULES[RuleName(name)].title) if name in RULES else name
+
+
+def _select(selection: AlertFilter) -> QuerySet[Alert]:
+    rows = Alert.objects.select_related("host")
+    if selection.state == CURRENT:
+        rows = rows.filter(state__in=(AlertState.PENDING, AlertState.FIRING))
+    elif selection.state != ALL:
+        rows = rows.filter(state=selection.state)
+    if selection.severity:
+        rows = rows.filter(severity=selection.severity)
+    if selection.rule:
+        rows = rows.filter(rule=selection.rule)
+    if selection.cluster:
+        # SQLite cannot search a JSON list, so search its text for the quoted name.
+        rows = rows.filter(cluster_names__icontains=json.dumps(selection.cluster))
+    return rows
+
+
+def _cursor(alert: Alert) -> str:
+    return f"{(alert.started_at - _EPOCH) // _MICROSECOND}-{alert.pk.hex}"
+
+
+def _row(alert: Alert) -> AlertRow:
+    return AlertRow(
+        id=str(alert.pk),
+        rule=alert.rule,
+        title=rule_title(alert.rule),
+        severity=alert.severity,
+        state=alert.state,
+        is_silenced=alert.is_silenced,
+        subject=alert.subject,
+        clusters=tuple(alert.cluster_names),
+        host=alert.host.name if alert.host else "",
+        cause=translate_stored(alert.cause),
+        next_step=translate_stored(alert.next_step),
+        path=alert.path,
+        started_at=alert.started_at,
+        fired_at=alert.fired_at,
+        notified_at=alert.notified_at,
+        resolved_at=alert.resolved_at,
+    )
