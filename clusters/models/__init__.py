@@ -21,6 +21,7 @@ from clusters.models.host import Host
 from clusters.models.installation import Installation
 from clusters.models.key_copy import KeyCopy
 from clusters.models.maintenance_change import MaintenanceChange
+from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartbeat
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
 from clusters.models.roles import Restriction
@@ -40,15 +41,19 @@ __all__ = [
     "AuthEvent",
     "AuthObservation",
     "CertificateAuthority",
+    "Channel",
+    "ChannelAlert",
     "Check",
     "CheckupDismissal",
     "CheckupEvidence",
     "ClientCertificate",
     "Cluster",
+    "Delivery",
     "DiscoveryToken",
     "DroppedAuthority",
     "Event",
     "ExternalCluster",
+    "Heartbeat",
     "Host",
     "Installation",
     "KeyCopy",

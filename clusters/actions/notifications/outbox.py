@@ -1,0 +1,83 @@
+"""Queue alert events for the channels that receive them.
+
+Every transaction that changes a channel's outbox first locks the channel's row.
+"""
+
+from collections.abc import Iterable, Sequence
+
+from django.db import transaction
+
+from clusters.core.alerts.notification import AlertEvent, EventKind
+from clusters.core.alerts.rules import RuleName, Severity
+from clusters.core.notifications.events import dump_event
+from clusters.core.text import Text
+from clusters.models import Alert, Channel, ChannelAlert
+from clusters.models.alert import AlertState
+
+
+def enqueue_notifications(events: Sequence[AlertEvent]) -> None:
+    """Queue the events, in the caller's transaction. A worker sends them later."""
+    if not events:
+        return
+    with transaction.atomic():
+        for channel in Channel.objects.select_for_update().order_by("pk"):
+            known = _known_alerts(channel)
+            latest = {}
+            for event in events:
+                if _receives(channel, event, is_known=event.alert_id in known):
+                    known.add(event.alert_id)
+                    latest[event.alert_id] = event
+            _store(channel, latest.values())
+
+
+def enqueue_current_alerts(channel: Channel) -> None:
+    """Queue the firing alerts that are new to a channel; the caller has locked it."""
+    known = _known_alerts(channel)
+    firing = Alert.objects.filter(state=AlertState.FIRING, is_silenced=False)
+    events = [_firing_event(alert) for alert in firing if str(alert.pk) not in known]
+    _store(channel, [e for e in events if _receives(channel, e, is_known=False)])
+
+
+def _known_alerts(channel: Channel) -> set[str]:
+    return set(channel.alerts.values_list("alert_id", flat=True))
+
+
+def _receives(channel: Channel, event: AlertEvent, *, is_known: bool) -> bool:
+    # Regardless of the channel's current settings: an open incident must be closed.
+    if event.kind == EventKind.RESOLVED:
+        return is_known
+    severities = (channel.min_severity, Severity.CRITICAL)
+    return channel.is_enabled and event.severity in severities
+
+
+def _store(channel: Channel, events: Iterable[AlertEvent]) -> None:
+    ChannelAlert.objects.bulk_create(
+        [
+            ChannelAlert(
+                channel=channel,
+                alert_id=event.alert_id,
+                kind=event.kind,
+                severity=event.severity,
+                event=dump_event(event),
+            )
+            for event in events
+        ],
+        update_conflicts=True,
+        unique_fields=["channel", "alert_id"],
+        update_fields=["kind", "severity", "event", "updated_at", "is_queued"],
+    )
+
+
+def _firing_event(alert: Alert) -> AlertEvent:
+    return AlertEvent(
+        kind=EventKind.FIRING,
+        alert_id=str(alert.pk),
+        rule=RuleName(alert.rule),
+        severity=Severity(alert.severity),
+        subject=alert.subject,
+        clusters=tuple(alert.cluster_names),
+        cause=Text.from_json(alert.cause),
+        next_step=Text.from_json(alert.next_step),
+        path=alert.path,
+        fired_at=(alert.fired_at or alert.started_at).timestamp(),
+    )

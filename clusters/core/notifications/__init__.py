@@ -1,0 +1,1 @@
+"""Notifications: their text and formats, addresses, and when they are sent."""

@@ -1,0 +1,1 @@
+"""Read notification channels, their deliveries and the heartbeat."""
