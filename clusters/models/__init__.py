@@ -22,6 +22,7 @@ from clusters.models.installation import Installation
 from clusters.models.key_copy import KeyCopy
 from clusters.models.maintenance_change import MaintenanceChange
 from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartbeat
+from clusters.models.metrics import MetricChunk, MetricScrape
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
 from clusters.models.roles import Restriction
@@ -61,6 +62,8 @@ __all__ = [
     "MaintenanceChange",
     "Member",
     "MemberCertificate",
+    "MetricChunk",
+    "MetricScrape",
     "Observation",
     "Operation",
     "Place",

@@ -1,8 +1,9 @@
 """The series that the panel stores for each member."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import StrEnum
-from typing import NamedTuple
+from types import MappingProxyType
+from typing import Any, NamedTuple, Self
 
 
 class Series(StrEnum):
@@ -23,9 +24,33 @@ class Series(StrEnum):
 class History(NamedTuple):
     """Values by member name and series, one for each Unix timestamp in `times`.
 
-    The timestamps are `step` seconds apart. None is a gap.
+    Each timestamp starts a slot of `step` seconds. None is a gap. `largest_member` has
+    the size and the size in use that health checks recorded before the first value of
+    any member; it is empty if the range has none.
     """
 
     step: int
     times: list[int]
     members: Mapping[str, Mapping[Series, list[float | None]]]
+    largest_member: Mapping[Series, list[float | None]] = MappingProxyType({})
+
+
+class Sample(NamedTuple):
+    """One member's values at the Unix timestamp `at`.
+
+    Rates, counts and latencies describe the preceding `seconds`. The sample stands for
+    the time after `since`, which is the previous scrape unless a gap lies between them.
+    """
+
+    at: float
+    since: float
+    seconds: float
+    values: Mapping[Series, float]
+
+    def as_json(self) -> list[Any]:
+        return [self.at, self.since, self.seconds, dict(self.values)]
+
+    @classmethod
+    def from_json(cls, stored: Sequence[Any]) -> Self:
+        at, since, seconds, values = stored
+        return cls(at, since, seconds, {Series(k): v for k, v in values.items()})

@@ -1,0 +1,60 @@
+"""A member's latest values, which alert rules and the panel's /metrics read."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, fields, replace
+from typing import Any, NamedTuple, Self
+
+
+class LeaderChanges(NamedTuple):
+    """The leader changes that a member saw between two scrapes (Unix timestamps)."""
+
+    after: float
+    until: float
+    number: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MemberMetrics:
+    """A member's values at the Unix timestamp `sampled_at`; None is unknown.
+
+    Sizes are in bytes. Latencies are p99 values in seconds over the last five minutes,
+    or None if etcd observed none, as on an idle member. `peer_round_trip_p99` is that
+    to the member named `slowest_peer`. `leader_changes` covers the last 15 minutes.
+    Both windows shrink with a scrape interval below the default.
+    """
+
+    sampled_at: float
+    is_current: bool = True
+    size: int | None = None
+    in_use: int | None = None
+    quota: int | None = None
+    memory: int | None = None
+    fsync_p99: float | None = None
+    commit_p99: float | None = None
+    peer_round_trip_p99: float | None = None
+    slowest_peer: str = ""
+    requests_per_second: float | None = None
+    leader_changes: tuple[LeaderChanges, ...] = ()
+
+    def as_of(self, now: float, max_age: float, election_window: float) -> Self:
+        """Return what still holds at `now`: an old sample says nothing about it."""
+        changes = tuple(
+            one
+            for one in self.leader_changes
+            if -max_age <= now - one.until < election_window
+        )
+        if abs(now - self.sampled_at) > max_age:
+            return type(self)(
+                sampled_at=self.sampled_at, is_current=False, leader_changes=changes
+            )
+        is_same = changes == self.leader_changes
+        return self if is_same else replace(self, leader_changes=changes)
+
+    def as_json(self) -> dict[str, Any]:
+        values = ((field, getattr(self, field.name)) for field in fields(self))
+        return {field.name: value for field, value in values if value != field.default}
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
+        changes = tuple(map(LeaderChanges._make, stored.get("leader_changes", ())))
+        return cls(**{**stored, "leader_changes": changes})

@@ -1,0 +1,52 @@
+"""How often members are scraped, and the time windows that depend on it."""
+
+from typing import NamedTuple
+
+DEFAULT_INTERVAL_SECONDS = 30
+# With many members, the interval grows to stay below this rate.
+SCRAPES_PER_SECOND = 25
+MAX_BACKOFF_SECONDS = 600
+
+_LATENCY_WINDOW_SECONDS = 300
+_ELECTION_WINDOW_SECONDS = 900
+# The time that a scrape may take, including a member's timeout.
+_SLACK_SECONDS = 10
+
+
+class Schedule(NamedTuple):
+    """The `configured` interval and the one in effect, in seconds."""
+
+    configured: float = DEFAULT_INTERVAL_SECONDS
+    interval: float = DEFAULT_INTERVAL_SECONDS
+
+    @classmethod
+    def for_fleet(cls, configured: float, member_count: int) -> "Schedule":
+        return cls(configured, max(configured, member_count / SCRAPES_PER_SECOND))
+
+    @property
+    def window_scale(self) -> float:
+        """The factor, up to 1, by which a short interval shrinks time windows."""
+        return min(self.configured / DEFAULT_INTERVAL_SECONDS, 1)
+
+    @property
+    def latency_window(self) -> float:
+        return _LATENCY_WINDOW_SECONDS * self.window_scale
+
+    @property
+    def election_window(self) -> float:
+        return max(_ELECTION_WINDOW_SECONDS * self.window_scale, self.max_age)
+
+    @property
+    def max_age(self) -> float:
+        """The age at which a sample is outdated. It allows for one missed scrape."""
+        return 2 * self.interval + _SLACK_SECONDS
+
+    def backoff(self, failures: int) -> float:
+        """Return the seconds until a member without metrics is dialed again.
+
+        The first failures may be those of a restart, and cause no delay.
+        """
+        doublings = min(failures - 2, 10)
+        if doublings <= 0:
+            return 0.0
+        return min(self.configured * 2.0**doublings, MAX_BACKOFF_SECONDS)

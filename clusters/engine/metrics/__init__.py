@@ -1,0 +1,1 @@
+"""Scrape members' metrics and store them."""

@@ -1,0 +1,78 @@
+"""The state of each cluster's scrapes, and the history of its members' metrics.
+
+The foreign keys have no database constraint, because checking one locks the cluster's
+row on PostgreSQL, and a scrape must never delay an operation. A periodic job deletes
+rows that were written while their cluster was being deleted.
+"""
+
+from typing import ClassVar
+
+from django.db import models
+
+from clusters.core.external.members import MAX_NAME_LENGTH
+from clusters.core.metrics.schedule import DEFAULT_INTERVAL_SECONDS
+from clusters.models.cluster import Cluster
+
+
+class MetricScrape(models.Model):
+    """A cluster's latest scrape. The JSON objects are keyed by member name.
+
+    `version` counts the stored scrapes, so that only one of two concurrent ones counts.
+    """
+
+    cluster = models.OneToOneField(
+        Cluster,
+        primary_key=True,
+        on_delete=models.CASCADE,
+        related_name="metric_scrape",
+        db_constraint=False,
+    )
+    next_scrape_at = models.DateTimeField(null=True, db_index=True)
+    version = models.PositiveBigIntegerField(default=0)
+    # The fields of core.metrics.schedule.Schedule
+    configured_interval = models.FloatField(default=DEFAULT_INTERVAL_SECONDS)
+    interval = models.FloatField(default=DEFAULT_INTERVAL_SECONDS)
+    # core.metrics.problems.ScrapeProblem codes
+    problems = models.JSONField(default=dict)
+    # core.metrics.recent.MemberMetrics
+    recent = models.JSONField(default=dict)
+    # Lists of the core.metrics.series.Sample that are not in a chunk yet
+    pending = models.JSONField(default=dict)
+    # The previous counters: core.metrics.tracking.MemberState
+    states = models.JSONField(default=dict)
+    # The names of former members that still have a history, oldest first
+    former_members = models.JSONField(default=list)
+
+    def __str__(self) -> str:
+        return str(self.cluster_id)
+
+
+class MetricChunk(models.Model):
+    """A member's points from the Unix timestamp `start`, `every` seconds apart."""
+
+    cluster = models.ForeignKey(
+        Cluster,
+        on_delete=models.CASCADE,
+        related_name="metric_chunks",
+        db_constraint=False,
+        db_index=False,
+    )
+    member_name = models.CharField(max_length=MAX_NAME_LENGTH)
+    every = models.PositiveIntegerField()
+    start = models.BigIntegerField()
+    # See core.metrics.chunks
+    data = models.BinaryField()
+
+    class Meta:
+        indexes: ClassVar = [
+            models.Index(fields=["every", "start"], name="metric_chunk_age"),
+        ]
+        constraints: ClassVar = [
+            models.UniqueConstraint(
+                fields=["cluster", "every", "start", "member_name"],
+                name="metric_chunk_once",
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.member_name} {self.start}"

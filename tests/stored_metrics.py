@@ -1,0 +1,68 @@
+"""Store members' metrics as the scraper would, for the tests of what reads them."""
+
+import time
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from clusters.core.metrics.problems import ScrapeProblem
+from clusters.core.metrics.recent import MemberMetrics
+from clusters.core.metrics.series import Sample, Series
+from clusters.engine.metrics import history
+from clusters.models import Cluster, MetricScrape
+
+TYPICAL: Mapping[Series, float] = {
+    Series.SIZE: 40 * 1024**2,
+    Series.IN_USE: 30 * 1024**2,
+    Series.QUOTA: 2 * 1024**3,
+    Series.FSYNC: 0.004,
+    Series.COMMIT: 0.008,
+    Series.PEER_ROUND_TRIP: 0.0016,
+    Series.REQUESTS: 25.0,
+    Series.FAILED_PROPOSALS: 0,
+    Series.LEADER_CHANGES: 0,
+    Series.MEMORY: 90 * 1024**2,
+}
+
+
+def store_history(
+    cluster: Cluster,
+    member: str,
+    start: float,
+    end: float,
+    values: Mapping[Series, float]
+    | Callable[[float], Mapping[Series, float]] = TYPICAL,
+    every: int = 30,
+) -> None:
+    """Store a sample every `every` seconds between two Unix timestamps.
+
+    `values` may be a function of the time. Store a member's earlier ranges first; the
+    time between two ranges is a gap.
+    """
+    samples = [
+        Sample(
+            at,
+            max(at - every, start),
+            every,
+            values(at) if callable(values) else values,
+        )
+        for at in range(int(start), int(end) + 1, every)
+    ]
+    history.append(cluster.pk, {member: samples})
+
+
+def store_recent(cluster: Cluster, member: str, **values: Any) -> None:
+    """Replace a member's latest values, given as fields of `MemberMetrics`."""
+    row, _ = MetricScrape.objects.get_or_create(cluster=cluster)
+    row.recent[member] = MemberMetrics(
+        **{"sampled_at": time.time(), **values}
+    ).as_json()
+    row.version += 1
+    row.save()
+
+
+def store_problem(cluster: Cluster, member: str, problem: ScrapeProblem) -> None:
+    """Record why the member's last scrape failed."""
+    row, _ = MetricScrape.objects.get_or_create(cluster=cluster)
+    row.problems[member] = problem.value
+    row.version += 1
+    row.save()
