@@ -11,6 +11,8 @@ from clusters.actions.accounts.users import (
     delete_user,
     password_link,
 )
+from clusters.actions.alerts.rule_overrides import change_alert_rule, reset_alert_rule
+from clusters.actions.alerts.silences import create_silence, expire_silence
 from clusters.actions.authentication import change_auth, read_auth
 from clusters.actions.backups.destinations import (
     add_destination,
@@ -100,6 +102,7 @@ __all__ = [
     "authorize_host_changes",
     "authorize_key_approval",
     "cancel_operation",
+    "change_alert_rule",
     "change_auth",
     "change_cluster",
     "change_connection",
@@ -115,6 +118,7 @@ __all__ = [
     "connect_cluster",
     "create_cluster",
     "create_managed_store",
+    "create_silence",
     "create_token",
     "create_user",
     "delete_cluster",
@@ -127,6 +131,7 @@ __all__ = [
     "dismiss_failures",
     "drain_host",
     "examine_external_cluster",
+    "expire_silence",
     "export_keys",
     "fetch_snapshot",
     "forget_login",
@@ -149,6 +154,7 @@ __all__ = [
     "remove_place",
     "replace_member",
     "replace_panel_key",
+    "reset_alert_rule",
     "restore_as_new",
     "restore_checkup_item",
     "restore_in_place",

@@ -16,6 +16,7 @@ from clusters.api.schema import get_openapi_schema
 from clusters.models import Check, Cluster, DiscoveryToken, Place, Snapshot, Store
 from tests.manifests import manifest
 from tests.sampling import chosen, is_full_run, is_sampled, seed
+from tests.stored_alerts import store_alert, store_silence
 
 
 def no_unexpected_server_error(context, response, case):
@@ -93,6 +94,9 @@ def known(create, monkeypatch):
         "role": "app",
         "serial": "1f",
         "code": "no_offsite_backup",
+        "rule": "slow_disk",
+        "alert_id": str(store_alert().pk),
+        "silence_id": str(store_silence().pk),
         "operation_id": log.id,
         "check_id": str(check.pk),
         "token_id": str(token.pk),

@@ -1,10 +1,9 @@
 """Current and past alerts."""
 
 import json
-import re
 import uuid
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 
 from django.db.models import Case, Count, Q, QuerySet, When
 
@@ -13,16 +12,12 @@ from clusters.core.errors import NotFoundError
 from clusters.core.text import say
 from clusters.models import Alert
 from clusters.models.alert import AlertState
+from clusters.queries.alerts.paging import newest_first
 from clusters.queries.texts import translate, translate_stored
 
 PAGE_SIZE = 50
 CURRENT, ALL = "current", "all"
 STATE_FILTERS = (CURRENT, *AlertState.values, ALL)
-# A position, not a row: the last alert of a page may be deleted before the next is read.
-CURSOR = re.compile(r"^([0-9]{1,17})-([0-9a-f]{32})$")
-
-_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-_MICROSECOND = timedelta(microseconds=1)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,14 +56,8 @@ def alert_list(
     selection: AlertFilter, *, before: str = "", limit: int = PAGE_SIZE
 ) -> tuple[tuple[AlertRow, ...], str | None]:
     """Return one page of alerts, newest first, and the cursor of the next page."""
-    rows = _select(selection).order_by("-started_at", "-pk")
-    if position := CURSOR.fullmatch(before):
-        moment = _EPOCH + int(position[1]) * _MICROSECOND
-        same_moment = Q(started_at=moment, pk__lt=uuid.UUID(position[2]))
-        rows = rows.filter(Q(started_at__lt=moment) | same_moment)
-    found = list(rows[: limit + 1])
-    cursor = _cursor(found[limit - 1]) if len(found) > limit else None
-    return tuple(map(_row, found[:limit])), cursor
+    page, cursor = newest_first(_select(selection), "started_at", before, limit)
+    return tuple(map(_row, page)), cursor
 
 
 def alerts_by_urgency(
@@ -88,7 +77,7 @@ def alerts_by_urgency(
 def alerts_between(
     cluster: str, start: datetime, end: datetime
 ) -> tuple[AlertRow, ...]:
-    """Return a cluster's alerts that were firing at any time in a range, oldest first."""
+    """Return a cluster's alerts that fired during a time range, oldest first."""
     rows = Alert.objects.select_related("host").filter(
         Q(resolved_at=None) | Q(resolved_at__gte=start),
         clusters__name=cluster,
@@ -162,10 +151,6 @@ def _select(selection: AlertFilter) -> QuerySet[Alert]:
         # SQLite cannot search a JSON list, so search its text for the quoted name.
         rows = rows.filter(cluster_names__icontains=json.dumps(selection.cluster))
     return rows
-
-
-def _cursor(alert: Alert) -> str:
-    return f"{(alert.started_at - _EPOCH) // _MICROSECOND}-{alert.pk.hex}"
 
 
 def _row(alert: Alert) -> AlertRow:

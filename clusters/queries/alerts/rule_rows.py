@@ -1,6 +1,6 @@
 """The alert rules, with their settings and defaults, for display."""
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 
 from django.utils.translation import gettext, gettext_noop
 
@@ -83,7 +83,7 @@ class RuleSettings:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class RuleRow:
+class RuleRow(RuleSettings):
     """A rule with its settings in effect and its defaults."""
 
     name: str
@@ -92,12 +92,8 @@ class RuleRow:
     severity: str
     threshold_minimum: float | None
     threshold_maximum: float | None
-    settings: RuleSettings
+    is_default: bool
     defaults: RuleSettings
-
-    @property
-    def is_default(self) -> bool:
-        return self.settings == self.defaults
 
 
 def alert_rule_list() -> tuple[RuleRow, ...]:
@@ -110,13 +106,14 @@ def alert_rule_row(name: str) -> RuleRow:
 
 def _row(rule: Rule) -> RuleRow:
     return RuleRow(
+        **asdict(_settings(rule)),
         name=rule.name,
         title=translate(rule.title),
         description=gettext(_CONDITIONS[rule.name]),
         severity=rule.severity,
         threshold_minimum=rule.threshold.minimum if rule.threshold else None,
         threshold_maximum=rule.threshold.maximum if rule.threshold else None,
-        settings=_settings(rule),
+        is_default=rule == RULES[rule.name],
         defaults=_settings(RULES[rule.name]),
     )
 

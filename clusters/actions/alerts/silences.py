@@ -1,0 +1,84 @@
+"""Create and expire silences."""
+
+import uuid
+from collections.abc import Callable
+from typing import TypeVar
+
+from django.db import transaction
+from django.db.models.functions import Least, Now
+
+from clusters.actions.lookup import find_cluster
+from clusters.actions.submission import Actor, authorize
+from clusters.core.alerts.rule_settings import find_rule
+from clusters.core.alerts.silence_period import MAX_COMMENT_LENGTH, parse_period
+from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.text import say
+from clusters.models import Silence
+from clusters.queries.alerts.silences import silence_row
+from clusters.queries.hosts.status import find_host
+
+Found = TypeVar("Found")
+
+
+def create_silence(  # noqa: PLR0913 (the fields of a silence)
+    actor: Actor,
+    *,
+    rule: str = "",
+    cluster: str = "",
+    host: str = "",
+    comment: str = "",
+    starts_at: str = "",
+    ends_at: str = "",
+    duration: int | str = "",
+) -> Silence:
+    """Suppress the notifications of the alerts that match a rule, cluster and host.
+
+    An empty name matches all. Give either `ends_at` or `duration`.
+    """
+    authorize(actor)
+    with transaction.atomic():
+        found_rule = _find("rule", find_rule, rule)
+        silence = Silence.objects.create(
+            rule=found_rule.name if found_rule else "",
+            cluster=_find("cluster", find_cluster, cluster),
+            host=_find("host", find_host, host),
+            comment=_clean_comment(comment),
+            created_by=actor.name,
+            starts_at=Now(),
+            ends_at=Now(),
+        )
+        silence.refresh_from_db()  # its start is now the database's time
+        silence.starts_at, silence.ends_at = parse_period(
+            silence.starts_at, starts_at=starts_at, ends_at=ends_at, duration=duration
+        )
+        silence.save()
+    return silence
+
+
+def expire_silence(actor: Actor, silence_id: uuid.UUID) -> None:
+    """End an active or scheduled silence now. Idempotent."""
+    authorize(actor)
+    Silence.objects.filter(pk=silence_row(silence_id).id, ends_at__gt=Now()).update(
+        starts_at=Least("starts_at", Now()), ends_at=Now()
+    )
+
+
+def _find(field: str, find: Callable[[str], Found], name: str) -> Found | None:
+    if not name:
+        return None
+    try:
+        return find(_one_line(name).lower())
+    except NotFoundError as error:
+        problem = Problem(field=field, code=error.code, text=error.text)
+        raise SpecError([problem]) from error
+
+
+def _clean_comment(comment: str) -> str:
+    if len(comment) > MAX_COMMENT_LENGTH:
+        text = say("Use at most {most} characters.", most=MAX_COMMENT_LENGTH)
+        raise SpecError([Problem(field="comment", code="max_length", text=text)])
+    return _one_line(comment)
+
+
+def _one_line(text: str) -> str:
+    return " ".join("".join(c if c.isprintable() else " " for c in text).split())

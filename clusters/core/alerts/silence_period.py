@@ -1,0 +1,69 @@
+"""Parse and validate the period of a silence."""
+
+from datetime import UTC, datetime, timedelta
+
+from clusters.core.alerts.rule_settings import parse_seconds
+from clusters.core.errors import Problem, SpecError
+from clusters.core.quantities import normalize, parse_integer
+from clusters.core.text import Text, say
+
+MAX_DAYS = 365
+MAX_COMMENT_LENGTH = 500
+
+_LIMIT = timedelta(days=MAX_DAYS)
+
+
+def parse_period(
+    now: datetime, *, starts_at: str, ends_at: str, duration: int | str
+) -> tuple[datetime, datetime]:
+    """Return the start and end. A start that is empty or past is `now`.
+
+    `duration` is seconds, or text with a unit. Raises SpecError.
+    """
+    start = max(now, _parse_time("starts_at", starts_at)) if starts_at else now
+    if start - now > _LIMIT:
+        text = say("A silence must start within {days} days.", days=MAX_DAYS)
+        raise _error("starts_at", text)
+    if (duration == "") == (ends_at == ""):
+        raise _error("duration", say("Give either a duration or an end time."))
+    if not ends_at:
+        return start, start + _parse_duration(duration)
+    end = _parse_time("ends_at", ends_at)
+    if end <= start:
+        text = say("The end must be after {time} UTC.", time=f"{start:%Y-%m-%d %H:%M}")
+        raise _error("ends_at", text)
+    if end - start > _LIMIT:
+        text = say("A silence lasts at most {days} days.", days=MAX_DAYS)
+        raise _error("ends_at", text)
+    return start, end
+
+
+def _parse_duration(duration: int | str) -> timedelta:
+    # Whoever types "2" means hours or days, and would get a silence of two seconds.
+    lacks_unit = isinstance(duration, str) and parse_integer(duration) is not None
+    seconds = None if lacks_unit else parse_seconds(duration)
+    if seconds is None or not 0 < seconds <= _LIMIT.total_seconds():
+        text = say(
+            "Use a duration of at most {days} days, such as 30 min, 2h or 7d.",
+            days=MAX_DAYS,
+        )
+        raise _error("duration", text)
+    return timedelta(seconds=seconds)
+
+
+def _parse_time(field: str, text: str) -> datetime:
+    """Parse an ISO 8601 time, which is in UTC unless it has an offset."""
+    try:
+        moment = datetime.fromisoformat(
+            normalize(text).upper().removesuffix("UTC").strip()
+        )
+        return moment.replace(tzinfo=moment.tzinfo or UTC).astimezone(UTC)
+    except (ValueError, OverflowError) as error:
+        hint = say(
+            "Use a time such as 2030-01-31 18:00 (UTC) or 2030-01-31T18:00+08:00."
+        )
+        raise _error(field, hint) from error
+
+
+def _error(field: str, text: Text) -> SpecError:
+    return SpecError([Problem(field=field, code="invalid_period", text=text)])
