@@ -14,6 +14,7 @@ from clusters.api.views import (
     certificates,
     checks,
     checkup,
+    cluster_metrics,
     clusters,
     credentials,
     destinations,
@@ -74,6 +75,11 @@ _ROUTES = [
         name="maintenance",
     ),
     path("clusters/<str:name>/space/", clusters.Space.as_view(), name="space"),
+    path(
+        "clusters/<str:name>/metrics/",
+        cluster_metrics.ClusterMetrics.as_view(),
+        name="cluster_metrics",
+    ),
     path("clusters/<str:name>/export/", import_export.Export.as_view(), name="export"),
     path(
         "clusters/<str:name>/snapshots/",

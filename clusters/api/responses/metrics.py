@@ -1,0 +1,78 @@
+"""Response serializers for a cluster's metrics."""
+
+from rest_framework.serializers import (
+    BooleanField,
+    CharField,
+    DateTimeField,
+    FloatField,
+    IntegerField,
+    ListField,
+    UUIDField,
+)
+
+from clusters.api.responses.base import Answer
+
+
+def _values(help_text: str = "") -> ListField:
+    return ListField(child=FloatField(allow_null=True), help_text=help_text)
+
+
+class SeriesAnswer(Answer):
+    """One value for each entry of `times`. Null is a gap."""
+
+    size_bytes = _values()
+    in_use_bytes = _values()
+    quota_bytes = _values()
+    fsync_p99_seconds = _values()
+    commit_p99_seconds = _values()
+    peer_round_trip_p99_seconds = _values()
+    requests_per_second = _values()
+    failed_proposals = _values("The count within each step.")
+    leader_changes = _values("The count within each step.")
+    memory_bytes = _values()
+
+
+class MemberSeriesAnswer(Answer):
+    """The metrics of a current or former member."""
+
+    name = CharField()
+    series = SeriesAnswer()
+
+
+class TimelineOperationAnswer(Answer):
+    """An operation that ran within the range."""
+
+    id = UUIDField()
+    kind = CharField()
+    title = CharField()
+    state = CharField()
+    started_at = DateTimeField()
+    finished_at = DateTimeField(allow_null=True)
+
+
+class TimelineAlertAnswer(Answer):
+    """An alert that fired within the range."""
+
+    id = UUIDField()
+    rule = CharField()
+    title = CharField()
+    severity = CharField()
+    cause = CharField()
+    fired_at = DateTimeField()
+    resolved_at = DateTimeField(allow_null=True)
+
+
+class MetricsAnswer(Answer):
+    """A cluster's metrics, with its operations and alerts, newest first."""
+
+    start = DateTimeField()
+    end = DateTimeField()
+    step = IntegerField(help_text="Seconds between two entries of `times`.")
+    times = ListField(child=IntegerField(), help_text="Unix timestamps, oldest first.")
+    members = MemberSeriesAnswer(many=True)
+    operations = TimelineOperationAnswer(many=True)
+    alerts = TimelineAlertAnswer(many=True)
+    is_truncated = BooleanField(
+        help_text="True if the range has more than 100 operations or 100 alerts. "
+        "Successful snapshots and verifications are left out first, then the oldest."
+    )
