@@ -9,6 +9,7 @@ followers answer each heartbeat.
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import reduce
+from typing import Any
 
 from clusters.core.etcd.access import Endpoint
 from clusters.core.health.issue import HealthIssue, IssueCode
@@ -74,6 +75,13 @@ def find_broken_links(
         for m in spec.voters
         if reports[m.name].reachable and reports[m.name].member_id
     }
+    return find_unconnected_pairs(ids, active)
+
+
+def find_unconnected_pairs(
+    ids: Mapping[str, int], active: ActivePeers
+) -> tuple[Link, ...]:
+    """Return the pairs of these members of which one does not list the other."""
     links = {
         (min(name, other), max(name, other))
         for name, peers in active.items()
@@ -83,18 +91,33 @@ def find_broken_links(
     return tuple(sorted(links))
 
 
-def find_partition_issues(
-    spec: ClusterSpec, links: Sequence[Link], previous: Iterable[Sequence[str]]
-) -> Iterator[HealthIssue]:
-    """Yield an issue for the links that the `previous` check found broken too.
+def confirm_links(
+    links: Sequence[Link], previous: Iterable[Sequence[str]]
+) -> list[Link]:
+    """Return the links that the `previous` check found broken too.
 
     A member that has just started has no connections yet.
     """
     earlier = set(map(tuple, previous))
+    return [link for link in links if link in earlier]
+
+
+def link_facts(links: Sequence[Link], previous: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the facts to store about broken links, given those of the last check."""
+    confirmed = confirm_links(links, previous.get("broken_links", ()))
+    return {
+        "broken_links": [list(link) for link in links],
+        "confirmed_broken_links": [list(link) for link in confirmed],
+    }
+
+
+def find_partition_issues(
+    spec: ClusterSpec, links: Sequence[Link], previous: Iterable[Sequence[str]]
+) -> Iterator[HealthIssue]:
+    """Yield an issue for the links that the `previous` check found broken too."""
     by_hosts = {
         (first.host, second.host): (first, second)
-        for link in links
-        if link in earlier
+        for link in confirm_links(links, previous)
         for first, second in [sorted(map(spec.member, link), key=lambda m: m.host)]
     }
     if not by_hosts:

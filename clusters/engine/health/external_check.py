@@ -20,6 +20,7 @@ from clusters.core.health.alarms import find_alarm_issues
 from clusters.core.health.authentication import find_auth_issues
 from clusters.core.health.detection import find_data_reset_issues, most_severe_first
 from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.partitions import link_facts
 from clusters.core.health.reachability import HostWarning
 from clusters.core.health.space import get_space_usage
 from clusters.core.health.watermark import RevisionWatermark
@@ -72,6 +73,7 @@ def observe_external(
     )
     result = _evaluate(cluster, start, settings, found)
     result.observation.facts["metrics_at"] = scraped.time
+    result.observation.facts.update(link_facts(scraped.broken_links, start.previous))
     results.store([result], wait=True)
 
 

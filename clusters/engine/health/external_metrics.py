@@ -8,7 +8,11 @@ from typing import NamedTuple
 
 from clusters.core.etcd.ids import as_hex
 from clusters.core.external.members import ExternalMember
-from clusters.core.health.partitions import parse_active_peers
+from clusters.core.health.partitions import (
+    Link,
+    find_unconnected_pairs,
+    parse_active_peers,
+)
 from clusters.core.observed import MemberReport
 from clusters.engine.health.results import CheckStart
 from clusters.engine.probes import PROBE_TIMEOUT
@@ -23,12 +27,14 @@ _QUOTA = re.compile(r"^etcd_server_quota_backend_bytes (\S+)$", re.MULTILINE)
 class Scraped(NamedTuple):
     """The quotas by member ID, read at `time`.
 
-    Every answering member reports a connection to the `connected` IDs.
+    Every answering member reports a connection to the `connected` IDs. The
+    `broken_links` are pairs of IDs of answering members.
     """
 
     time: float
     quotas: Mapping[str, int]
     connected: frozenset[str] = frozenset()
+    broken_links: tuple[Link, ...] = ()
 
 
 def read_if_due(
@@ -37,7 +43,7 @@ def read_if_due(
     reports: Mapping[str, MemberReport],
     start: CheckStart,
 ) -> Scraped:
-    """Scrape if a member is silent, or the quotas of etcd before 3.6 are outdated.
+    """Scrape once a minute, and at each check while a member or a link is down.
 
     `etcd` addresses members by their endpoint URL.
     """
@@ -46,9 +52,10 @@ def read_if_due(
     quotas = {key: facts.get("quota") or 0 for key, facts in before.items()}
     last = start.previous.get("metrics_at", 0.0)
     is_recent = 0 <= start.time - last < QUOTA_SECONDS
-    needs_quota = not is_recent and not all(reports[key].quota for key in urls)
+    is_useful = len(urls) > 1 or not all(reports[key].quota for key in urls)
     is_one_silent = any(m.endpoint and m.id not in reports for m in members)
-    if not urls or not (needs_quota or is_one_silent):
+    is_urgent = is_one_silent or start.previous.get("broken_links")
+    if not urls or not (is_urgent or (is_useful and not is_recent)):
         return Scraped(last, quotas)
     with ThreadPoolExecutor(max_workers=len(urls)) as threads:
         found = threads.map(lambda url: etcd.metrics(url, PROBE_TIMEOUT), urls.values())
@@ -56,9 +63,14 @@ def read_if_due(
     quotas |= {
         key: quota for key, page in pages.items() if (quota := parse_quota(page))
     }
-    peers = [p for p in map(parse_active_peers, pages.values()) if p is not None]
-    connected = frozenset.intersection(*peers) if peers else frozenset()
-    return Scraped(start.time, quotas, frozenset(map(as_hex, connected)))
+    parsed = {key: parse_active_peers(page) for key, page in pages.items()}
+    active = {key: peers for key, peers in parsed.items() if peers is not None}
+    connected = frozenset.intersection(*active.values()) if active else frozenset()
+    ids = {key: int(key, 16) for key in urls}
+    # Behind a load balancer, a page that lists its own member came from another one.
+    own = {key: peers for key, peers in active.items() if ids[key] not in peers}
+    links = find_unconnected_pairs(ids, own)
+    return Scraped(start.time, quotas, frozenset(map(as_hex, connected)), links)
 
 
 def parse_quota(page: str) -> int:

@@ -29,6 +29,7 @@ from clusters.core.health.partitions import (
     find_broken_links,
     find_connected_members,
     find_partition_issues,
+    link_facts,
 )
 from clusters.core.health.reachability import (
     diagnose_unreachable_member,
@@ -466,7 +467,7 @@ def _build_result(
         "found_id": as_hex(verified.found_id) if verified.found_id else "",
         "drift": [line.as_json() for line in found_drift],
         "odd": divergent,
-        "broken_links": [list(link) for link in links],
+        **link_facts(links, check.start.previous),
         "host_warnings": [
             warning.as_json()
             for warning in find_host_warnings(spec, observed, verified.reports)
