@@ -254,7 +254,7 @@ def lasted(start: datetime | None, end: datetime | None) -> SafeString:
     return format_html(
         '<span class="count" data-since="{}">{}</span>',
         start.isoformat(),
-        _format_duration(seconds),
+        format_duration(seconds),
     )
 
 
@@ -262,10 +262,10 @@ def format_exact_duration(seconds: float) -> str:
     """Format a finished duration, with tenths of a second under a minute."""
     if seconds < _MINUTE:
         return gettext("{n} s").replace("{n}", f"{max(seconds, 0):.1f}")
-    return _format_duration(seconds)
+    return format_duration(seconds)
 
 
-def _format_duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Format with at most two units: 12 s, 3 min 5 s, 2 h 4 min, 12 d 3 h."""
     pairs = ((_DAY, _HOUR), (_HOUR, _MINUTE), (_MINUTE, 1))
     large, small = next((pair for pair in pairs if seconds >= pair[0]), pairs[-1])

@@ -19,6 +19,7 @@ from tests.web.test_overview import record_summary
 TABS = {
     "Overview": "/clusters/demo/",
     "Members": "/clusters/demo/members/",
+    "Metrics": "/clusters/demo/metrics/",
     "Backups": "/clusters/demo/backups/",
     "Security": "/clusters/demo/security/",
     "Activity": "/clusters/demo/activity/",

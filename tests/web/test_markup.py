@@ -187,10 +187,14 @@ def test_every_icon_is_in_the_sprite():
 def test_css_stays_small_and_static_files_are_self_contained():
     sheets = [path.read_text() for path in (STATIC / "css").glob("*.css")]
     assert sum(map(len, sheets)) < 60_000
+    for path in (STATIC / "css/pages").glob("*.css"):  # each is loaded by few pages
+        assert len(path.read_text()) < 8_000, path
     for path in STATIC.rglob("*"):
         if path.is_file():
             text = path.read_text()
             assert "sourceMappingURL" not in text
             assert "@import" not in text
             outside = text.replace("http://www.w3.org/2000/svg", "")
+            if path.is_relative_to(STATIC / "vendor"):  # its banner names its home page
+                outside = re.sub(r"\A/\*!.*?\*/", "", outside)
             assert "://" not in outside, path

@@ -115,6 +115,7 @@ MATRIX = {
         f"clusters/<slug:name>/{tab}/": READ
         for tab in ("members", "backups", "security", "activity", "settings")
     },
+    "clusters/<slug:name>/metrics/": READ,
     "clusters/<slug:name>/export/<slug:form>/": READ,
     "clusters/<slug:name>/export/<slug:form>/<str:file>": READ,
     "clusters/<slug:name>/delete/": FORM,
@@ -293,6 +294,7 @@ MATRIX = {
         for action in OPERATION_ACTIONS
     },
     "api/v1/clusters/<str:name>/space/": READ,
+    "api/v1/clusters/<str:name>/metrics/": READ,
     "api/v1/clusters/<str:name>/snapshots/": {"get": VIEWER, "post": OPERATOR},
     "api/v1/clusters/<str:name>/snapshots/schedule/": {
         "get": VIEWER,

@@ -1,39 +1,19 @@
-"""SVG chart data for the growth of a cluster's database."""
+"""The usage bar and the size history of a cluster's database."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
 
 from django.utils import timezone
-from django.utils.functional import Promise
-from django.utils.translation import gettext_lazy as _
+from django.utils.translation import gettext as _
 
 from clusters.core.health.space import DAY, MONTH, Resolution
 from clusters.queries import DatabaseSpace, SizeSample
+from clusters.web.clusters.charts import Chart, Line, Unit, quota_limit
 
-WIDTH, HEIGHT = 300, 80
-# Headroom above the highest point; near the quota, the quota is the top instead.
-_HEADROOM = 1.15
-_QUOTA_THRESHOLD = 0.4
-# The line breaks where this many samples are missing.
+# The line breaks where samples are more than this many intervals apart.
 _GAP = 3
 
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Chart:
-    """One chart; `size` is an area, `in_use` a line, both as SVG paths.
-
-    `top` is the number of bytes at its upper edge, which is the quota if `is_quota`.
-    """
-
-    title: str | Promise
-    begins: str | Promise
-    size: str
-    in_use: str
-    top: int
-    is_quota: bool
-    least: int
-    most: int
+_Point = tuple[int, int | None, int | None]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -56,71 +36,54 @@ def build_usage_bar(space: DatabaseSpace) -> UsageBar | None:
 
 def build_charts(space: DatabaseSpace) -> tuple[Chart, ...]:
     """Return the day and month charts, each once it has two samples."""
-    now = timezone.now()
     periods = (
-        (_("Last 24 hours"), _("24 h ago"), DAY, space.day),
-        (_("Last 30 days"), _("30 d ago"), MONTH, space.month),
+        ("day", _("Last 24 hours"), DAY, space.day),
+        ("month", _("Last 30 days"), MONTH, space.month),
     )
     return tuple(
-        _chart(
-            title, begins, _with_current(now, space, samples), resolution, space.quota
-        )
-        for title, begins, resolution, samples in periods
+        _chart(key, title, resolution, samples, space)
+        for key, title, resolution, samples in periods
         if len(samples) > 1
     )
 
 
-def _with_current(
-    now: datetime, space: DatabaseSpace, samples: Sequence[SizeSample]
-) -> Sequence[SizeSample]:
-    """Append the current size, so that freed space shows at once."""
-    if space.size is None or space.in_use is None:
-        return samples
-    return (*samples, SizeSample(now, space.size, space.in_use))
-
-
 def _chart(
-    title: str | Promise,
-    begins: str | Promise,
-    samples: Sequence[SizeSample],
+    key: str,
+    title: str,
     resolution: Resolution,
-    quota: int | None,
+    samples: Sequence[SizeSample],
+    space: DatabaseSpace,
 ) -> Chart:
-    sizes = [sample.size for sample in samples]
-    largest = max(sizes)
-    is_quota = quota is not None and quota * _QUOTA_THRESHOLD <= largest <= quota
-    top = quota if quota and is_quota else int(largest * _HEADROOM) or 1
-    start = timezone.now() - timedelta(seconds=resolution.kept)
-    runs = list(_split_at_gaps(samples, timedelta(seconds=_GAP * resolution.every)))
-
-    def x(sample: SizeSample) -> float:
-        share = (sample.at - start).total_seconds() / resolution.kept
-        return round(min(max(share, 0), 1) * WIDTH, 1)
-
-    def path(run: Sequence[SizeSample], what: str) -> str:
-        points = ((x(s), round(HEIGHT * (1 - getattr(s, what) / top), 1)) for s in run)
-        return "M" + " L".join(f"{across} {down}" for across, down in points)
-
-    areas = (f"{path(r, 'size')} V{HEIGHT} H{x(r[0])} Z" for r in runs)
+    now = timezone.now()
+    samples = [sample for sample in samples if sample.at < now] or samples
+    if space.size is not None and space.in_use is not None:
+        # The current size makes freed space show at once.
+        samples = [*samples, SizeSample(now, space.size, space.in_use)]
+    times, sizes, in_use = zip(*_with_gaps(samples, resolution), strict=True)
     return Chart(
+        key=key,
+        group=key,
         title=title,
-        begins=begins,
-        size=" ".join(areas),
-        in_use=" ".join(path(run, "in_use") for run in runs),
-        top=top,
-        is_quota=is_quota,
-        least=min(sizes),
-        most=largest,
+        unit=Unit.BYTES,
+        start=now.timestamp() - resolution.kept,
+        end=now.timestamp(),
+        times=times,
+        lines=(
+            Line(name=_("On disk"), style="line-2", values=sizes, latest=space.size),
+            Line(name=_("In use"), style="line-1", values=in_use, latest=space.in_use),
+        ),
+        limits=[quota_limit(space.quota)] if space.quota else [],
     )
 
 
-def _split_at_gaps(
-    samples: Sequence[SizeSample], gap: timedelta
-) -> Iterator[Sequence[SizeSample]]:
-    """Yield runs of consecutive samples."""
-    begins = 0
-    for number in range(1, len(samples)):
-        if samples[number].at - samples[number - 1].at > gap:
-            yield samples[begins:number]
-            begins = number
-    yield samples[begins:]
+def _with_gaps(
+    samples: Sequence[SizeSample], resolution: Resolution
+) -> Iterator[_Point]:
+    """Yield time, size and size in use, with an empty point where samples are missing."""
+    previous = None
+    for sample in samples:
+        at = int(sample.at.timestamp())
+        if previous is not None and at - previous > _GAP * resolution.every:
+            yield previous + resolution.every, None, None
+        yield at, sample.size, sample.in_use
+        previous = at

@@ -20,11 +20,13 @@ from clusters.queries.clusters.client_commands import client_commands
 from clusters.queries.exports import FORMATS
 from clusters.queries.external.certificates import stored_certificates
 from clusters.queries.external.maintenance import maintenance_view
+from clusters.queries.health.links import broken_links
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.backups import snapshots
-from clusters.web.clusters import certificates, checkup
+from clusters.web.clusters import certificates, checkup, metrics
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
+from clusters.web.clusters.topology import build_topology
 from clusters.web.parameters import operation_cursor
 from clusters.web.responses import handle_panel_errors, is_partial_request
 
@@ -40,12 +42,16 @@ _DEFRAGMENT_EVERY_DAYS = (1, 7, 30)
 
 @dataclass(frozen=True, slots=True)
 class Tab:
-    """One tab of the cluster page. On a phone, secondary tabs are under "More"."""
+    """One tab of the cluster page. On a phone, secondary tabs are under "More".
+
+    `page` is the template of the whole page, which loads the tab's styles and scripts.
+    """
 
     key: str
     title: str | Promise
     context: Callable[[HttpRequest, ClusterPage], Context]
     is_secondary: bool = False
+    page: str = "clusters/detail.html"
 
     @property
     def path(self) -> str:
@@ -74,9 +80,7 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "commands": client_commands(cluster),
         **tab.context(request, cluster),
     }
-    template = (
-        "clusters/_live.html" if is_partial_request(request) else "clusters/detail.html"
-    )
+    template = "clusters/_live.html" if is_partial_request(request) else tab.page
     return render(request, template, context)
 
 
@@ -93,6 +97,7 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "space": space,
         "bar": build_usage_bar(space),
+        "topology": build_topology(cluster.members, broken_links(cluster.name)),
         "operations": cluster.operations[:_RECENT_OPERATIONS],
         **snapshots.card_context(cluster.name, limit=1),
         **checkup.card_context(cluster),
@@ -164,8 +169,15 @@ def _choices(defaults: tuple[int, ...], current: int | None) -> list[int]:
 
 
 TABS = (
-    Tab("overview", _("Overview"), _overview),
-    Tab("members", _("Members"), _members),
+    Tab("overview", _("Overview"), _overview, page="clusters/pages/overview.html"),
+    Tab("members", _("Members"), _members, page="clusters/pages/members.html"),
+    Tab(
+        "metrics",
+        _("Metrics"),
+        metrics.tab_context,
+        is_secondary=True,
+        page="clusters/pages/metrics.html",
+    ),
     Tab("backups", _("Backups"), _backups),
     Tab("security", _("Security"), _security, is_secondary=True),
     Tab("activity", _("Activity"), _activity, is_secondary=True),

@@ -1,5 +1,6 @@
 """The card that shows a cluster's database size and growth."""
 
+import json
 import time
 from datetime import UTC, datetime, timedelta
 
@@ -53,11 +54,10 @@ def test_card_shows_free_space_and_the_time_until_full(visitor, sized):
     ):
         assert expected in text
     assert "Full in about 5 days at this pace." in text  # (2048 - 500) * 5 minutes
-    labels = [svg["aria-label"] for svg in card.all("svg", role="img")]
-    assert [label.split(":")[0] for label in labels] == [
-        "Last 24 hours",
-        "Last 30 days",
-    ]
+    day, month = (chart.text for chart in card.all("figure"))
+    assert day.startswith("Last 24 hours Quota 2.0 GB")
+    assert month.startswith("Last 30 days")
+    assert "On disk 500.0 MB 221.0 MB 500.0 MB" in day  # latest, lowest, highest
 
 
 def test_live_fragment_includes_the_card(visitor, sized):
@@ -70,8 +70,8 @@ def test_chart_has_a_gap_where_samples_are_missing(visitor, sized):
     hours = timezone.now() - timedelta(hours=4), timezone.now() - timedelta(hours=2)
     SpaceSample.objects.filter(every=300, at__range=hours).delete()
     card = visitor.get("/clusters/demo/members/").root.id("space")
-    day = card.all("svg", role="img")[0].one("path", cls="in-use")["d"]
-    assert day.count("M") == 2
+    for line in json.loads(card.id("chart-day")["data-chart"])["lines"]:
+        assert line["values"][1:-1].count(None) == 1
 
 
 def test_no_quota_means_no_bar_or_forecast(visitor, sized):

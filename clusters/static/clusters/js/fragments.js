@@ -1,5 +1,6 @@
 // Morphs the page into the HTML from the server. Unchanged nodes are kept, which preserves
-// focus, selection, scroll position and open <details>.
+// focus, selection, scroll position and open <details>. An element with `data-keep` belongs to
+// a script, and is left as it is.
 
 const keyOf = (node) => node.id || node.dataset?.key || "";
 const alike = (one, other) => one.nodeName === other.nodeName && keyOf(one) === keyOf(other);
@@ -40,6 +41,7 @@ export function morph(old, fresh) {
     if (old.data !== fresh.data) old.data = fresh.data;
     return;
   }
+  if (old.hasAttribute("data-keep") && fresh.hasAttribute("data-keep")) return;
   copyAttributes(old, fresh);
   copyChildren(old, fresh);
 }
@@ -50,7 +52,9 @@ export function apply(html) {
   const response = new DOMParser().parseFromString(html, "text/html");
   for (const fresh of [...response.body.children]) {
     const old = fresh.id && document.getElementById(fresh.id);
-    if (old) morph(old, fresh);
+    if (!old) continue;
+    morph(old, fresh);
+    old.dispatchEvent(new Event("fragment-applied", { bubbles: true }));
   }
   return response;
 }

@@ -1,0 +1,154 @@
+"""The charts of the Metrics tab."""
+
+import re
+import zlib
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from django.utils.translation import gettext as _
+
+from clusters.core.alerts.rules import Rule, RuleName
+from clusters.core.metrics.series import Series
+from clusters.queries.metrics.timeline import Timeline
+from clusters.web.clusters.charts import (
+    Chart,
+    Limit,
+    Line,
+    Unit,
+    Values,
+    has_values,
+    quota_limit,
+)
+from clusters.web.tags import format_duration
+
+# charts.css defines line-1 to line-8.
+_STYLES = 8
+# The slow-disk rule allows a commit this share of its threshold for fsync.
+_COMMIT_SHARE = 0.5
+_TRAILING_NUMBER = re.compile(r"[0-9]{1,6}$")
+
+
+def line_styles(current: Iterable[str], charted: Iterable[str]) -> dict[str, str]:
+    """Return a style for each member, distinct for up to eight of them.
+
+    It follows from the name, so it stays when other members join or leave. Current
+    members choose first, so it is the same in every range.
+    """
+    chosen: dict[str, int] = {}
+    for name in dict.fromkeys([*sorted(current), *sorted(charted)]):
+        number = _TRAILING_NUMBER.search(name)
+        first = int(number[0]) - 1 if number else zlib.crc32(name.encode())
+        order = [(first + offset) % _STYLES for offset in range(_STYLES)]
+        chosen[name] = next((n for n in order if n not in chosen.values()), order[0])
+    return {name: f"line-{number + 1}" for name, number in chosen.items()}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MetricCharts:
+    """Builds the charts. A value older than `max_age` seconds is not shown as latest."""
+
+    timeline: Timeline
+    styles: Mapping[str, str]
+    rules: Mapping[RuleName, Rule]
+    max_age: float
+
+    def build(self) -> tuple[Chart, ...]:
+        per_step = _("Count per {step}.").replace(
+            "{step}", format_duration(self.timeline.step)
+        )
+        fsync = self._latency_limits(RuleName.SLOW_DISK)
+        commit = self._latency_limits(RuleName.SLOW_DISK, _COMMIT_SHARE)
+        peer = self._latency_limits(RuleName.SLOW_PEER_LINK)
+        rows: Sequence[tuple[Series, Unit, str, str, Sequence[Limit]]] = (
+            (Series.SIZE, Unit.BYTES, _("Database size"), "", self._quota_limits()),
+            (
+                Series.IN_USE,
+                Unit.BYTES,
+                _("Database size in use"),
+                _("The rest is reclaimable by defragmentation."),
+                (),
+            ),
+            (Series.MEMORY, Unit.BYTES, _("Memory"), _("Resident set size."), ()),
+            (Series.FSYNC, Unit.SECONDS, _("WAL fsync latency, p99"), "", fsync),
+            (Series.COMMIT, Unit.SECONDS, _("Backend commit latency, p99"), "", commit),
+            (Series.PEER_ROUND_TRIP, Unit.SECONDS, _("Peer round trip, p99"), "", peer),
+            (
+                Series.REQUESTS,
+                Unit.RATE,
+                _("Requests"),
+                _("Includes the panel's health checks."),
+                (),
+            ),
+            (Series.FAILED_PROPOSALS, Unit.COUNT, _("Failed proposals"), per_step, ()),
+            (Series.LEADER_CHANGES, Unit.COUNT, _("Leader changes"), per_step, ()),
+        )
+        return tuple(
+            Chart(
+                key=series,
+                group="metrics",
+                title=title,
+                note=note,
+                unit=unit,
+                start=self.timeline.start.timestamp(),
+                end=self.timeline.end.timestamp(),
+                times=self.timeline.times,
+                lines=self._lines(series),
+                limits=limits,
+            )
+            for series, unit, title, note, limits in rows
+        )
+
+    def _lines(self, series: Series) -> list[Line]:
+        named = [
+            (member.name, self.styles[member.name], member.series[series])
+            for member in self.timeline.members
+        ]
+        earlier = self.timeline.largest_member.get(series, ())
+        named.append((_("Largest member"), "line-all", list(earlier)))
+        return [
+            Line(name=name, style=style, values=values, latest=self._latest(values))
+            for name, style, values in named
+            if has_values(values)
+        ]
+
+    def _latest(self, values: Values) -> float | None:
+        timeline = self.timeline
+        oldest = timeline.end.timestamp() - timeline.step - self.max_age
+        points = zip(timeline.times, values, strict=True)
+        recent = [value for at, value in points if at >= oldest and value is not None]
+        return recent[-1] if recent else None
+
+    def _threshold(self, name: RuleName) -> float | None:
+        rule = self.rules[name]
+        return rule.threshold.value if rule.is_enabled and rule.threshold else None
+
+    def _latency_limits(self, name: RuleName, share: float = 1) -> list[Limit]:
+        milliseconds = self._threshold(name)
+        if milliseconds is None:
+            return []
+        return [_alert_limit(Unit.SECONDS, milliseconds * share / 1000)]
+
+    def _quota_limits(self) -> list[Limit]:
+        """Return the smallest quota of any member, and the alert's share of it."""
+        columns = (member.series[Series.QUOTA] for member in self.timeline.members)
+        quotas = [
+            min((quota for quota in row if quota and quota > 0), default=None)
+            for row in zip(*columns, strict=True)
+        ]
+        latest = next((quota for quota in reversed(quotas) if quota), None)
+        if latest is None:
+            return []
+        # A quota holds until it changes, also while no member is scraped.
+        held, filled = next(quota for quota in quotas if quota), []
+        for quota in quotas:
+            held = quota or held
+            filled.append(held)
+        limits = [quota_limit(latest, filled if len(set(filled)) > 1 else None)]
+        if percent := self._threshold(RuleName.QUOTA_NEARLY_FULL):
+            limits.append(_alert_limit(Unit.BYTES, latest * percent / 100))
+        return limits
+
+
+def _alert_limit(unit: Unit, value: float) -> Limit:
+    label = _("Alert above {value}").replace("{value}", unit.format_value(value))
+    return Limit(label=label, style="threshold", value=value)

@@ -1,0 +1,138 @@
+"""The Metrics tab. Its charts refresh less often than the page around them."""
+
+from collections import defaultdict
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.http import HttpRequest
+from django.urls import reverse
+
+from clusters.core.alerts.rules import Severity
+from clusters.core.metrics.schedule import Schedule
+from clusters.core.metrics.time_range import DEFAULT_RANGE, INVALID_RANGE, parse_range
+from clusters.queries import ClusterPage, database_space
+from clusters.queries.alerts.listing import AlertRow
+from clusters.queries.alerts.rules import effective_rules
+from clusters.queries.metrics.recent import ClusterMetrics
+from clusters.queries.metrics.timeline import (
+    cluster_timeline,
+    is_routine,
+    latest_scrape,
+)
+from clusters.queries.operations.progress import OperationRow
+from clusters.queries.texts import translate
+from clusters.web.clusters.metric_charts import MetricCharts, line_styles
+from clusters.web.parameters import text_param
+from clusters.web.responses import is_partial_request
+from clusters.web.tags import format_duration
+
+RANGES = ("1h", "6h", "24h", "7d", "30d")
+# Until there is something to draw, the page asks again sooner.
+_REFRESH_SECONDS, _EMPTY_REFRESH_SECONDS = 30, 5
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Marker:
+    """An operation or an alert on the charts; `end` is None while it lasts."""
+
+    id: str
+    style: str
+    title: str
+    url: str
+    start: datetime
+    end: datetime | None
+    operation: OperationRow | None = None
+    alert: AlertRow | None = None
+
+
+def tab_context(request: HttpRequest, cluster: ClusterPage) -> dict[str, Any]:
+    """Return the range picker and scrape problems, and the charts if they are needed."""
+    given = text_param(request.GET, "range") or DEFAULT_RANGE
+    length = parse_range(given)
+    chosen = length or _length(DEFAULT_RANGE)
+    choices = {_length(text): text for text in RANGES}
+    choices.setdefault(chosen, given)
+    scrape = latest_scrape(cluster.name)
+    context = {
+        "ranges": [
+            (text, format_duration(each.total_seconds()), each == chosen)
+            for each, text in sorted(choices.items())
+        ],
+        "range_error": "" if length else translate(INVALID_RANGE),
+        "problems": _problems(scrape),
+    }
+    if is_partial_request(request) and "charts" not in request.GET:
+        return context
+    return context | _chart_context(cluster, chosen, scrape)
+
+
+def _length(text: str) -> timedelta:
+    length = parse_range(text)
+    assert length is not None  # noqa: S101 (only the constants above are passed)
+    return length
+
+
+def _problems(scrape: ClusterMetrics | None) -> list[tuple[str, list[str]]]:
+    """Return each reason for missing metrics with the members that it applies to."""
+    members = defaultdict(list)
+    for name, problem in sorted(scrape.problems.items()) if scrape else ():
+        members[translate(problem.text)].append(name)
+    return list(members.items())
+
+
+def _chart_context(
+    cluster: ClusterPage, length: timedelta, scrape: ClusterMetrics | None
+) -> dict[str, Any]:
+    timeline = cluster_timeline(cluster.name, length)
+    names = [member.name for member in timeline.members]
+    styles = line_styles((member.name for member in cluster.members), names)
+    schedule = scrape.schedule if scrape else Schedule()
+    charts = MetricCharts(
+        timeline=timeline,
+        styles=styles,
+        rules=effective_rules(),
+        max_age=schedule.max_age,
+    ).build()
+    has_data = any(chart.lines for chart in charts)
+    markers = [
+        *(_alert_marker(alert) for alert in timeline.alerts),
+        *(_operation_marker(operation) for operation in timeline.operations),
+    ]
+    markers.sort(key=lambda marker: marker.start, reverse=True)
+    return {
+        "charts": charts if has_data else (),
+        "charted_members": [(name, styles[name]) for name in names],
+        "markers": [marker for marker in markers if marker.style != "routine"],
+        "routine": [marker for marker in markers if marker.style == "routine"],
+        "is_truncated": timeline.is_truncated,
+        "was_scraped": scrape is not None,
+        "step": format_duration(timeline.step),
+        "interval": format_duration(max(schedule.interval, 1)),
+        "outlook": database_space(cluster.name).outlook,
+        "refresh_seconds": _REFRESH_SECONDS if has_data else _EMPTY_REFRESH_SECONDS,
+    }
+
+
+def _alert_marker(alert: AlertRow) -> Marker:
+    return Marker(
+        id=alert.id,
+        style="critical" if alert.severity == Severity.CRITICAL else "warning",
+        title=alert.title,
+        url=alert.path,
+        start=alert.fired_at or alert.started_at,
+        end=alert.resolved_at,
+        alert=alert,
+    )
+
+
+def _operation_marker(operation: OperationRow) -> Marker:
+    return Marker(
+        id=operation.id,
+        style="routine" if is_routine(operation) else "operation",
+        title=operation.title,
+        url=reverse("operation", args=[operation.id]),
+        start=operation.started_at or operation.created_at,
+        end=operation.finished_at,
+        operation=operation,
+    )
