@@ -46,7 +46,7 @@ SUBJECTS = {
     _("Hosts and operations"): {
         *("host", "hosts", "ssh", "operation", "operations", "reconcile", "roll")
     },
-    _("Members"): {"member", "members", "leader", "resize", "spread"},
+    _("Members"): {"member", "members", "leader", "resize", "spread", "logs"},
     _("Maintenance"): {
         *("options", "upgrade", "downgrade", "restart"),
         *("space", "compact", "defragment", "alarms", "maintenance"),

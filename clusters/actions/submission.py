@@ -39,6 +39,7 @@ class AccessLevel(StrEnum):
     """The access that an action requires. Each level includes the previous ones."""
 
     VIEW = "look"
+    READ_LOGS = "read_logs"
     CHANGE = "change"
     MANAGE_HOSTS = "manage_hosts"
     MANAGE_USERS = "manage_users"
@@ -54,6 +55,12 @@ def authorize(actor: Actor, level: AccessLevel = AccessLevel.CHANGE) -> None:
         return
     if not actor.user.is_active:
         raise PanelError(say("Log in to do this."), code="not_allowed")
+    if level == AccessLevel.READ_LOGS and is_viewer(actor.user):
+        raise PanelError(
+            say("Your account has the Viewer role and cannot read members' logs."),
+            code="only_looks",
+            advice=say("Ask an admin for the Operator role."),
+        )
     if level == AccessLevel.CHANGE and is_viewer(actor.user):
         raise PanelError(
             say("Your account has the Viewer role and cannot make changes."),

@@ -21,6 +21,7 @@ from rest_framework import exceptions
 from rest_framework.request import Request
 
 from clusters.models import ApiToken
+from clusters.models.roles import is_viewer
 
 log = logging.getLogger(__name__)
 
@@ -59,15 +60,23 @@ class StreamAccess:
         self._token: ApiToken | None = (
             request.auth if isinstance(request.auth, ApiToken) else None
         )
+        self._user_id = request.user.pk or 0
         self._session_key = request.session.session_key
 
-    def is_valid(self) -> bool:
+    def is_valid(self, *, as_operator: bool = False) -> bool:
         """Return whether the user is active and the token or session still valid."""
+        if as_operator and not self._is_operator():
+            return False
         if self._token is not None:
             unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
             rows = ApiToken.objects.filter(unexpired, pk=self._token.pk)
             return bool(rows.filter(user__is_active=True).exists())
         return self._session_is_valid()
+
+    def _is_operator(self) -> bool:
+        users = get_user_model().objects.select_related("restriction")
+        user = users.filter(pk=self._user_id).first()
+        return user is not None and not is_viewer(user)
 
     def _session_is_valid(self) -> bool:
         # Avoid `get_user`: it may rotate the session key, and a stream cannot send the

@@ -22,6 +22,7 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.errors import Problem as FieldProblem
+from clusters.live_reads import errors as live_read_errors
 from clusters.queries.texts import translate
 
 CONTENT_TYPE = "application/problem+json"
@@ -159,7 +160,7 @@ def _key_reused(error: IdempotencyError) -> ProblemDetails:
 
 def _panel_error(error: PanelError) -> ProblemDetails:
     match error.code:
-        case "token_not_ready":
+        case code if code == "token_not_ready" or code in live_read_errors.CODES:
             retry_after = {"Retry-After": str(RETRY_SECONDS)}
             return replace(_from_panel_error(503, error), headers=retry_after)
         case "login_needed":

@@ -24,6 +24,8 @@ from clusters.api.stream import LISTENER, stream_events
 
 MAX_STREAMS = 1000
 EVENT_STREAM = "text/event-stream"
+# Stop proxies from caching, compressing or buffering a stream.
+STREAM_HEADERS = {"Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no"}
 
 
 class EventStreamRenderer(BaseRenderer):
@@ -83,16 +85,11 @@ class Events(ApiView):
         if LISTENER.count >= MAX_STREAMS:
             raise exceptions.Throttled(wait=10)
         after = _last_event_id(request, after)
-        # Stop proxies from caching, compressing or buffering the stream.
-        headers = {
-            "Cache-Control": "no-store, no-transform",
-            "X-Accel-Buffering": "no",
-        }
         if request.method == "HEAD":
-            return HttpResponse(content_type=EVENT_STREAM, headers=headers)
+            return HttpResponse(content_type=EVENT_STREAM, headers=STREAM_HEADERS)
         content = stream_events(operation_id, after, StreamAccess(request))
         return StreamingHttpResponse(
-            content, content_type=EVENT_STREAM, headers=headers
+            content, content_type=EVENT_STREAM, headers=STREAM_HEADERS
         )
 
 

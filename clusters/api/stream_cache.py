@@ -88,9 +88,9 @@ class PollCache:
 
 
 def format_event(
-    kind: str, content: Mapping[str, Any], number: int | None = None
+    kind: str, content: Mapping[str, Any], event_id: int | str | None = None
 ) -> bytes:
     # Compact JSON has no line breaks, so one `data:` line holds it.
-    head = f"id: {number}\n" if number is not None else ""
+    head = f"id: {event_id}\n" if event_id is not None else ""
     body = JSONRenderer().render(content)
     return f"{head}event: {kind}\ndata: ".encode() + body + b"\n\n"

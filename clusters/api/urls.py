@@ -23,6 +23,7 @@ from clusters.api.views import (
     external_connection,
     hosts,
     import_export,
+    logs,
     maintenance,
     members,
     operations,
@@ -74,6 +75,7 @@ _ROUTES = [
         maintenance.Maintenance.as_view(),
         name="maintenance",
     ),
+    path("clusters/<str:name>/logs/", logs.Logs.as_view(), name="logs"),
     path("clusters/<str:name>/space/", clusters.Space.as_view(), name="space"),
     path(
         "clusters/<str:name>/metrics/",

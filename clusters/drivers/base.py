@@ -21,6 +21,7 @@ from clusters.core.observed import (
     ObservedVolume,
 )
 from clusters.core.text import say
+from clusters.drivers.logs import LogChunk, LogRequest
 from clusters.etcd.wal import Position
 
 ProgressCallback = Callable[[Mapping[str, int | str]], None]
@@ -239,6 +240,10 @@ class InstanceDriver(Protocol):
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         """Return the last lines of a member's log, if there are any."""
+        ...
+
+    def read_log(self, request: LogRequest) -> LogChunk | None:
+        """Return lines of a member's log, running or not; None without an instance."""
         ...
 
 

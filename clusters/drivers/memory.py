@@ -32,11 +32,13 @@ from clusters.drivers.base import (
     VolumeRestoreSpec,
     encode_files,
 )
+from clusters.drivers.logs import LogChunk, LogRequest, RawLine, Tail, read_by_tail
 from clusters.drivers.paths import Blocked, ProbeSpec
 from clusters.etcd.fake_client import call_fake, stream_responses
 from clusters.etcd.wal import Position
 
 _POLL_SECONDS = 0.05
+_WHOLE_LOG = 10**9
 
 
 class MemoryDriver:
@@ -104,6 +106,17 @@ class MemoryDriver:
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         return tuple(self._call("log_tail", name, lines))
+
+    def read_log(self, request: LogRequest) -> LogChunk | None:
+        instance = self.find_instance(request.name)
+        if instance is None:
+            return None
+        texts = self.log_tail(request.name, _WHOLE_LOG)
+        lines = [RawLine(text.encode(), None, str(n)) for n, text in enumerate(texts)]
+        return read_by_tail(
+            lambda count: Tail(instance.id, lines[-count:], len(lines) <= count),
+            request,
+        )
 
     def free_bytes(self, volume: str) -> int | None:  # noqa: ARG002
         return self.facts().disk_free

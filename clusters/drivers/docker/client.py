@@ -97,6 +97,21 @@ class Client(docker.APIClient):
             )
         return response
 
+    def open_log(self, container: str, lines: int) -> requests.Response:
+        """Request a log's last lines as a stream. The SDK's would have no timeout."""
+        response = self.get(
+            f"{self.base_url}/v{self.api_version}/containers/{container}/logs",
+            params={"stdout": 1, "stderr": 1, "timestamps": 1, "tail": lines},
+            headers={"Accept-Encoding": "identity"},
+            timeout=self.timeout,
+            stream=True,
+        )
+        if not response.ok:
+            docker.errors.create_api_error_from_http_exception(
+                requests.HTTPError(response=response)
+            )
+        return response
+
     def stop_container(self, container: str, seconds: int) -> None:
         """Stop a container. The SDK's `stop` fails with a (connect, read) timeout."""
         response = self.post(

@@ -22,12 +22,14 @@ from clusters.drivers.docker import (
     architecture,
     facts,
     in_use,
+    logs,
     panel_container,
     parsing,
 )
 from clusters.drivers.docker.config import parse_instance_config
 from clusters.drivers.docker.connection import Connection
 from clusters.drivers.docker.registry_cache import RegistryCache
+from clusters.drivers.logs import LogChunk, LogRequest
 from clusters.drivers.ports import taken_ports
 
 _MAX_LOG_LINES = 1000
@@ -171,6 +173,10 @@ class DockerInspector:
             except docker.errors.NotFound:
                 return ()
         return tuple(line[:_MAX_LINE_LENGTH] for line in log_lines[-lines:])
+
+    def read_log(self, request: LogRequest) -> LogChunk | None:
+        with self._engine.use_client() as client:
+            return logs.read_log(client, request)
 
     def endpoint(self, name: str, published: str) -> str:
         """Return NAME:PORT from inside a container, otherwise the published address."""

@@ -44,8 +44,9 @@ from clusters.drivers.base import (
     encode_files,
 )
 from clusters.drivers.launch_record import parse_instance_config
+from clusters.drivers.logs import LogChunk, LogRequest
 from clusters.drivers.ports import taken_ports
-from clusters.drivers.process import control, data_directory, restore
+from clusters.drivers.process import control, data_directory, log_reader, restore
 from clusters.drivers.process.folders import FolderStore
 from clusters.drivers.process.logs import last_lines, log_flags, rotate_output
 from clusters.drivers.process.relocation import (
@@ -196,6 +197,14 @@ class ProcessDriver:
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         with translate_os_errors(self._root):
             return last_lines(self._instances.path(name), lines)
+
+    def read_log(self, request: LogRequest) -> LogChunk | None:
+        with translate_os_errors(self._root):
+            instance_id = self._instances.read_metadata(request.name).get("id")
+            if not instance_id:
+                return None
+            folder = self._instances.path(request.name)
+            return log_reader.read_log(folder, instance_id, request)
 
     # Methods that change the host
 

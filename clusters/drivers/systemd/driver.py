@@ -28,12 +28,14 @@ from clusters.drivers.base import (
     VolumeRestoreSpec,
 )
 from clusters.drivers.launch_record import parse_instance_config
+from clusters.drivers.logs import LogChunk, LogRequest
 from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.restore_support import ETCDUTL_NAME
 from clusters.drivers.ssh import SshConnection
 from clusters.drivers.systemd import instances, listing, volumes
 from clusters.drivers.systemd.errors import ScriptError
 from clusters.drivers.systemd.facts import HostCheck
+from clusters.drivers.systemd.journal import Journal
 from clusters.drivers.systemd.path_probe import PathProbeMixin
 from clusters.drivers.systemd.ports import find_busy_ports
 from clusters.drivers.systemd.releases import Installed, MachineReleases
@@ -61,6 +63,7 @@ class SystemdDriver(PathProbeMixin):
         self.shell = RemoteShell(ssh, identity)
         self.releases = MachineReleases(self.shell, releases, extra_dirs)
         self._check = HostCheck(self.shell, self.releases)
+        self._journal = Journal(self.shell)
         self._restorer = Restorer(self.shell, self.releases)
 
     # The machine
@@ -160,6 +163,9 @@ class SystemdDriver(PathProbeMixin):
 
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         return instances.log_tail(self.shell, name, lines)
+
+    def read_log(self, request: LogRequest) -> LogChunk | None:
+        return self._journal.read_log(request)
 
     def _with_release(self, change: Callable[[], None]) -> None:
         """Make a change, uploading its etcd again if that was removed or damaged."""

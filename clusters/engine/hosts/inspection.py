@@ -20,7 +20,7 @@ _Observed = TypeVar("_Observed")
 # Per host.
 _MAX_CONCURRENT_CALLS = 4
 # Errors that can take a whole timeout to occur.
-_UNREACHABLE_CODES = frozenset(
+UNREACHABLE_CODES = frozenset(
     {"docker_not_answering", "host_unreachable", "jump_host_unreachable"}
 )
 
@@ -38,7 +38,7 @@ def inspect_responsive_hosts(spec: ClusterSpec, backends: Backends) -> ObservedC
     skipped = [
         name
         for name, facts in backends.facts.items()
-        if spec.is_published and facts.code in _UNREACHABLE_CODES
+        if spec.is_published and facts.code in UNREACHABLE_CODES
     ]
     return _inspect_all(spec, backends, skipped)
 

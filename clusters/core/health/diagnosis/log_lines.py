@@ -77,7 +77,7 @@ def read_lines(lines: Iterable[str]) -> Iterator[LogLine]:
 
 def read_line(raw: str) -> LogLine:
     entry = parse_json_entry(raw)
-    return _from_json(raw, entry) if entry is not None else _from_text(raw)
+    return _from_json(raw, entry) if entry is not None else read_text_line(raw)
 
 
 def parse_json_entry(line: str) -> Mapping[str, Any] | None:
@@ -109,7 +109,7 @@ def _from_json(raw: str, entry: Mapping[str, Any]) -> LogLine:
     )
 
 
-def _from_text(raw: str) -> LogLine:
+def read_text_line(raw: str) -> LogLine:
     for pattern in _TEXT_FORMATS:
         if found := pattern.fullmatch(raw.strip()):
             groups = found.groupdict("")

@@ -1,0 +1,1 @@
+"""Read and follow the logs of a cluster, through a worker."""

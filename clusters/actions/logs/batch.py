@@ -1,0 +1,117 @@
+"""The lines and notices that every interface shows."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Self
+
+from clusters.core.errors import PanelError
+from clusters.core.logs.entries import parse_entry
+from clusters.core.logs.request import LogRecord, LogResult
+from clusters.core.text import Text, say, say_count
+from clusters.live_reads.errors import BROKER_UNREACHABLE, NO_WORKER
+from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MemberLine:
+    """A log entry. `level` is empty if its format is unknown."""
+
+    time: datetime
+    member: str
+    level: str
+    message: str
+    fields: dict[str, str]
+    raw: str
+    truncated: bool
+
+    @classmethod
+    def from_record(cls, member: str, record: LogRecord) -> Self:
+        entry = parse_entry(record.raw)
+        return cls(
+            time=datetime.fromtimestamp(record.time, UTC),
+            member=member,
+            level=entry.level,
+            message=entry.message,
+            fields=entry.text_fields(),
+            raw=record.raw,
+            truncated=record.is_truncated,
+        )
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LogNotice:
+    """A message of the panel about one member's log, or about all if `member` is ""."""
+
+    member: str
+    code: str
+    message: str
+    dropped: int = 0
+
+    @classmethod
+    def from_error(cls, member: str, error: PanelError) -> Self:
+        text = error.text
+        if error.code in {BROKER_UNREACHABLE, NO_WORKER}:
+            member = ""
+        else:
+            text = say(
+                "The log of {member} cannot be read. {why}", member=member, why=text
+            )
+        message = f"{translate(text)} {translate(error.advice)}".strip()
+        return cls(member=member, code=error.code, message=message)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class LogBatch:
+    """New lines in time order, with the cursor after them.
+
+    `notices` concern these lines. `failures` has the logs that cannot be read now.
+    """
+
+    lines: list[MemberLine]
+    notices: list[LogNotice]
+    failures: list[LogNotice]
+    members: list[str]
+    cursor: str
+
+
+def describe_gaps(
+    member: str, result: LogResult, *, is_history: bool
+) -> Iterator[LogNotice]:
+    """Yield a notice for each reason that the result is incomplete."""
+
+    def notice(reason: str, text: Text, dropped: int = 0) -> LogNotice:
+        message = translate(text)
+        return LogNotice(member=member, code=reason, message=message, dropped=dropped)
+
+    if is_history and not result.exists:
+        text = say("{member} has no log on its host.", member=member)
+        yield notice("no_log", text)
+    if result.scanned_from is not None:
+        time = f"{datetime.fromtimestamp(result.scanned_from, UTC):%Y-%m-%d %H:%M:%S}"
+        if is_history:
+            text = say(
+                "The log of {member} was searched back to {time} UTC. Earlier lines "
+                "are only on its host.",
+                member=member,
+                time=time,
+            )
+            yield notice("search_limited", text)
+        else:
+            text = say(
+                "{member} logs faster than the panel reads. An unknown number of lines "
+                "before {time} UTC was skipped.",
+                member=member,
+                time=time,
+            )
+            yield notice("lines_skipped", text)
+    if result.dropped:
+        text = say_count(
+            result.dropped,
+            "{count} line of {member} was dropped, because there are too many to show. "
+            "A filter reduces them.",
+            "{count} lines of {member} were dropped, because there are too many to "
+            "show. A filter reduces them.",
+            member=member,
+        )
+        yield notice("lines_dropped", text, result.dropped)

@@ -1,0 +1,1 @@
+"""The logs of members: their entries, and requests to read them."""

@@ -1,0 +1,1 @@
+"""Live reads of the logs of members."""

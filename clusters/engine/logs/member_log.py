@@ -1,0 +1,60 @@
+"""The live read of one member's log."""
+
+import threading
+from collections.abc import Callable, Mapping
+from dataclasses import asdict, replace
+from typing import Any
+
+from clusters.core.errors import NotFoundError, Unavailable
+from clusters.core.logs.request import MAX_SCANNED_LINES, LogFilter, LogResult
+from clusters.core.observed import HostFacts
+from clusters.core.text import say
+from clusters.drivers.logs import LogRequest
+from clusters.engine import wiring
+from clusters.engine.hosts.inspection import UNREACHABLE_CODES
+from clusters.engine.logs.selection import select_entries
+from clusters.models import Host, Installation, Member
+
+# A stack trace is one entry of many lines.
+_EXTRA_LINES = 200
+# Each thread that computes delays the probes of health checks, so only one may.
+_parsing = threading.Lock()
+
+
+def prepare_log_read(params: Mapping[str, Any]) -> Callable[[], dict[str, Any]]:
+    """Return the call that reads from `cursor`, or the last `tail` entries if None."""
+    members = Member.objects.select_related("cluster", "host__observation")
+    member = members.filter(cluster=params["cluster"], name=params["member"]).first()
+    if member is None:
+        text = say("{member} was removed.", member=params["member"])
+        raise NotFoundError(text, code="no_such_member")
+    _require_reachable(member.host)
+    driver = wiring.driver_for(member.host)
+    wanted = LogFilter(**params["filter"])
+    tail = params["tail"] if params["cursor"] is None else None
+    is_search = tail is None or (tail > 0 and replace(wanted, since=0) != LogFilter())
+    request = LogRequest(
+        name=member.cluster.to_spec([member]).instance(member.to_spec()),
+        installation=Installation.mark(),
+        cursor=params["cursor"],
+        limit=MAX_SCANNED_LINES if is_search else params["tail"] + _EXTRA_LINES,
+    )
+
+    def read() -> dict[str, Any]:
+        chunk = driver.read_log(request)
+        if chunk is None:
+            cursor = request.cursor or ""
+            return asdict(LogResult(records=[], cursor=cursor, exists=False))
+        with _parsing:
+            return asdict(select_entries(chunk, wanted, tail))
+
+    return read
+
+
+def _require_reachable(host: Host) -> None:
+    """Fail at once, instead of after a timeout, if the host's last check failed."""
+    if not hasattr(host, "observation"):
+        return
+    facts = HostFacts.from_json(host.observation.facts)
+    if facts.code in UNREACHABLE_CODES:
+        raise Unavailable(facts.reason, code=facts.code, advice=facts.cure)

@@ -1,0 +1,80 @@
+"""Select the entries of a log that a request asks for, within the limits."""
+
+import heapq
+from collections.abc import Iterator
+from datetime import UTC, datetime
+
+from clusters.core.logs.entries import Entry, find_entries, matches, parse_entry
+from clusters.core.logs.request import (
+    MAX_ENTRY_BYTES,
+    MAX_NEW_LINES,
+    MAX_RESULT_LENGTH,
+    LogFilter,
+    LogRecord,
+    LogResult,
+)
+from clusters.drivers.logs import LogChunk, LogStream
+
+_BEGINNING_LINES = 100
+_LATEST_TIME = datetime(9000, 1, 1, tzinfo=UTC).timestamp()
+
+
+def select_entries(chunk: LogChunk, wanted: LogFilter, tail: int | None) -> LogResult:
+    """Return the last `tail` matching entries; without `tail`, all that fit."""
+    records: list[LogRecord] = []
+    length, dropped = 0, 0
+    scanned_from = _find_start(chunk) if chunk.is_truncated and tail != 0 else None
+    streams = map(_newest_first, chunk.streams)
+    for record, entry in heapq.merge(*streams, key=lambda pair: -pair[0].time):
+        if record.time < wanted.since or len(records) + dropped == tail:
+            has_all = record.time >= (scanned_from or 0)
+            scanned_from = None if has_all else scanned_from
+            break
+        if not matches(record.raw, entry, wanted):
+            continue
+        length += len(record.raw)
+        is_full = tail is None and len(records) == MAX_NEW_LINES
+        if is_full or length > MAX_RESULT_LENGTH:
+            dropped += 1
+        else:
+            records.append(record)
+    return LogResult(
+        records=records[::-1],
+        cursor=chunk.cursor,
+        dropped=dropped,
+        scanned_from=scanned_from,
+    )
+
+
+def _find_start(chunk: LogChunk) -> float | None:
+    """Return the time at which the longest log, which the limits cut, begins."""
+    longest = max(chunk.streams, key=lambda stream: len(stream.lines))
+    beginning = longest._replace(lines=longest.lines[:_BEGINNING_LINES])
+    return min((record.time for record, _ in _newest_first(beginning)), default=None)
+
+
+def _newest_first(stream: LogStream) -> Iterator[tuple[LogRecord, Entry]]:
+    """Yield the entries. One without any time gets that of the next, or the file's."""
+    lines = [line.text for line in stream.lines]
+    time = stream.modified_at
+    for positions in reversed(list(find_entries(lines))):
+        data = b"\n".join(lines[positions.start : positions.stop])
+        # A power failure can leave NUL bytes in a file.
+        raw = data.lstrip(b"\0")[:MAX_ENTRY_BYTES].decode(errors="replace").rstrip()
+        if raw:
+            entry = parse_entry(raw)
+            time = _time_of(entry, stream.lines[positions.start].time) or time
+            is_truncated = len(data.lstrip(b"\0")) > MAX_ENTRY_BYTES
+            yield LogRecord(time, raw, is_truncated), entry
+
+
+def _time_of(entry: Entry, received_at: float | None) -> float | None:
+    """Prefer etcd's own time to the host's, unless it lacks a time zone."""
+    try:
+        written = datetime.fromisoformat(entry.timestamp)
+    except ValueError:
+        return received_at
+    if written.tzinfo is None and received_at:
+        return received_at
+    time = written.replace(tzinfo=written.tzinfo or UTC).timestamp()
+    return time if 0 < time < _LATEST_TIME else received_at

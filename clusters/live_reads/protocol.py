@@ -1,0 +1,93 @@
+"""The channels and messages of live reads.
+
+A reader publishes FIND to all workers. Each replies with OFFER, BUSY or DECLINE. The
+reader sends READ to the first that offered, which replies with RESULT, ERROR or BUSY.
+"""
+
+import json
+import uuid
+from enum import StrEnum
+from typing import Any
+
+from redis import Redis
+from redis.backoff import NoBackoff
+from redis.client import PubSub
+from redis.exceptions import ConnectionError as RedisConnectionError
+from redis.exceptions import RedisError
+from redis.retry import Retry
+
+from clusters.log_notifications import broker_url
+
+TIMEOUT_SECONDS = 5.0
+BROKER_ERRORS = (RedisError, OSError, ValueError)
+
+Message = dict[str, Any]
+
+
+class MessageType(StrEnum):
+    """The `type` of a message."""
+
+    FIND = "find"
+    OFFER = "offer"
+    BUSY = "busy"
+    DECLINE = "decline"
+    READ = "read"
+    RESULT = "result"
+    ERROR = "error"
+    # Has no reply. The broker's count of receivers shows whether the worker is there.
+    PING = "ping"
+
+
+class Connection:
+    """A connection to the broker that receives the messages sent to its `address`.
+
+    It never reconnects, since messages may have been lost: after one of BROKER_ERRORS,
+    open another. Any thread may send, but only one may receive.
+    """
+
+    def __init__(self, installation: str, *, is_worker: bool = False) -> None:
+        url = broker_url()
+        if url is None:
+            raise RedisConnectionError("the broker is not Redis")
+        self.address = uuid.uuid4().hex
+        self._client = Redis.from_url(
+            url,
+            socket_timeout=TIMEOUT_SECONDS,
+            socket_connect_timeout=TIMEOUT_SECONDS,
+            retry=Retry(NoBackoff(), 0),
+        )
+        # Pub/sub ignores the database number, and a copy of a panel has the same ID.
+        database = self._client.connection_pool.connection_kwargs.get("db", 0)
+        self._prefix = f"etcdpanel:live:{installation}:{database}:"
+        self._pubsub: PubSub = self._client.pubsub()  # type: ignore[no-untyped-call]
+        try:
+            self._subscribe(self.address, *(("workers",) if is_worker else ()))
+        except BROKER_ERRORS:
+            self.close()
+            raise
+
+    def _subscribe(self, *addresses: str) -> None:
+        self._pubsub.subscribe(*(self._prefix + address for address in addresses))
+        for _address in addresses:
+            if self._pubsub.get_message(timeout=TIMEOUT_SECONDS) is None:
+                raise RedisConnectionError("the subscription was not confirmed")
+
+    def send(self, address: str, kind: MessageType, **content: Any) -> int:
+        """Send a message, and return how many connections received it."""
+        message = {**content, "type": kind, "sender": self.address}
+        count: Any = self._client.publish(self._prefix + address, json.dumps(message))
+        return int(count)
+
+    def send_to_workers(self, kind: MessageType, **content: Any) -> int:
+        return self.send("workers", kind, **content)
+
+    def receive(self, seconds: float) -> Message | None:
+        """Return the next message, or None if none arrives in time."""
+        received = self._pubsub.get_message(timeout=seconds)
+        if received is None or received["type"] != "message":
+            return None
+        return dict(json.loads(received["data"]))
+
+    def close(self) -> None:
+        self._pubsub.close()
+        self._client.close()

@@ -1,0 +1,158 @@
+"""Print or follow the logs of a cluster's members."""
+
+import json
+import select
+from argparse import Namespace
+from contextlib import closing
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.actions import Actor
+from clusters.actions.logs.batch import LogBatch, LogNotice, MemberLine
+from clusters.actions.logs.reader import LogReader
+from clusters.core.errors import PanelError, Unavailable
+from clusters.core.logs.request import DEFAULT_TAIL, LEVELS, MAX_TAIL
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.models.operation import Via
+
+
+class Command(PanelCommand):
+    """Prints lines to stdout and the panel's notices to stderr."""
+
+    help = gettext_noop("Print or follow the logs of a cluster's members.")
+    examples = (
+        "shop --follow",
+        "shop --level warn --since 1h",
+        "shop --member etcd2 --grep leader --json",
+    )
+    is_managed_only = True
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("name", help=_("name of the cluster"))
+        parser.add_argument(
+            "-f",
+            "--follow",
+            action="store_true",
+            help=_("keep printing new lines until Ctrl-C"),
+        )
+        parser.add_argument(
+            "--member",
+            action="append",
+            default=[],
+            metavar="NAME",
+            help=_("only this member; can be repeated"),
+        )
+        parser.add_argument(
+            "--level", default="", help=_("minimum level: %s") % ", ".join(LEVELS)
+        )
+        parser.add_argument(
+            "--grep",
+            default="",
+            metavar="TEXT",
+            help=_("only lines that contain this text, in any case"),
+        )
+        parser.add_argument(
+            "--since",
+            default="",
+            metavar="TIME",
+            help=_("a duration such as 15m, or a time such as 2026-01-31T08:00:00Z"),
+        )
+        parser.add_argument(
+            "-n",
+            "--tail",
+            default="",
+            metavar="N",
+            help=_("number of past lines (default %(usual)s; with --since, %(most)s)")
+            % {"usual": DEFAULT_TAIL, "most": MAX_TAIL},
+        )
+
+    def run(self, args: Namespace) -> ExitCode:
+        names = ("level", "grep", "since", "tail")
+        params = {name: str(getattr(args, name)) for name in names}
+        params["member"] = ",".join(args.member)
+        actor = Actor(user=None, via=Via.COMMAND)
+        with closing(LogReader(actor, args.name, params)) as reader:
+            if args.follow:
+                self._follow(args, reader)
+                return ExitCode.DONE
+            batch = reader.read()
+        self._print_batch(args, batch, known=[])
+        return ExitCode.FAILED if batch.failures else ExitCode.DONE
+
+    def report_error(self, args: Namespace, error: PanelError) -> ExitCode:
+        code = super().report_error(args, error)
+        return ExitCode.FAILED if isinstance(error, Unavailable) else code
+
+    def _follow(self, args: Namespace, reader: LogReader) -> None:
+        batch = reader.poll()
+        reader.require_worker()  # later outages are waited out
+        known: list[LogNotice] = []
+        while not self._is_output_closed():
+            self._print_batch(args, batch, known)
+            if known and not batch.failures:
+                message = _("All logs can be read again.")
+                notice = LogNotice(member="", code="resumed", message=message)
+                self._print_notice(args, notice)
+            known, batch = batch.failures, reader.poll()
+
+    def _print_batch(
+        self, args: Namespace, batch: LogBatch, known: list[LogNotice]
+    ) -> None:
+        for notice in (*batch.notices, *batch.failures):
+            if notice not in known:
+                self._print_notice(args, notice)
+        width = max(map(len, batch.members), default=0)
+        for line in batch.lines:
+            self.print_line(_to_json(line) if args.json else _format(line, width))
+        self.stdout.flush()
+
+    def _print_notice(self, args: Namespace, notice: LogNotice) -> None:
+        self.print_error(
+            json.dumps(asdict(notice)) if args.json else _escape(notice.message)
+        )
+
+    def _is_output_closed(self) -> bool:
+        """Return whether a pipe's reader, such as `head`, has exited.
+
+        Writes do not show it: commands ignore broken pipes.
+        """
+        poller = select.poll()
+        try:
+            poller.register(self.stdout.fileno(), 0)
+        except (OSError, AttributeError):  # not a file
+            return False
+        return any(events & ~select.POLLNVAL for _fd, events in poller.poll(0))
+
+
+def _to_json(line: MemberLine) -> str:
+    """Return one line of ASCII, so that no character can control a terminal."""
+    time = f"{line.time:%Y-%m-%dT%H:%M:%S.%fZ}"
+    return json.dumps(asdict(line) | {"time": time})
+
+
+def _format(line: MemberLine, width: int) -> str:
+    fields = dict(line.fields)
+    trace = fields.pop("stacktrace", "")
+    time = f"{line.time:%Y-%m-%dT%H:%M:%S.%f}"[:-3] + "Z"
+    parts = [
+        f"{time} {line.member:<{width}} {line.level.upper() or '-':<5} {line.message}",
+        *(f"{name}={_quote(value)}" for name, value in fields.items()),
+        *([_("[truncated]")] if line.truncated else []),
+    ]
+    frames = [f"    {frame.expandtabs(4)}" for frame in trace.split("\n") if frame]
+    return "\n".join(map(_escape, [" ".join(parts), *frames]))
+
+
+def _quote(value: str) -> str:
+    needs_quotes = not value or " " in value
+    return json.dumps(value, ensure_ascii=False) if needs_quotes else value
+
+
+def _escape(text: str) -> str:
+    """Show control characters, such as those of terminal escapes, as `\\x1b`."""
+    if text.isprintable():
+        return text
+    return "".join(c if c.isprintable() else ascii(c)[1:-1] for c in text)
