@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from clusters.engine.health.threads import logged_errors
+from clusters.engine.live_reads import LiveReadJob
 
 
 class Job(NamedTuple):
@@ -22,7 +23,9 @@ def start_jobs() -> None:
 
 
 def _create_jobs() -> list[Job]:
-    return []
+    return [
+        Job("live-reads", 1.0, LiveReadJob().run),
+    ]
 
 
 def _repeat(job: Job) -> None:

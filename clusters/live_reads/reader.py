@@ -137,7 +137,9 @@ class LiveReader:
             case MessageType.ERROR:
                 self._finish(number, error_from_json(message["error"]))
 
-    def _assign(self, connection: Connection, attempt: _Attempt, offer: Message) -> None:
+    def _assign(
+        self, connection: Connection, attempt: _Attempt, offer: Message
+    ) -> None:
         read, now = attempt.read, time.monotonic()
         attempt.worker = offer["sender"]
         attempt.due, attempt.result_deadline = now + _PING_SECONDS, now + RESULT_SECONDS

@@ -20,6 +20,7 @@ TABS = {
     "Overview": "/clusters/demo/",
     "Members": "/clusters/demo/members/",
     "Metrics": "/clusters/demo/metrics/",
+    "Logs": "/clusters/demo/logs/",
     "Backups": "/clusters/demo/backups/",
     "Security": "/clusters/demo/security/",
     "Activity": "/clusters/demo/activity/",

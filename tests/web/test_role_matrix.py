@@ -116,6 +116,7 @@ MATRIX = {
         for tab in ("members", "backups", "security", "activity", "settings")
     },
     "clusters/<slug:name>/metrics/": READ,
+    "clusters/<slug:name>/logs/": {"get": OPERATOR},
     "clusters/<slug:name>/export/<slug:form>/": READ,
     "clusters/<slug:name>/export/<slug:form>/<str:file>": READ,
     "clusters/<slug:name>/delete/": FORM,
@@ -295,6 +296,7 @@ MATRIX = {
     },
     "api/v1/clusters/<str:name>/space/": READ,
     "api/v1/clusters/<str:name>/metrics/": READ,
+    "api/v1/clusters/<str:name>/logs/": {"get": OPERATOR},
     "api/v1/clusters/<str:name>/snapshots/": {"get": VIEWER, "post": OPERATOR},
     "api/v1/clusters/<str:name>/snapshots/schedule/": {
         "get": VIEWER,

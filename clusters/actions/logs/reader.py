@@ -128,7 +128,9 @@ class LogReader:
             is_history = self._cursors[name] is None
             self._cursors[name] = result.cursor
             notices += describe_gaps(name, result, is_history=is_history)
-            lines = [MemberLine.from_record(name, LogRecord(*r)) for r in result.records]
+            lines = [
+                MemberLine.from_record(name, LogRecord(*r)) for r in result.records
+            ]
             (history if is_history else new).append(lines)
         failures = (LogNotice.from_error(*pair) for pair in self._errors.items())
         return LogBatch(

@@ -15,8 +15,10 @@ LEVEL_ALIASES = {
 }
 # Go prints these outside etcd's logger, followed by the stack trace.
 _TRACE_START = re.compile(rb"panic: |fatal error: |SIG[A-Z]+: ")
-_ENTRY_START = re.compile(rb'\{"|(?:raft)?\d{4}[-/]\d\d[-/]\d\d |\[?(?:INFO|WARN|ERROR)')
-_LEADING_FIELD = re.compile(r'"(level|ts|caller|msg)":"((?:[^"\\]|\\.)*)"')
+_ENTRY_START = re.compile(
+    rb'\{"|(?:raft)?\d{4}[-/]\d\d[-/]\d\d |\[?(?:INFO|WARN|ERROR)'
+)
+_LEADING_FIELD = re.compile(r'"(level|ts|caller|msg)": ?"((?:[^"\\]|\\.)*)"')
 _LEADING_LENGTH = 1000
 
 

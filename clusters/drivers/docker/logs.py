@@ -3,7 +3,6 @@
 import hashlib
 import io
 import struct
-
 from collections import deque
 from collections.abc import Iterator
 from datetime import datetime

@@ -24,7 +24,7 @@ from clusters.queries.health.links import broken_links
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.backups import snapshots
-from clusters.web.clusters import certificates, checkup, metrics
+from clusters.web.clusters import certificates, checkup, logs, metrics
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
 from clusters.web.clusters.topology import build_topology
 from clusters.web.parameters import operation_cursor
@@ -45,6 +45,7 @@ class Tab:
     """One tab of the cluster page. On a phone, secondary tabs are under "More".
 
     `page` is the template of the whole page, which loads the tab's styles and scripts.
+    `authorize` raises PanelError for a request for a tab that is not offered.
     """
 
     key: str
@@ -52,6 +53,8 @@ class Tab:
     context: Callable[[HttpRequest, ClusterPage], Context]
     is_secondary: bool = False
     page: str = "clusters/detail.html"
+    is_offered: Callable[[HttpRequest, ClusterPage], bool] = lambda *_: True
+    authorize: Callable[[HttpRequest, str], None] = lambda *_: None
 
     @property
     def path(self) -> str:
@@ -70,11 +73,12 @@ class Tab:
 @handle_panel_errors
 def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
     """Render one tab. A live update renders all of it, so that no part goes stale."""
+    tab.authorize(request, name)
     cluster = queries.cluster_page(name)
     context = {
         "cluster": cluster,
         "tab": tab,
-        "tabs": TABS,
+        "tabs": [each for each in TABS if each.is_offered(request, cluster)],
         "active_operation": _active_operation(cluster),
         "undo": queries.pre_restore_view(name),
         "commands": client_commands(cluster),
@@ -177,6 +181,15 @@ TABS = (
         metrics.tab_context,
         is_secondary=True,
         page="clusters/pages/metrics.html",
+    ),
+    Tab(
+        "logs",
+        _("Logs"),
+        logs.tab_context,
+        is_secondary=True,
+        page="clusters/pages/logs.html",
+        is_offered=logs.is_offered,
+        authorize=logs.authorize,
     ),
     Tab("backups", _("Backups"), _backups),
     Tab("security", _("Security"), _security, is_secondary=True),

@@ -1,0 +1,287 @@
+"""Members' logs over REST and in the command, through a real broker and web server."""
+
+import io
+import json
+from contextlib import closing
+from http.client import HTTPConnection
+
+import pytest
+from django.core.management import call_command
+from django.test import Client
+from redis import Redis
+
+from clusters.actions import Actor
+from clusters.actions.logs import reader as reader_module
+from clusters.actions.logs.reader import LogReader
+from clusters.api import log_stream
+from clusters.core.errors import NotFoundError
+from clusters.core.logs.request import MAX_NEW_LINES, MAX_SCANNED_LINES
+from clusters.models import ApiToken, Member, Restriction
+from clusters.models.operation import Via
+from tests import builders
+from tests.api.conftest import ApiClient
+from tests.api.servers import Broker, WebServer
+from tests.member_logs import json_line, logging_cluster, running_worker, use_broker
+from tests.ports import free_port
+from tests.up.panels import until
+
+pytestmark = pytest.mark.django_db(transaction=True)
+PATH = "/clusters/shop/logs/"
+
+
+@pytest.fixture(scope="module")
+def broker():
+    broker = Broker().start()
+    with use_broker(broker.url):
+        yield broker
+    broker.stop()
+
+
+@pytest.fixture
+def shop(transactional_db, broker):
+    with logging_cluster() as cluster:
+        cluster.write("etcd1", json_line(1, "one"), json_line(4, "four", "error"))
+        cluster.write("etcd2", json_line(2, "two", "warn", took="2s", index=7))
+        cluster.write("etcd3", json_line(3, "three", "debug"))
+        yield cluster
+
+
+@pytest.fixture
+def worker(shop, broker):
+    with running_worker(broker):
+        yield
+
+
+@pytest.fixture
+def api(token):
+    return ApiClient(token)
+
+
+@pytest.fixture
+def follower(shop, monkeypatch):
+    monkeypatch.setattr(reader_module, "POLL_SECONDS", 0.0)
+    with closing(LogReader(Actor(user=None, via=Via.COMMAND), "shop", {})) as reader:
+        yield Follower(reader)
+
+
+class Follower:
+    """Collects the messages of a reader's polls."""
+
+    def __init__(self, reader):
+        self.reader, self.seen, self.failures = reader, [], []
+
+    def poll_until(self, condition):
+        def poll():
+            batch = self.reader.poll()
+            self.seen += [line.message for line in batch.lines]
+            self.failures = [notice.code for notice in batch.failures]
+            return condition()
+
+        until(poll, explain=lambda: (self.seen, self.failures))
+
+    def expect(self, *expected):
+        self.poll_until(lambda: len(self.seen) >= len(expected))
+        assert sorted(self.seen) == sorted(expected)
+        self.seen = []
+
+
+def messages(body):
+    return [line["message"] for line in body["lines"]]
+
+
+def command(*arguments):
+    out, err, code = io.StringIO(), io.StringIO(), 0
+    try:
+        call_command("logs", *arguments, stdout=out, stderr=err)
+    except SystemExit as ended:
+        code = ended.code
+    return code, out.getvalue(), err.getvalue()
+
+
+def test_members_are_merged_in_time_order_and_filtered(worker, api):
+    for query, expected in {
+        "": ["one", "two", "three", "four"],
+        "tail=2": ["three", "four"],
+        "tail=0": [],
+        "level=WARNING": ["two", "four"],
+        "member=etcd3,ETCD1": ["one", "three", "four"],
+        "grep=2S": ["two"],
+        "since=2026-01-31T09:00:03%2B01:00": ["three", "four"],
+        "since=9999w&level=error": ["four"],
+    }.items():
+        assert messages(api.found(f"{PATH}?{query}")) == expected, query
+    assert api.found(f"{PATH}?member=etcd2")["lines"][0] | {"raw": ""} == {
+        "time": "2026-01-31T08:00:02Z",
+        "member": "etcd2",
+        "level": "warn",
+        "message": "two",
+        "fields": {"took": "2s", "index": "7"},
+        "raw": "",
+        "truncated": False,
+    }
+
+
+def test_bad_parameters_are_refused_by_name(shop, api):
+    for query in (
+        *("member=etcd9", "level=loud", "since=yesterday", "since=-5", "tail=-1"),
+        *("tail=2001", "tail=x", "cursor=x", "cursor=W10", f"grep={'x' * 201}", "a=1"),
+    ):
+        response = api.get(f"{PATH}?{query}")
+        assert response.status_code == 400, query
+        assert list(response.json()["errors"]) == [query.partition("=")[0]]
+    assert api.get("/clusters/nothing/logs/").status_code == 404
+
+
+def test_viewer_gets_neither_the_tab_nor_the_route(shop, api, user):
+    browser = Client()
+    browser.force_login(user)
+    assert PATH in browser.get("/clusters/shop/").text
+    Restriction.objects.create(user=user)
+    assert PATH not in browser.get("/clusters/shop/").text
+    assert browser.get(PATH).status_code == 403
+    assert api.get(PATH).json()["code"] == "only_looks"
+
+
+def test_missing_worker_or_broker_is_named(shop, api):
+    response = api.get(PATH)
+    assert (response.status_code, response.json()["code"]) == (503, "no_worker")
+    with use_broker(f"redis://127.0.0.1:{free_port()}/0"):
+        for arguments in ((), ("--follow",)):
+            code, out, err = command("shop", *arguments)
+            assert (code, out) == (1, "")
+            assert "The panel is not running" in err
+
+
+def test_number_of_readers_is_limited(shop, api, monkeypatch):
+    monkeypatch.setattr(log_stream, "MAX_READERS", 0)
+    assert api.get(PATH).status_code == 429
+
+
+def test_host_of_an_absent_worker_fails_alone(worker, shop, api):
+    far = builders.host_row("far", "process")
+    far.worker = "elsewhere"
+    far.save()
+    shop.add_member("etcd4", json_line(9, "not read"), host=far)
+    body = api.found(PATH)
+    assert len(body["lines"]) == 4
+    assert [(f["member"], f["code"]) for f in body["failures"]] == [
+        ("etcd4", "worker_absent")
+    ]
+    code, out, err = command("shop")
+    assert (code, len(out.splitlines())) == (1, 4)
+    assert "The log of etcd4 cannot be read" in err
+
+
+def test_flood_is_bounded_and_reported(worker, shop, api):
+    cursor = api.found(PATH)["cursor"]
+    shop.write("etcd1", json_line(5, "flood") * (MAX_NEW_LINES + 50))
+    shop.write("etcd2", json_line(5, "flood") * (MAX_SCANNED_LINES + 1))
+    body = api.found(f"{PATH}?cursor={cursor}")
+    assert len(body["lines"]) == 2 * MAX_NEW_LINES
+    assert [(n["member"], n["code"], n["dropped"]) for n in body["notices"]] == [
+        ("etcd1", "lines_dropped", 50),
+        ("etcd2", "lines_skipped", 0),
+        ("etcd2", "lines_dropped", MAX_SCANNED_LINES - MAX_NEW_LINES),
+    ]
+    found = api.found(f"{PATH}?grep=o&level=warn")
+    assert messages(found) == ["four"]
+    assert [n["code"] for n in found["notices"]] == ["search_limited"]
+
+
+def test_command_neutralizes_terminal_escapes(worker, shop):
+    text = "\x1b]0;title\x07\r\x9b2J\u202e"
+    shop.write(
+        "etcd1", json_line(5, text, stacktrace=f"main\n\t{text}", **{text: text})
+    )
+    code, out, _ = command("shop", "--member", "etcd1", "--member", "etcd2")
+    assert code == 0
+    assert (
+        out.splitlines()[1]
+        == "2026-01-31T08:00:02.000Z etcd2 WARN  two took=2s index=7"
+    )
+    assert r"\x1b]0;title\x07\r\x9b2J\u202e" in out
+    as_json = command("shop", "--json", "--tail", "1")[1]
+    assert json.loads(as_json)["message"] == text
+    assert (out + as_json).replace("\n", "").isprintable()
+
+
+def test_following_survives_restarts_of_worker_and_broker(shop, broker, follower):
+    with running_worker(broker):
+        follower.expect("one", "two", "three", "four")
+    shop.write("etcd1", json_line(5, "without a worker"))
+    follower.poll_until(lambda: follower.failures == ["no_worker"])
+    with running_worker(broker):
+        follower.expect("without a worker")
+        broker.stop()
+        try:
+            shop.write("etcd2", json_line(6, "without a broker"))
+            follower.poll_until(lambda: follower.failures == ["broker_unreachable"])
+        finally:
+            broker.start()
+        follower.expect("without a broker")
+        follower.poll_until(lambda: not follower.failures)
+        assert follower.seen == []
+
+
+def test_following_includes_new_and_recreated_members(worker, shop, follower):
+    follower.expect("one", "two", "three", "four")
+    shop.add_member("etcd4", json_line(0, "joined"))
+    shop.create_instance("etcd1", "b" * 32)
+    shop.write("etcd1", json_line(5, "recreated"))
+    Member.objects.filter(name="etcd2").delete()
+    follower.expect("joined", "recreated")
+    shop.row.members.all().delete()
+    shop.row.delete()
+    with pytest.raises(NotFoundError):
+        follower.reader.poll()
+
+
+def events(web, token, **headers):
+    """Yield the fields of each event of a stream."""
+    headers |= {"Accept": "text/event-stream", "Authorization": f"Bearer {token}"}
+    with closing(HTTPConnection("127.0.0.1", web.port, timeout=60)) as connection:
+        connection.request("GET", f"/api/v1{PATH}", headers=headers)
+        fields = {}
+        for line in connection.getresponse():
+            name, _, value = line.decode().rstrip("\n").partition(": ")
+            fields[name] = value
+            if name == "data":
+                yield fields["event"], fields.get("id"), json.loads(value)
+
+
+def read_lines(stream, count):
+    lines = []
+    for _kind, event_id, body in stream:
+        lines += messages(body)
+        if len(lines) >= count:
+            return sorted(lines), event_id
+    raise AssertionError(lines)
+
+
+def test_stream_resumes_and_ends_with_the_role_or_the_token(
+    worker, shop, broker, token, user
+):
+    web = WebServer(broker.url).start()
+    try:
+        with closing(events(web, token)) as stream:
+            lines, last_id = read_lines(stream, 4)
+            assert lines == ["four", "one", "three", "two"]
+        with Redis.from_url(broker.url) as client:  # only the worker's two remain
+            until(lambda: len(client.pubsub_channels()) == 2)
+
+        shop.write("etcd3", json_line(5, "meanwhile"))
+        stream = events(web, token, **{"Last-Event-ID": last_id})
+        assert read_lines(stream, 1)[0] == ["meanwhile"]
+        restriction = Restriction.objects.create(user=user)
+        shop.write("etcd3", json_line(6, "not for viewers"))
+        rest = [body for _kind, _id, body in stream]
+        assert rest[-1]["code"] == "access_lost"
+        assert "not for viewers" not in str(rest)
+
+        restriction.delete()
+        stream = events(web, token)
+        next(stream)
+        ApiToken.objects.all().delete()
+        assert [kind for kind, _id, _body in stream][-1] == "end"
+    finally:
+        web.stop()
