@@ -13,7 +13,7 @@ from clusters.core.alerts.rules import RULES, Rule, RuleName, Unit
 from clusters.queries.alerts.rules import effective_rules
 from clusters.queries.texts import translate
 
-_CONDITIONS = {
+_CONDITIONS: dict[str, str] = {
     RuleName.NO_QUORUM: gettext_noop("A cluster has no quorum."),
     RuleName.WRITES_REFUSED: gettext_noop(
         "An etcd alarm makes a cluster refuse writes."
@@ -22,6 +22,7 @@ _CONDITIONS = {
     RuleName.CLUSTER_UNREACHABLE: gettext_noop("No member of a cluster answers."),
     RuleName.MEMBER_DOWN: gettext_noop("A member is not serving."),
     RuleName.HOST_DOWN: gettext_noop("A host with members cannot be reached."),
+    "network_partition": gettext_noop("Some members cannot reach each other."),
     RuleName.QUOTA_NEARLY_FULL: gettext_noop(
         "A database has reached the threshold, as a share of its quota."
     ),
@@ -54,6 +55,9 @@ _CONDITIONS = {
         "An operation failed and has not been dismissed."
     ),
     RuleName.OPERATION_PAUSED: gettext_noop("An operation is paused."),
+    "needs_attention": gettext_noop(
+        "A cluster has a warning that no other rule covers."
+    ),
 }
 
 
