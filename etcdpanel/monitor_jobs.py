@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
+from clusters.engine.metrics.scraper import Scraper
 
 
 class Job(NamedTuple):
@@ -23,8 +24,10 @@ def start_jobs() -> None:
 
 
 def _create_jobs() -> list[Job]:
+    scraper = Scraper()
     return [
         Job("live-reads", 1.0, LiveReadJob().run),
+        Job("scraper", scraper.tick_seconds, scraper.tick),
     ]
 
 

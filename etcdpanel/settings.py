@@ -43,6 +43,9 @@ PANEL_WORKER_NAME = env.label("ETCDPANEL_WORKER_NAME")
 PANEL_WORKER_THREADS = env.integer(
     "ETCDPANEL_WORKER_THREADS", default=8, least=1, maximum=64
 )
+PANEL_METRICS_INTERVAL = env.integer(
+    "ETCDPANEL_METRICS_INTERVAL", default=30, least=1, maximum=3600
+)
 PANEL_SNAPSHOTS_GB = env.integer(
     "ETCDPANEL_SNAPSHOTS_GB", default=20, least=1, maximum=1_000_000
 )

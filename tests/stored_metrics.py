@@ -47,7 +47,7 @@ def store_history(
         )
         for at in range(int(start), int(end) + 1, every)
     ]
-    history.append(cluster.pk, {member: samples})
+    history.save_chunks(history.build_chunks(cluster.pk, {member: samples}))
 
 
 def store_recent(cluster: Cluster, member: str, **values: Any) -> None:

@@ -108,6 +108,11 @@ def get_thread_count() -> int:
     return int(settings.PANEL_WORKER_THREADS)
 
 
+def get_metrics_interval() -> int:
+    """Return the seconds between two scrapes of a member, unless there are many."""
+    return int(settings.PANEL_METRICS_INTERVAL)
+
+
 def get_worker_identity() -> WorkerIdentity:
     """Return what decides which process hosts this process has."""
     is_shared = connection.vendor != "sqlite"

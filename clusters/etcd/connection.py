@@ -5,11 +5,12 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from http import HTTPStatus
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from clusters.core.errors import BackendError
 from clusters.core.etcd.access import Endpoint, MemberAccess, Trust, Tunnel
 from clusters.core.etcd.credentials import EtcdLogin
+from clusters.core.metrics.problems import ScrapeProblem
 from clusters.core.observed import NO_FORWARDING, NO_TUNNEL, MemberReport
 from clusters.etcd import peers
 from clusters.etcd.auth_detection import probe_auth_enabled
@@ -29,6 +30,13 @@ _TUNNEL_SECONDS = 0.5
 _ROUTE_SECONDS = 10.0
 
 Port = Literal["client", "peer"]
+
+
+class MetricsPage(NamedTuple):
+    """A member's Prometheus metrics, or why there are none."""
+
+    text: str = ""
+    problem: ScrapeProblem | None = None
 
 
 class Connection(ABC):
@@ -61,6 +69,11 @@ class Connection(ABC):
         except BackendError as error:
             if error.code != "forward_failed":
                 raise
+
+    def scrape(self, member: str, seconds: float) -> MetricsPage:
+        """Return what `metrics` does, with the reason for a failure."""
+        text = self.metrics(member, seconds)
+        return MetricsPage(text, None if text else ScrapeProblem.NO_RESPONSE)
 
     @abstractmethod
     def probe(self, member: str, timeout: float) -> MemberReport:
@@ -154,12 +167,19 @@ class EtcdConnection(Connection):
         return read_served_certificate(host, endpoint.port, seconds, trust)
 
     def metrics(self, member: str, seconds: float) -> str:
+        return self.scrape(member, seconds).text
+
+    def scrape(self, member: str, seconds: float) -> MetricsPage:
         address, _, trust = client_arguments(self.access(member))
         try:
             response = http_get(address, "/metrics", seconds, trust)
         except (OSError, ValueError):
-            return ""
-        return response.text if response.status == HTTPStatus.OK else ""
+            return MetricsPage(problem=ScrapeProblem.NO_RESPONSE)
+        if response.status == HTTPStatus.OK:
+            return MetricsPage(response.text)
+        if response.status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
+            return MetricsPage(problem=ScrapeProblem.REFUSED)
+        return MetricsPage(problem=ScrapeProblem.NOT_SERVED)
 
     def try_login(self, member: str, login: EtcdLogin) -> None:
         from clusters.etcd.auth import try_login

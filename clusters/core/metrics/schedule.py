@@ -1,10 +1,12 @@
 """How often members are scraped, and the time windows that depend on it."""
 
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 DEFAULT_INTERVAL_SECONDS = 30
-# With many members, the interval grows to stay below this rate.
+# With many members, the interval grows to stay below the first rate, and below the
+# second while health checks are behind.
 SCRAPES_PER_SECOND = 25
+SCRAPES_PER_SECOND_IF_BUSY = 10
 MAX_BACKOFF_SECONDS = 600
 
 _LATENCY_WINDOW_SECONDS = 300
@@ -20,8 +22,14 @@ class Schedule(NamedTuple):
     interval: float = DEFAULT_INTERVAL_SECONDS
 
     @classmethod
-    def for_fleet(cls, configured: float, member_count: int) -> "Schedule":
-        return cls(configured, max(configured, member_count / SCRAPES_PER_SECOND))
+    def for_fleet(
+        cls, configured: float, members: int, *, is_busy: bool = False
+    ) -> Self:
+        """Return the schedule. A few members are never why health checks are behind."""
+        slowed = members / SCRAPES_PER_SECOND_IF_BUSY
+        if is_busy and slowed > DEFAULT_INTERVAL_SECONDS:
+            return cls(configured, max(configured, slowed))
+        return cls(configured, max(configured, members / SCRAPES_PER_SECOND))
 
     @property
     def window_scale(self) -> float:

@@ -21,11 +21,13 @@ from clusters.models import Cluster, MetricChunk, MetricScrape
 _BATCH = 500
 
 
-def append(cluster_id: uuid.UUID, samples: Mapping[str, Sequence[Sample]]) -> None:
-    """Add each member's samples. The caller must have locked the `MetricScrape`."""
+def build_chunks(
+    cluster_id: uuid.UUID, samples: Mapping[str, Sequence[Sample]]
+) -> list[MetricChunk]:
+    """Return the unsaved chunks that result from adding each member's samples."""
     everyone = [sample for own in samples.values() for sample in own]
     if not everyone:
-        return
+        return []
     touched = Q()
     for resolution in RESOLUTIONS:
         touched |= Q(every=resolution.every, start__in=_starts(everyone, resolution))
@@ -54,6 +56,10 @@ def append(cluster_id: uuid.UUID, samples: Mapping[str, Sequence[Sample]]) -> No
                 )
                 for start in starts
             )
+    return changed
+
+
+def save_chunks(changed: Sequence[MetricChunk]) -> None:
     MetricChunk.objects.bulk_create(
         changed,
         update_conflicts=True,

@@ -1,0 +1,144 @@
+"""Read the few series that the panel stores from a member's /metrics page.
+
+The page has up to 2,000 lines, so only those with a wanted name are parsed.
+"""
+
+import math
+import re
+from collections import defaultdict
+from collections.abc import Mapping
+from itertools import islice
+from typing import NamedTuple
+
+from clusters.core.metrics.histograms import Histogram, is_cumulative
+from clusters.core.metrics.series import Series
+
+_MEMBER_ID = "etcd_server_id"
+_STARTED_AT = "process_start_time_seconds"
+_REQUESTS = "grpc_server_started_total"
+_ACTIVE_PEERS = "etcd_network_active_peers"
+_ROUND_TRIP = "etcd_network_peer_round_trip_time_seconds_bucket"
+_GAUGES = {
+    "etcd_mvcc_db_total_size_in_bytes": Series.SIZE,
+    "etcd_mvcc_db_total_size_in_use_in_bytes": Series.IN_USE,
+    "etcd_server_quota_backend_bytes": Series.QUOTA,
+    "process_resident_memory_bytes": Series.MEMORY,
+}
+_COUNTERS = {
+    "etcd_server_proposals_failed_total": Series.FAILED_PROPOSALS,
+    "etcd_server_leader_changes_seen_total": Series.LEADER_CHANGES,
+}
+_DISK = {
+    "etcd_disk_wal_fsync_duration_seconds_bucket": Series.FSYNC,
+    "etcd_disk_backend_commit_duration_seconds_bucket": Series.COMMIT,
+}
+_NAMES = (
+    *(_MEMBER_ID, _STARTED_AT, _REQUESTS, _ACTIVE_PEERS, _ROUND_TRIP),
+    *(*_GAUGES, *_COUNTERS, *_DISK),
+)
+# A leading newline is found many times faster than `^`.
+_LINE = re.compile(
+    rf"\n({'|'.join(_NAMES)})(?:\{{([^\n}}]{{0,300}})\}})?[ \t]+(\S{{1,40}})(?=\s)"
+)
+_HEX = r'"([0-9a-f]{1,16})"'
+_SERVER = re.compile(rf"\bserver_id={_HEX}")
+_PEER = re.compile(rf"\b(?:To|Remote)={_HEX}")
+_BOUND = re.compile(r'\ble="([^"]*)"')
+# Most calls to these services are health checks, the panel's among them.
+_MONITORING = re.compile(r'grpc_service="etcdserverpb\.(?:Maintenance|Cluster)"')
+
+# etcd keeps the series of removed peers until it restarts: 18 lines for each.
+_MAX_LINES = 5_000
+_MAX_BUCKETS = 40
+_MAX_VALUE = 2.0**63
+
+# The labels and the value of each line with one name; a bad value is NaN.
+_Lines = list[tuple[str, float]]
+
+
+class Reading(NamedTuple):
+    """One page. Series that are missing or invalid are left out.
+
+    `round_trips` is by peer ID. `inactive_peers` have no connection to this member.
+    """
+
+    member_id: int
+    started_at: float | None
+    gauges: Mapping[Series, float]
+    counters: Mapping[Series, float]
+    disk: Mapping[Series, Histogram]
+    round_trips: Mapping[int, Histogram]
+    inactive_peers: frozenset[int]
+
+
+def parse_page(page: str) -> Reading | None:
+    """Return the page's values, or None if it is not that of an etcd member."""
+    lines: dict[str, _Lines] = defaultdict(list)
+    for match in islice(_LINE.finditer(f"\n{page}"), _MAX_LINES):
+        lines[match[1]].append((match[2] or "", _number(match[3])))
+    ids = [_SERVER.search(labels) for labels, value in lines[_MEMBER_ID] if value == 1]
+    if len(ids) != 1 or ids[0] is None:
+        return None
+    counters = {s: _single(lines[name]) for name, s in _COUNTERS.items()}
+    counters[Series.REQUESTS] = _count_requests(lines[_REQUESTS])
+    active = _by_peer(lines[_ACTIVE_PEERS])
+    return Reading(
+        member_id=int(ids[0][1], 16),
+        started_at=_single(lines[_STARTED_AT]),
+        # A size of 0 is not known yet, and a negative quota is none.
+        gauges={s: v for name, s in _GAUGES.items() if (v := _single(lines[name]))},
+        counters={s: v for s, v in counters.items() if v is not None},
+        disk={s: h for name, s in _DISK.items() if (h := _histogram(lines[name]))},
+        round_trips={
+            peer: histogram
+            for peer, own in _by_peer(lines[_ROUND_TRIP]).items()
+            if (histogram := _histogram(own))
+        },
+        inactive_peers=frozenset(p for p, own in active.items() if _single(own) == 0),
+    )
+
+
+def _number(text: str) -> float:
+    try:
+        value = float(text)
+    except ValueError:
+        return math.nan
+    return value if 0 <= value < _MAX_VALUE else math.nan
+
+
+def _single(lines: _Lines) -> float | None:
+    return lines[0][1] if len(lines) == 1 and not math.isnan(lines[0][1]) else None
+
+
+def _count_requests(lines: _Lines) -> float | None:
+    """Sum the unary calls; a watch or another stream is not one request."""
+    total = sum(
+        value
+        for labels, value in lines
+        if value and 'grpc_type="unary"' in labels and not _MONITORING.search(labels)
+    )
+    return total if lines and not math.isnan(total) else None
+
+
+def _by_peer(lines: _Lines) -> dict[int, _Lines]:
+    found = defaultdict(list)
+    for line in lines:
+        if peer := _PEER.search(line[0]):
+            found[int(peer[1], 16)].append(line)
+    return found
+
+
+def _histogram(lines: _Lines) -> Histogram | None:
+    if not 1 < len(lines) <= _MAX_BUCKETS:
+        return None
+    buckets = {}
+    for labels, value in lines:
+        text = match[1] if (match := _BOUND.search(labels)) else ""
+        bound = math.inf if text == "+Inf" else _number(text)
+        if math.isnan(bound) or math.isnan(value) or bound in buckets:
+            return None
+        buckets[bound] = int(value)
+    bounds = sorted(buckets)
+    counts = [buckets[bound] for bound in bounds]
+    is_valid = math.isinf(bounds[-1]) and is_cumulative(counts)
+    return Histogram(bounds, counts) if is_valid else None

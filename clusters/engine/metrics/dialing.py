@@ -1,0 +1,72 @@
+"""Request the /metrics pages of a cluster's members."""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+
+from clusters.core.errors import BackendError
+from clusters.core.metrics.parsing import Reading, parse_page
+from clusters.core.metrics.problems import ScrapeProblem
+from clusters.core.metrics.schedule import Schedule
+from clusters.core.metrics.tracking import Attempt, MemberState
+from clusters.engine.metrics.targets import DueScrape, Target
+from clusters.etcd.connection import Connection
+
+TIMEOUT_SECONDS = 3.0
+# A load balancer that chooses at random then misses a member once in about 100 scrapes.
+_DIALS_PER_MEMBER = 4
+_MAX_SEARCH_SECONDS = 2 * TIMEOUT_SECONDS
+
+
+def request_all(
+    due: DueScrape,
+    states: Mapping[str, MemberState],
+    schedule: Schedule,
+    now: Callable[[], float],
+) -> dict[str, Attempt]:
+    """Return an attempt for each member. They are dialed in turn, which costs least."""
+    attempts: dict[str, Attempt] = {}
+    by_address: dict[str, list[Target]] = {}
+    for target in due.targets:
+        problem = target.obstacle
+        if not problem and states[target.name].is_backing_off(now(), schedule):
+            problem = ScrapeProblem(due.row.problems[target.name])
+            if problem == ScrapeProblem.MEMBER_DOWN and target.is_answering:
+                problem = None
+        if problem:
+            attempts[target.name] = Attempt(
+                now(), problem, target.sizes, was_dialed=False
+            )
+        else:
+            by_address.setdefault(target.address, []).append(target)
+    for address, wanted in by_address.items():
+        behind = sum(target.address == address for target in due.targets)
+        dials = _DIALS_PER_MEMBER * behind if behind > 1 else 1
+        attempts.update(_request_at(due.etcd, wanted, dials, now))
+    return attempts
+
+
+def _request_at(
+    etcd: Connection, targets: Sequence[Target], dials: int, now: Callable[[], float]
+) -> Iterator[tuple[str, Attempt]]:
+    """Dial one address until its members have answered, as through a load balancer."""
+    missing, problem = list(targets), ScrapeProblem.OTHER_MEMBER
+    deadline = now() + _MAX_SEARCH_SECONDS
+    for _ in range(dials):
+        outcome = _request(etcd, targets[0].address)
+        if isinstance(outcome, ScrapeProblem):
+            problem = outcome
+        elif found := [t for t in missing if t.member_id in {0, outcome.member_id}]:
+            missing.remove(found[0])
+            yield found[0].name, Attempt(now(), outcome, found[0].sizes)
+        if now() > deadline or not any(target.is_answering for target in missing):
+            break
+    for target in missing:
+        why = problem if target.is_answering else ScrapeProblem.MEMBER_DOWN
+        yield target.name, Attempt(now(), why, target.sizes)
+
+
+def _request(etcd: Connection, address: str) -> Reading | ScrapeProblem:
+    try:
+        page = etcd.scrape(address, TIMEOUT_SECONDS)
+    except BackendError:  # as when the endpoint was removed
+        return ScrapeProblem.NO_RESPONSE
+    return page.problem or parse_page(page.text) or ScrapeProblem.NOT_A_MEMBER
