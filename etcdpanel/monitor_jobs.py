@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
+from clusters.actions.alerts import evaluation
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
@@ -28,6 +29,7 @@ def _create_jobs() -> list[Job]:
     return [
         Job("live-reads", 1.0, LiveReadJob().run),
         Job("scraper", scraper.tick_seconds, scraper.tick),
+        Job("alerts", evaluation.TICK_SECONDS, evaluation.Evaluator().tick),
     ]
 
 

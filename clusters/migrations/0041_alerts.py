@@ -13,6 +13,22 @@ class Migration(migrations.Migration):
 
     operations = [
         migrations.CreateModel(
+            name='AlertEvaluation',
+            fields=[
+                ('id', models.PositiveSmallIntegerField(default=1, primary_key=True, serialize=False)),
+                ('version', models.PositiveBigIntegerField(default=0)),
+                ('first_evaluated_at', models.DateTimeField()),
+                ('evaluated_at', models.DateTimeField()),
+                ('elapsed', models.FloatField(default=0)),
+                ('resumed_at', models.FloatField(default=0)),
+                ('caught_up_at', models.FloatField(default=0)),
+                ('next_full_at', models.FloatField(default=0)),
+            ],
+            options={
+                'default_permissions': (),
+            },
+        ),
+        migrations.CreateModel(
             name='AlertRuleOverride',
             fields=[
                 ('rule', models.CharField(max_length=40, primary_key=True, serialize=False)),
@@ -49,6 +65,9 @@ class Migration(migrations.Migration):
                 ('next_step', models.JSONField(default=dict)),
                 ('path', models.CharField(max_length=300)),
                 ('is_silenced', models.BooleanField(default=False)),
+                ('is_suppressed', models.BooleanField(default=False)),
+                ('is_recovering', models.BooleanField(default=False)),
+                ('progress', models.JSONField(default=dict, editable=False)),
                 ('started_at', models.DateTimeField()),
                 ('fired_at', models.DateTimeField(null=True)),
                 ('notified_at', models.DateTimeField(null=True)),

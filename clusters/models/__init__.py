@@ -1,6 +1,6 @@
 """Database models: desired state, operations in progress, and observed state."""
 
-from clusters.models.alert import Alert, AlertRuleOverride, Silence
+from clusters.models.alert import Alert, AlertEvaluation, AlertRuleOverride, Silence
 from clusters.models.api_token import ApiToken
 from clusters.models.auth import AuthEvent, AuthObservation
 from clusters.models.certificate import (
@@ -37,6 +37,7 @@ from clusters.models.transition import StateTransition
 
 __all__ = [
     "Alert",
+    "AlertEvaluation",
     "AlertRuleOverride",
     "ApiToken",
     "AuthEvent",

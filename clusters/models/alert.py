@@ -22,6 +22,8 @@ class Alert(models.Model):
     """One occurrence of a problem. `key` identifies its cause within the rule.
 
     `cause` and `next_step` are stored messages. `cluster_names` outlives `clusters`.
+    It `is_suppressed` while another alert or an operation accounts for the problem, and
+    `is_recovering` while its condition does not hold but may return.
     """
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4, editable=False)
@@ -39,6 +41,10 @@ class Alert(models.Model):
     next_step = models.JSONField(default=dict)
     path = models.CharField(max_length=300)
     is_silenced = models.BooleanField(default=False)
+    is_suppressed = models.BooleanField(default=False)
+    is_recovering = models.BooleanField(default=False)
+    # A core.alerts.lifecycle.Progress
+    progress = models.JSONField(default=dict, editable=False)
     started_at = models.DateTimeField()
     fired_at = models.DateTimeField(null=True)
     notified_at = models.DateTimeField(null=True)
@@ -56,6 +62,30 @@ class Alert(models.Model):
 
     def __str__(self) -> str:
         return f"{self.rule} {self.subject}"
+
+
+class AlertEvaluation(models.Model):
+    """One row: the latest stored evaluation of the rules, a core.alerts.clock.Clock.
+
+    Each write increments `version`, and requires the version that its writer read.
+    Operations that failed before `first_evaluated_at` raise no alert.
+    """
+
+    id = models.PositiveSmallIntegerField(primary_key=True, default=1)
+    version = models.PositiveBigIntegerField(default=0)
+    first_evaluated_at = models.DateTimeField()
+    evaluated_at = models.DateTimeField()
+    # These are in seconds of evaluation time.
+    elapsed = models.FloatField(default=0)
+    resumed_at = models.FloatField(default=0)
+    caught_up_at = models.FloatField(default=0)
+    next_full_at = models.FloatField(default=0)
+
+    class Meta:
+        default_permissions = ()
+
+    def __str__(self) -> str:
+        return str(self.evaluated_at)
 
 
 class AlertRuleOverride(models.Model):

@@ -17,6 +17,7 @@ class RuleName(StrEnum):
     CLUSTER_UNREACHABLE = "cluster_unreachable"
     MEMBER_DOWN = "member_down"
     HOST_DOWN = "host_down"
+    NETWORK_PARTITION = "network_partition"
     QUOTA_NEARLY_FULL = "quota_nearly_full"
     QUOTA_FILLING_FAST = "quota_filling_fast"
     HOST_DISK_NEARLY_FULL = "host_disk_nearly_full"
@@ -29,6 +30,7 @@ class RuleName(StrEnum):
     CERTIFICATE_EXPIRING = "certificate_expiring"
     OPERATION_FAILED = "operation_failed"
     OPERATION_PAUSED = "operation_paused"
+    NEEDS_ATTENTION = "needs_attention"
 
 
 class Severity(StrEnum):
@@ -73,6 +75,11 @@ class Rule:
     threshold: Threshold | None = None
     is_enabled: bool = True
 
+    @property
+    def limit(self) -> float:
+        """Return the threshold's value, or 0 for a rule without one."""
+        return self.threshold.value if self.threshold else 0
+
 
 def _critical(name: RuleName, title: Text, hold: int) -> Rule:
     return Rule(
@@ -108,6 +115,7 @@ _DEFAULTS = (
     _critical(RuleName.CLUSTER_UNREACHABLE, say("Cluster unreachable"), 30),
     _warning(RuleName.MEMBER_DOWN, say("Member down"), _MINUTE),
     _warning(RuleName.HOST_DOWN, say("Host down"), _MINUTE),
+    _warning(RuleName.NETWORK_PARTITION, say("Network partition"), _MINUTE),
     _warning(
         RuleName.QUOTA_NEARLY_FULL,
         say("Quota nearly full"),
@@ -158,5 +166,8 @@ _DEFAULTS = (
     ),
     _warning(RuleName.OPERATION_FAILED, say("Operation failed"), 0, repeat=_DAY),
     _warning(RuleName.OPERATION_PAUSED, say("Operation left paused"), 30 * _MINUTE),
+    _warning(
+        RuleName.NEEDS_ATTENTION, say("Needs attention"), 5 * _MINUTE, repeat=_DAY
+    ),
 )
 RULES = {rule.name: rule for rule in _DEFAULTS}

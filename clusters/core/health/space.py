@@ -99,13 +99,15 @@ def get_space_usage(
     )
 
 
-def seconds_until_full(samples: Sequence[Sample], quota: int | None) -> float | None:
+def seconds_until_full(
+    samples: Sequence[Sample], quota: int | None, min_samples: int = _MIN_SAMPLES
+) -> float | None:
     """Return the seconds until the quota is reached, or None if growth is unsteady.
 
     Only samples since the database last shrank are used.
     """
     grown = _since_last_shrink(samples)
-    if quota is None or len(grown) < _MIN_SAMPLES:
+    if quota is None or len(grown) < min_samples:
         return None
     first, middle, last = grown[0], grown[len(grown) // 2], grown[-1]
     slower, faster = sorted((_growth_rate(first, middle), _growth_rate(middle, last)))

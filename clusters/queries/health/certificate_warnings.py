@@ -42,12 +42,12 @@ def certificate_warnings(clusters: Sequence[Cluster]) -> Found:
     ca_expiry = {pk: at for pk, number, at in columns if number == states[pk].issuer}
     for pk, expires_at in ca_expiry.items():
         if expires_at < timezone.now() + CA_NOTICE:
-            yield pk, _ca_warning(expires_at, is_rotating=states[pk].is_rotating)
+            yield pk, ca_warning(expires_at, is_rotating=states[pk].is_rotating)
     yield from _delivery_warnings(states, ca_expiry)
-    yield from _client_warnings(states)
+    yield from client_warnings(states, CLIENT_NOTICE)
 
 
-def _ca_warning(expires_at: datetime, *, is_rotating: bool) -> HostWarning:
+def ca_warning(expires_at: datetime, *, is_rotating: bool) -> HostWarning:
     if expires_at <= timezone.now():
         return HostWarning(
             code="ca_expired",
@@ -145,7 +145,7 @@ def _explain(what: Text, rows: Sequence[TlsDelivery]) -> tuple[Text, Text]:
     return what, both if advice else retries
 
 
-def _client_warnings(states: dict[uuid.UUID, TlsState]) -> Found:
+def client_warnings(states: dict[uuid.UUID, TlsState], notice: timedelta) -> Found:
     """Warn until a certificate is superseded or revoked, or long expired."""
     current = ClientCertificate.objects.filter(revoked_at=None)
     successors = current.filter(
@@ -157,7 +157,7 @@ def _client_warnings(states: dict[uuid.UUID, TlsState]) -> Found:
     rows = current.filter(
         ~Exists(successors),
         authority__cluster__in=states,
-        expires_at__range=(Now() - CLIENT_NOTICE, Now() + CLIENT_NOTICE),
+        expires_at__range=(Now() - CLIENT_NOTICE, Now() + notice),
     ).exclude(expires_at__gte=F("authority__expires_at"))  # the CA's warning covers it
     columns = rows.order_by("authority__cluster", "expires_at").values_list(
         "authority__cluster", "authority__generation", "name", "expires_at"

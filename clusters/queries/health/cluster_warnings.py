@@ -1,7 +1,8 @@
 """Problems of a cluster that its members' health does not show, such as late backups.
 
 Every interface shows them beside the state, and `list-clusters --check` fails on any.
-To add one, write a function like `_missing_backups` and list it in `cluster_warnings`.
+To add one, write a function like `_missing_backups` and list it in `find_warnings`.
+It also raises an alert (queries/alerts/conditions/warnings.py).
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -47,7 +48,28 @@ class ClusterWarning:
     operation: str = ""
 
 
-WarningIterator = Iterator[tuple[Cluster, ClusterWarning]]
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UntranslatedWarning:
+    """A ClusterWarning before translation. `destination` is the one that it names."""
+
+    code: str
+    label: Text
+    what: Text
+    do: Text
+    operation: str = ""
+    destination: str = ""
+
+    def translate(self) -> ClusterWarning:
+        return ClusterWarning(
+            code=self.code,
+            label=translate(self.label),
+            what=translate(self.what),
+            do=translate(self.do),
+            operation=self.operation,
+        )
+
+
+WarningIterator = Iterator[tuple[Cluster, UntranslatedWarning]]
 
 
 def cluster_warnings(
@@ -58,8 +80,16 @@ def cluster_warnings(
     The number of queries does not depend on the number of clusters.
     """
     by_name: dict[str, tuple[ClusterWarning, ...]] = {c.name: () for c in clusters}
+    for cluster, found in find_warnings(clusters, running):
+        by_name[cluster.name] += (found.translate(),)
+    return by_name
+
+
+def find_warnings(
+    clusters: Sequence[Cluster], running: Mapping[str, Operation]
+) -> WarningIterator:
     remaining = [c for c in clusters if not _is_being_deleted(running.get(c.name))]
-    for cluster, found in (
+    yield from (
         *_paused_operations(clusters, running),
         *_unusable_hosts(remaining),
         *_superseded_members(remaining),
@@ -68,15 +98,11 @@ def cluster_warnings(
         *_missing_backups(remaining),
         *_storage_problems(remaining),
         *_destination_problems(remaining),
-    ):
-        by_name[cluster.name] += (found,)
-    return by_name
-
-
-def _warning(code: str, label: Text, what: Text, do: Text) -> ClusterWarning:
-    return ClusterWarning(
-        code=code, label=translate(label), what=translate(what), do=translate(do)
     )
+
+
+def _warning(code: str, label: Text, what: Text, do: Text) -> UntranslatedWarning:
+    return UntranslatedWarning(code=code, label=label, what=what, do=do)
 
 
 def _is_being_deleted(operation: Operation | None) -> bool:
@@ -118,10 +144,10 @@ def _certificate_problems(clusters: Sequence[Cluster]) -> WarningIterator:
 def host_warnings(host: Host) -> tuple[ClusterWarning, ...]:
     """Return a host's warnings, which also cover the members of deleted clusters."""
     found = superseded_warnings(Q(host=host))
-    return tuple(_from_host_warning(warning) for _, warning in found)
+    return tuple(_from_host_warning(warning).translate() for _, warning in found)
 
 
-def _from_host_warning(found: HostWarning) -> ClusterWarning:
+def _from_host_warning(found: HostWarning) -> UntranslatedWarning:
     return _warning(found.code, found.label, found.what, found.do)
 
 
@@ -250,4 +276,5 @@ def _overdue_copies(destination: Place, clusters: Sequence[Cluster]) -> WarningI
                 name=destination.name,
             )
             do = say("Check the link to the destination and the panel's worker.")
-            yield cluster, _warning("copy_overdue", say("copy overdue"), what, do)
+            found = _warning("copy_overdue", say("copy overdue"), what, do)
+            yield cluster, replace(found, destination=destination.name)

@@ -1,0 +1,135 @@
+"""Evaluate the alert rules, and store the alerts together with their notifications.
+
+An evaluation reads without a lock. It is stored only if no other was stored meanwhile,
+so any number of workers may evaluate at once.
+"""
+
+import time
+from datetime import datetime, timedelta
+
+from django.db import transaction
+from django.db.models import F
+from django.db.models.functions import Now
+
+from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active_alerts
+from clusters.core.alerts.clock import Clock
+from clusters.core.alerts.conditions import Findings
+from clusters.models import Alert, AlertEvaluation, Silence
+from clusters.models.alert import AlertState
+from clusters.queries.alerts.conditions.context import Context
+from clusters.queries.alerts.conditions.sources import find_conditions
+from clusters.queries.alerts.rules import effective_rules
+
+TICK_SECONDS = 1.0
+# An evaluation that changes nothing is stored this often, as a sign of life.
+HEARTBEAT_SECONDS = 10.0
+# The interval of full evaluations grows with the number of clusters.
+MIN_FULL_SECONDS, MAX_FULL_SECONDS = 5.0, 60.0
+CLUSTERS_PER_SECOND = 16
+RETENTION = timedelta(days=90)
+# With very many failing clusters, ticks are skipped to leave the CPU to health checks.
+_MAX_CPU_SHARE = 0.1
+_MAX_PAUSE_SECONDS = 4.0
+_DELETE_BATCH = 500
+
+
+class Evaluator:
+    """The periodic job of one worker."""
+
+    def __init__(self) -> None:
+        self._resumes_at = 0.0
+
+    def tick(self) -> None:
+        began, cpu_before = time.monotonic(), time.thread_time()
+        if began < self._resumes_at:
+            return
+        if not evaluate_alerts():
+            pause = (time.thread_time() - cpu_before) / _MAX_CPU_SHARE
+            self._resumes_at = began + min(pause, _MAX_PAUSE_SECONDS)
+
+
+def evaluate_alerts() -> bool:
+    """Evaluate the rules that are due, and return whether these were all."""
+    last, now = _read_last_evaluation()
+    step = (now - last.evaluated_at).total_seconds()
+    clock = Clock(
+        elapsed=last.elapsed, resumed_at=last.resumed_at, caught_up_at=last.caught_up_at
+    ).advance(step)
+    if step < 0:
+        _follow_clock_back(last, now, clock)
+        return False
+    alerts = load_active_alerts()
+    context = Context(
+        now=now,
+        clock=clock,
+        first_evaluated_at=last.first_evaluated_at,
+        rules=effective_rules(),
+        ongoing=frozenset(key for key, row in alerts.items() if not row.is_recovering),
+        findings=Findings(),
+    )
+    is_full = clock.elapsed >= last.next_full_at
+    changes = AlertChanges(context, alerts, find_conditions(context, is_full=is_full))
+    if changes or is_full or step >= HEARTBEAT_SECONDS:
+        next_full_at = _next_full_at(context) if is_full else last.next_full_at
+        with transaction.atomic():
+            if _claim(last, now, clock, next_full_at=next_full_at):
+                changes.save()
+    if is_full:
+        _delete_expired(now)
+    return is_full
+
+
+def _read_last_evaluation() -> tuple[AlertEvaluation, datetime]:
+    rows = AlertEvaluation.objects.annotate(now=Now())
+    if (last := rows.first()) is None:
+        first = AlertEvaluation(first_evaluated_at=Now(), evaluated_at=Now())
+        AlertEvaluation.objects.bulk_create([first], ignore_conflicts=True)
+        last = rows.get()
+    now = vars(last)["now"]
+    # Another worker may have read the clock and committed while this query ran.
+    is_race = timedelta(0) < last.evaluated_at - now < timedelta(seconds=TICK_SECONDS)
+    return last, last.evaluated_at if is_race else now
+
+
+def _next_full_at(context: Context) -> float:
+    seconds = len(context.clusters) / CLUSTERS_PER_SECOND
+    interval = min(max(seconds, MIN_FULL_SECONDS), MAX_FULL_SECONDS)
+    return context.clock.elapsed + interval - TICK_SECONDS / 2
+
+
+def _claim(
+    last: AlertEvaluation, now: datetime, clock: Clock, **fields: object
+) -> bool:
+    """Record this evaluation; return False if another was stored since `last`."""
+    unchanged = AlertEvaluation.objects.filter(version=last.version)
+    return bool(
+        unchanged.update(
+            version=last.version + 1,
+            evaluated_at=now,
+            elapsed=clock.elapsed,
+            resumed_at=clock.resumed_at,
+            caught_up_at=clock.caught_up_at,
+            **fields,
+        )
+    )
+
+
+@transaction.atomic
+def _follow_clock_back(last: AlertEvaluation, now: datetime, clock: Clock) -> None:
+    """Move the active silences with the clock, so that their remaining time stays."""
+    if _claim(last, now, clock, first_evaluated_at=min(last.first_evaluated_at, now)):
+        jump = last.evaluated_at - now
+        Silence.objects.filter(
+            starts_at__lte=last.evaluated_at + timedelta(seconds=HEARTBEAT_SECONDS),
+            ends_at__gt=last.evaluated_at,
+        ).update(starts_at=F("starts_at") - jump, ends_at=F("ends_at") - jump)
+
+
+def _delete_expired(now: datetime) -> None:
+    resolved = Alert.objects.filter(state=AlertState.RESOLVED)
+    for rows in (
+        resolved.filter(resolved_at__lt=now - RETENTION),
+        Silence.objects.filter(ends_at__lt=now - RETENTION),
+    ):
+        if ids := list(rows.values_list("pk", flat=True)[:_DELETE_BATCH]):
+            rows.filter(pk__in=ids).delete()

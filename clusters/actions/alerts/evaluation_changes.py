@@ -1,0 +1,202 @@
+"""Apply the findings of one evaluation to the stored alerts."""
+
+from collections.abc import Collection, Mapping
+from datetime import timedelta
+from functools import cached_property
+from typing import Any
+
+from django.db.models import Exists, OuterRef
+
+from clusters.actions.notifications.outbox import enqueue_notifications
+from clusters.core.alerts.conditions import Absence, AlertKey, Condition, join_sentences
+from clusters.core.alerts.lifecycle import (
+    MAX_FLAPPING_SECONDS,
+    Progress,
+    Step,
+    advance,
+    begin,
+)
+from clusters.core.alerts.notification import AlertEvent, EventKind
+from clusters.core.alerts.rules import RULES, RuleName, Severity
+from clusters.core.alerts.silences import Matcher, is_silenced
+from clusters.core.text import Text, say
+from clusters.models import Alert, Cluster, Host, Silence
+from clusters.models.alert import AlertState
+from clusters.queries.alerts.conditions.context import Context
+
+_AlertCluster = Alert.clusters.through
+_MAX_SUBJECT = 200
+_FIELDS = (
+    *("severity", "state", "subject", "cluster_names", "host_id", "cause", "next_step"),
+    *("path", "is_silenced", "is_suppressed", "is_recovering", "progress"),
+    *("fired_at", "notified_at", "resolved_at"),
+)
+
+
+def load_active_alerts() -> dict[AlertKey, Alert]:
+    rows = Alert.objects.filter(
+        state__in=(AlertState.PENDING, AlertState.FIRING), rule__in=RULES
+    ).annotate(has_clusters=Exists(_AlertCluster.objects.filter(alert=OuterRef("pk"))))
+    return {AlertKey(row.rule, row.key): row for row in rows}
+
+
+class AlertChanges:
+    """The writes and notifications that follow; false if there are none."""
+
+    def __init__(
+        self,
+        context: Context,
+        alerts: Mapping[AlertKey, Alert],
+        evaluated: Collection[RuleName],
+    ) -> None:
+        self._context = context
+        self._changed: list[Alert] = []
+        self._forgotten: list[Alert] = []
+        self._links: dict[Alert, Collection[str]] = {}
+        self._events: list[AlertEvent] = []
+        for key, alert in alerts.items():
+            if self._end_if_obsolete(key, alert) or key.rule in evaluated:
+                self._update(key, alert)
+        new = {
+            key: condition
+            for key, condition in context.findings.conditions.items()
+            if key not in alerts
+            and condition.rule in evaluated
+            and context.is_enabled(condition.rule)
+        }
+        previous = self._load_previous(new)
+        for key, condition in new.items():
+            rule, elapsed = context.rules[condition.rule], context.clock.elapsed
+            progress = begin(condition, rule, elapsed, previous.get(key)).as_json()
+            alert = Alert(**key._asdict(), started_at=context.now, progress=progress)
+            self._update(key, alert)
+
+    def __bool__(self) -> bool:
+        return bool(self._changed or self._forgotten)
+
+    def save(self) -> None:
+        """Write all changes, in the caller's transaction."""
+        if self._forgotten:
+            Alert.objects.filter(pk__in=[row.pk for row in self._forgotten]).delete()
+        host_ids = {alert.host_id for alert in self._changed} - {None}
+        hosts = set(Host.objects.filter(pk__in=host_ids).values_list("pk", flat=True))
+        for alert in self._changed:
+            alert.host_id = alert.host_id if alert.host_id in hosts else None
+        Alert.objects.bulk_create(
+            self._changed,
+            update_conflicts=True,
+            unique_fields=["id"],
+            update_fields=[name.removesuffix("_id") for name in _FIELDS],
+        )
+        if self._links:
+            self._save_links()
+        enqueue_notifications(self._events)
+
+    def _save_links(self) -> None:
+        """Link the clusters, except those that were deleted since they were read."""
+        wanted = {pk for ids in self._links.values() for pk in ids}
+        rows = Cluster.objects.filter(pk__in=wanted).values_list("pk", flat=True)
+        existing = {str(pk): pk for pk in rows}
+        _AlertCluster.objects.filter(alert__in=list(self._links)).delete()
+        _AlertCluster.objects.bulk_create(
+            _AlertCluster(alert_id=alert.pk, cluster_id=existing[pk])
+            for alert, ids in self._links.items()
+            for pk in ids
+            if pk in existing
+        )
+
+    @cached_property
+    def _silences(self) -> list[Matcher]:
+        now = self._context.now
+        rows = Silence.objects.filter(starts_at__lte=now, ends_at__gt=now)
+        return list(
+            map(Matcher._make, rows.values_list("rule", "cluster__name", "host"))
+        )
+
+    def _load_previous(self, keys: Collection[AlertKey]) -> dict[AlertKey, Progress]:
+        rows = Alert.objects.filter(
+            state=AlertState.RESOLVED,
+            resolved_at__gt=self._context.now - timedelta(seconds=MAX_FLAPPING_SECONDS),
+            key__in={key.key for key in keys},
+        ).order_by("resolved_at")
+        return {
+            AlertKey(rule, key): Progress.from_json(progress)
+            for rule, key, progress in rows.values_list("rule", "key", "progress")
+        }
+
+    def _end_if_obsolete(self, key: AlertKey, alert: Alert) -> bool:
+        findings = self._context.findings
+        is_orphan = alert.cluster_names and not vars(alert)["has_clusters"]
+        if not self._context.is_enabled(RuleName(key.rule)):
+            findings.end(key, say("The rule was disabled."))
+        elif is_orphan and key not in findings.conditions:
+            findings.end(key, say("The cluster was deleted or disconnected."))
+        return findings.get(key) == Absence.ENDED
+
+    def _update(self, key: AlertKey, alert: Alert) -> None:
+        context, before = self._context, _values(alert)
+        found = context.findings.get(key)
+        if isinstance(found, Condition):
+            self._describe(alert, found)
+        alert.is_silenced = is_silenced(
+            self._silences, alert.rule, alert.cluster_names, alert.host_id
+        )
+        step = advance(
+            Progress.from_json(alert.progress),
+            found,
+            context.rules[RuleName(key.rule)],
+            context.clock.elapsed,
+            is_silenced=alert.is_silenced,
+        )
+        if step.is_over and not step.progress.is_firing:
+            self._forgotten.append(alert)
+            return
+        alert.is_suppressed = found == Absence.SUPPRESSED
+        self._apply(key, alert, step)
+        if _values(alert) != before:
+            self._changed.append(alert)
+
+    def _describe(self, alert: Alert, condition: Condition) -> None:
+        names = sorted(condition.clusters.values())
+        if names != alert.cluster_names:
+            self._links[alert] = condition.clusters.keys()
+        alert.cluster_names, alert.host_id = names, condition.host_id
+        alert.subject, alert.path = condition.subject[:_MAX_SUBJECT], condition.path
+        alert.cause = condition.cause.as_json()
+        alert.next_step = condition.next_step.as_json()
+
+    def _apply(self, key: AlertKey, alert: Alert, step: Step) -> None:
+        now, progress = self._context.now, step.progress
+        alert.progress = progress.as_json()
+        alert.severity = Severity.CRITICAL if progress.is_critical else Severity.WARNING
+        alert.is_recovering = progress.clear_since is not None and not step.is_over
+        alert.state = AlertState.FIRING if progress.is_firing else AlertState.PENDING
+        fired_at = alert.fired_at or now
+        alert.fired_at = fired_at if progress.is_firing else None
+        if step.is_over:
+            alert.state, alert.resolved_at = AlertState.RESOLVED, max(now, fired_at)
+            ending = self._context.findings.describe_ending(key)
+            alert.cause = join_sentences(ending, Text.from_json(alert.cause)).as_json()
+        if step.event is not None:
+            alert.notified_at = now
+            self._events.append(_event(alert, step.event))
+
+
+def _values(alert: Alert) -> list[Any]:
+    return [getattr(alert, name) for name in _FIELDS]
+
+
+def _event(alert: Alert, kind: EventKind) -> AlertEvent:
+    return AlertEvent(
+        kind=kind,
+        alert_id=str(alert.pk),
+        rule=RuleName(alert.rule),
+        severity=Severity(alert.severity),
+        subject=alert.subject,
+        clusters=tuple(alert.cluster_names),
+        cause=Text.from_json(alert.cause),
+        next_step=Text.from_json(alert.next_step),
+        path=alert.path,
+        fired_at=(alert.fired_at or alert.started_at).timestamp(),
+        resolved_at=alert.resolved_at.timestamp() if alert.resolved_at else None,
+    )

@@ -1,0 +1,113 @@
+"""What one evaluation found out about the problems that the rules describe."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from typing import NamedTuple
+
+from clusters.core.alerts.rules import RuleName, Severity
+from clusters.core.text import NOTHING, Text, say
+
+_MAX_NAMES = 10
+_MAX_SENTENCES = 5
+
+
+class AlertKey(NamedTuple):
+    """Identifies an alert. A key is `SCOPE` or `SCOPE/DETAIL`, where the scope is a
+    cluster's ID, a host or another subject."""
+
+    rule: str
+    key: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Condition:
+    """A problem that exists now. `clusters` has the affected ones' names by ID.
+
+    `severity`, `hold_seconds` and `repeat_seconds` replace the rule's if set.
+    `observed_at` identifies the health check that found the problem, if one did.
+    """
+
+    rule: RuleName
+    key: str
+    subject: str
+    cause: Text
+    next_step: Text
+    path: str
+    clusters: Mapping[str, str] = field(default_factory=dict)
+    host_id: int | None = None
+    severity: Severity | None = None
+    hold_seconds: int | None = None
+    repeat_seconds: int | None = None
+    observed_at: float | None = None
+
+
+class Absence(Enum):
+    """Why an evaluation has no condition for an alert."""
+
+    # The problem does not exist.
+    CLEAR = auto()
+    # Another alert or a planned operation accounts for it.
+    SUPPRESSED = auto()
+    # It cannot be told at the moment.
+    UNKNOWN = auto()
+    # The values that the rule needs are missing, and may never return.
+    NO_DATA = auto()
+    # Its subject or its rule is gone.
+    ENDED = auto()
+
+
+class Findings:
+    """Collects the conditions, and the reasons for absences other than CLEAR."""
+
+    def __init__(self) -> None:
+        self.conditions: dict[AlertKey, Condition] = {}
+        self._absences: dict[AlertKey, Absence] = {}
+        self._endings: dict[AlertKey, Text] = {}
+
+    def add(self, condition: Condition) -> None:
+        self.conditions.setdefault(AlertKey(condition.rule, condition.key), condition)
+
+    def mark(self, absence: Absence, key: str, *rules: RuleName) -> None:
+        """Record the reason for one key, or for all keys of a scope."""
+        for rule in rules:
+            self._absences[AlertKey(rule, key)] = absence
+
+    def end(self, key: AlertKey, reason: Text) -> None:
+        self.conditions.pop(key, None)
+        self._absences[key], self._endings[key] = Absence.ENDED, reason
+
+    def get(self, key: AlertKey) -> Condition | Absence:
+        scope = AlertKey(key.rule, key.key.partition("/")[0])
+        return (
+            self.conditions.get(key)
+            or self._absences.get(key)
+            or self._absences.get(scope, Absence.CLEAR)
+        )
+
+    def describe_ending(self, key: AlertKey) -> Text:
+        """Return why an alert ends although its problem may still exist."""
+        if self.get(key) == Absence.NO_DATA:
+            return say("The panel no longer gets the values for this alert.")
+        return self._endings.get(key, NOTHING)
+
+
+def list_names(names: Iterable[str]) -> str:
+    ordered = sorted(set(names))
+    return ", ".join(ordered[:_MAX_NAMES]) + (", …" if ordered[_MAX_NAMES:] else "")
+
+
+def join_sentences(*sentences: Text) -> Text:
+    joined = NOTHING
+    for sentence in filter(None, sentences):
+        both = say("{first} {second}", first=joined, second=sentence)
+        joined = both if joined else sentence
+    return joined
+
+
+def join_first_sentences(sentences: Iterable[Text]) -> Text:
+    """Join the first few of any number of sentences, and count the rest."""
+    listed = list(sentences)
+    rest = listed[_MAX_SENTENCES:]
+    more = say("Not listed: {count} more.", count=len(rest)) if rest else NOTHING
+    return join_sentences(*listed[:_MAX_SENTENCES], more)

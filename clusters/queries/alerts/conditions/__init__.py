@@ -1,0 +1,1 @@
+"""Find the conditions of the alert rules in stored data, in few queries."""

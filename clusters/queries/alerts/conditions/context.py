@@ -1,0 +1,110 @@
+"""The inputs that all sources of conditions share."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from functools import cached_property
+from typing import Any
+
+from clusters.core.alerts.clock import Clock
+from clusters.core.alerts.conditions import AlertKey, Condition, Findings
+from clusters.core.alerts.rules import Rule, RuleName
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState
+from clusters.core.text import Text
+from clusters.models import Cluster, Operation
+from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.cluster_rows import observed_facts, with_observation
+from clusters.queries.health.summaries import STALE_AFTER
+
+SERVING_STATES = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
+
+
+@dataclass(kw_only=True)
+class Context:
+    """One evaluation. `now` is the database's time.
+
+    `ongoing` are the stored alerts whose condition was not found to be clear.
+    """
+
+    now: datetime
+    clock: Clock
+    first_evaluated_at: datetime
+    rules: Mapping[RuleName, Rule]
+    ongoing: frozenset[AlertKey]
+    findings: Findings
+
+    @cached_property
+    def running(self) -> dict[str, Operation]:
+        """Return the active operations by cluster name."""
+        rows = Operation.objects.filter(state__in=ACTIVE_STATES).defer("plan")
+        return {row.cluster_name: row for row in rows}
+
+    @cached_property
+    def clusters(self) -> list[Cluster]:
+        """Return all clusters but those being added or removed. This is costly."""
+        changing = {
+            name
+            for name, operation in self.running.items()
+            if operation.rules.state or operation.rules.removes
+        }
+        return [row for row in with_observation() if row.name not in changing]
+
+    def is_enabled(self, rule: RuleName) -> bool:
+        return self.rules[rule].is_enabled
+
+    def is_within(self, moment: datetime | None, period: timedelta) -> bool:
+        """Return whether a time is recent. One far ahead predates a clock jump."""
+        return moment is not None and abs(self.now - moment) < period
+
+    def is_fresh(self, seen_at: datetime | None) -> bool:
+        return self.is_within(seen_at, STALE_AFTER)
+
+    def state_of(self, cluster: Cluster) -> str:
+        """Return the state of one of `clusters`, or `unknown` if it is stale."""
+        observation = getattr(cluster, "observation", None)
+        if observation is None or not self.is_fresh(observation.seen_at):
+            return ClusterState.UNKNOWN
+        return str(observation.status)
+
+
+def cluster_condition(
+    rule: RuleName,
+    cluster: Cluster,
+    texts: tuple[Text, Text],
+    *,
+    tab: str = "",
+    detail: str = "",
+) -> Condition:
+    """Return a condition of one cluster, with `texts` as its cause and next step."""
+    return Condition(
+        rule=rule,
+        key=f"{cluster.pk}/{detail}" if detail else str(cluster.pk),
+        subject=cluster.name,
+        clusters={str(cluster.pk): cluster.name},
+        cause=texts[0],
+        next_step=texts[1],
+        path=f"/clusters/{cluster.name}/{tab}/"
+        if tab
+        else f"/clusters/{cluster.name}/",
+    )
+
+
+def host_scope(host_id: int) -> str:
+    return f"host:{host_id}"
+
+
+def find_issues(cluster: Cluster) -> dict[str, tuple[Text, Text]]:
+    """Return the description and advice of each stored health issue, by its code."""
+    facts = observed_facts(cluster)
+    # Without a quorum, the summary has the code of a note but not its texts.
+    issues: list[Mapping[str, Any]] = [facts, *facts.get("notes", ())]
+    return {
+        issue["code"]: (Text.from_json(issue["what"]), Text.from_json(issue["do"]))
+        for issue in issues
+        if issue.get("code")
+    }
+
+
+def is_out_of_space(cluster: Cluster) -> bool:
+    return IssueCode.NO_SPACE in find_issues(cluster)

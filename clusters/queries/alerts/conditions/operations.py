@@ -1,0 +1,136 @@
+"""The rules about operations that have failed or were left paused."""
+
+from dataclasses import replace
+
+from django.db.models import Exists, OuterRef, Q, QuerySet
+
+from clusters.core.alerts.conditions import Absence, Condition, join_sentences
+from clusters.core.alerts.rules import RuleName
+from clusters.core.health.status import ClusterState
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.operation import (
+    ACTIVE_STATES,
+    FAILED_STATES,
+    READ_ONLY_KINDS,
+    OperationKind,
+    OperationState,
+    Via,
+)
+from clusters.queries.alerts.conditions.context import Context, cluster_condition
+
+_FAILED, _PAUSED, _VERIFICATION = RULES = (
+    RuleName.OPERATION_FAILED,
+    RuleName.OPERATION_PAUSED,
+    RuleName.BACKUP_VERIFICATION_FAILED,
+)
+
+
+def find_operation_conditions(context: Context) -> None:
+    clusters = {cluster.name: cluster for cluster in context.clusters}
+    for operation in context.running.values():
+        _report_active(context, operation)
+    for failed in _open_failures(context):
+        cluster = clusters.get(failed.cluster_name) if failed.cluster_id else None
+        if failed.kind == OperationKind.PROVE and cluster is not None:
+            _report_verification(context, failed, cluster)
+        else:
+            _report_failure(context, failed, cluster)
+
+
+def _key(operation: Operation) -> str:
+    """Return a key that a failed retry shares with the first attempt."""
+    return f"{operation.cluster_name}:{operation.kind}"
+
+
+def _condition(
+    rule: RuleName, operation: Operation, cause: Text, next_step: Text
+) -> Condition:
+    cluster_id, name = operation.cluster_id, operation.cluster_name
+    return Condition(
+        rule=rule,
+        key=_key(operation),
+        subject=name,
+        clusters={str(cluster_id): name} if cluster_id else {},
+        cause=cause,
+        next_step=next_step,
+        path=f"/operations/{operation.pk}/",
+    )
+
+
+def _report_active(context: Context, operation: Operation) -> None:
+    # Only its result shows whether a retry helps.
+    context.findings.mark(Absence.UNKNOWN, _key(operation), _FAILED)
+    if operation.kind == OperationKind.PROVE:
+        context.findings.mark(Absence.UNKNOWN, str(operation.cluster_id), _VERIFICATION)
+    if operation.paused_at is None:
+        return
+    cause = join_sentences(
+        say(
+            "“{title}” has been paused since {when} UTC.",
+            title=operation.rules.title(operation.cluster_name),
+            when=f"{operation.paused_at:%Y-%m-%d %H:%M}",
+        ),
+        say("A paused operation blocks automatic repair and scheduled snapshots."),
+    )
+    advice = say("Resume or cancel the operation.")
+    context.findings.add(_condition(_PAUSED, operation, cause, advice))
+
+
+def _open_failures(context: Context) -> QuerySet[Operation]:
+    """Return the failures that were not dismissed, retried or made up for."""
+    later = Operation.objects.filter(
+        cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
+    )
+    retried = later.filter(kind=OuterRef("kind")).exclude(state__in=ACTIVE_STATES)
+    changed = later.filter(state=OperationState.SUCCEEDED).exclude(
+        kind__in=READ_ONLY_KINDS
+    )
+    # No change to a cluster makes up for a snapshot that cannot be restored.
+    is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False)
+    is_open = Q(finished_at__gte=context.first_evaluated_at) & ~Exists(changed)
+    is_backup = Q(kind=OperationKind.SNAPSHOT, cluster__snapshot_schedule__isnull=False)
+    rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
+    verified = Snapshot.objects.filter(
+        cluster_name=OuterRef("cluster_name"), proven_at__gt=OuterRef("finished_at")
+    )
+    return (
+        rows.filter(~Exists(retried))
+        .filter((is_verification & ~Exists(verified)) | (~is_verification & is_open))
+        .exclude(is_backup)  # backup_overdue reports it
+        .defer("plan", "evidence")
+    )
+
+
+def _report_verification(context: Context, failed: Operation, cluster: Cluster) -> None:
+    cause = say(
+        "The test restore of a snapshot failed at {when} UTC. {why}",
+        when=f"{failed.finished_at or failed.created_at:%Y-%m-%d %H:%M}",
+        why=Text.from_json(failed.explanation),
+    )
+    advice = Text.from_json(failed.advice) or say("Take a new snapshot and verify it.")
+    condition = cluster_condition(_VERIFICATION, cluster, (cause, advice))
+    context.findings.add(replace(condition, path=f"/operations/{failed.pk}/"))
+
+
+def _report_failure(
+    context: Context, failed: Operation, cluster: Cluster | None
+) -> None:
+    if failed.kind == OperationKind.REPAIR and failed.via == Via.PANEL and cluster:
+        # The outage that it could not repair has its own alert, and ends this one.
+        if context.state_of(cluster) != ClusterState.HEALTHY:
+            context.findings.mark(Absence.SUPPRESSED, _key(failed), _FAILED)
+            return
+        if cluster.observation.since > failed.created_at:
+            return
+    cause = say(
+        "“{title}” failed at {when} UTC. {why}",
+        title=failed.rules.title(failed.cluster_name),
+        when=f"{failed.finished_at:%Y-%m-%d %H:%M}",
+        why=Text.from_json(failed.explanation),
+    )
+    advice = join_sentences(
+        Text.from_json(failed.advice),
+        say("To end this alert, retry the operation or dismiss it."),
+    )
+    context.findings.add(_condition(_FAILED, failed, cause, advice))

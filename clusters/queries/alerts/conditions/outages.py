@@ -1,0 +1,277 @@
+"""The rules that follow from health checks. They are evaluated every second."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from clusters.core.alerts.conditions import (
+    Absence,
+    Condition,
+    join_sentences,
+    list_names,
+)
+from clusters.core.alerts.rules import RuleName
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState, MemberStatus
+from clusters.core.text import NOTHING, Text, say, say_count
+from clusters.queries.alerts.conditions.context import (
+    Context,
+    cluster_condition,
+    find_issues,
+)
+from clusters.queries.alerts.conditions.host_outages import HostOutages
+from clusters.queries.alerts.conditions.observed import (
+    ObservedCluster,
+    Voter,
+    load_clusters,
+)
+from clusters.queries.alerts.conditions.performance import describe_slow_disk
+from clusters.queries.health.summaries import STALE_AFTER
+from clusters.queries.metrics.recent import recent_metrics
+
+ISSUE_RULES = {
+    IssueCode.CORRUPT: RuleName.WRITES_REFUSED,
+    IssueCode.NO_SPACE: RuleName.WRITES_REFUSED,
+    IssueCode.DIFFERS: RuleName.DATA_AT_RISK,
+    IssueCode.DATA_REMOVED: RuleName.DATA_AT_RISK,
+    IssueCode.DATA_RESET: RuleName.DATA_AT_RISK,
+    IssueCode.OTHER_ID: RuleName.DATA_AT_RISK,
+    IssueCode.FOREIGN_PROCESS: RuleName.DATA_AT_RISK,
+    IssueCode.PARTITION: RuleName.NETWORK_PARTITION,
+}
+_AVAILABILITY_RULES = (RuleName.NO_QUORUM, RuleName.CLUSTER_UNREACHABLE)
+# Only a cluster that serves shows whether these problems still exist.
+_SERVING_RULES = (RuleName.MEMBER_DOWN, *dict.fromkeys(ISSUE_RULES.values()))
+_CLUSTER_RULES = (*_AVAILABILITY_RULES, *_SERVING_RULES)
+RULES = (*_CLUSTER_RULES, RuleName.HOST_DOWN)
+_UNCHECKED = "unchecked"
+
+_SlowDisks = dict[tuple[str, str], Text]
+
+
+def find_outages(context: Context) -> None:
+    clusters = load_clusters(context)
+    hosts = HostOutages(context, clusters)
+    hosts.report()
+    slow_disks = _find_slow_disks(context, clusters)
+    unchecked = []
+    for cluster in clusters:
+        if cluster.is_busy:
+            context.findings.mark(Absence.SUPPRESSED, cluster.scope, *_CLUSTER_RULES)
+        elif not cluster.is_fresh:
+            context.findings.mark(Absence.UNKNOWN, cluster.scope, *_CLUSTER_RULES)
+            unchecked += [] if hosts.accounts_for_cluster(cluster) else [cluster]
+        else:
+            _report_cluster(context, cluster, hosts, slow_disks)
+    _report_unchecked(context, unchecked)
+
+
+def _report_cluster(
+    context: Context,
+    cluster: ObservedCluster,
+    hosts: HostOutages,
+    slow_disks: _SlowDisks,
+) -> None:
+    if not cluster.serves:
+        context.findings.mark(Absence.SUPPRESSED, cluster.scope, *_SERVING_RULES)
+        _report_unavailable(context, cluster, hosts, slow_disks)
+    _report_issues(context, cluster)
+    is_reported_as_a_whole = not cluster.serves and context.is_enabled(
+        _availability_rule(cluster)
+    )
+    for voter in () if is_reported_as_a_whole else cluster.down:
+        condition = _member_condition(cluster, voter)
+        if (
+            hosts.accounts_for_member(voter)
+            or (cluster.scope, voter.name) in slow_disks
+            or _is_planned(cluster, voter)
+            or _follows_from_issue(context, cluster, voter)
+        ):
+            context.findings.mark(Absence.SUPPRESSED, condition.key, condition.rule)
+        else:
+            context.findings.add(condition)
+
+
+def _availability_rule(cluster: ObservedCluster) -> RuleName:
+    has_no_quorum = cluster.state == ClusterState.NO_QUORUM
+    return RuleName.NO_QUORUM if has_no_quorum else RuleName.CLUSTER_UNREACHABLE
+
+
+def _report_unavailable(
+    context: Context,
+    cluster: ObservedCluster,
+    hosts: HostOutages,
+    slow_disks: _SlowDisks,
+) -> None:
+    findings = context.findings
+    if hosts.accounts_for_cluster(cluster) or _is_quorum_loss_planned(cluster):
+        findings.mark(Absence.SUPPRESSED, cluster.scope, *_AVAILABILITY_RULES)
+        return
+    # A cluster that alternates between the two states advances both hold times.
+    findings.mark(Absence.UNKNOWN, cluster.scope, *_AVAILABILITY_RULES)
+    if hosts.awaits_check(cluster):
+        return
+    what, why, do = (
+        Text.from_json(cluster.facts.get(k)) for k in ("what", "why", "do")
+    )
+    disks = (slow_disks.get((cluster.scope, v.name), NOTHING) for v in cluster.voters)
+    advice = do or say("Check the hosts first, then the members' last log lines.")
+    texts = (join_sentences(what, why, *disks), advice)
+    condition = cluster_condition(_availability_rule(cluster), cluster.row, texts)
+    findings.add(_as_observed(condition, cluster))
+
+
+def _is_quorum_loss_planned(cluster: ObservedCluster) -> bool:
+    change = cluster.change
+    if change is not None and change.has_side_effect(cluster.since):
+        return True
+    planned = [
+        voter
+        for voter in cluster.down
+        if voter.is_stopped or (change and change.interrupts(voter.name, voter.since))
+    ]
+    return cluster.lacks_quorum_without(planned)
+
+
+def _is_planned(cluster: ObservedCluster, voter: Voter) -> bool:
+    change = cluster.change
+    if change is None or voter.is_stopped:
+        return voter.is_stopped
+    return change.interrupts(voter.name, voter.since) or change.has_side_effect(
+        voter.since
+    )
+
+
+def _follows_from_issue(
+    context: Context, cluster: ObservedCluster, voter: Voter
+) -> bool:
+    """Return whether another rule reports the reason why a member is down."""
+    issues = find_issues(cluster.row)
+    is_cut_off = voter.answers and any(
+        voter.name in link for link in cluster.facts.get("broken_links", ())
+    )
+    is_displaced = voter.cause == IssueCode.FOREIGN_PROCESS or (
+        cluster.row.is_managed and len(cluster.down) == 1
+    )
+    reasons = (
+        (IssueCode.PARTITION, RuleName.NETWORK_PARTITION, is_cut_off),
+        (IssueCode.FOREIGN_PROCESS, RuleName.DATA_AT_RISK, is_displaced),
+        (IssueCode.OTHER_ID, RuleName.DATA_AT_RISK, not cluster.row.is_managed),
+        (IssueCode.DEFINITION_OUTDATED, RuleName.NEEDS_ATTENTION, True),
+    )
+    return any(
+        applies and code in issues and context.is_enabled(rule)
+        for code, rule, applies in reasons
+    )
+
+
+def _member_condition(cluster: ObservedCluster, voter: Voter) -> Condition:
+    why = Text.from_json(voter.facts.get("why"))
+    cause = join_sentences(
+        say(
+            "{name} is not serving; {serving} of {size} members are.",
+            name=voter.name,
+            serving=sum(bool(one.facts.get("serves")) for one in cluster.voters),
+            size=len(cluster.voters),
+        ),
+        why,
+    )
+    advice = (
+        Text.from_json(voter.facts.get("advice"))
+        or Text.from_json(cluster.facts.get("do"))
+        or say("Check the member's last log lines.")
+    )
+    condition = cluster_condition(
+        RuleName.MEMBER_DOWN,
+        cluster.row,
+        (cause, advice),
+        tab="members",
+        detail=voter.name,
+    )
+    return replace(_as_observed(condition, cluster), host_id=voter.host_id)
+
+
+def _report_issues(context: Context, cluster: ObservedCluster) -> None:
+    change, issues = cluster.change, find_issues(cluster.row)
+    is_passing = change is not None and change.has_side_effect(cluster.since)
+    for code, rule in ISSUE_RULES.items():
+        if code not in issues:
+            continue
+        # The alarm stops writes; that the members differ is its reason.
+        is_covered = (
+            code == IssueCode.DIFFERS
+            and IssueCode.CORRUPT in issues
+            and context.is_enabled(RuleName.WRITES_REFUSED)
+        ) or (code == IssueCode.PARTITION and not cluster.serves)
+        condition = cluster_condition(rule, cluster.row, issues[code], detail=code)
+        if is_covered or (is_passing and rule != RuleName.WRITES_REFUSED):
+            context.findings.mark(Absence.SUPPRESSED, condition.key, rule)
+        else:
+            context.findings.add(_as_observed(condition, cluster))
+
+
+def _as_observed(condition: Condition, cluster: ObservedCluster) -> Condition:
+    """Add the check's time, and the host if the whole cluster is on one."""
+    host_ids = {voter.host_id for voter in cluster.voters}
+    return replace(
+        condition,
+        observed_at=cluster.seen_at.timestamp() if cluster.seen_at else None,
+        host_id=host_ids.pop() if len(host_ids) == 1 else None,
+    )
+
+
+def _find_slow_disks(
+    context: Context, clusters: Sequence[ObservedCluster]
+) -> _SlowDisks:
+    """Describe the slow disks of running members that do not serve."""
+    rule = context.rules[RuleName.SLOW_DISK]
+    running = [
+        (cluster.row.pk, voter.name)
+        for cluster in clusters
+        for voter in cluster.down
+        if voter.answers
+        or (voter.status == MemberStatus.UNREACHABLE and not voter.cause)
+    ]
+    if not (rule.is_enabled and running):
+        return {}
+    metrics = recent_metrics({pk for pk, _ in running})
+    return {
+        (str(pk), name): text
+        for pk, name in running
+        if pk in metrics
+        and (text := describe_slow_disk(name, metrics[pk].members.get(name), rule))
+    }
+
+
+def _report_unchecked(context: Context, clusters: Sequence[ObservedCluster]) -> None:
+    """Raise one alert for all clusters without a recent check: they share the cause."""
+    rule = RuleName.CLUSTER_UNREACHABLE
+    overdue = {
+        cluster.scope: cluster.row.name
+        for cluster in clusters
+        if not (cluster.change and cluster.change.ended_at)
+        and not context.is_fresh(cluster.row.created_at)
+    }
+    if not overdue:
+        return
+    if not context.clock.is_warm:
+        context.findings.mark(Absence.UNKNOWN, _UNCHECKED, rule)
+        return
+    condition = Condition(
+        rule=rule,
+        key=_UNCHECKED,
+        subject=list_names(overdue.values()),
+        clusters=overdue,
+        cause=say_count(
+            len(overdue),
+            "No worker has checked {names} for more than {seconds} s.",
+            "No worker has checked {count} clusters for more than {seconds} s: {names}.",
+            names=list_names(overdue.values()),
+            seconds=int(STALE_AFTER.total_seconds()),
+        ),
+        next_step=say(
+            "Check that all of the panel's workers are running, and look for errors in "
+            "their logs. Until then, an outage raises no alert."
+        ),
+        path="/",
+    )
+    context.findings.add(condition)

@@ -1,0 +1,225 @@
+"""The rules that follow from cluster warnings, such as a late backup.
+
+A warning that no other rule covers raises `needs_attention`, so a new one is never
+silent.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from django.db.models import Q
+
+from clusters.core.alerts.conditions import Absence, Condition, join_first_sentences
+from clusters.core.alerts.rules import RuleName
+from clusters.core.backups.storage_warnings import CAPPED, FULL, SUSPENDED
+from clusters.core.health.issue import IssueCode
+from clusters.core.health.status import ClusterState
+from clusters.core.text import Text, say
+from clusters.models import Cluster, Place
+from clusters.models.operation import OperationKind
+from clusters.queries.alerts.conditions.context import (
+    SERVING_STATES,
+    Context,
+    cluster_condition,
+    find_issues,
+    host_scope,
+)
+from clusters.queries.cluster_rows import observed_facts
+from clusters.queries.health.cluster_warnings import (
+    UntranslatedWarning,
+    describe_failing_destination,
+    find_warnings,
+)
+from clusters.queries.health.superseded import superseded_warnings
+
+_BACKUP, _DESTINATION, _ATTENTION = RULES = (
+    RuleName.BACKUP_OVERDUE,
+    RuleName.DESTINATION_FAILING,
+    RuleName.NEEDS_ATTENTION,
+)
+# Other rules read the same data themselves.
+COVERED_ELSEWHERE = frozenset(
+    {
+        "operation_paused",
+        "host_unusable",
+        "client_certificate_expiring",
+        "ca_expiring",
+        "ca_expired",
+        "destination_failing",
+    }
+)
+# Stages in which a user may leave a cluster on purpose, while clients are switched.
+PLANNED = frozenset({"tls_unfinished", "rotation_unfinished"})
+# Problems of the panel's snapshot folder: one alert lists all their clusters.
+_STORAGE_RULES = {
+    FULL: _BACKUP,
+    "snapshot_folder_mismatch": _BACKUP,
+    CAPPED: _ATTENTION,
+    SUSPENDED: _ATTENTION,
+}
+_BACKUP_CODES = ("backup_failed", "backup_overdue")
+_DELIVERY_CODES = frozenset({"renewal_failed", "renewal_overdue", "tls_files_overdue"})
+_ISSUE_CODES = (IssueCode.DEFINITION_OUTDATED, IssueCode.AUTH_ON)
+
+_ByCode = dict[str, dict[Cluster, list[UntranslatedWarning]]]
+
+
+def find_warning_conditions(context: Context) -> None:
+    found: _ByCode = defaultdict(lambda: defaultdict(list))
+    for cluster, warning in find_warnings(context.clusters, context.running):
+        found[warning.code][cluster].append(warning)
+    _report_storage(context, found)
+    _report_backups(context, found)
+    _report_destinations(context, found["copy_overdue"])
+    handled = {*_STORAGE_RULES, *_BACKUP_CODES, *_ISSUE_CODES, "copy_overdue"}
+    for code in found.keys() - handled - COVERED_ELSEWHERE - PLANNED:
+        for cluster, warnings in found[code].items():
+            _report_other(context, cluster, warnings)
+    for cluster in context.clusters:
+        _report_issues(context, cluster)
+    for condition in _superseded_without_cluster():
+        context.findings.add(condition)
+
+
+def _names(clusters: Mapping[Cluster, object]) -> dict[str, str]:
+    return {str(cluster.pk): cluster.name for cluster in clusters}
+
+
+def _report_storage(context: Context, found: _ByCode) -> None:
+    for code, rule in _STORAGE_RULES.items():
+        if not (affected := found[code]):
+            continue
+        warning = next(iter(affected.values()))[0]
+        names = _names(affected)
+        condition = Condition(
+            rule=rule,
+            key=f"storage/{code}",
+            subject=min(names.values()) if len(names) == 1 else "etcdpanel",
+            clusters=names,
+            cause=warning.what,
+            next_step=warning.do,
+            path="/snapshots/",
+        )
+        context.findings.add(condition)
+
+
+def _report_backups(context: Context, found: _ByCode) -> None:
+    blocked = {
+        cluster
+        for code, rule in _STORAGE_RULES.items()
+        if rule == _BACKUP
+        for cluster in found[code]
+    }
+    if context.is_enabled(RuleName.OPERATION_PAUSED):
+        blocked.update(found["operation_paused"])
+    for cluster in context.clusters:
+        scope, operation = str(cluster.pk), context.running.get(cluster.name)
+        failed, late = (found[code].get(cluster, []) for code in _BACKUP_CODES)
+        if not (failed or late):
+            # The scheduler deletes a failed attempt when it starts the next one.
+            if operation is not None and operation.kind == OperationKind.SNAPSHOT:
+                context.findings.mark(Absence.UNKNOWN, scope, _BACKUP)
+        elif cluster in blocked or context.state_of(cluster) not in SERVING_STATES:
+            context.findings.mark(Absence.SUPPRESSED, scope, _BACKUP)
+        elif not (failed or context.clock.has_caught_up):
+            context.findings.mark(Absence.UNKNOWN, scope, _BACKUP)
+        else:
+            texts = _describe([*failed, *late])
+            condition = cluster_condition(_BACKUP, cluster, texts, tab="backups")
+            context.findings.add(condition)
+
+
+def _describe(warnings: Sequence[UntranslatedWarning]) -> tuple[Text, Text]:
+    return join_first_sentences(warning.what for warning in warnings), warnings[0].do
+
+
+def _report_destinations(
+    context: Context, late: Mapping[Cluster, Sequence[UntranslatedWarning]]
+) -> None:
+    for destination in Place.objects.all():
+        key = f"destination:{destination.name}"
+        missing = {
+            cluster: warning
+            for cluster, warnings in late.items()
+            for warning in warnings
+            if warning.destination == destination.name
+        }
+        condition = Condition(
+            rule=_DESTINATION,
+            key=key,
+            subject=destination.name,
+            cause=describe_failing_destination(destination),
+            next_step=Text.from_json(destination.cure)
+            or say("Check the link to the destination and the panel's worker."),
+            path="/destinations/",
+        )
+        if destination.code:
+            context.findings.add(condition)
+        elif missing and not context.clock.has_caught_up:
+            context.findings.mark(Absence.UNKNOWN, key, _DESTINATION)
+        elif missing:
+            cause = join_first_sentences(
+                say("{name}: {why}", name=cluster.name, why=warning.what)
+                for cluster, warning in missing.items()
+            )
+            context.findings.add(
+                replace(condition, cause=cause, clusters=_names(missing))
+            )
+
+
+def _report_other(
+    context: Context, cluster: Cluster, warnings: Sequence[UntranslatedWarning]
+) -> None:
+    code = warnings[0].code
+    is_delivery = code in _DELIVERY_CODES
+    condition = cluster_condition(
+        _ATTENTION,
+        cluster,
+        _describe(warnings),
+        tab="security" if is_delivery else "",
+        detail=code,
+    )
+    # Files cannot be delivered to a host that is down, which has its own alert.
+    has_outage = context.state_of(cluster) != ClusterState.HEALTHY or bool(
+        observed_facts(cluster).get("host_warnings")
+    )
+    if is_delivery and has_outage:
+        context.findings.mark(Absence.SUPPRESSED, condition.key, _ATTENTION)
+    else:
+        context.findings.add(condition)
+
+
+def _report_issues(context: Context, cluster: Cluster) -> None:
+    """Report the health issues that need no response at once."""
+    issues, facts = find_issues(cluster), observed_facts(cluster)
+    if (facts.get("by_hand") or {}).get("strangers"):
+        issues["unknown_members"] = (
+            join_first_sentences(map(Text.from_json, facts["drift"])),
+            say("Sync the members on the cluster's page."),
+        )
+    state, operation = context.state_of(cluster), context.running.get(cluster.name)
+    for code in (*_ISSUE_CODES, "unknown_members"):
+        is_known = state in SERVING_STATES and not (
+            code == "unknown_members" and operation is not None
+        )
+        if not is_known:
+            context.findings.mark(Absence.UNKNOWN, f"{cluster.pk}/{code}", _ATTENTION)
+        elif code in issues:
+            condition = cluster_condition(
+                _ATTENTION, cluster, issues[code], detail=code
+            )
+            context.findings.add(condition)
+
+
+def _superseded_without_cluster() -> Iterator[Condition]:
+    for row, warning in superseded_warnings(Q(cluster=None)):
+        yield Condition(
+            rule=_ATTENTION,
+            key=f"{host_scope(row.host_id)}/{row.pk}",
+            subject=row.host.name,
+            host_id=row.host_id,
+            cause=warning.what,
+            next_step=warning.do,
+            path=f"/hosts/{row.host.name}/",
+        )
