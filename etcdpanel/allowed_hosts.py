@@ -1,4 +1,4 @@
-"""The default ALLOWED_HOSTS for the address that the panel binds to."""
+"""The default ALLOWED_HOSTS and public URL for the address that the panel binds to."""
 
 import socket
 
@@ -24,3 +24,16 @@ def hosts_for_bind(bind: str) -> list[str]:
         if a.family == socket.AF_INET
     ]
     return [*LOOPBACK, socket.gethostname(), *local_addresses]
+
+
+def default_public_url(
+    origins: list[str], names: list[str], bind: str, port: int, *, is_https: bool
+) -> str:
+    """Return the address at which users most likely open the panel."""
+    for origin in origins:
+        if "*" not in origin:
+            return origin.rstrip("/")
+    own = socket.gethostname() if bind in WILDCARD_ADDRESSES else bind
+    exact = (name for name in names if not name.startswith((".", "*")))
+    host = next(exact, f"[{own}]" if ":" in own else own)
+    return f"https://{host}" if is_https else f"http://{host}:{port}"

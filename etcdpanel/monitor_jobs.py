@@ -3,12 +3,16 @@
 import threading
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
 from clusters.actions.alerts import evaluation
+from clusters.actions.notifications.heartbeat import request_heartbeat
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
+from clusters.notifications.sender import send
+from etcdpanel import notifier
 
 
 class Job(NamedTuple):
@@ -30,6 +34,8 @@ def _create_jobs() -> list[Job]:
         Job("live-reads", 1.0, LiveReadJob().run),
         Job("scraper", scraper.tick_seconds, scraper.tick),
         Job("alerts", evaluation.TICK_SECONDS, evaluation.Evaluator().tick),
+        Job("notifications", notifier.TICK_SECONDS, notifier.Notifier().tick),
+        Job("heartbeat-url", 5, partial(request_heartbeat, send)),
     ]
 
 

@@ -61,6 +61,16 @@ CSRF_TRUSTED_ORIGINS = env.names("ETCDPANEL_TRUSTED_ORIGINS")
 PANEL_TRUSTED_PROXIES = env.names("ETCDPANEL_TRUSTED_PROXIES") or (
     ["127.0.0.1", "::1"] if HTTPS else []
 )
+# The start of the links in notifications.
+PANEL_PUBLIC_URL = env.address("ETCDPANEL_PUBLIC_URL", default="") or (
+    allowed_hosts.default_public_url(
+        CSRF_TRUSTED_ORIGINS,
+        env.names("ETCDPANEL_ALLOWED_HOSTS"),
+        BIND,
+        PORT,
+        is_https=HTTPS,
+    )
+)
 
 # Secrets
 

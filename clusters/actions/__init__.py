@@ -67,6 +67,15 @@ from clusters.actions.hosts import (
 )
 from clusters.actions.members.adoption import adopt_members
 from clusters.actions.members.changes import change_members, replace_member
+from clusters.actions.notifications.channels import (
+    add_channel,
+    authorize_notifications,
+    change_channel,
+    remove_channel,
+    replace_channel_secret,
+    send_test_notification,
+)
+from clusters.actions.notifications.heartbeat import remove_heartbeat, set_heartbeat
 from clusters.actions.operations.cancellation import cancel_operation
 from clusters.actions.operations.dismissal import dismiss_failure, dismiss_failures
 from clusters.actions.operations.pause import (
@@ -92,6 +101,7 @@ __all__ = [
     "Asker",
     "accept_cluster_id",
     "accept_engine",
+    "add_channel",
     "add_destination",
     "add_external_store",
     "add_host",
@@ -101,9 +111,11 @@ __all__ = [
     "approve_destination",
     "authorize_host_changes",
     "authorize_key_approval",
+    "authorize_notifications",
     "cancel_operation",
     "change_alert_rule",
     "change_auth",
+    "change_channel",
     "change_cluster",
     "change_connection",
     "change_host",
@@ -149,9 +161,12 @@ __all__ = [
     "read_auth",
     "reconcile_once",
     "recover_cluster",
+    "remove_channel",
     "remove_destination",
+    "remove_heartbeat",
     "remove_host",
     "remove_place",
+    "replace_channel_secret",
     "replace_member",
     "replace_panel_key",
     "reset_alert_rule",
@@ -164,7 +179,9 @@ __all__ = [
     "revoke_certificate",
     "roll_back_member",
     "rotate_secret_key",
+    "send_test_notification",
     "set_hands_off",
+    "set_heartbeat",
     "set_login",
     "set_maintenance_allowed",
     "set_repair_paused",

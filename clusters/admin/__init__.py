@@ -6,6 +6,7 @@ from django.utils.translation import gettext_noop
 
 from clusters.admin import (
     api_tokens,
+    channels,
     cluster_state,
     clusters,
     destinations,
@@ -20,6 +21,7 @@ from clusters.admin import (
 
 __all__ = [
     "api_tokens",
+    "channels",
     "cluster_state",
     "clusters",
     "destinations",

@@ -12,6 +12,7 @@ from clusters.api.views import (
     authentication,
     certificate_expiry,
     certificates,
+    channels,
     checks,
     checkup,
     cluster_metrics,
@@ -47,6 +48,7 @@ _ROUTES = [
     *alerts.routes(),
     *authentication.routes(),
     *checkup.routes(),
+    *channels.routes(),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
     path(
         "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"

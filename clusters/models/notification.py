@@ -14,9 +14,10 @@ from clusters.core.alerts.rules import Severity
 class Channel(models.Model):
     """A receiver of notifications. `encrypted_secrets` has its URL and signing secret.
 
-    One worker at a time sends to it, the holder of the lease. `throttled_until` is the
-    state of its rate limit. With `needs_current_alerts`, the next worker queues the
-    alerts that already fire. `error` is a stored message.
+    One worker at a time sends to it, the holder of the lease. `due_at` is when it may
+    next have something to send. `throttled_until` is the state of its rate limit. With
+    `needs_current_alerts`, the next worker queues the alerts that already fire.
+    `error` is a stored message.
     """
 
     id = models.UUIDField(primary_key=True, default=uuid.uuid4, editable=False)
@@ -31,6 +32,7 @@ class Channel(models.Model):
     is_enabled = models.BooleanField(_("enabled"), default=True)
     created_at = models.DateTimeField(_("created"), db_default=Now())
     needs_current_alerts = models.BooleanField(default=True)
+    due_at = models.DateTimeField(null=True, db_default=Now())
     lease_token = models.UUIDField(null=True)
     leased_until = models.DateTimeField(null=True)
     throttled_until = models.DateTimeField(null=True)
@@ -130,13 +132,6 @@ class ChannelAlert(models.Model):
         constraints: ClassVar = [
             models.UniqueConstraint(
                 fields=["channel", "alert_id"], name="channel_alert_unique"
-            )
-        ]
-        indexes: ClassVar = [
-            models.Index(
-                fields=["channel"],
-                condition=Q(is_queued=True),
-                name="outbox_by_channel",
             )
         ]
 

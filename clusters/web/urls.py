@@ -33,6 +33,7 @@ from clusters.web.hosts import changes as host_changes
 from clusters.web.hosts import drain
 from clusters.web.hosts import pages as hosts
 from clusters.web.members import changes
+from clusters.web.notifications import urls as notifications
 from clusters.web.old_paths import old_paths
 from clusters.web.provisioning import create_cluster
 
@@ -180,6 +181,7 @@ urlpatterns = [
     path("destinations/<slug:name>/remove/", destinations.remove, name="place_remove"),
     path("clusters/<slug:name>/undo-restore/", restore.undo, name="undo_restore"),
     path("clusters/<slug:name>/recover/", recovery.recover, name="cluster_recover"),
+    *notifications.routes(),
     path("stores/", stores.store_list, name="stores"),
     path("stores/new/", create_store.create, name="store_new"),
     path("stores/new/preview/", create_store.preview, name="store_preview"),

@@ -12,6 +12,7 @@ from clusters.core.errors import PanelError
 from clusters.core.text import say
 from clusters.models import (
     ApiToken,
+    Channel,
     Check,
     Cluster,
     DiscoveryToken,
@@ -107,6 +108,14 @@ ACTION_NAMES = (
     "take_snapshot",
     "undo_restore",
     "upload_snapshot",
+    "add_channel",
+    "authorize_notifications",
+    "change_channel",
+    "remove_channel",
+    "replace_channel_secret",
+    "send_test_notification",
+    "remove_heartbeat",
+    "set_heartbeat",
 )
 EXTERNAL_URL = "http://10.0.0.5:2379"
 UNMANAGED = {Host, ApiToken}
@@ -135,6 +144,7 @@ def rows(idle, ask):
     end(ask("b"), "failed")
     ask("c")
     Installation.mark()
+    Channel.objects.create(name="on-call")
     store = Store.objects.create(name="ours", protocol="v2", member_url=EXTERNAL_URL)
     DiscoveryToken.objects.create(mode="discovery_v2", store=store, size=3)
     Check.objects.create(spec={"name": "a"})
@@ -179,6 +189,8 @@ def test_list_actions_write_nothing_when_actions_are_blocked(
     assert set(blocked_actions) == {
         "accept_cluster_id",
         "cancel_operation",
+        "change_channel",
+        "send_test_notification",
         "delete_cluster",
         "discard_token",
         "check_store",

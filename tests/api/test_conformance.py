@@ -17,6 +17,7 @@ from clusters.models import Check, Cluster, DiscoveryToken, Place, Snapshot, Sto
 from tests.manifests import manifest
 from tests.sampling import chosen, is_full_run, is_sampled, seed
 from tests.stored_alerts import store_alert, store_silence
+from tests.stored_channels import store_channel
 
 
 def no_unexpected_server_error(context, response, case):
@@ -93,6 +94,7 @@ def known(create, monkeypatch):
         "user": "app",
         "role": "app",
         "serial": "1f",
+        "channel": str(store_channel().pk),
         "code": "no_offsite_backup",
         "rule": "slow_disk",
         "alert_id": str(store_alert().pk),

@@ -26,6 +26,7 @@ from tests import builders
 from tests.browser.conftest import Tab
 from tests.browser.fake_operation import FakeOperation
 from tests.sampling import chosen, is_sampled, seed
+from tests.stored_channels import store_failing_channel
 from tests.stored_snapshots import store_snapshot
 from tests.web import discovery_builders
 from tests.web.test_cluster_detail import record_degraded
@@ -91,6 +92,7 @@ def samples(root, docker, tmp_path):
         "operation_id": [running.operation.pk, failed.pk],
         "check_id": [Check.objects.create(spec={}).pk],
         "serial": ["1f"],
+        "channel_id": [store_failing_channel().pk],
         "code": ["no_offsite_backup"],
         "form": list(FORMATS),
         "token_id": [tokens[0].pk],

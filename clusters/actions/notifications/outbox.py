@@ -6,6 +6,7 @@ Every transaction that changes a channel's outbox first locks the channel's row.
 from collections.abc import Iterable, Sequence
 
 from django.db import transaction
+from django.db.models.functions import Now
 
 from clusters.core.alerts.notification import AlertEvent, EventKind
 from clusters.core.alerts.rules import RuleName, Severity
@@ -21,25 +22,24 @@ def enqueue_notifications(events: Sequence[AlertEvent]) -> None:
         return
     with transaction.atomic():
         for channel in Channel.objects.select_for_update().order_by("pk"):
-            known = _known_alerts(channel)
+            known = set(channel.alerts.values_list("alert_id", flat=True))
             latest = {}
             for event in events:
                 if _receives(channel, event, is_known=event.alert_id in known):
                     known.add(event.alert_id)
                     latest[event.alert_id] = event
-            _store(channel, latest.values())
+            if latest:
+                _store(channel, latest.values())
+                Channel.objects.filter(pk=channel.pk).update(due_at=Now())
 
 
 def enqueue_current_alerts(channel: Channel) -> None:
     """Queue the firing alerts that are new to a channel; the caller has locked it."""
-    known = _known_alerts(channel)
+    announced = channel.alerts.exclude(is_announced=False, delivery=None)
+    known = set(announced.values_list("alert_id", flat=True))
     firing = Alert.objects.filter(state=AlertState.FIRING, is_silenced=False)
     events = [_firing_event(alert) for alert in firing if str(alert.pk) not in known]
     _store(channel, [e for e in events if _receives(channel, e, is_known=False)])
-
-
-def _known_alerts(channel: Channel) -> set[str]:
-    return set(channel.alerts.values_list("alert_id", flat=True))
 
 
 def _receives(channel: Channel, event: AlertEvent, *, is_known: bool) -> bool:

@@ -33,6 +33,8 @@ HELPERS = {
     "ActionCall",  # `submit` writes; its role check is tested below
     "ActionPlan",
     "Actor",
+    "ChannelRequest",
+    "SavedChannel",
     "Drain",
     "MAX_FREE_SPACE_DAYS",
     "AccessLevel",

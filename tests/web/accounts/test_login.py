@@ -18,6 +18,7 @@ def addresses():
         "<uuid:check_id>": str(uuid.UUID(int=1)),
         "<uuid:token_id>": str(uuid.UUID(int=1)),
         "<uuid:snapshot_id>": str(uuid.UUID(int=1)),
+        "<uuid:channel_id>": str(uuid.UUID(int=1)),
         "<str:member>": "etcd1",
         "<slug:form>": "compose",
         "<str:file>": "compose.yml",

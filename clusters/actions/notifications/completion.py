@@ -1,0 +1,75 @@
+"""End deliveries, and keep the outbox and the log bounded. The channel is locked."""
+
+from datetime import datetime, timedelta
+
+from django.db.models import QuerySet
+
+from clusters.core.alerts.notification import EventKind
+from clusters.models import Alert, Channel, ChannelAlert, Delivery
+from clusters.models.notification import DeliveryState
+
+LOG_LENGTH = 200
+# How long a failing channel is still owed a resolution, by whether it knows the alert.
+_KEEP_ANNOUNCED = timedelta(days=7)
+_KEEP_UNANNOUNCED = timedelta(hours=1)
+
+
+def mark_delivered(delivery: Delivery, now: datetime) -> None:
+    delivery.alerts.update(is_announced=True)
+    _drop_sent_resolutions(delivery)
+    _end(delivery, DeliveryState.DELIVERED)
+    _drop_ended_alerts(delivery.channel.alerts.filter(is_queued=False), now)
+
+
+def mark_rejected(delivery: Delivery) -> None:
+    """Give up a message that the receiver calls invalid. Its alerts repeat later."""
+    _drop_sent_resolutions(delivery)
+    _end(delivery, DeliveryState.FAILED)
+
+
+def mark_failed(delivery: Delivery, now: datetime) -> None:
+    """Give up after the last attempt; what is still news goes into the next message."""
+    requeue(delivery, DeliveryState.FAILED)
+    if delivery.is_test:
+        return
+    alerts = delivery.channel.alerts.all()
+    alerts.filter(
+        kind=EventKind.RESOLVED,
+        is_announced=False,
+        updated_at__lt=now - _KEEP_UNANNOUNCED,
+    ).delete()
+    _drop_ended_alerts(alerts, now)
+
+
+def requeue(delivery: Delivery, state: DeliveryState) -> None:
+    """End the delivery, and put the latest events of its alerts back in the outbox."""
+    delivery.alerts.update(is_queued=True)
+    _end(delivery, state)
+
+
+def cancel_pending(channel: Channel) -> None:
+    for delivery in channel.deliveries.filter(state=DeliveryState.PENDING):
+        requeue(delivery, DeliveryState.CANCELED)
+
+
+def _drop_sent_resolutions(delivery: Delivery) -> None:
+    delivery.alerts.filter(kind=EventKind.RESOLVED, is_queued=False).delete()
+
+
+def _drop_ended_alerts(rows: QuerySet[ChannelAlert], now: datetime) -> None:
+    old = dict(
+        rows.filter(updated_at__lt=now - _KEEP_ANNOUNCED).values_list("pk", "alert_id")
+    )
+    if old:
+        active = Alert.objects.filter(resolved_at=None).values_list("pk", flat=True)
+        ids = set(map(str, active))
+        rows.filter(pk__in=[pk for pk in old if old[pk] not in ids]).delete()
+
+
+def _end(delivery: Delivery, state: DeliveryState) -> None:
+    delivery.alerts.update(delivery=None)
+    delivery.state, delivery.body, delivery.next_attempt_at = state, "", None
+    delivery.save()
+    ended = delivery.channel.deliveries.exclude(state=DeliveryState.PENDING)
+    if oldest := list(ended.values_list("pk", flat=True)[LOG_LENGTH:]):
+        ended.filter(pk__in=oldest).delete()

@@ -1,0 +1,108 @@
+"""Create deliveries. The caller has locked the channel."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime
+
+from django.db.models import Case, When
+from django.utils import translation
+
+from clusters.core.alerts.notification import AlertEvent, EventKind
+from clusters.core.notifications.addresses import PAGERDUTY, WEBHOOK
+from clusters.core.notifications.events import load_event
+from clusters.core.notifications.message import ServiceMessage
+from clusters.core.notifications.schedule import MAX_ALERTS_PER_DELIVERY
+from clusters.models import Channel, ChannelAlert, Delivery
+from clusters.queries.notifications import bodies
+from clusters.queries.notifications.wording import title_of
+
+# More new alerts at once share one incident.
+_MAX_NEW_INCIDENTS = 3
+# Each is a request of its own, and all share the attempt's deadline.
+_MAX_INCIDENTS_PER_DELIVERY = 10
+
+
+def create_test_delivery(channel: Channel, now: datetime) -> Delivery:
+    delivery = Delivery(channel=channel, is_test=True, created_at=now)
+    with translation.override(channel.language):
+        message = bodies.channel_test_message(channel.name)
+    if channel.service == WEBHOOK:
+        delivery.body = bodies.webhook_body(str(delivery.uuid), now, message, [])
+    elif channel.service == PAGERDUTY:
+        opened = message._replace(incident_key=str(delivery.uuid))
+        delivery.body = bodies.service_body([opened, opened._replace(type="success")])
+    else:
+        delivery.body = bodies.service_body([message])
+    delivery.title = bodies.TEST_TITLE.as_json()
+    delivery.save()
+    return delivery
+
+
+def create_delivery(channel: Channel, now: datetime) -> Delivery | None:
+    """Move queued alerts into one delivery; None if they need no message."""
+    critical_first = Case(When(severity="critical", then=0), default=1)
+    queued = channel.alerts.filter(is_queued=True).order_by(critical_first, "pk")
+    rows = list(queued[:MAX_ALERTS_PER_DELIVERY])
+    delivery = Delivery(channel=channel, created_at=now)
+    with translation.override(channel.language):
+        if channel.service == PAGERDUTY:
+            incidents = _assign_incidents(channel, rows, str(delivery.uuid))
+            rows = [row for each in incidents.values() for row in each]
+            delivery.body = bodies.service_body(
+                [_incident_message(key, each) for key, each in incidents.items()]
+            )
+        else:
+            delivery.body = _single_message_body(delivery, _events(rows))
+    if not rows:
+        return None
+    delivery.title = title_of(_events(rows)).as_json()
+    delivery.alert_count = len(rows)
+    delivery.save()
+    _update(rows, is_queued=False, delivery=delivery)
+    return delivery
+
+
+def _single_message_body(delivery: Delivery, events: Sequence[AlertEvent]) -> str:
+    message = bodies.alert_message(events)
+    if delivery.channel.service != WEBHOOK:
+        return bodies.service_body([message])
+    return bodies.webhook_body(str(delivery.uuid), delivery.created_at, message, events)
+
+
+def _assign_incidents(
+    channel: Channel, rows: Sequence[ChannelAlert], digest_key: str
+) -> dict[str, list[ChannelAlert]]:
+    """Group the rows by PagerDuty incident, which resolves with its last alert."""
+    firing = channel.alerts.exclude(kind=EventKind.RESOLVED)
+    open_keys = {"", *firing.values_list("incident_key", flat=True)}
+    new = [r for r in rows if not r.incident_key and r.kind != EventKind.RESOLVED]
+    for row in new:
+        row.incident_key = digest_key if len(new) > _MAX_NEW_INCIDENTS else row.alert_id
+    ChannelAlert.objects.bulk_update(new, ["incident_key"])
+    incidents: dict[str, list[ChannelAlert]] = {}
+    needless = []
+    for row in sorted(rows, key=lambda row: row.is_announced):
+        if row.kind == EventKind.RESOLVED and row.incident_key in open_keys:
+            needless.append(row.pk)
+        else:
+            incidents.setdefault(row.incident_key, []).append(row)
+    channel.alerts.filter(pk__in=needless).delete()
+    return dict(list(incidents.items())[:_MAX_INCIDENTS_PER_DELIVERY])
+
+
+def _incident_message(key: str, rows: Sequence[ChannelAlert]) -> ServiceMessage:
+    return bodies.alert_message(_events(rows), key)
+
+
+def _events(rows: Sequence[ChannelAlert]) -> list[AlertEvent]:
+    return [_event(row) for row in rows]
+
+
+def _event(row: ChannelAlert) -> AlertEvent:
+    event = load_event(row.event)
+    is_news = event.kind == EventKind.REPEATED and not row.is_announced
+    return replace(event, kind=EventKind.FIRING) if is_news else event
+
+
+def _update(rows: Sequence[ChannelAlert], **values: object) -> None:
+    ChannelAlert.objects.filter(pk__in=[row.pk for row in rows]).update(**values)

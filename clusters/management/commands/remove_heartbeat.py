@@ -1,0 +1,23 @@
+"""Remove the heartbeat URL from the command line."""
+
+from argparse import Namespace
+
+from django.utils.translation import gettext_noop
+
+from clusters import actions
+from clusters.actions import Actor
+from clusters.management import channels
+from clusters.management.base import ExitCode, PanelCommand
+from clusters.models.operation import Via
+
+
+class Command(PanelCommand):
+    """The outside service will then report the panel as down."""
+
+    help = gettext_noop("Stop requesting the heartbeat URL.")
+    examples = ("",)
+
+    def run(self, args: Namespace) -> ExitCode:
+        actions.remove_heartbeat(Actor(user=None, via=Via.COMMAND))
+        channels.print_heartbeat(self, args)
+        return ExitCode.DONE

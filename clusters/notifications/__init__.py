@@ -1,0 +1,1 @@
+"""Send notifications: signed webhooks, and other services through Apprise."""

@@ -1,0 +1,119 @@
+"""Parse and restrict Apprise URLs. Nothing here opens a connection or a file."""
+
+import logging
+from typing import Any
+
+from apprise import AppriseAsset, NotifyBase
+from apprise.plugins import N_MGR, url_to_dict
+
+from clusters.core.errors import SpecError
+from clusters.core.notifications.addresses import (
+    PAGERDUTY,
+    ChannelAddress,
+    require_allowed_address,
+    url_error,
+)
+from clusters.core.text import say
+
+# Apprise's log messages contain parts of the URL.
+logging.getLogger("apprise").propagate = False
+
+_LOCAL_SCHEMES = {
+    *("blink1", "cups", "cupss", "dbus", "gio", "glib", "gnome", "growl", "kde"),
+    *("macosx", "qt", "syslog", "vapid", "windows"),
+}
+_FILE_OPTIONS = (
+    *("template", "keyfile", "subfile", "pgp", "pgpkey", "pgppub", "pgpprv", "wkd"),
+    *("pgp_mode", "pgp_key", "pgp_privkey"),
+)
+# The panel decides the format, escaping and retries, and has to see every failure.
+_IGNORED_OPTIONS = ("format", "emojis", "retry", "wait", "optional", "redirect")
+# In other URLs, the place of the host often has a token.
+_SCHEMES_WITH_SERVER = {"mailto", "mailtos", "ntfy", "ntfys"}
+_SERVICE_NAMES = {"Pager Duty": PAGERDUTY, "E-Mail": "E-mail", "WeCom Bot": "WeCom"}
+
+
+def parse_apprise_url(url: str) -> ChannelAddress:
+    """Validate a normalized URL, or raise SpecError."""
+    scheme = url.partition("://")[0]
+    plugin = load_plugin(url)
+    server = ""
+    if scheme in _SCHEMES_WITH_SERVER and plugin.host:
+        server = f"{plugin.host}:{plugin.port}/" if plugin.port else f"{plugin.host}/"
+    return ChannelAddress(url, _service_name(scheme), f"{scheme}://{server}…")
+
+
+def load_plugin(url: str, **overrides: Any) -> NotifyBase:
+    """Return the plugin for the URL, or raise SpecError."""
+    scheme = url.partition("://")[0]
+    _require_usable_scheme(scheme)
+    try:
+        options = _restrict(url_to_dict(url))
+        plugin: NotifyBase = N_MGR[options["schema"]](**options | overrides)
+    except SpecError:
+        raise
+    except Exception:  # noqa: BLE001 (plugins raise anything, with the URL in it)
+        text = say(
+            "This is not a valid URL for {service}. Its form is described at {link}",
+            service=_service_name(scheme),
+            link=str(N_MGR[scheme].setup_url),
+        )
+        raise url_error(text) from None
+    return plugin
+
+
+def _require_usable_scheme(scheme: str) -> None:
+    if scheme in _LOCAL_SCHEMES:
+        text = say(
+            "{scheme}:// acts on the panel's own machine, which is not allowed.",
+            scheme=scheme,
+        )
+        raise url_error(text, "url_not_allowed")
+    if scheme not in N_MGR:
+        raise url_error(
+            say(
+                "No service has this scheme. Use https:// for a webhook, or an Apprise "
+                "URL such as slack://, mailtos:// or pagerduty://."
+            )
+        )
+    if not N_MGR[scheme].enabled:
+        raise url_error(
+            say(
+                "{service} needs a Python package that the panel does not include.",
+                service=_service_name(scheme),
+            )
+        )
+
+
+def _restrict(options: dict[str, Any]) -> dict[str, Any]:
+    for name in _FILE_OPTIONS:
+        if options.get(name) or options.get("qsd", {}).get(name):
+            text = say(
+                "The option {name} can read files on the panel's machine, which is not "
+                "allowed.",
+                name=name,
+            )
+            raise url_error(text, "url_not_allowed")
+    for name in ("host", "smtp_host"):
+        require_allowed_address(options.get(name) or "")
+    kept = {k: v for k, v in options.items() if k not in _IGNORED_OPTIONS}
+    return kept | {"overflow": "truncate", "asset": _create_asset()}
+
+
+def _create_asset() -> AppriseAsset:
+    return AppriseAsset(
+        app_id="etcdpanel",
+        app_desc="etcdpanel",
+        app_url="",
+        image_url_mask="",
+        image_url_logo="",
+        image_path_mask=False,
+        http_redirects=False,
+        pgp_autogen=False,
+        pem_autogen=False,
+    )
+
+
+def _service_name(scheme: str) -> str:
+    name = str(N_MGR[scheme].service_name)
+    return _SERVICE_NAMES.get(name, name)

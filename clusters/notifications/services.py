@@ -1,0 +1,107 @@
+"""Send messages through Apprise. This runs only in the sending process."""
+
+import html
+import logging
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+
+from apprise import NotifyBase, NotifyFormat, NotifyType
+from requests import Response
+
+from clusters.core.notifications.message import (
+    SendResult,
+    ServiceMessage,
+    break_markup,
+)
+from clusters.core.text import say
+from clusters.notifications.apprise_urls import load_plugin
+from clusters.notifications.failures import (
+    NOT_ACCEPTED,
+    describe_exception,
+    describe_response,
+)
+from clusters.notifications.transport import limit_responses
+
+_MAX_RESPONSE_BYTES = 1024**2
+_WITHOUT_MARKUP = ("mailto:", "mailtos:", "ntfy:", "ntfys:", "pagerduty:")
+
+
+class _LoggedExceptions(logging.Handler):
+    """Collects the exceptions that plugins catch, and only log."""
+
+    def __init__(self) -> None:
+        super().__init__(logging.WARNING)
+        self.seen: list[BaseException] = []
+
+    def emit(self, record: logging.LogRecord) -> None:  # noqa: ARG002
+        if error := sys.exception():
+            self.seen.append(error)
+
+
+def prepare(url: str, messages: Sequence[ServiceMessage]) -> Callable[[], SendResult]:
+    """Load the plugins, and return the function that sends the messages in order."""
+    return partial(_send_all, [build_notification(url, each) for each in messages])
+
+
+def build_notification(url: str, message: ServiceMessage) -> Callable[[], bool]:
+    """Return the call of the URL's plugin that sends the message as plain text."""
+    plugin = _load(url, message)
+    title, text, text_format = message.title, message.text, NotifyFormat.TEXT
+    if not url.startswith(_WITHOUT_MARKUP):
+        title, text = break_markup(title), break_markup(text)
+    if url.startswith(("tgram:", "telegram:")):
+        # This plugin passes plain text on as HTML, without escaping it.
+        title, text = html.escape(title), html.escape(text).replace("\n", "<br>")
+        text_format = NotifyFormat.HTML
+    return partial(
+        plugin.notify,
+        title=title,
+        body=text,
+        notify_type=NotifyType(message.type),
+        body_format=text_format,
+    )
+
+
+def _load(url: str, message: ServiceMessage) -> NotifyBase:
+    if not message.incident_key:
+        return load_plugin(url)
+    # By default the plugin opens a new incident for every message.
+    action = "resolve" if message.type == NotifyType.SUCCESS else "trigger"
+    plugin = load_plugin(
+        url, action=action, dedup=message.incident_key, click=message.link
+    )
+    # The summary may be cut short.
+    plugin.details["message"] = message.text  # type: ignore[attr-defined]
+    return plugin
+
+
+def _send_all(notifications: Sequence[Callable[[], bool]]) -> SendResult:
+    responses = limit_responses(_MAX_RESPONSE_BYTES)
+    exceptions = _LoggedExceptions()
+    logging.getLogger("apprise").addHandler(exceptions)
+    for notify in notifications:
+        responses.clear()
+        is_sent = notify()
+        if responses and (code := _error_code(responses[-1])):
+            return SendResult(
+                say("The service answered with error code {status}.", status=code)
+            )
+        if not is_sent:
+            return _describe_failure(responses, exceptions.seen)
+    return SendResult()
+
+
+def _error_code(response: Response) -> int:
+    """Return the error that DingTalk and WeCom send with HTTP 200; Apprise omits it."""
+    with suppress(ValueError, TypeError, KeyError):
+        return int(response.json()["errcode"])
+    return 0
+
+
+def _describe_failure(
+    responses: Sequence[Response], exceptions: Sequence[BaseException]
+) -> SendResult:
+    results = [*map(describe_response, responses), *map(describe_exception, exceptions)]
+    return next((each for each in results if each.error), SendResult(NOT_ACCEPTED))

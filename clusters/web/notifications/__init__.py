@@ -1,0 +1,1 @@
+"""Pages for notification channels and the heartbeat. All require the Admin role."""

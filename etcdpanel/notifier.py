@@ -1,0 +1,72 @@
+"""The job that sends the due deliveries, each channel in a thread of its own."""
+
+import logging
+import threading
+import time
+import uuid
+from collections.abc import Callable
+from typing import NamedTuple
+
+from clusters.actions.notifications import attempts
+from clusters.core.notifications.message import Outgoing, SendResult
+from clusters.engine.health.threads import database_slot, logged_errors
+from clusters.notifications import sender
+
+log = logging.getLogger(__name__)
+
+TICK_SECONDS = 0.5
+# Each attempt is a process. Failing channels may hang, so they get only some of them.
+MAX_SENDING = 16
+MAX_SENDING_FAILING = 6
+_RENEW_SECONDS = attempts.LEASE_SECONDS / 5
+
+
+class _Sending(NamedTuple):
+    """An attempt in progress."""
+
+    thread: threading.Thread
+    token: uuid.UUID
+    is_failing: bool
+
+
+class Notifier:
+    """Claims channels and renews their leases. A tick never waits for a receiver."""
+
+    def __init__(self, send: Callable[[Outgoing], SendResult] = sender.send) -> None:
+        self._send = send
+        self._sending: dict[uuid.UUID, _Sending] = {}
+        self._renewed_at = time.monotonic()
+
+    def tick(self) -> None:
+        self._sending = {k: v for k, v in self._sending.items() if v.thread.is_alive()}
+        if time.monotonic() - self._renewed_at >= _RENEW_SECONDS:
+            attempts.renew_leases([each.token for each in self._sending.values()])
+            self._renewed_at = time.monotonic()
+        for channel in attempts.due_channels():
+            if channel.id not in self._sending and self._has_room(channel):
+                with logged_errors():
+                    self._start(channel)
+
+    def _has_room(self, channel: attempts.DueChannel) -> bool:
+        failing = sum(each.is_failing for each in self._sending.values())
+        if channel.is_failing and failing >= MAX_SENDING_FAILING:
+            return False
+        return len(self._sending) < MAX_SENDING
+
+    def _start(self, channel: attempts.DueChannel) -> None:
+        attempt = attempts.begin_attempt(channel.id)
+        if attempt is None:
+            return
+        thread = threading.Thread(
+            target=self._deliver, args=[attempt], name="delivery", daemon=True
+        )
+        thread.start()
+        self._sending[channel.id] = _Sending(thread, attempt.token, channel.is_failing)
+
+    def _deliver(self, attempt: attempts.Attempt) -> None:
+        with logged_errors():
+            result = self._send(attempt.outgoing)
+            if result.error:
+                log.warning("Channel %s: %s", attempt.channel_name, result.error)
+            with database_slot():
+                attempts.finish_attempt(attempt, result)

@@ -1,0 +1,58 @@
+"""PagerDuty incidents are opened once and resolved."""
+
+import pytest
+
+from clusters import actions
+from clusters.actions.notifications.outbox import enqueue_notifications
+from clusters.core.notifications.message import ServiceMessage
+from clusters.models import ChannelAlert
+from tests.actions.notifications.conftest import drain
+from tests.stored_channels import PANEL, alert_event, store_channel
+
+NAMES = [f"c{number}" for number in range(200)]
+
+
+@pytest.fixture(autouse=True)
+def _channel(db):
+    store_channel(url="pagerduty://routing@api")
+
+
+def incidents(names=(), kind="firing"):
+    enqueue_notifications([alert_event(name, kind) for name in names])
+    messages = [ServiceMessage(*each) for body in drain() for each in body]
+    return [(each.type, each.incident_key) for each in messages]
+
+
+def test_an_alert_repeats_and_resolves_under_the_key_that_opened_it():
+    keys = [alert_event(name).alert_id for name in ("a", "b")]
+
+    assert incidents(["a", "b"]) == [("failure", keys[0]), ("failure", keys[1])]
+    assert incidents(["a"], "repeated") == [("failure", keys[0])]
+    assert incidents(["b"], "resolved") == [("success", keys[1])]
+
+
+def test_a_digest_is_one_incident_that_resolves_with_its_last_alert():
+    ((_, key),) = incidents(NAMES)
+
+    assert incidents(NAMES, "repeated") == [("failure", key)]
+    assert incidents(NAMES[1:], "resolved") == []
+    assert incidents(NAMES[:1], "resolved") == [("success", key)]
+    assert not ChannelAlert.objects.exists()
+
+
+def test_many_incidents_are_resolved_over_several_deliveries():
+    opened = [key for name in NAMES[:12] for _, key in incidents([name])]
+
+    assert incidents(NAMES[:12], "resolved") == [("success", key) for key in opened]
+
+
+def test_an_alert_that_resolved_before_it_was_sent_opens_nothing():
+    enqueue_notifications([alert_event("a")])
+
+    assert incidents(["a"], "resolved") == []
+
+
+def test_a_test_resolves_its_own_incident():
+    key = str(actions.send_test_notification(PANEL, "on-call").uuid)
+
+    assert incidents() == [("info", key), ("success", key)]

@@ -1,0 +1,122 @@
+"""The requests that Apprise's plugins build. No request leaves the process."""
+
+import io
+import json
+import logging
+
+import pytest
+from requests import Response, Session
+from requests.adapters import HTTPAdapter
+from urllib3 import HTTPResponse
+
+from clusters.core.notifications.message import ServiceMessage
+from clusters.notifications import services
+
+LINK = "http://127.0.0.1:8000/clusters/a_b/"
+HOSTILE = '<!channel> <@U1> @here <at user_id="all"></at> <b>x</b> [a](b) *c* & d'
+MESSAGE = ServiceMessage(
+    f"[Critical] {HOSTILE}", f"{HOSTILE}\nNext step\n{LINK}", "failure", LINK
+)
+SLACK, WECOM, FEISHU = "slack://T1/B2/abc", "wecombot://ab-12", "feishu://ab-12"
+DINGTALK, TELEGRAM = "dingtalk://ab12", "tgram://123456789:abc/1234"
+
+
+@pytest.fixture
+def send(monkeypatch):
+    """Replace the transport; return a function that gives the result and the bodies."""
+    # The sending process changes these two for good.
+    monkeypatch.setattr(Session, "get_redirect_target", Session.get_redirect_target)
+    monkeypatch.setattr(logging.getLogger("apprise"), "handlers", [])
+
+    def run(url, *messages, answer=b"ok", status=200):
+        bodies = []
+
+        def record(_adapter, request, **_):
+            bodies.append(json.loads(request.body))
+            response = Response()
+            response.status_code, response.request = status, request
+            response.raw = HTTPResponse(io.BytesIO(answer), preload_content=False)
+            return response
+
+        monkeypatch.setattr(HTTPAdapter, "send", record)
+        return services.prepare(url, messages or [MESSAGE])(), bodies
+
+    return run
+
+
+def visible(text):
+    return text.replace("\u200b", "")
+
+
+@pytest.mark.parametrize("url", [SLACK, DINGTALK, FEISHU, WECOM, TELEGRAM])
+@pytest.mark.parametrize("options", ["", "?format=markdown"])
+def test_no_mention_tag_or_link_reaches_a_chat_service(send, url, options):
+    result, (body,) = send(url + options)
+
+    sent = json.dumps(body, ensure_ascii=False)
+    assert not result.error
+    assert LINK in sent
+    for markup in ("<!channel", "<@U1", "@here", "<at ", "<b>x", "[a](b)"):
+        assert markup not in sent
+
+
+def test_slack_gets_escaped_text_without_markdown(send):
+    _, (body,) = send(SLACK)
+
+    assert body["mrkdwn"] is False
+    assert "&lt;b&gt;x&lt;/b&gt; [a](b) *c* &amp; d" in visible(
+        body["attachments"][0]["text"]
+    )
+
+
+def test_telegram_gets_escaped_html_with_its_lines(send):
+    _, (body,) = send(TELEGRAM)
+
+    assert body["parse_mode"] == "HTML"
+    *_, cause, step, link = visible(body["text"]).splitlines()
+    assert cause.endswith("&lt;b&gt;x&lt;/b&gt; [a](b) *c* &amp; d")
+    assert (step, link) == ("Next step", LINK)
+
+
+@pytest.mark.parametrize("url", [DINGTALK, FEISHU, WECOM])
+def test_the_other_chat_services_get_a_text_message_that_reads_the_same(send, url):
+    _, (body,) = send(url)
+
+    text = body["content"]["text"] if url == FEISHU else body["text"]["content"]
+    assert visible(text).endswith(MESSAGE.text)
+
+
+def test_pagerduty_resolves_the_incident_that_it_opened(send):
+    opened = MESSAGE._replace(incident_key="key-1")
+    url = "pagerduty://routing@api?action=trigger&dedup=fixed"
+
+    result, (trigger, resolve) = send(
+        url, opened, opened._replace(type="success"), status=202
+    )
+
+    assert not result.error
+    assert (trigger["event_action"], trigger["dedup_key"]) == ("trigger", "key-1")
+    assert trigger["payload"]["severity"] == "critical"
+    assert trigger["payload"]["custom_details"] == {"message": MESSAGE.text}
+    assert trigger["links"] == [{"href": LINK}]
+    assert resolve == {
+        "routing_key": "routing",
+        "event_action": "resolve",
+        "dedup_key": "key-1",
+    }
+
+
+@pytest.mark.parametrize(
+    ("url", "answer", "status", "error"),
+    [
+        (DINGTALK, b'{"errcode": 310000, "errmsg": "ab12"}', 200, "error code 310000"),
+        (WECOM, b'{"errcode": 93000}', 200, "error code 93000"),
+        (FEISHU, b'{"code": 19021}', 200, "did not accept"),
+        (f"{SLACK}?optional=yes&retry=3", b"no_service", 404, "HTTP 404"),
+    ],
+)
+def test_a_refusal_is_a_failure_even_with_http_200(send, url, answer, status, error):
+    result, bodies = send(url, answer=answer, status=status)
+
+    assert error in str(result.error)
+    assert len(bodies) == 1
