@@ -8,13 +8,14 @@ from collections import Counter
 import psutil
 
 from tests.scenarios.changes import submit_and_wait
+from tests.scenarios.panels import ports
 from tests.up.panels import is_monitor, until
 
 STARTED = "starting an etcd server"
 
 
 def test_every_start_of_a_member_is_printed_once(embedded, name, tmp_path):
-    embedded.succeeded(embedded.create(name, "local", size=1))
+    embedded.succeeded(embedded.create(name, "local", size=1, **ports(1)))
     panel, output = embedded.panel, tmp_path / "output"
     command = [sys.executable, "manage.py", "logs", name, "--follow", "--json"]
 

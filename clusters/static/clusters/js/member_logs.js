@@ -43,6 +43,14 @@ function scrollToEnd() {
   lastScrollTop = list.scrollTop;
 }
 
+// A banner above the tabs must not push the newest lines out of the window.
+function fitToWindow() {
+  const top = `${Math.round(list.getBoundingClientRect().top + scrollY)}px`;
+  if (list.style.getPropertyValue("--top") === top) return;
+  list.style.setProperty("--top", top);
+  if (isFollowing()) scrollToEnd();
+}
+
 function show(batch) {
   cursor = batch.cursor;
   showState(root.dataset.sayLive);
@@ -50,6 +58,7 @@ function show(batch) {
   for (const name of batch.members) addOption(form.elements.member, name);
   if (batch.lines.length || batch.notices.length) addBatch(batch);
   document.getElementById("logs-empty").hidden = list.children.length + batch.failures.length > 0;
+  fitToWindow();
   scrollToEnd();
 }
 
@@ -166,10 +175,12 @@ document.getElementById("logs-copy").addEventListener("click", () => {
 });
 document.getElementById("logs-download").addEventListener("click", download);
 document.addEventListener("visibilitychange", update);
+document.addEventListener("fragment-applied", fitToWindow);
 
 for (const name of FILTERS) {
   const value = new URLSearchParams(location.search).get(name) ?? "";
   if (form.elements[name].options) addOption(form.elements[name], value);
   form.elements[name].value = value;
 }
+fitToWindow();
 restart();
