@@ -14,7 +14,7 @@ from django.db.models.functions import Now
 from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active_alerts
 from clusters.core.alerts.clock import Clock
 from clusters.core.alerts.conditions import Findings
-from clusters.models import Alert, AlertEvaluation, Silence
+from clusters.models import Alert, AlertEvaluation, Cluster, Silence
 from clusters.models.alert import AlertState
 from clusters.queries.alerts.conditions.context import Context
 from clusters.queries.alerts.conditions.sources import find_conditions
@@ -64,13 +64,15 @@ def evaluate_alerts() -> bool:
         clock=clock,
         first_evaluated_at=last.first_evaluated_at,
         rules=effective_rules(),
-        ongoing=frozenset(key for key, row in alerts.items() if not row.is_recovering),
+        ongoing={
+            k: row.cluster_names for k, row in alerts.items() if not row.is_recovering
+        },
         findings=Findings(),
     )
     is_full = clock.elapsed >= last.next_full_at
     changes = AlertChanges(context, alerts, find_conditions(context, is_full=is_full))
     if changes or is_full or step >= HEARTBEAT_SECONDS:
-        next_full_at = _next_full_at(context) if is_full else last.next_full_at
+        next_full_at = _next_full_at(clock) if is_full else last.next_full_at
         with transaction.atomic():
             if _claim(last, now, clock, next_full_at=next_full_at):
                 changes.save()
@@ -91,10 +93,10 @@ def _read_last_evaluation() -> tuple[AlertEvaluation, datetime]:
     return last, last.evaluated_at if is_race else now
 
 
-def _next_full_at(context: Context) -> float:
-    seconds = len(context.clusters) / CLUSTERS_PER_SECOND
+def _next_full_at(clock: Clock) -> float:
+    seconds = Cluster.objects.count() / CLUSTERS_PER_SECOND
     interval = min(max(seconds, MIN_FULL_SECONDS), MAX_FULL_SECONDS)
-    return context.clock.elapsed + interval - TICK_SECONDS / 2
+    return clock.elapsed + interval - TICK_SECONDS / 2
 
 
 def _claim(

@@ -127,8 +127,8 @@ def _describe_external(detail: str, names: str, date: str) -> tuple[Text, Text]:
             names=names,
             date=date,
         ), say(
-            "Get a new client certificate and change the connection. Without it, health "
-            "checks and backups stop."
+            "Get a new client certificate and change the connection. Without it, "
+            "health checks and backups stop."
         )
     return say(
         "The CA {names} is valid only until {date}.", names=names, date=date

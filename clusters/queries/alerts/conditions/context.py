@@ -1,6 +1,6 @@
 """The inputs that all sources of conditions share."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import cached_property
@@ -24,14 +24,14 @@ SERVING_STATES = frozenset({ClusterState.HEALTHY, ClusterState.DEGRADED})
 class Context:
     """One evaluation. `now` is the database's time.
 
-    `ongoing` are the stored alerts whose condition was not found to be clear.
+    `ongoing` has the cluster names of each stored alert that is not recovering.
     """
 
     now: datetime
     clock: Clock
     first_evaluated_at: datetime
     rules: Mapping[RuleName, Rule]
-    ongoing: frozenset[AlertKey]
+    ongoing: Mapping[AlertKey, Collection[str]]
     findings: Findings
 
     @cached_property

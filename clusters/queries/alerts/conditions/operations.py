@@ -88,15 +88,18 @@ def _open_failures(context: Context) -> QuerySet[Operation]:
     )
     # No change to a cluster makes up for a snapshot that cannot be restored.
     is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False)
-    is_open = Q(finished_at__gte=context.first_evaluated_at) & ~Exists(changed)
+
     is_backup = Q(kind=OperationKind.SNAPSHOT, cluster__snapshot_schedule__isnull=False)
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
     verified = Snapshot.objects.filter(
         cluster_name=OuterRef("cluster_name"), proven_at__gt=OuterRef("finished_at")
     )
     return (
-        rows.filter(~Exists(retried))
-        .filter((is_verification & ~Exists(verified)) | (~is_verification & is_open))
+        rows.filter(~Exists(retried), finished_at__gte=context.first_evaluated_at)
+        .filter(
+            (is_verification & ~Exists(verified))
+            | (~is_verification & ~Exists(changed))
+        )
         .exclude(is_backup)  # backup_overdue reports it
         .defer("plan", "evidence")
     )

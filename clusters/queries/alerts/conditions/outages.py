@@ -264,7 +264,8 @@ def _report_unchecked(context: Context, clusters: Sequence[ObservedCluster]) -> 
         cause=say_count(
             len(overdue),
             "No worker has checked {names} for more than {seconds} s.",
-            "No worker has checked {count} clusters for more than {seconds} s: {names}.",
+            "No worker has checked {count} clusters for more than {seconds} s: "
+            "{names}.",
             names=list_names(overdue.values()),
             seconds=int(STALE_AFTER.total_seconds()),
         ),

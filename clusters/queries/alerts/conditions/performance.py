@@ -1,17 +1,26 @@
 """The rules that use members' metrics: slow disks, slow links and elections."""
 
+import uuid
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from clusters.core.alerts.conditions import Absence, Condition, join_first_sentences
+from django.db.models import Q
+
+from clusters.core.alerts.conditions import (
+    Absence,
+    AlertKey,
+    Condition,
+    join_first_sentences,
+)
 from clusters.core.alerts.rules import Rule, RuleName
 from clusters.core.health.issue import IssueCode
 from clusters.core.health.status import ClusterState
 from clusters.core.metrics.recent import MemberMetrics
 from clusters.core.text import NOTHING, Text, say, say_count
-from clusters.models import Cluster, Host
+from clusters.models import Alert, Cluster, Host
+from clusters.models.alert import AlertState
 from clusters.queries.alerts.conditions.context import (
     Context,
     cluster_condition,
@@ -23,10 +32,17 @@ from clusters.queries.cluster_rows import observed_facts
 from clusters.queries.metrics.recent import ClusterMetrics, recent_metrics
 
 RULES = (RuleName.SLOW_DISK, RuleName.SLOW_PEER_LINK, RuleName.FREQUENT_ELECTIONS)
+_CAUSES_OF_ELECTIONS = (
+    RuleName.SLOW_DISK,
+    RuleName.NO_QUORUM,
+    RuleName.MEMBER_DOWN,
+    RuleName.HOST_DOWN,
+    RuleName.NETWORK_PARTITION,
+)
 _MILLISECONDS = 1_000
 _DISK_ADVICE = say(
     "Find what else uses the disk, or move the members to a faster one. etcd waits for "
-    "the disk on every write, so requests time out and leaders lose their lead."
+    "the disk on every write, so requests time out and the leader changes."
 )
 
 
@@ -45,6 +61,7 @@ def find_slowness(context: Context) -> None:
         [c.name for c in context.clusters if _exceeds_any(context, metrics.get(c.pk))],
         2 * timedelta(seconds=window),
     )
+    reported = _find_reported_causes(context, timedelta(seconds=window))
     slow: dict[str, list[_SlowMember]] = defaultdict(list)
     for cluster in context.clusters:
         found, disrupted_at = metrics.get(cluster.pk), disruptions.get(cluster.pk)
@@ -52,11 +69,40 @@ def find_slowness(context: Context) -> None:
         if found is None:
             continue
         has_slow_disk = _collect_slow_disks(context, cluster, found, disrupted_at, slow)
-        _report_network(
-            context, cluster, found, disrupted_at, has_slow_disk=has_slow_disk
+        is_explained = (
+            has_slow_disk
+            or context.state_of(cluster) == ClusterState.NO_QUORUM
+            or IssueCode.PARTITION in find_issues(cluster)
+        )
+        _report_link(context, cluster, found, disrupted_at, is_explained=is_explained)
+        causes = (disrupted_at, reported.get(cluster.pk))
+        _report_elections(
+            context,
+            cluster,
+            found,
+            max(filter(None, causes), default=None),
+            is_explained=is_explained,
         )
     for key, members in slow.items():
         context.findings.add(_slow_disk_condition(context, key, members))
+
+
+def _find_reported_causes(
+    context: Context, window: timedelta
+) -> dict[uuid.UUID, datetime]:
+    """Return until when other alerts account for each cluster's elections."""
+    recent = (context.now - window, context.now)
+    rows = Alert.objects.filter(
+        Q(state=AlertState.RESOLVED, resolved_at__range=recent)
+        | Q(state=AlertState.FIRING, progress__episodes__gt=1)  # flapping
+        | Q(state__in=(AlertState.PENDING, AlertState.FIRING), rule=RuleName.SLOW_DISK),
+        rule__in=_CAUSES_OF_ELECTIONS,
+    )
+    ends = [
+        (resolved_at or context.now, pk)
+        for pk, resolved_at in rows.values_list("clusters", "resolved_at")
+    ]
+    return {pk: at for at, pk in sorted(ends, key=lambda end: end[0])}
 
 
 def describe_slow_disk(name: str, metrics: MemberMetrics | None, rule: Rule) -> Text:
@@ -113,10 +159,16 @@ def _mark_missing_metrics(
     if found is not None:
         current = {name for name, one in found.members.items() if one.is_current}
         current -= found.problems.keys()
-    for name in disks.keys() - current:
-        context.findings.mark(Absence.NO_DATA, disks[name][0], RuleName.SLOW_DISK)
+    for name in disks.keys() - current - _stopped_members(cluster):
+        key = AlertKey(RuleName.SLOW_DISK, disks[name][0])
+        if cluster.name in context.ongoing.get(key, ()):
+            context.findings.mark(Absence.NO_DATA, key.key, RuleName.SLOW_DISK)
     if not current:
         context.findings.mark(Absence.NO_DATA, scope, *RULES)
+
+
+def _stopped_members(cluster: Cluster) -> set[str]:
+    return {member.name for member in cluster.members.all() if member.stopped_at}
 
 
 def _is_after_disruption(
@@ -152,7 +204,7 @@ def _collect_slow_disks(
 def _has_outage(cluster: Cluster) -> bool:
     facts = observed_facts(cluster)
     serving = facts.get("serving")
-    expected = cluster.size - facts.get("unchecked", 0)
+    expected = cluster.size - facts.get("unchecked", 0) - len(_stopped_members(cluster))
     return serving is not None and serving < expected
 
 
@@ -176,32 +228,22 @@ def _slow_disk_condition(
     )
 
 
-def _report_network(
+def _report_link(
     context: Context,
     cluster: Cluster,
     found: ClusterMetrics,
     disrupted_at: datetime | None,
     *,
-    has_slow_disk: bool,
+    is_explained: bool,
 ) -> None:
-    findings, scope = context.findings, str(cluster.pk)
-    is_explained = (
-        has_slow_disk
-        or context.state_of(cluster) == ClusterState.NO_QUORUM
-        or IssueCode.PARTITION in find_issues(cluster)
-    )
-    link = _link_condition(context, cluster, found.members)
-    elections = _elections_condition(context, cluster, found, disrupted_at)
-    if link and _is_after_disruption(context, found, disrupted_at):
-        findings.mark(Absence.UNKNOWN, scope, link.rule)
-    elif link and is_explained:
-        findings.mark(Absence.SUPPRESSED, scope, link.rule)
-    elif link:
-        findings.add(link)
-    if elections and is_explained:
-        findings.mark(Absence.SUPPRESSED, scope, elections.rule)
-    elif elections:
-        findings.add(elections)
+    if (link := _link_condition(context, cluster, found.members)) is None:
+        return
+    if _is_after_disruption(context, found, disrupted_at):
+        context.findings.mark(Absence.UNKNOWN, link.key, link.rule)
+    elif is_explained:
+        context.findings.mark(Absence.SUPPRESSED, link.key, link.rule)
+    else:
+        context.findings.add(link)
 
 
 def _link_condition(
@@ -226,21 +268,24 @@ def _link_condition(
     return cluster_condition(rule.name, cluster, (cause, advice), tab="metrics")
 
 
-def _elections_condition(
+def _report_elections(
     context: Context,
     cluster: Cluster,
     found: ClusterMetrics,
-    disrupted_at: datetime | None,
-) -> Condition | None:
-    """Count the leader changes that certainly came after the last operation."""
+    explained_until: datetime | None,
+    *,
+    is_explained: bool,
+) -> None:
+    """Count only the leader changes that came after their last known cause."""
     rule = context.rules[RuleName.FREQUENT_ELECTIONS]
-    begins = disrupted_at.timestamp() if disrupted_at else 0
-    counts = (
-        sum(one.number for one in metrics.leader_changes if one.after >= begins)
-        for metrics in found.members.values()
+    if _count_elections(found, 0) < rule.limit:
+        return
+    count = _count_elections(
+        found, explained_until.timestamp() if explained_until else 0
     )
-    if (count := max(counts, default=0)) < rule.limit:
-        return None
+    if is_explained or count < rule.limit:
+        context.findings.mark(Absence.SUPPRESSED, str(cluster.pk), rule.name)
+        return
     cause = say_count(
         count,
         "The leader changed {count} time in the last {minutes} minutes.",
@@ -248,7 +293,16 @@ def _elections_condition(
         minutes=f"{found.schedule.election_window / 60:g}",
     )
     advice = say(
-        "Look for members that restart, a saturated CPU and packet loss. If the network "
-        "is slow by design, raise heartbeat_interval and election_timeout."
+        "Look for members that restart, a saturated CPU and packet loss. If the "
+        "network is slow by design, raise heartbeat_interval and election_timeout."
     )
-    return cluster_condition(rule.name, cluster, (cause, advice), tab="metrics")
+    condition = cluster_condition(rule.name, cluster, (cause, advice), tab="metrics")
+    context.findings.add(condition)
+
+
+def _count_elections(found: ClusterMetrics, begins: float) -> int:
+    counts = (
+        sum(one.number for one in metrics.leader_changes if one.after >= begins)
+        for metrics in found.members.values()
+    )
+    return max(counts, default=0)

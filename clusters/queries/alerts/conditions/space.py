@@ -136,7 +136,7 @@ def _load_samples(
 def _forecast(
     context: Context, samples: Sequence[Sample], space: SpaceUsage
 ) -> float | None:
-    """Return the seconds until the database is full, by its most recent steady trend."""
+    """Return the seconds until the quota is reached, by the latest steady trend."""
     if not samples or space.size < samples[-1].size:  # it was defragmented
         return None
     hours = context.rules[RuleName.QUOTA_FILLING_FAST].limit

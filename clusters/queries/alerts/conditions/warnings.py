@@ -10,7 +10,12 @@ from dataclasses import replace
 
 from django.db.models import Q
 
-from clusters.core.alerts.conditions import Absence, Condition, join_first_sentences
+from clusters.core.alerts.conditions import (
+    Absence,
+    Condition,
+    join_first_sentences,
+    list_names,
+)
 from clusters.core.alerts.rules import RuleName
 from clusters.core.backups.storage_warnings import CAPPED, FULL, SUSPENDED
 from clusters.core.health.issue import IssueCode
@@ -193,9 +198,12 @@ def _report_other(
 def _report_issues(context: Context, cluster: Cluster) -> None:
     """Report the health issues that need no response at once."""
     issues, facts = find_issues(cluster), observed_facts(cluster)
-    if (facts.get("by_hand") or {}).get("strangers"):
+    if unknown := (facts.get("by_hand") or {}).get("strangers"):
         issues["unknown_members"] = (
-            join_first_sentences(map(Text.from_json, facts["drift"])),
+            say(
+                "Members that were added outside the panel: {names}.",
+                names=list_names(one["name"] or one["id"] for one in unknown),
+            ),
             say("Sync the members on the cluster's page."),
         )
     state, operation = context.state_of(cluster), context.running.get(cluster.name)

@@ -1,0 +1,183 @@
+"""Alerts about space, and those that follow from members' metrics."""
+
+import time
+from datetime import timedelta
+
+import pytest
+
+from clusters.core.health.issue import HealthIssue, IssueCode
+from clusters.core.health.space import DAY
+from clusters.core.metrics.recent import LeaderChanges
+from clusters.core.text import say
+from clusters.models import Operation, SpaceSample
+from tests.alert_evaluation import (
+    ANSWERING,
+    STOPPED,
+    Evaluations,
+    active_alerts,
+    ago,
+    check,
+    check_host,
+    checked_cluster,
+    override,
+)
+from tests.builders import end, operation_row
+from tests.stored_metrics import store_recent
+
+pytestmark = pytest.mark.django_db
+MB = 1024**2
+
+
+@pytest.fixture
+def alerts(monkeypatch):
+    return Evaluations(monkeypatch)
+
+
+def space(size):
+    return {"size": size * MB, "in_use": 100 * MB, "quota": 1_000 * MB}
+
+
+def scrape(cluster, **of_first_member):
+    store_recent(cluster, "etcd1", **of_first_member)
+    store_recent(cluster, "etcd2")
+    store_recent(cluster, "etcd3")
+
+
+def elections(count, minutes_ago=1):
+    at = time.time() - 60 * minutes_ago
+    return (LeaderChanges(at - 30, at, count),)
+
+
+def test_quota_alert_rises_and_gives_way_to_the_alarm(alerts):
+    cluster = checked_cluster()
+    check(cluster, space=space(799))
+    assert alerts.lasting(60) == []
+    check(cluster, space=space(850))
+    assert alerts.lasting(60) == [("firing", "quota_nearly_full", "a")]
+    assert str(alerts.events[0].cause) == (
+        "The database has 850 of 1000 MB (85 %), of which 750 MB can be reclaimed."
+    )
+    check(cluster, space=space(960))
+    assert alerts.after() == [("firing", "quota_nearly_full", "a")]
+    assert alerts.events[-1].severity == "critical"
+    alarm = HealthIssue(code=IssueCode.NO_SPACE, what=say("No writes."))
+    check(cluster, issues=[alarm], space=space(1_000))
+    assert alerts.lasting(5 * 3_600) == [("firing", "writes_refused", "a")]
+
+
+@pytest.mark.parametrize(
+    ("sizes", "now", "hours", "minutes"),
+    [
+        ([100, 100, 100, 100, 200, 300, 400], 410, 4, 30),
+        ([100 + 2 * n for n in range(200)], 500, 24, 1255),
+        ([100 + 2 * n for n in range(200)], 500, 4, None),
+        ([100, 100, 100, 100, 100, 100, 700], 700, 4, None),  # one import
+        ([100, 200, 300, 400], 150, 4, None),  # defragmented since
+    ],
+)
+def test_steady_growth_is_extrapolated(alerts, sizes, now, hours, minutes):
+    override("quota_filling_fast", threshold=hours)
+    cluster, last = checked_cluster(), ago(minutes=1)
+    check(cluster, space=space(now))
+    step = timedelta(seconds=DAY.every)
+    SpaceSample.objects.bulk_create(
+        SpaceSample(
+            cluster=cluster,
+            every=DAY.every,
+            at=last - n * step,
+            size=size * MB,
+            in_use=0,
+        )
+        for n, size in enumerate(reversed(sizes))
+    )
+    expected = [("firing", "quota_filling_fast", "a")] if minutes else []
+    assert alerts.lasting(600) == expected
+    assert all(f"about {minutes} min" in str(e.cause) for e in alerts.events)
+
+
+def test_full_host_disk_is_one_alert_that_outlasts_an_outage(alerts):
+    override("host_down", is_enabled=False)
+    checked_cluster("a")
+    checked_cluster("b")
+    check_host("docker", disk_free=8 * 1024 * MB, disk_size=100 * 1024 * MB)
+    assert alerts.lasting(300) == [("firing", "host_disk_nearly_full", "docker")]
+    assert "92 % full: 8 of 100 GB are free" in str(alerts.events[0].cause)
+    check_host("docker", usable=False)
+    assert alerts.lasting(600) == []
+    check_host("docker", disk_free=50 * MB, disk_size=100 * MB)
+    assert alerts.lasting(60) == [("resolved", "host_disk_nearly_full", "docker")]
+
+
+@pytest.mark.parametrize(
+    ("metrics", "rule", "text"),
+    [
+        ({"fsync_p99": 0.512}, "slow_disk", "a/etcd1 is slow: WAL fsync takes 512 ms"),
+        ({"commit_p99": 0.256}, "slow_disk", "256 ms at p99, over the limit of 250"),
+        (
+            {"peer_round_trip_p99": 0.2, "slowest_peer": "etcd3"},
+            "slow_peer_link",
+            "from etcd1 to etcd3 takes 200 ms",
+        ),
+        ({"leader_changes": 4}, "frequent_elections", "4 times in the last 15 minutes"),
+    ],
+)
+def test_metric_fires_survives_missing_data_and_resolves(alerts, metrics, rule, text):
+    cluster = checked_cluster()
+    scrape(cluster, fsync_p99=0.5, commit_p99=0.25, leader_changes=elections(3))
+    assert alerts.lasting(600) == []
+    if "leader_changes" in metrics:
+        metrics = {"leader_changes": elections(4)}
+    scrape(cluster, **metrics)
+    assert [event[:2] for event in alerts.lasting(600)] == [("firing", rule)]
+    assert text in str(alerts.events[0].cause)
+    assert alerts.events[0].path == "/clusters/a/metrics/"
+    for member in ("etcd1", "etcd2", "etcd3"):
+        store_recent(cluster, member, sampled_at=time.time() - 600)
+    assert alerts.lasting(1_800) == []
+    scrape(cluster)
+    assert [event[:2] for event in alerts.lasting(60)] == [("resolved", rule)]
+
+
+def test_slow_disk_is_named_as_such_also_after_it_has_recovered(alerts):
+    a, b = checked_cluster("a"), checked_cluster("b")
+    checked_cluster("never-scraped")
+    symptoms = {"peer_round_trip_p99": 1.0, "leader_changes": elections(9)}
+    for cluster in (a, b):
+        scrape(cluster, fsync_p99=2.0, **symptoms)
+    check(a, ANSWERING)
+    assert alerts.lasting(60) == [("firing", "slow_disk", "docker")]
+    assert alerts.events[0].clusters == ("a", "b")
+    assert alerts.lasting(600) == []
+    check(a)
+    for cluster in (a, b):
+        scrape(cluster, leader_changes=elections(9))
+    assert alerts.lasting(600) == [("resolved", "slow_disk", "docker")]
+    assert alerts.lasting(600) == []
+    assert active_alerts() == []
+
+
+def test_slow_disk_does_not_hide_a_member_that_has_exited(alerts):
+    cluster = checked_cluster()
+    scrape(cluster, fsync_p99=2.0)
+    check(cluster, STOPPED)
+    assert ("firing", "member_down", "a") in alerts.lasting(60)
+
+
+def test_latencies_and_elections_of_an_operation_raise_nothing(alerts):
+    cluster = checked_cluster()
+    upgrade = operation_row(kind="upgrade", started_at=ago(minutes=12))
+    scrape(cluster, fsync_p99=2.0, leader_changes=elections(9, minutes_ago=11))
+    assert alerts.lasting(600) == []
+    end(upgrade, finished_at=ago(minutes=2))
+    assert alerts.lasting(600) == []
+    Operation.objects.update(finished_at=ago(minutes=10))
+    scrape(cluster, leader_changes=elections(9, minutes_ago=11) + elections(3))
+    assert alerts.lasting(600) == []
+    scrape(cluster, leader_changes=elections(9, minutes_ago=11) + elections(4))
+    assert alerts.lasting(600) == [("firing", "frequent_elections", "a")]
+
+
+def test_paused_operation_does_not_hide_a_slow_disk(alerts):
+    scrape(checked_cluster(), fsync_p99=2.0)
+    operation_row(kind="upgrade", started_at=ago(hours=1), paused_at=ago(minutes=10))
+    assert alerts.lasting(600) == [("firing", "slow_disk", "docker")]
