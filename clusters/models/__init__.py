@@ -21,8 +21,8 @@ from clusters.models.host import Host
 from clusters.models.installation import Installation
 from clusters.models.key_copy import KeyCopy
 from clusters.models.maintenance_change import MaintenanceChange
-from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartbeat
 from clusters.models.metrics import MetricChunk, MetricScrape
+from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartbeat
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
 from clusters.models.roles import Restriction

@@ -19,6 +19,7 @@ from tests.bench.figures import (
     health,
     idle,
     machines,
+    metrics,
     pages,
     preflight,
     processes,
@@ -56,6 +57,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "machines-engines": machines.measure_engines,
     "machines-drain": machines.measure_drain,
     "health": health.measure,
+    "metrics": metrics.measure,
     "pages": pages.measure,
     "idle": idle.measure,
 }

@@ -2,17 +2,23 @@
 
 `python -m tests.bench.simulator JSON` serves a `Fleet`. Each input line is a number:
 that many clusters hang from then on. The reply is the count of member checks answered.
+
+Like etcd, a member serves gRPC and /metrics on one port. The page is the file
+`METRICS_PAGE` in the fleet's folder, from a real member of three, with other IDs.
 """
 
 import asyncio
 import json
+import re
 import resource
 import socket
 import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from http.server import BaseHTTPRequestHandler
+from pathlib import Path
 from socketserver import ThreadingUnixStreamServer
 from subprocess import PIPE, Popen
 from typing import Any
@@ -23,7 +29,11 @@ from clusters.core.names import LABEL
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.etcd.compat import etcdrpc, grpc
 from etcdpanel.home import ROOT
+from tests.bench.client_port import ClientPort
 from tests.bench.fleet import INSTALLATION, Fleet, operation_id
+
+METRICS_PAGE = "metrics.txt"
+_METHODS = (("Maintenance", "Status"), ("KV", "Range"), ("Cluster", "MemberList"))
 
 
 class Simulator:
@@ -58,12 +68,33 @@ def simulated(fleet: Fleet, cores: list[int]) -> Iterator[Simulator]:
 
 
 class _Members:
-    """One gRPC server for each member. The index grows, as on a cluster in use."""
+    """The members, behind one gRPC server. The index grows, as on a cluster in use."""
 
-    def __init__(self) -> None:
+    def __init__(self, page: str) -> None:
         self.hung = 0
         self.checks = 0
         self._open: list[Any] = []
+        self._page = page
+        own, peers = (
+            re.findall(rf'{key}="(\w+)"', page) for key in ("server_id", "To")
+        )
+        self._page_ids = [*own, *dict.fromkeys(peers)]
+        self._grpc_port = 0
+        # A cluster's number and a member's responses, by the relay's source port
+        self._callers: dict[int, tuple[int, dict[str, Any]]] = {}
+
+    async def start(self) -> None:
+        server = grpc.aio.server(
+            handlers=[
+                grpc.method_handlers_generic_handler(
+                    f"etcdserverpb.{service}", {method: self._handler(method)}
+                )
+                for service, method in _METHODS
+            ]
+        )
+        self._grpc_port = server.add_insecure_port("127.0.0.1:0")
+        await server.start()
+        self._open.append(server)
 
     async def serve(self, number: int, spec: ClusterSpec, member: MemberSpec) -> None:
         ids = {m.name: spec.member_id(m) for m in spec.members}
@@ -90,28 +121,37 @@ class _Members:
             for m in spec.members
         ]
         responses = {
-            ("Maintenance", "Status"): status,
-            ("KV", "Range"): etcdrpc.RangeResponse(header=header),
-            ("Cluster", "MemberList"): etcdrpc.MemberListResponse(
-                header=header, members=members
-            ),
+            "Status": status,
+            "Range": etcdrpc.RangeResponse(header=header),
+            "MemberList": etcdrpc.MemberListResponse(header=header, members=members),
         }
-        server = grpc.aio.server(
-            handlers=[
-                grpc.method_handlers_generic_handler(
-                    f"etcdserverpb.{service}", {method: self._handler(number, response)}
-                )
-                for (service, method), response in responses.items()
-            ]
+
+        def register(source_port: int) -> None:
+            self._callers[source_port] = (number, responses)
+
+        own_first = list(dict.fromkeys([ids[member.name], *ids.values()]))
+        page = partial(self._metrics, number, own_first)
+        server = await asyncio.get_running_loop().create_server(
+            partial(ClientPort, self._grpc_port, register, page),
+            spec.bind_address,
+            member.client_port,
         )
-        server.add_insecure_port(f"{spec.bind_address}:{member.client_port}")
-        await server.start()
         # Peer ports are only asked when a member hangs, and then never answer.
         peer = socket.create_server((spec.bind_address, member.peer_port))
         self._open += [server, peer]
 
-    def _handler(self, number: int, response: Any) -> Any:
-        async def respond(_request: bytes, _context: Any) -> bytes:
+    def _metrics(self, number: int, ids: list[int]) -> bytes | None:
+        if number < self.hung:
+            return None
+        page = self._page
+        for real, simulated_id in zip(self._page_ids, ids, strict=True):
+            page = page.replace(real, f"{simulated_id:x}")
+        return page.encode()
+
+    def _handler(self, method: str) -> Any:
+        async def respond(_request: bytes, context: Any) -> bytes:
+            number, responses = self._callers[int(context.peer().rpartition(":")[2])]
+            response = responses[method]
             if number < self.hung:
                 await asyncio.Event().wait()
             if isinstance(response, etcdrpc.StatusResponse):
@@ -187,7 +227,9 @@ class _Engine(BaseHTTPRequestHandler):
 
 
 async def _main(fleet: Fleet) -> None:
-    specs, members = list(fleet.specs()), _Members()
+    specs = list(fleet.specs())
+    members = _Members(Path(fleet.folder, METRICS_PAGE).read_text())
+    await members.start()
     for host in map(fleet.host, range(fleet.hosts)):
         engine = ThreadingUnixStreamServer(fleet.socket(host), _Engine)
         engine.daemon_threads = True

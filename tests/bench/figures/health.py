@@ -2,7 +2,8 @@
 
 The panel, its database (SQLite) and its workers are real; members and engines are
 those of `simulator`. A tenth of the clusters hang in the second half of the run. The
-creates are of real etcd processes. CLUSTERS sets another size. Linux only.
+creates are of real etcd processes. The members' metrics are scraped throughout.
+CLUSTERS sets another size. Linux only.
 """
 
 import os
@@ -14,18 +15,22 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from itertools import pairwise
+from pathlib import Path
+from typing import Any
 
 import psutil
 
 from clusters.etcd.compat import etcdrpc, grpc
+from clusters.etcd.http import http_get
 from etcdpanel.up.console import print_error
 from tests import dependencies
 from tests.bench import pairs
-from tests.bench.fleet import Fleet
+from tests.bench.fleet import SIZE, Fleet
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.rest import PanelApi
-from tests.bench.simulator import Simulator, simulated
+from tests.bench.simulator import METRICS_PAGE, Simulator, simulated
+from tests.external_etcd import running_etcd
 from tests.ports import free_ports
 from tests.up.panels import Panel, is_monitor, until
 
@@ -34,11 +39,19 @@ TARGET_CPU, TARGET_AGE, TARGET_GROWTH = 3.0, 15.0, 1.2
 WINDOW_SECONDS, WINDOWS = 20.0, 3
 REFERENCE_CHECKS = 1000
 
+# By cluster name
+_Times = dict[str, set[float]]
+
 # Julian days to Unix time
 _SEEN = """
     SELECT name, status, (julianday(seen_at) - 2440587.5) * 86400
     FROM clusters_cluster JOIN clusters_observation ON cluster_id = clusters_cluster.id
     WHERE name LIKE 'fleet-%'
+"""
+_SCRAPED = """
+    SELECT name, json_extract(recent, '$.etcd1.sampled_at')
+    FROM clusters_cluster JOIN clusters_metricscrape ON cluster_id = clusters_cluster.id
+    WHERE name LIKE 'fleet-%' AND json_extract(recent, '$.etcd1.memory') > 0
 """
 
 
@@ -49,6 +62,7 @@ class Phase:
     cpu: list[pairs.Pair]
     intervals: list[float]
     oldest: float
+    scrape_intervals: list[float]
     creates: list[float]
 
 
@@ -69,6 +83,8 @@ def measure(count: int) -> list[Outcome]:
         of_ratios("health: CPU", TARGET_CPU, cpu, notes),
         _age(f"health: oldest check of {size}", healthy),
         _age(f"health: the same, {hung} hung", troubled),
+        _scrapes(f"health: scrape interval of {size}", healthy),
+        _scrapes(f"health: the same, {hung} hung", troubled),
         _growth(
             f"health: interval, {hung} hung", troubled.intervals, healthy.intervals
         ),
@@ -88,6 +104,18 @@ def _age(figure: str, phase: Phase) -> Outcome:
     )
 
 
+def _scrapes(figure: str, phase: Phase) -> Outcome:
+    return Outcome(
+        figure=figure,
+        target=None,
+        unit="s",
+        median=statistics.median(phase.scrape_intervals),
+        least=min(phase.scrape_intervals),
+        most=max(phase.scrape_intervals),
+        count=len(phase.scrape_intervals),
+    )
+
+
 def _growth(figure: str, after: list[float], before: list[float]) -> Outcome:
     ours, theirs = statistics.median(after), statistics.median(before)
     return Outcome(
@@ -102,6 +130,10 @@ def _growth(figure: str, after: list[float], before: list[float]) -> Outcome:
         theirs=theirs,
         count=len(after),
     )
+
+
+def _gaps(times: _Times, names: list[str]) -> list[float]:
+    return [b - a for name in names for a, b in pairwise(sorted(times.get(name, ())))]
 
 
 class Bench:
@@ -126,37 +158,43 @@ class Bench:
             lambda: str({row[1] for row in self._observations()}),
         )
         threading.Event().wait(WINDOW_SECONDS)  # the channels open
-        with self._sampling() as seen:
+        others = [self._fleet.spec(n).name for n in range(hung, expected)]
+        with self._sampling() as (seen, scraped):
             cpu = [self._cpu_window() for _ in range(WINDOWS)]
             times = [self._create(f"real-{hung}-{n}") for n in range(creates)]
+            # Until a tenth of the clusters have been scraped again
+            until(lambda: len(_gaps(scraped, others)) >= len(others) / 10, 900)
         ended = time.time()
-        gaps = {
-            name: [b - a for a, b in pairwise(sorted(checks))]
-            for name, checks in seen.items()
-        }
-        others = [self._fleet.spec(n).name for n in range(hung, expected)]
+        gaps = {name: _gaps(seen, [name]) for name in seen}
         return Phase(
             cpu=cpu,
             intervals=[gap for name in others for gap in gaps[name]],
             oldest=max(max([*gaps[n], ended - max(seen[n])]) for n in seen),
+            scrape_intervals=_gaps(scraped, others),
             creates=times,
         )
 
     def _observations(self) -> list[tuple[str, str, float]]:
+        return self._query(_SEEN)
+
+    def _query(self, statement: str) -> list[Any]:
         with closing(
             sqlite3.connect(self._panel.home.database, timeout=60)
         ) as database:
-            return database.execute(_SEEN).fetchall()
+            return database.execute(statement).fetchall()
 
     @contextmanager
-    def _sampling(self) -> Iterator[dict[str, set[float]]]:
-        """Collect the times of all checks, by cluster name."""
-        seen: dict[str, set[float]] = {}
+    def _sampling(self) -> Iterator[tuple[_Times, _Times]]:
+        """Collect the times of all checks, and those of all scrapes."""
+        seen: _Times = {}
+        scraped: _Times = {}
         stop = threading.Event()
 
         def sample() -> None:
             for name, _, at in self._observations():
                 seen.setdefault(name, set()).add(at)
+            for name, at in self._query(_SCRAPED):
+                scraped[name] = scraped.get(name, set()) | {at}
 
         def keep_sampling() -> None:
             while not stop.wait(2):
@@ -165,7 +203,7 @@ class Bench:
         thread = threading.Thread(target=keep_sampling)
         thread.start()
         try:
-            yield seen
+            yield seen, scraped
         finally:
             stop.set()
             thread.join()
@@ -226,9 +264,21 @@ class Bench:
         return seconds
 
 
+def _record_metrics_page(folder: Path) -> None:
+    """Save a real member's page once it has the round trips to both peers."""
+    with running_etcd(folder / "etcd", SIZE, dependencies.etcd_dir("3").name) as etcd:
+
+        def read() -> str:
+            return http_get(etcd.urls[0].removeprefix("http://"), "/metrics", 30).text
+
+        until(lambda: read().count("round_trip_time_seconds_count") == SIZE - 1)
+        (folder / METRICS_PAGE).write_text(read())
+
+
 @contextmanager
 def _bench(size: int) -> Iterator[Bench]:
     with scratch("fleet") as folder:
+        _record_metrics_page(folder)
         ports = tuple(free_ports(6))
         fleet = Fleet(clusters=size, hosts=HOSTS, folder=str(folder), ports=ports)
         core, *others = sorted(os.sched_getaffinity(0))
