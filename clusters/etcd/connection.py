@@ -172,7 +172,7 @@ class EtcdConnection(Connection):
     def scrape(self, member: str, seconds: float) -> MetricsPage:
         address, _, trust = client_arguments(self.access(member))
         try:
-            response = http_get(address, "/metrics", seconds, trust)
+            response = http_get(address, "/metrics", seconds, trust, accepts_gzip=True)
         except (OSError, ValueError):
             return MetricsPage(problem=ScrapeProblem.NO_RESPONSE)
         if response.status == HTTPStatus.OK:

@@ -12,6 +12,7 @@ import math
 import socket
 import ssl
 import time
+import zlib
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from dataclasses import dataclass
@@ -38,7 +39,7 @@ CONNECT_SECONDS = 2.0
 MAX_RESPONSE_BYTES = 64 * 1024
 MAX_QUOTE_LENGTH = 120
 _MAX_CONNECTIONS = 32
-# A member's /metrics response is about 200 kB.
+# A member's /metrics response is about 200 kB, or 13 kB with gzip.
 _MAX_MEMBER_BYTES = 8 * 1024**2
 _ERRORS = (urllib3.exceptions.HTTPError, http.client.HTTPException, OSError)
 
@@ -102,7 +103,12 @@ class PlainResponse:
 
 
 def http_get(
-    endpoint: str, path: str, seconds: float, trust: Trust | None = None
+    endpoint: str,
+    path: str,
+    seconds: float,
+    trust: Trust | None = None,
+    *,
+    accepts_gzip: bool = False,
 ) -> PlainResponse:
     """Send one request to the member at HOST:PORT, over TLS if `trust` is given.
 
@@ -110,18 +116,33 @@ def http_get(
     for any other failure.
     """
     deadline = time.monotonic() + seconds
+    headers = {"Accept-Encoding": "gzip"} if accepts_gzip else {}
     try:
         with closing(_member_connection(endpoint, seconds, trust)) as connection:
-            connection.request("GET", path, preload_content=False)
+            connection.request("GET", path, headers=headers, preload_content=False)
             connection.timeout = seconds_left(deadline)
             with connection.getresponse() as response:
                 body = _read_body(response, _MAX_MEMBER_BYTES)
     except _ERRORS as error:
         is_late = any(isinstance(cause, TimeoutError) for cause in iter_causes(error))
         raise (TimeoutError if is_late else OSError)(str(error)) from error
+    if accepts_gzip and response.headers.get("Content-Encoding") == "gzip":
+        body = _decompress(body, _MAX_MEMBER_BYTES)
     if len(body) > _MAX_MEMBER_BYTES:
         raise OSError("the response is too long")
     return PlainResponse(status=response.status, headers=response.headers, body=body)
+
+
+def _decompress(body: bytes, limit: int) -> bytes:
+    """Return a gzip body's content, up to one byte beyond the limit."""
+    stream = zlib.decompressobj(wbits=zlib.MAX_WBITS | 16)
+    try:
+        content = stream.decompress(body, limit + 1)
+    except zlib.error as error:
+        raise OSError(str(error)) from error
+    if len(content) <= limit and not stream.eof:
+        raise OSError("the response is truncated")
+    return content
 
 
 def _member_connection(

@@ -8,6 +8,7 @@ rows that were written while their cluster was being deleted.
 from typing import ClassVar
 
 from django.db import models
+from django.utils import timezone
 
 from clusters.core.external.members import MAX_NAME_LENGTH
 from clusters.core.metrics.schedule import DEFAULT_INTERVAL_SECONDS
@@ -27,7 +28,7 @@ class MetricScrape(models.Model):
         related_name="metric_scrape",
         db_constraint=False,
     )
-    next_scrape_at = models.DateTimeField(null=True, db_index=True)
+    next_scrape_at = models.DateTimeField(default=timezone.now, db_index=True)
     version = models.PositiveBigIntegerField(default=0)
     # The fields of core.metrics.schedule.Schedule
     configured_interval = models.FloatField(default=DEFAULT_INTERVAL_SECONDS)

@@ -1,10 +1,10 @@
 """A simulated member's client port, which serves both gRPC and /metrics."""
 
 import asyncio
+import gzip
 from collections.abc import Callable
 
-# etcd sends its page in chunks of about this size.
-_CHUNK_BYTES = 4096
+_HEADER = b"HTTP/1.0 200 OK\r\nContent-Encoding: gzip\r\n\r\n"
 
 
 class _Relay(asyncio.Protocol):
@@ -46,14 +46,7 @@ class ClientPort(_Relay):
             self._client.pause_reading()
             self._connecting = asyncio.create_task(self._connect(data))
         elif page := self._page():
-            starts = range(
-                0, len(page) + _CHUNK_BYTES, _CHUNK_BYTES
-            )  # the last is empty
-            chunks = (page[start : start + _CHUNK_BYTES] for start in starts)
-            body = b"".join(b"%x\r\n%b\r\n" % (len(chunk), chunk) for chunk in chunks)
-            self._client.write(
-                b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + body
-            )
+            self._client.write(_HEADER + gzip.compress(page, compresslevel=1))
             self._client.close()
 
     async def _connect(self, first: bytes) -> None:

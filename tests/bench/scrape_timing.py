@@ -1,7 +1,7 @@
 """Measure the CPU time of scrapes: `python -m tests.bench.scrape_timing N`.
 
-It runs with the settings of a stopped panel, and prints N pairs and the storage of one
-member.
+It runs with the settings of a stopped panel, and prints N pairs with all clusters due
+at once, N with one due alone, and the storage of one member.
 """
 
 import json
@@ -9,6 +9,7 @@ import random
 import sys
 import time
 from datetime import timedelta
+from functools import partial
 
 import django
 from prometheus_client.parser import text_string_to_metric_families
@@ -20,8 +21,11 @@ from tests.up.panels import until
 _DAY = 86_400
 
 
-def time_scrapes() -> pairs.Timed:
-    """Return the CPU time per member, of as many rounds as write the chunks once."""
+def time_scrapes(clusters: int | None, _number: int) -> pairs.Timed:
+    """Return the CPU time per member, of as many rounds as write the chunks once.
+
+    In each round that many clusters are due, or all.
+    """
     from django.db.models.functions import Now
 
     from clusters.engine.metrics.results import MAX_PENDING
@@ -31,8 +35,15 @@ def time_scrapes() -> pairs.Timed:
 
     scraper, used, members = Scraper(), 0.0, 0
     scraper.tick()  # its first also counts the clusters and deletes expired chunks
+    scraper.finish(60)
+    due = list(
+        MetricScrape.objects.order_by("pk").values_list("pk", flat=True)[:clusters]
+    )
     for _ in range(MAX_PENDING):
-        MetricScrape.objects.update(next_scrape_at=Now() - timedelta(seconds=1))
+        MetricScrape.objects.update(next_scrape_at=Now() + timedelta(seconds=20))
+        MetricScrape.objects.filter(pk__in=due).update(
+            next_scrape_at=Now() - timedelta(seconds=1)
+        )
         versions = dict(MetricScrape.objects.values_list("pk", "version"))
         began = time.process_time()
         scraper.tick()
@@ -103,7 +114,7 @@ def wait_for_page() -> str:
     from clusters.engine import wiring
     from clusters.models import Cluster
 
-    spec = Cluster.objects.get().to_spec()
+    spec = Cluster.objects.last().to_spec()
     etcd = wiring.build_backends(spec).etcd(spec)
     until(lambda: "peer_round_trip" in etcd.metrics("etcd1", 30))
     return etcd.metrics("etcd1", 30)
@@ -112,11 +123,16 @@ def wait_for_page() -> str:
 def main(count: str) -> None:
     django.setup()
     page = wait_for_page()
-    found = pairs.measure_pairs(
-        int(count), lambda _: time_scrapes(), lambda _: time_full_parse(page)
-    )
+    cpu = {
+        name: pairs.ratios_of(
+            pairs.measure_pairs(
+                int(count), partial(time_scrapes, due), lambda _: time_full_parse(page)
+            )
+        )
+        for name, due in (("together", None), ("alone", 1))
+    }
     sizes = {"page": len(page), "state": measure_state(), "history": measure_storage()}
-    json.dump({"cpu": pairs.ratios_of(found), **sizes}, sys.stdout)
+    json.dump(cpu | sizes, sys.stdout)
 
 
 if __name__ == "__main__":

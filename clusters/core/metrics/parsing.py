@@ -32,14 +32,15 @@ _DISK = {
     "etcd_disk_wal_fsync_duration_seconds_bucket": Series.FSYNC,
     "etcd_disk_backend_commit_duration_seconds_bucket": Series.COMMIT,
 }
-_NAMES = (
-    *(_MEMBER_ID, _STARTED_AT, _REQUESTS, _ACTIVE_PEERS, _ROUND_TRIP),
-    *(*_GAUGES, *_COUNTERS, *_DISK),
-)
-# A leading newline is found many times faster than `^`.
-_LINE = re.compile(
-    rf"\n({'|'.join(_NAMES)})(?:\{{([^\n}}]{{0,300}})\}})?[ \t]+(\S{{1,40}})(?=\s)"
-)
+# The rest of a line, after the name
+_SAMPLE = r"(?:\{([^\n}]{0,300})\})?[ \t]+(\S{1,40})(?=\s)"
+_PATTERNS = {
+    name: re.compile(rf"\n{name}{_SAMPLE}")
+    for name in (
+        *(_MEMBER_ID, _STARTED_AT, _REQUESTS, _ACTIVE_PEERS, _ROUND_TRIP),
+        *(*_GAUGES, *_COUNTERS, *_DISK),
+    )
+}
 _HEX = r'"([0-9a-f]{1,16})"'
 _SERVER = re.compile(rf"\bserver_id={_HEX}")
 _PEER = re.compile(rf"\b(?:To|Remote)={_HEX}")
@@ -73,9 +74,8 @@ class Reading(NamedTuple):
 
 def parse_page(page: str) -> Reading | None:
     """Return the page's values, or None if it is not that of an etcd member."""
-    lines: dict[str, _Lines] = defaultdict(list)
-    for match in islice(_LINE.finditer(f"\n{page}"), _MAX_LINES):
-        lines[match[1]].append((match[2] or "", _number(match[3])))
+    text = f"\n{page}"
+    lines = {name: _find_lines(text, name) for name in _PATTERNS}
     ids = [_SERVER.search(labels) for labels, value in lines[_MEMBER_ID] if value == 1]
     if len(ids) != 1 or ids[0] is None:
         return None
@@ -96,6 +96,16 @@ def parse_page(page: str) -> Reading | None:
         },
         inactive_peers=frozenset(p for p, own in active.items() if _single(own) == 0),
     )
+
+
+def _find_lines(page: str, name: str) -> _Lines:
+    """Return a metric's lines, which stand together until the next comment."""
+    start = page.find(f"\n{name}")  # many times faster than the pattern's own search
+    if start < 0 or not (first := _PATTERNS[name].search(page, start)):
+        return []
+    end = page.find("\n#", first.end()) + 1 or len(page)
+    matches = islice(_PATTERNS[name].finditer(page, first.start(), end), _MAX_LINES)
+    return [(match[1] or "", _number(match[2])) for match in matches]
 
 
 def _number(text: str) -> float:

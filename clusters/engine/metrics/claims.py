@@ -5,47 +5,68 @@ rows and never a cluster's, which health checks and operations need.
 """
 
 import uuid
-from datetime import timedelta
+from collections.abc import Collection
+from datetime import datetime, timedelta
+from typing import NamedTuple
 
 from django.db import transaction
-from django.db.models import F, Q
+from django.db.models import Q
 from django.db.models.functions import Now
 
 from clusters.engine.health.claims import monitored_clusters
-from clusters.models import MetricScrape
+from clusters.models import Cluster, MetricScrape
 
 _OVERDUE = timedelta(seconds=2)
 _CLOCK_TOLERANCE = timedelta(seconds=10)
+
+
+class Fleet(NamedTuple):
+    """The panel's clusters. This worker does not check, nor scrape, the `excluded`."""
+
+    clusters: int = 0
+    members: int = 0
+    excluded: frozenset[uuid.UUID] = frozenset()
+
+
+def enroll() -> Fleet:
+    """Count the clusters, and make those due that have had their first health check."""
+    columns = ("pk", "size", "observation", "metric_scrape")
+    rows = list(Cluster.objects.order_by("pk").values_list(*columns))
+    monitored = set(monitored_clusters().order_by().values_list("pk", flat=True))
+    new = [
+        MetricScrape(cluster_id=pk, next_scrape_at=Now())
+        for pk, _, observation, scrape in rows
+        if observation and not scrape and pk in monitored
+    ]
+    MetricScrape.objects.bulk_create(new, ignore_conflicts=True)
+    excluded = frozenset(row[0] for row in rows) - monitored
+    return Fleet(len(rows), sum(row[1] for row in rows), excluded)
 
 
 def are_health_checks_behind() -> bool:
     return monitored_clusters().filter(next_check_at__lt=Now() - _OVERDUE).exists()
 
 
-def claim_due(limit: int, interval: float) -> list[uuid.UUID]:
-    """Claim up to `limit` clusters that have had a health check, longest overdue first.
+def claim_due(
+    limit: int, interval: float, now: datetime, excluded: Collection[uuid.UUID] = ()
+) -> list[MetricScrape]:
+    """Claim up to `limit` clusters, the longest overdue first.
 
     A time later than any claim could have set is due too: the clock was set back, or
     the interval shortened.
     """
-    ahead = Now() + timedelta(seconds=interval)
-
-    def is_due(field: str) -> Q:
-        too_late = Q(**{f"{field}__gt": ahead + _CLOCK_TOLERANCE})
-        return Q(**{field: None}) | Q(**{f"{field}__lte": Now()}) | too_late
-
-    due_at = "metric_scrape__next_scrape_at"
-    clusters = monitored_clusters().filter(is_due(due_at), observation__isnull=False)
-    clusters = clusters.order_by(F(due_at).asc(nulls_first=True))
+    ahead = now + timedelta(seconds=interval)
+    due = MetricScrape.objects.filter(
+        Q(next_scrape_at__lte=now) | Q(next_scrape_at__gt=ahead + _CLOCK_TOLERANCE)
+    )
+    if excluded:
+        due = due.exclude(pk__in=excluded)
     # On SQLite a transaction takes the write lock, which an idle poll must not do.
-    if not (due := list(clusters.values_list("pk", due_at)[:limit])):
+    if not due.exists():
         return []
-    rows = MetricScrape.objects.filter(is_due("next_scrape_at"), pk__in=dict(due))
     with transaction.atomic():
-        new = [MetricScrape(cluster_id=pk) for pk, at in sorted(due) if at is None]
-        MetricScrape.objects.bulk_create(new, ignore_conflicts=True)
-        ids = list(
-            rows.select_for_update(skip_locked=True).values_list("pk", flat=True)
-        )
-        MetricScrape.objects.filter(pk__in=ids).update(next_scrape_at=ahead)
-    return ids
+        locked = due.select_for_update(skip_locked=True).order_by("next_scrape_at")
+        rows = list(locked[:limit])
+        claimed = MetricScrape.objects.filter(pk__in=[row.pk for row in rows])
+        claimed.update(next_scrape_at=ahead)
+    return rows

@@ -5,19 +5,19 @@ import time
 import uuid
 from collections import deque
 from dataclasses import replace
+from datetime import datetime
 from functools import partial
 
-from django.db.models import Count, Max, Sum
 from django.db.models.functions import Now
 
 from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.tracking import MemberState
 from clusters.engine import wiring
 from clusters.engine.health.pool import KeyedThreadPool, Limits
-from clusters.engine.metrics import claims, dialing, history, results, targets
-from clusters.engine.metrics.clock_jumps import ClockWatch
+from clusters.engine.metrics import claims, dialing, history, results
+from clusters.engine.metrics.clock import ScrapeClock
 from clusters.engine.metrics.results import ScrapeResult
-from clusters.engine.metrics.targets import DueScrape
+from clusters.engine.metrics.targets import DueScrape, TargetLoader
 from clusters.models import Cluster
 
 # The key is the cluster. Few scrapes are active, because health checks share the CPU.
@@ -25,7 +25,7 @@ POOL = Limits(running_per_key=1, active_per_key=1, active=2, active_seconds=0.1)
 
 _MAX_TICK_SECONDS = 2.0
 _TICKS_PER_INTERVAL = 4
-_COUNT_SECONDS = 10.0
+_ENROLL_SECONDS = 10.0
 _CLEAN_UP_SECONDS = 600.0
 # A tick claims this multiple of its even share, plus a few, so that a backlog shrinks.
 _BATCH_HEADROOM = 1.25
@@ -45,20 +45,26 @@ class Scraper:
             self.schedule.configured / _TICKS_PER_INTERVAL, _MAX_TICK_SECONDS
         )
         self._pool = KeyedThreadPool(POOL)
-        self._clock = ClockWatch()
+        self._loader = TargetLoader()
+        self._clock = ScrapeClock()
+        self._fleet = claims.Fleet()
         self._running: set[uuid.UUID] = set()
         self._results: deque[ScrapeResult] = deque()
-        self._cluster_count = 0
-        self._counted_at = self._cleaned_at = self._busy_until = -math.inf
+        self._enrolled_at = self._cleaned_at = self._busy_until = -math.inf
 
     def tick(self) -> None:
         """Start the scrapes that are due, and store those that end in time."""
         began = time.monotonic()
-        if began - self._counted_at >= _COUNT_SECONDS:
-            self._counted_at = began
-            self._count_and_clean_up()
-        self._start_due()
+        if began - self._enrolled_at >= min(self.schedule.configured, _ENROLL_SECONDS):
+            self._enrolled_at, self._fleet = began, claims.enroll()
+            self._update_schedule(self._fleet.members)
+        if now := self._read_clock():
+            self._start_due(now)
         self.finish(max(began + self.tick_seconds - time.monotonic(), 0))
+        if now and began - self._cleaned_at >= _CLEAN_UP_SECONDS:
+            self._cleaned_at = began
+            self._loader.forget_connections()
+            history.delete_expired(now.timestamp())
 
     def finish(self, timeout: float) -> bool:
         """Wait for the running scrapes and store them; return False on a timeout."""
@@ -69,15 +75,13 @@ class Scraper:
             results.store(batch)
         return is_done
 
-    def _count_and_clean_up(self) -> None:
-        found = Cluster.objects.aggregate(
-            clusters=Count("pk"), members=Sum("size", default=0), now=Max(Now())
-        )
-        self._cluster_count = found["clusters"]
-        self._update_schedule(found["members"])
-        if found["now"] and self._counted_at - self._cleaned_at >= _CLEAN_UP_SECONDS:
-            self._cleaned_at = self._counted_at
-            history.delete_expired(found["now"].timestamp())
+    def _read_clock(self) -> datetime | None:
+        """Return the database's time, or None if it has no cluster."""
+        before = time.monotonic()
+        for now in Cluster.objects.order_by().values_list(Now(), flat=True)[:1]:
+            self._clock.observe(now.timestamp(), before, time.monotonic())
+            return now
+        return None
 
     def _update_schedule(self, members: int) -> None:
         """Once health checks are behind, slow down for a whole round of scrapes."""
@@ -88,26 +92,25 @@ class Scraper:
             self._busy_until = now + slowed.interval
         self.schedule = slowed if now < self._busy_until else usual
 
-    def _start_due(self) -> None:
-        interval = self.schedule.interval
-        share = self._cluster_count * self.tick_seconds / interval
+    def _start_due(self, now: datetime) -> None:
+        interval, fleet = self.schedule.interval, self._fleet
+        share = fleet.clusters * self.tick_seconds / interval
         limit = _MIN_BATCH + int(_BATCH_HEADROOM * share) - self._pool.backlog()
         if limit <= 0:
             return
-        claimed = claims.claim_due(limit, interval - self.tick_seconds / 2)
-        if not (waiting := set(claimed) - self._running):
+        until_due = interval - self.tick_seconds / 2
+        claimed = claims.claim_due(limit, until_due, now, fleet.excluded)
+        if not (rows := [row for row in claimed if row.pk not in self._running]):
             return
-        before = time.monotonic()
-        loaded = targets.load(waiting)
-        after = time.monotonic()
-        for due in loaded:
-            self._clock.observe(due.loaded_at, before, after)
+        for due in self._loader.load(rows, now.timestamp()):
             self._running.add(due.row.pk)
-            self._pool.submit(due.row.pk, partial(self._scrape, due, before))
+            self._pool.submit(
+                due.row.pk, partial(self._scrape, due, self._clock.offset)
+            )
 
-    def _scrape(self, due: DueScrape, monotonic_at_load: float) -> None:
+    def _scrape(self, due: DueScrape, clock_offset: float) -> None:
         def now() -> float:
-            return round(due.loaded_at + time.monotonic() - monotonic_at_load, 3)
+            return round(time.monotonic() + clock_offset, 3)
 
         result, schedule = None, self.schedule
         try:

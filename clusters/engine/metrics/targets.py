@@ -1,7 +1,8 @@
 """Load what a scrape needs from the database, so that its thread needs no query."""
 
 import uuid
-from collections.abc import Collection, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
@@ -13,10 +14,11 @@ from clusters.core.metrics.series import Series
 from clusters.core.spec import Role
 from clusters.engine import wiring
 from clusters.engine.error_isolation import isolate_errors
+from clusters.engine.host_clients import has_credentials
 from clusters.engine.monitor import quick
 from clusters.engine.monitor.quick import DueCluster
 from clusters.etcd.connection import Connection, EtcdConnection
-from clusters.models import MetricScrape, Observation
+from clusters.models import Member, MetricScrape
 from clusters.models.credentials import LoginLostError
 
 # The sizes of an older health check do not stand in for a member's metrics.
@@ -40,58 +42,84 @@ class Target(NamedTuple):
 
 
 class DueScrape(NamedTuple):
-    """A claimed cluster. `loaded_at` is Unix time by the database's clock."""
+    """A claimed cluster."""
 
     row: MetricScrape
-    loaded_at: float
     etcd: Connection
     targets: list[Target]
 
 
-def load(cluster_ids: Collection[uuid.UUID]) -> list[DueScrape]:
-    """Read the clusters in a constant number of queries, and one per SSH tunnel."""
-    rows = MetricScrape.objects.in_bulk(cluster_ids)
-    observations = Observation.objects.filter(member__cluster__in=cluster_ids)
-    columns = observations.values_list("member", "status", "facts")
-    members = {pk: facts | {"status": status} for pk, status, facts in columns}
-    found = []
-    for due in quick.load(rows):
-        # Without its credentials, an external cluster gets no health checks either.
-        with isolate_errors(due.cluster), suppress(LoginLostError):
-            if due.spec.is_managed:
-                targets = _managed_targets(due, members)
-                etcd = wiring.connection_for(
-                    due.spec, due.hosts, Credentials(), authorities=due.authorities
-                )
+class TargetLoader:
+    """Loads claimed clusters in a constant number of queries, plus one per SSH tunnel.
+
+    Loading a definition costs more than the scrape, so a managed cluster's connection
+    is reused until its generation changes or a member has a problem.
+    """
+
+    def __init__(self) -> None:
+        self._connections: dict[uuid.UUID, tuple[int, Connection]] = {}
+
+    def forget_connections(self) -> None:
+        self._connections.clear()
+
+    def load(self, rows: Sequence[MetricScrape], now: float) -> list[DueScrape]:
+        targets, generations = _load_managed([row.pk for row in rows], now)
+        found, missing = [], {}
+        for row in rows:
+            generation, etcd = self._connections.get(row.pk, (0, None))
+            if etcd and generation == generations.get(row.pk) and not row.problems:
+                found.append(DueScrape(row, etcd, targets[row.pk]))
             else:
-                targets = _external_targets(due)
-                settings = due.cluster.external.to_settings()
-                etcd = EtcdConnection(wiring.external_access(settings))
-            row = rows[due.cluster.pk]
-            found.append(DueScrape(row, due.start.time, etcd, list(targets)))
-    return found
+                missing[row.pk] = row
+        for due in quick.load(missing) if missing else ():
+            row = missing[due.cluster.pk]
+            # Without its credentials, an external cluster gets no health checks either.
+            with isolate_errors(due.cluster), suppress(LoginLostError):
+                if not due.spec.is_managed:
+                    access = wiring.external_access(due.cluster.external.to_settings())
+                    own = list(_external_targets(due))
+                    found.append(DueScrape(row, EtcdConnection(access), own))
+                elif due.start.generation == generations.get(row.pk):
+                    found.append(DueScrape(row, self._connect(due), targets[row.pk]))
+        return found
 
-
-def _managed_targets(
-    due: DueCluster, observed: Mapping[int, Mapping[str, Any]]
-) -> Iterator[Target]:
-    quota = (due.start.previous.get("space") or {}).get("quota")
-    for member in due.members:
-        if member.role == Role.PROXY:
-            continue
-        facts = observed.get(member.pk, {})
-        is_down = facts.get("status") in _NOT_RUNNING
-        yield Target(
-            name=member.name,
-            member_id=int(facts.get("id") or facts.get("last_id") or "0", 16),
-            address=member.name,
-            is_answering=facts.get("status") == MemberStatus.STARTED,
-            sizes=_sizes(due, facts, quota),
-            obstacle=ScrapeProblem.MEMBER_DOWN if is_down else None,
+    def _connect(self, due: DueCluster) -> Connection:
+        etcd = wiring.connection_for(
+            due.spec, due.hosts, Credentials(), authorities=due.authorities
         )
+        # A host's outdated credentials would replace the client that checks share.
+        if not any(map(has_credentials, due.hosts.values())):
+            self._connections[due.cluster.pk] = (due.start.generation, etcd)
+        return etcd
+
+
+def _load_managed(
+    cluster_ids: Sequence[uuid.UUID], now: float
+) -> tuple[dict[uuid.UUID, list[Target]], dict[uuid.UUID, int]]:
+    """Return the members and the generation of each managed cluster."""
+    rows = Member.objects.filter(cluster__in=cluster_ids).values_list(
+        *("cluster", "cluster__generation", "cluster__observation__facts"),
+        *("name", "role", "observation__status", "observation__facts"),
+    )
+    targets, generations = defaultdict(list), {}
+    for pk, generation, checked, name, role, status, observed in rows:
+        generations[pk], check, facts = generation, checked or {}, observed or {}
+        quota = (check.get("space") or {}).get("quota")
+        target = Target(
+            name=name,
+            member_id=int(facts.get("id") or facts.get("last_id") or "0", 16),
+            address=name,
+            is_answering=status == MemberStatus.STARTED,
+            sizes=_sizes(now - check.get("probed_at", 0), facts, quota),
+            obstacle=ScrapeProblem.MEMBER_DOWN if status in _NOT_RUNNING else None,
+        )
+        if role != Role.PROXY:
+            targets[pk].append(target)
+    return targets, generations
 
 
 def _external_targets(due: DueCluster) -> Iterator[Target]:
+    age = due.start.time - due.start.previous.get("probed_at", 0)
     for member in due.spec.members:
         facts = due.start.previous.get("members", {}).get(member.etcd_id, {})
         target = Target(
@@ -99,7 +127,7 @@ def _external_targets(due: DueCluster) -> Iterator[Target]:
             member_id=int(member.etcd_id, 16),
             address=member.external_url,
             is_answering=facts.get("status") == MemberStatus.STARTED,
-            sizes=_sizes(due, facts, facts.get("quota")),
+            sizes=_sizes(age, facts, facts.get("quota")),
             obstacle=None if member.external_url else ScrapeProblem.NO_ENDPOINT,
         )
         if member.etcd_id == PROXY_ID:  # each answer may be another member's
@@ -108,9 +136,9 @@ def _external_targets(due: DueCluster) -> Iterator[Target]:
 
 
 def _sizes(
-    due: DueCluster, facts: Mapping[str, Any], quota: int | None
+    age: float, facts: Mapping[str, Any], quota: int | None
 ) -> dict[Series, float]:
-    age = due.start.time - due.start.previous.get("probed_at", 0)
+    """Return the sizes that a health check found `age` seconds ago."""
     if abs(age) > _MAX_CHECK_AGE_SECONDS or not facts.get("db_size"):
         return {}
     sizes = {

@@ -1,8 +1,7 @@
 """The CPU time and the storage that one member's metrics take.
 
-The panel has a single cluster of three real members, so they alone share the cost of
-the queries that claim and load it. The reference is a full parse of a member's page by
-prometheus_client.
+The clusters have three real members each. Those that are due together share the queries
+that claim and load them. The reference is a full parse of a page by prometheus_client.
 """
 
 import json
@@ -18,6 +17,7 @@ from tests.bench.outcome import Outcome
 from tests.bench.panel import running
 from tests.scenarios.panels import remove_members
 
+CLUSTERS = 5
 TARGET_MILLISECONDS = 5.0
 
 
@@ -35,21 +35,22 @@ def measure(count: int) -> list[Outcome]:
         notes=[f"{plain['history']} B of history, {plain['state']} B of scrape state"],
     )
     return [
-        _cpu("metrics: CPU per member", TARGET_MILLISECONDS, plain),
-        _cpu("metrics: the same with TLS", None, secure),
+        _cpu("metrics: CPU per member", TARGET_MILLISECONDS, plain, "together"),
+        _cpu("metrics: the same with TLS", None, secure, "together"),
+        _cpu("metrics: one cluster due alone", None, plain, "alone"),
         storage,
     ]
 
 
 def _run(count: int, *, has_tls: bool) -> dict[str, Any]:
-    """Create the cluster, stop the panel, and time its code."""
+    """Create the clusters, stop the panel, and time its code."""
     etcd = dependencies.etcd_dir("3")
     with running(ETCDPANEL_ETCD_DIRS=str(etcd)) as (panel, api):
         api.usable_host("local")
         try:
-            api.create(
-                TimedCreates(api, "local", etcd.name).body("a") | {"tls": has_tls}
-            )
+            creates = TimedCreates(api, "local", etcd.name)
+            for number in range(CLUSTERS):
+                api.create(creates.body(f"scraped{number}") | {"tls": has_tls})
             panel.process.terminate()
             panel.process.wait()
             output = subprocess.check_output(
@@ -63,8 +64,8 @@ def _run(count: int, *, has_tls: bool) -> dict[str, Any]:
     return json.loads(output)
 
 
-def _cpu(figure: str, target: float | None, found: dict[str, Any]) -> Outcome:
-    cpu = found["cpu"]
+def _cpu(figure: str, target: float | None, found: dict[str, Any], key: str) -> Outcome:
+    cpu = found[key]
     times = [1000 * pair["ours"] for pair in cpu["pairs"]]
     return Outcome(
         figure=figure,
@@ -79,5 +80,5 @@ def _cpu(figure: str, target: float | None, found: dict[str, Any]) -> Outcome:
             f"a full parse by prometheus_client: {1000 * cpu['theirs']:.1f} ms",
             f"the page has {found['page'] // 1000} kB",
         ],
-        raw=found,
+        raw=cpu,
     )

@@ -58,7 +58,12 @@ def test_an_inconsistent_histogram_is_left_out(bucket):
 
 @pytest.mark.parametrize(
     "page",
-    ["", "<html>", "process_resident_memory_bytes 5\n", PAGE + metrics_page(2)],
+    [
+        "",
+        "<html>",
+        "process_resident_memory_bytes 5\n",
+        PAGE + 'etcd_server_id{server_id="2"} 1\n',
+    ],
     ids=["empty", "html", "proxy", "two-members"],
 )
 def test_a_page_without_one_member_id_is_refused(page):

@@ -1,5 +1,6 @@
 """Scrapes of real members, directly and through what may stand in front of them."""
 
+import gzip
 import json
 import socketserver
 from contextlib import suppress
@@ -25,6 +26,8 @@ from tests.tcp_balancer import serving, tcp_balancer
 from tests.up.panels import until
 
 pytestmark = pytest.mark.django_db
+
+GZIP = b"HTTP/1.0 200 OK\r\nContent-Encoding: gzip\r\n\r\n"
 
 
 @pytest.fixture(autouse=True)
@@ -132,9 +135,15 @@ def test_a_client_port_without_http_still_gives_size_and_quota(tmp_path):
             ScrapeProblem.NO_RESPONSE,
         ),
         (b"HTTP/1.0 200 OK\r\n\r\n" + b"x" * 9_000_000, ScrapeProblem.NO_RESPONSE),
+        (GZIP + gzip.compress(b"x" * 9_000_000), ScrapeProblem.NO_RESPONSE),
+        (GZIP + gzip.compress(b"page")[:-4], ScrapeProblem.NO_RESPONSE),
+        (GZIP + b"page", ScrapeProblem.NO_RESPONSE),
         (b"\x00\xff garbage", ScrapeProblem.NO_RESPONSE),
     ],
-    ids=["denied", "missing", "redirect", "truncated", "too-long", "garbage"],
+    ids=[
+        *("denied", "missing", "redirect", "truncated", "too-long"),
+        *("too-long-gzip", "truncated-gzip", "not-gzip", "garbage"),
+    ],
 )
 def test_a_bad_response_has_a_reason(response, problem):
     class Handler(socketserver.StreamRequestHandler):

@@ -9,6 +9,7 @@ import pytest
 from django.db import connection
 from django.db.models.functions import Now
 from django.test.utils import CaptureQueriesContext
+from django.utils import timezone
 
 from clusters.core.health.space import DEFAULT_QUOTA
 from clusters.core.metrics.problems import ScrapeProblem
@@ -16,7 +17,7 @@ from clusters.core.metrics.schedule import Schedule
 from clusters.core.metrics.series import Series
 from clusters.engine.health import full_check
 from clusters.engine.metrics import claims, history, results
-from clusters.engine.metrics.clock_jumps import ClockWatch
+from clusters.engine.metrics.clock import ScrapeClock
 from clusters.engine.metrics.scraper import Scraper
 from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import Cluster, Member, MetricChunk, MetricScrape, Observation
@@ -80,16 +81,30 @@ def test_counts_stay_the_same_when_samples_move_to_chunks(cluster, pages):
 def test_a_claimed_cluster_is_not_claimed_again_and_idling_writes_nothing(
     cluster, pages
 ):
-    assert claims.claim_due(5, 3000) == [cluster.pk]
+    claims.enroll()
+    later = timezone.now() + timedelta(seconds=5)
+    assert [row.pk for row in claims.claim_due(5, 30, later)] == [cluster.pk]
     with CaptureQueriesContext(connection) as queries:
-        assert claims.claim_due(5, 3000) == []
-    assert [query["sql"].split()[0] for query in queries] == ["SELECT"]
+        claims.enroll()
+        assert claims.claim_due(5, 30, later) == []
+    assert {query["sql"].split()[0] for query in queries} == {"SELECT"}
+    assert claims.claim_due(5, 30, later - timedelta(hours=1))  # the clock was set back
 
 
-def test_a_claim_from_before_the_clock_was_set_back_is_due(cluster):
-    claims.claim_due(5, 30)
-    MetricScrape.objects.update(next_scrape_at=Now() + timedelta(hours=1))
-    assert claims.claim_due(5, 30) == [cluster.pk]
+def test_a_cluster_is_not_scraped_while_its_health_checks_pause(cluster, pages, delete):
+    scrape(cluster)
+    delete()
+    scrape(cluster)
+    assert pages.requests == dict.fromkeys(NAMES, 1)
+
+
+def test_a_worker_follows_a_resize(cluster, pages, change):
+    scraper = Scraper()
+    scrape(cluster, scraper)
+    assert change("resize", size=5).state == "succeeded"
+    pages.values = Pages(Cluster.objects.get()).values
+    found = scrape(cluster, scraper)
+    assert (len(found.members), found.problems) == (5, {})
 
 
 def test_only_one_of_two_concurrent_scrapes_is_stored(cluster, pages, monkeypatch):
@@ -191,7 +206,7 @@ def test_a_rate_is_not_computed_across_a_clock_jump(cluster, pages):
     scraper = Scraper()
     scrape(cluster, scraper)
     now = time.monotonic()  # as if the clock had been an hour behind until now
-    scraper._clock = ClockWatch()
+    scraper._clock = ScrapeClock()
     scraper._clock.observe(time.time() - 3600, now, now)
     pages.values["etcd1"]["requests"] = 100
     assert scrape(cluster, scraper).members["etcd1"].requests_per_second is None
@@ -199,7 +214,7 @@ def test_a_rate_is_not_computed_across_a_clock_jump(cluster, pages):
 
 
 def test_after_a_step_back_the_repeated_times_are_not_trusted():
-    watch = ClockWatch()
+    watch = ScrapeClock()
     watch.observe(1000, 10, 10.1)
     watch.observe(1030, 37, 44)  # a slow query
     watch.observe(1060, 70, 70.1)

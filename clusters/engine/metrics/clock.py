@@ -1,4 +1,4 @@
-"""Notice when the database's clock is set, since a rate across that would be false."""
+"""The database's clock and its jumps, since a rate across one would be false."""
 
 import math
 
@@ -7,24 +7,30 @@ _TOLERANCE_SECONDS = 1.0
 _MAX_AMBIGUOUS_SECONDS = 60.0
 
 
-class ClockWatch:
+class ScrapeClock:
     """Compares the database's clock with this process's monotonic one."""
 
     def __init__(self) -> None:
+        # The least and the most by which the database's clock may be ahead
         self._offsets = (-math.inf, math.inf)
         self._trusted_from = -math.inf
 
     def observe(self, database_time: float, before: float, after: float) -> None:
         """Note a time that was read between two readings of the monotonic clock."""
         least, most = database_time - after, database_time - before
-        earlier_least, earlier_most = self._offsets
-        if least > earlier_most + _TOLERANCE_SECONDS:
+        known_least, known_most = self._offsets
+        if least > known_most + _TOLERANCE_SECONDS:
             self._trusted_from = database_time
-        elif most < earlier_least - _TOLERANCE_SECONDS:
+        elif most < known_least - _TOLERANCE_SECONDS:
             # The times that the clock passes again may be from either side of the jump.
-            repeated = min(earlier_most - least, _MAX_AMBIGUOUS_SECONDS)
+            repeated = min(known_most - least, _MAX_AMBIGUOUS_SECONDS)
             self._trusted_from = database_time + repeated
         self._offsets = (least, most)
+
+    @property
+    def offset(self) -> float:
+        """Added to the monotonic clock, it gives the database's time or just less."""
+        return self._offsets[0]
 
     def may_precede_jump(self, moment: float) -> bool:
         """Return whether a stored time may have been read before the last jump."""
