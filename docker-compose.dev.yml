@@ -23,6 +23,7 @@ x-panel: &panel
     ETCDPANEL_PUBLIC_DISCOVERY_URL: ${ETCDPANEL_PUBLIC_DISCOVERY_URL:-}
     ETCDPANEL_ETCD_RELEASES:  # passed through, because an empty value differs from unset
     ETCDPANEL_ADMIN_PASSWORD: ${ETCDPANEL_ADMIN_PASSWORD:-}
+    ETCDPANEL_PUBLIC_URL: ${ETCDPANEL_PUBLIC_URL:-http://127.0.0.1:${ETCDPANEL_PORT:-8000}}
     ETCDPANEL_LOG_LEVEL: ${ETCDPANEL_LOG_LEVEL:-}
   volumes:
     # The secret key that all services share, and the static files.

@@ -2,6 +2,8 @@
 
 import uuid
 
+from django.utils import timezone
+
 from clusters import actions
 from clusters.actions.notifications import attempts
 from clusters.actions.notifications.channels import ChannelRequest
@@ -12,6 +14,7 @@ from clusters.core.text import Text, say
 from clusters.models import Channel
 from clusters.models.operation import Via
 from tests.offline import CLOSED
+from tests.stored_alerts import store_alert
 
 PANEL = actions.Actor(user=None, via=Via.COMMAND)
 TOKEN = "s3cr3tT0ken"
@@ -30,6 +33,10 @@ def store_failing_channel(name="on-call"):
     actions.send_test_notification(PANEL, name)
     attempts.finish_attempt(attempts.begin_attempt(channel.pk), HTTP_500)
     return channel
+
+
+def store_notified_alert(*args, **columns):
+    return store_alert(*args, notified_at=timezone.now(), **columns)
 
 
 def alert_event(subject="shop", kind="firing", rule="no_quorum", **values):

@@ -10,6 +10,7 @@ from functools import partial
 from apprise import NotifyBase, NotifyFormat, NotifyType
 from requests import Response
 
+from clusters.core.errors import PanelError
 from clusters.core.notifications.message import (
     SendResult,
     ServiceMessage,
@@ -29,14 +30,14 @@ _WITHOUT_MARKUP = ("mailto:", "mailtos:", "ntfy:", "ntfys:", "pagerduty:")
 
 
 class _LoggedExceptions(logging.Handler):
-    """Collects the exceptions that plugins catch, and only log."""
+    """Collects the network errors that plugins catch, and only log."""
 
     def __init__(self) -> None:
-        super().__init__(logging.WARNING)
+        super().__init__()
         self.seen: list[BaseException] = []
 
     def emit(self, record: logging.LogRecord) -> None:  # noqa: ARG002
-        if error := sys.exception():
+        if isinstance(error := sys.exception(), OSError | PanelError):
             self.seen.append(error)
 
 
@@ -80,9 +81,12 @@ def _load(url: str, message: ServiceMessage) -> NotifyBase:
 def _send_all(notifications: Sequence[Callable[[], bool]]) -> SendResult:
     responses = limit_responses(_MAX_RESPONSE_BYTES)
     exceptions = _LoggedExceptions()
-    logging.getLogger("apprise").addHandler(exceptions)
+    logger = logging.getLogger("apprise")
+    logger.setLevel(logging.DEBUG)
+    logger.addHandler(exceptions)
     for notify in notifications:
         responses.clear()
+        exceptions.seen.clear()
         is_sent = notify()
         if responses and (code := _error_code(responses[-1])):
             return SendResult(

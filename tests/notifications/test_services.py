@@ -24,9 +24,10 @@ DINGTALK, TELEGRAM = "dingtalk://ab12", "tgram://123456789:abc/1234"
 @pytest.fixture
 def send(monkeypatch):
     """Replace the transport; return a function that gives the result and the bodies."""
-    # The sending process changes these two for good.
+    # The sending process changes these for good.
     monkeypatch.setattr(Session, "get_redirect_target", Session.get_redirect_target)
     monkeypatch.setattr(logging.getLogger("apprise"), "handlers", [])
+    monkeypatch.setattr(logging.getLogger("apprise"), "level", logging.NOTSET)
 
     def run(url, *messages, answer=b"ok", status=200):
         bodies = []

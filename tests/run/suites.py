@@ -95,6 +95,7 @@ SUITES: tuple[Suite, ...] = (
         paths=(
             "tests/core",
             "tests/pki",
+            "tests/notifications",
             *TOP_LEVEL_TESTS,
             *(path for path in DATA_LAYERS if path not in POSTGRES_ONLY),
         ),
@@ -105,6 +106,7 @@ SUITES: tuple[Suite, ...] = (
         paths=("tests",),
         read_only=(
             "tests/engine",
+            "tests/notifications",
             "tests/up",
             "tests/promises",
             *INTERFACES,

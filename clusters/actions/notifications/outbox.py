@@ -37,7 +37,13 @@ def enqueue_current_alerts(channel: Channel) -> None:
     """Queue the firing alerts that are new to a channel; the caller has locked it."""
     announced = channel.alerts.exclude(is_announced=False, delivery=None)
     known = set(announced.values_list("alert_id", flat=True))
-    firing = Alert.objects.filter(state=AlertState.FIRING, is_silenced=False)
+    # The evaluation sends a resolution only for an alert that it has notified of.
+    firing = Alert.objects.exclude(notified_at=None).filter(
+        state=AlertState.FIRING,
+        is_silenced=False,
+        is_suppressed=False,
+        is_recovering=False,
+    )
     events = [_firing_event(alert) for alert in firing if str(alert.pk) not in known]
     _store(channel, [e for e in events if _receives(channel, e, is_known=False)])
 

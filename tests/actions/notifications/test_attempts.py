@@ -15,7 +15,7 @@ from clusters.models import ChannelAlert, Delivery
 from clusters.queries.notifications.channels import channel_row, delivery_log
 from clusters.queries.notifications.status import failing_channels, has_channel
 from tests.actions.notifications.conftest import SENT, drain, pass_time, summary, tick
-from tests.stored_alerts import store_alert
+from tests.stored_channels import store_notified_alert
 from tests.stored_channels import HTTP_500, PANEL, alert_event, store_channel
 
 YEAR = 365 * 86_400
@@ -220,7 +220,7 @@ def test_of_several_workers_only_one_claims_a_delivery(transactional_db, monkeyp
 
 @pytest.mark.parametrize("jump", [-YEAR, YEAR], ids=["back", "forward"])
 def test_a_clock_jump_neither_stalls_nor_loses_a_delivery(channel, jump):
-    store_alert()
+    store_notified_alert()
     tick(HTTP_500)
     pass_time(5)
     assert attempts.begin_attempt(channel.pk)  # and its worker dies

@@ -13,7 +13,7 @@ from clusters.models.reencryption import reencrypt_all
 from clusters.queries.notifications.channels import channel_row, delivery_log
 from clusters.queries.notifications.status import has_channel
 from tests.actions.notifications.conftest import SENT, drain, summary, tick
-from tests.stored_alerts import store_alert
+from tests.stored_channels import store_notified_alert
 from tests.stored_channels import (
     CLOSED_URL,
     HTTP_500,
@@ -36,10 +36,11 @@ def send_test():
 
 
 def test_a_new_channel_learns_of_the_firing_alerts_once():
-    store_alert(cluster="firing")
-    store_alert(cluster="silenced", is_silenced=True)
-    store_alert(cluster="pending", state="pending")
-    store_alert(cluster="resolved", state="resolved")
+    store_notified_alert(cluster="firing")
+    store_notified_alert(cluster="silenced", is_silenced=True)
+    store_notified_alert(cluster="suppressed", is_suppressed=True)
+    store_notified_alert(cluster="pending", state="pending")
+    store_notified_alert(cluster="resolved", state="resolved")
     store_channel()
 
     assert summary(drain()) == [[("firing", "firing")]]
@@ -48,8 +49,8 @@ def test_a_new_channel_learns_of_the_firing_alerts_once():
 
 
 def test_the_minimum_severity_filters_alerts_until_it_is_lowered():
-    store_alert("no_quorum", "critical")
-    store_alert("member_down", "warning")
+    store_notified_alert("no_quorum", "critical")
+    store_notified_alert("member_down", "warning")
     store_channel(min_severity=" Critical")
     enqueue_notifications([alert_event("other", rule="slow_disk")])
 
@@ -77,7 +78,7 @@ def test_a_disabled_channel_gets_nothing_but_is_owed_its_resolutions():
 
 
 def test_a_new_url_keeps_the_secret_and_learns_of_the_firing_alerts():
-    store_alert()
+    store_notified_alert()
     channel = store_channel()
     in_flight = attempts.begin_attempt(channel.pk)
 
@@ -94,7 +95,7 @@ def test_a_new_url_keeps_the_secret_and_learns_of_the_firing_alerts():
 
 
 def test_a_channel_may_be_removed_during_an_attempt():
-    store_alert()
+    store_notified_alert()
     attempt = attempts.begin_attempt(store_channel().pk)
 
     actions.remove_channel(PANEL, "ON-CALL")

@@ -1,0 +1,76 @@
+"""The delivery job, with real processes and receivers."""
+
+import subprocess
+import sys
+import threading
+from functools import partial
+
+import psutil
+import pytest
+
+from clusters.actions.notifications import attempts
+from clusters.actions.notifications.outbox import enqueue_notifications
+from clusters.notifications.sender import send
+from clusters.queries.notifications.channels import channel_row, delivery_log
+from etcdpanel import notifier
+from etcdpanel.home import ROOT
+from tests.stored_channels import TOKEN, alert_event, store_channel
+from tests.up.panels import alive, until
+from tests.webhook_receiver import WebhookReceiver
+
+SEND_AND_WAIT = """
+import sys
+from clusters.core.notifications.message import Outgoing
+from clusters.notifications.sender import send
+send(Outgoing(url=sys.argv[1]), 600)
+"""
+
+
+@pytest.fixture
+def tick_until(transactional_db, monkeypatch):
+    """Return a function that runs two workers' jobs until a condition holds."""
+    monkeypatch.setattr(attempts, "LEASE_SECONDS", 600)
+    workers = [notifier.Notifier(partial(send, seconds=600)) for _ in range(2)]
+
+    def tick(condition):
+        for worker in workers:
+            worker.tick()
+        return condition()
+
+    yield lambda condition: until(partial(tick, condition))
+    for thread in threading.enumerate():
+        if thread.name == "delivery":
+            thread.join()
+
+
+def test_a_hanging_receiver_delays_no_other_and_a_retry_is_identical(tick_until, caplog):
+    with WebhookReceiver(mode="hang") as hanging, WebhookReceiver() as flaky:
+        flaky.next_statuses = [500]
+        store_channel("hanging", hanging.url)
+        store_channel("flaky", f"{flaky.url}/{TOKEN}")
+        enqueue_notifications([alert_event()])
+
+        tick_until(lambda: hanging.requests and channel_row("flaky").state == "working")
+        assert delivery_log("hanging")[0].state == "pending"
+        hanging.release()
+        tick_until(lambda: channel_row("hanging").state == "working")
+
+    first, retry = flaky.requests
+    assert (first.delivery_id, first.body) == (retry.delivery_id, retry.body)
+    assert len(hanging.requests) == 1
+    assert "Channel flaky: The receiver answered HTTP 500." in caplog.text
+    assert TOKEN not in caplog.text
+
+
+def test_the_sending_process_has_no_url_in_its_arguments_and_ends_with_its_parent():
+    with WebhookReceiver(mode="hang") as receiver:
+        command = [sys.executable, "-c", SEND_AND_WAIT, receiver.url]
+        with subprocess.Popen(command, cwd=ROOT) as parent:
+            try:
+                until(lambda: receiver.requests)
+                (child,) = psutil.Process(parent.pid).children()
+                assert receiver.url not in f"{child.cmdline()} {child.environ()}"
+            finally:
+                parent.kill()
+
+        until(lambda: not alive(child.pid))
