@@ -104,6 +104,19 @@ CHECK: Mapping[str, StateStyle] = {
     "block": StateStyle(_("blocks creation"), "bad", "block"),
 }
 
+ALERT: Mapping[str, StateStyle] = {
+    "critical": StateStyle(_("critical"), "bad", "cross"),
+    "warning": StateStyle(_("warning"), "warn", "alert"),
+    "silenced": StateStyle(_("silenced"), "idle", "minus"),
+    "pending": StateStyle(_("pending"), "idle", "clock"),
+}
+
+SILENCE: Mapping[str, StateStyle] = {
+    "scheduled": StateStyle(_("scheduled"), "idle", "clock"),
+    "active": StateStyle(_("active"), "busy", "pause"),
+    "expired": StateStyle(_("expired"), "idle", "minus"),
+}
+
 HOST: Mapping[str, StateStyle] = {
     "process": StateStyle(_("processes"), "idle", "process"),
     "docker": StateStyle(_("Docker engine"), "idle", "docker"),

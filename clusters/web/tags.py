@@ -17,6 +17,7 @@ from clusters.core.health.diagnosis.log_lines import LogLine, read_lines
 from clusters.core.operations.kinds import OPERATIONS
 from clusters.core.reconfiguration.upgrades import default_upgrade_target
 from clusters.queries.accounts import ROLES
+from clusters.queries.alerts.listing import AlertCounts, alert_counts
 from clusters.queries.exports import Export
 from clusters.queries.provisioning.previews import PlannedStep
 from clusters.queries.step_titles import format_step
@@ -33,6 +34,7 @@ _NAV_SECTIONS = {
     **dict.fromkeys(("", "clusters"), "clusters"),
     **dict.fromkeys(("hosts", "add-host"), "hosts"),
     **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
+    "alerts": "alerts",
     "operations": "activity",
     **dict.fromkeys(("users", "stores", "tokens"), "settings"),
 }
@@ -329,6 +331,11 @@ def nav_section(context: template.Context) -> str:
     """Return the entry of the main navigation that the current page belongs to."""
     match = getattr(context.get("request"), "resolver_match", None)
     return _NAV_SECTIONS.get(match.route.partition("/")[0], "") if match else ""
+
+
+@register.simple_tag
+def current_alert_counts() -> AlertCounts:
+    return alert_counts()
 
 
 @register.simple_tag

@@ -27,6 +27,7 @@ from tests.browser.conftest import Tab
 from tests.browser.fake_operation import FakeOperation
 from tests.sampling import chosen, is_sampled, seed
 from tests.stored_channels import store_failing_channel
+from tests.stored_alerts import store_alert, store_silence
 from tests.stored_snapshots import store_snapshot
 from tests.web import discovery_builders
 from tests.web.test_cluster_detail import record_degraded
@@ -83,6 +84,9 @@ def samples(root, docker, tmp_path):
         authority.client_certificates.create(
             name="app", serial="1f", expires_at=authority.expires_at
         )
+    for state in ("pending", "firing", "resolved"):
+        store_alert("no_quorum", "demo", state)
+        store_alert("slow_disk", "demo", state, is_silenced=state == "firing")
     actions.create_token("root", "script")
     other = User.objects.create_user("other")
     number, link = password_link(builders.make_actor(root), other.pk)
@@ -93,6 +97,8 @@ def samples(root, docker, tmp_path):
         "check_id": [Check.objects.create(spec={}).pk],
         "serial": ["1f"],
         "channel_id": [store_failing_channel().pk],
+        "rule": ["slow_disk"],
+        "silence_id": [store_silence(cluster=cluster).pk],
         "code": ["no_offsite_backup"],
         "form": list(FORMATS),
         "token_id": [tokens[0].pk],

@@ -216,6 +216,12 @@ MATRIX = {
     "api/v1/channels/<str:channel>/secret/": {"post": ADMIN},
     "api/v1/channels/<str:channel>/deliveries/": {"get": ADMIN},
     "api/v1/heartbeat/": {"get": ADMIN, "put": ADMIN, "delete": ADMIN},
+    # Alerts
+    **{f"alerts/{page}": READ for page in ("", "history/", "rules/", "silences/")},
+    "alerts/rules/<slug:rule>/": FORM,
+    "alerts/rules/<slug:rule>/reset/": POST,
+    "alerts/silences/new/": FORM,
+    "alerts/silences/<uuid:silence_id>/expire/": POST,
     # Discovery
     "stores/": READ,
     "stores/new/": {"get": VIEWER, "post": Probe(OPERATOR, {"kind": "managed"})},

@@ -41,15 +41,27 @@ class AlertRow:
     notified_at: datetime | None
     resolved_at: datetime | None
 
+    @property
+    def silence_fields(self) -> dict[str, str]:
+        """The narrowest silence that matches this alert."""
+        if self.subject in self.clusters and len(self.clusters) == 1:
+            return {"rule": self.rule, "cluster": self.subject}
+        return {"rule": self.rule, **({"host": self.host} if self.host else {})}
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class AlertFilter:
-    """Selects alerts. `cluster` is a name, also that of a deleted cluster."""
+    """Selects alerts. `cluster` is a name, also that of a deleted cluster.
+
+    `search` is part of the name of a cluster, host or destination.
+    """
 
     state: str = CURRENT
     severity: str = ""
     rule: str = ""
     cluster: str = ""
+    search: str = ""
+    is_silenced: bool | None = None
 
 
 def alert_list(
@@ -137,6 +149,10 @@ def rule_title(name: str) -> str:
     return translate(RULES[RuleName(name)].title) if name in RULES else name
 
 
+def rule_titles() -> dict[str, str]:
+    return {name.value: rule_title(name) for name in RULES}
+
+
 def _select(selection: AlertFilter) -> QuerySet[Alert]:
     rows = Alert.objects.select_related("host")
     if selection.state == CURRENT:
@@ -150,6 +166,12 @@ def _select(selection: AlertFilter) -> QuerySet[Alert]:
     if selection.cluster:
         # SQLite cannot search a JSON list, so search its text for the quoted name.
         rows = rows.filter(cluster_names__icontains=json.dumps(selection.cluster))
+    if search := selection.search:
+        rows = rows.filter(
+            Q(subject__icontains=search) | Q(cluster_names__icontains=search)
+        )
+    if selection.is_silenced is not None:
+        rows = rows.filter(is_silenced=selection.is_silenced)
     return rows
 
 

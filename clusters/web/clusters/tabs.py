@@ -23,6 +23,7 @@ from clusters.queries.external.maintenance import maintenance_view
 from clusters.queries.health.links import broken_links
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
+from clusters.web.alerts import cluster_cards
 from clusters.web.backups import snapshots
 from clusters.web.clusters import certificates, checkup, logs, metrics
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
@@ -105,6 +106,7 @@ def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
         "operations": cluster.operations[:_RECENT_OPERATIONS],
         **snapshots.card_context(cluster.name, limit=1),
         **checkup.card_context(cluster),
+        **cluster_cards.firing_context(cluster),
     }
 
 
@@ -153,6 +155,7 @@ def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
         "more": more,
         "before": before,
         "auth_events": events,
+        **({} if before else cluster_cards.history_context(cluster)),
         "maintenance": maintenance_view(cluster.name)
         if cluster.external and not before
         else None,

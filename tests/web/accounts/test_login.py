@@ -19,6 +19,8 @@ def addresses():
         "<uuid:token_id>": str(uuid.UUID(int=1)),
         "<uuid:snapshot_id>": str(uuid.UUID(int=1)),
         "<uuid:channel_id>": str(uuid.UUID(int=1)),
+        "<uuid:silence_id>": str(uuid.UUID(int=1)),
+        "<slug:rule>": "slow_disk",
         "<str:member>": "etcd1",
         "<slug:form>": "compose",
         "<str:file>": "compose.yml",

@@ -1,0 +1,44 @@
+"""List silences on the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.management.alerts import parse_choice, silence_table
+from clusters.management.base import (
+    ExitCode,
+    PanelCommand,
+    add_limit,
+    choices_help,
+    validate_limit,
+)
+from clusters.queries.alerts.listing import CURRENT
+from clusters.queries.alerts.silences import STATE_FILTERS, silence_list
+
+
+class Command(PanelCommand):
+    """Prints one line per silence, the latest start first."""
+
+    help = gettext_noop("List the silences of alerts.")
+    examples = ("", "--state expired")
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("--state", default=CURRENT, help=choices_help(STATE_FILTERS))
+        add_limit(parser)
+
+    def run(self, args: Namespace) -> ExitCode:
+        validate_limit(args.limit)
+        state = parse_choice("state", args.state, STATE_FILTERS)
+        silences, more = silence_list(state, limit=args.limit)
+        if args.json:
+            self.print_json([asdict(silence) for silence in silences])
+        elif silences:
+            self.print_table(silence_table(silences))
+        else:
+            self.print_line(_("No silences found."))
+        if more:
+            self.print_error(_("There are more. Raise --limit to see them."))
+        return ExitCode.DONE

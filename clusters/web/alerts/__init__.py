@@ -1,0 +1,1 @@
+"""The Alerts section: current alerts, history, rules and silences."""

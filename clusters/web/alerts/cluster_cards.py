@@ -1,0 +1,44 @@
+"""A cluster's firing alerts on its Overview, and its past alerts on its Activity tab."""
+
+from typing import Any
+
+from clusters.core.alerts.rules import RuleName
+from clusters.core.health.status import ClusterState
+from clusters.models.alert import AlertState
+from clusters.queries import ClusterPage
+from clusters.queries.alerts.listing import (
+    AlertFilter,
+    AlertRow,
+    alerts_by_urgency,
+    past_alerts,
+)
+
+_PAST_ALERTS = 20
+# The banner of an unhealthy cluster gives the cause and the next step of these.
+_HEALTH_RULES = {
+    RuleName.NO_QUORUM,
+    RuleName.WRITES_REFUSED,
+    RuleName.CLUSTER_UNREACHABLE,
+    RuleName.MEMBER_DOWN,
+}
+
+
+def firing_context(cluster: ClusterPage) -> dict[str, Any]:
+    """Return the firing alerts, and the IDs of those that the page already explains."""
+    alerts = alerts_by_urgency(AlertFilter(state=AlertState.FIRING, cluster=cluster.name))
+    return {
+        "firing_alerts": alerts,
+        "explained_alerts": {a.id for a in alerts if _is_explained(a, cluster)},
+    }
+
+
+def history_context(cluster: ClusterPage) -> dict[str, Any]:
+    return {"past_alerts": past_alerts(cluster.name, _PAST_ALERTS)}
+
+
+def _is_explained(alert: AlertRow, cluster: ClusterPage) -> bool:
+    verdict = cluster.verdict
+    if verdict.state != ClusterState.HEALTHY and alert.rule in _HEALTH_RULES:
+        return True
+    notices = (verdict, *verdict.notes, *cluster.warnings)
+    return any(notice.what and notice.what in alert.cause for notice in notices)

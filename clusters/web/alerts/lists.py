@@ -1,0 +1,87 @@
+"""The pages of current and past alerts."""
+
+from dataclasses import replace
+from math import ceil
+
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import render
+from django.views.decorators.http import require_safe
+
+from clusters.core.alerts.rules import RULES, Severity
+from clusters.models.alert import AlertState
+from clusters.queries.alerts.listing import (
+    PAGE_SIZE,
+    AlertFilter,
+    alert_counts,
+    alert_list,
+    alerts_by_urgency,
+    rule_titles,
+)
+from clusters.queries.alerts.notices import alerting_notices
+from clusters.web.parameters import choice_param, parse_number, text_param
+from clusters.web.responses import is_partial_request
+
+# The state, severity and `is_silenced` that each field of AlertCounts counts.
+_GROUPS = {
+    "critical": (AlertState.FIRING, Severity.CRITICAL, False),
+    "warning": (AlertState.FIRING, Severity.WARNING, False),
+    "silenced": (AlertState.FIRING, "", True),
+    "pending": (AlertState.PENDING, "", None),
+}
+
+
+@require_safe
+def current(request: HttpRequest) -> HttpResponse:
+    """List firing and pending alerts, the most urgent first."""
+    selection = _selection(request)
+    counts = alert_counts(selection)
+    group = choice_param(request.GET, "show", _GROUPS)
+    if group:
+        state, severity, is_silenced = _GROUPS[group]
+        selection = replace(
+            selection, state=state, severity=severity, is_silenced=is_silenced
+        )
+    # Alerts resolve while a page is open, so its number may be past the end.
+    pages = max(1, ceil(getattr(counts, group or "total") / PAGE_SIZE))
+    page = min(max(1, parse_number(request.GET.get("page", ""))), pages)
+    context = {
+        "alerts": alerts_by_urgency(
+            selection, offset=(page - 1) * PAGE_SIZE, limit=PAGE_SIZE
+        ),
+        "selection": selection,
+        "is_filtered": selection != AlertFilter(),
+        "rules": rule_titles(),
+        "total": counts.total,
+        "group": group,
+        "groups": [(name, getattr(counts, name)) for name in _GROUPS],
+        "page": page,
+        "pages": pages,
+        "notices": alerting_notices(),
+    }
+    name = "_current" if is_partial_request(request) else "current"
+    return render(request, f"alerts/{name}.html", context)
+
+
+@require_safe
+def history(request: HttpRequest) -> HttpResponse:
+    """List resolved alerts, newest first."""
+    selection, before = _selection(request), text_param(request.GET, "before")
+    rows, more = alert_list(replace(selection, state=AlertState.RESOLVED), before=before)
+    context = {
+        "alerts": rows,
+        "selection": selection,
+        "is_filtered": selection != AlertFilter() or bool(before),
+        "rules": rule_titles(),
+        "before": before,
+        "more": more,
+    }
+    name = "_history" if is_partial_request(request) else "history"
+    return render(request, f"alerts/{name}.html", context)
+
+
+def _selection(request: HttpRequest) -> AlertFilter:
+    return AlertFilter(
+        rule=choice_param(request.GET, "rule", RULES),
+        cluster=text_param(request.GET, "cluster"),
+        search=text_param(request.GET, "q"),
+    )
