@@ -34,6 +34,7 @@ USER_COMMANDS = {
 }
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
+    _("Alerts"): {"alert", "alerts", "silence", "silences", "channel", "channels"},
     _("Security"): {
         *("tls", "ca", "certificate", "certificates", "server", "secret"),
         *("auth", "etcd", "permission"),
@@ -54,7 +55,7 @@ SUBJECTS = {
     _("Clusters"): {"cluster", "clusters", "credentials", "connection"},
 }
 SUBJECT_ORDER = (
-    *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups"),
+    *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups", "Alerts"),
     *("Security", "Hosts and operations", "Discovery", "Users"),
 )
 
