@@ -51,7 +51,9 @@ def _alert_row(alert: AlertRow) -> tuple[str, ...]:
 
 def notice_lines(notices: AlertingNotices) -> Iterator[str]:
     if notices.is_stale:
-        yield _("Alerts have not been evaluated recently. Check that a worker is running.")
+        yield _(
+            "Alerts have not been evaluated recently. Check that a worker is running."
+        )
     if not notices.has_channel:
         yield _("There is no enabled notification channel.")
     for channel in notices.failing_channels:

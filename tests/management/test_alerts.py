@@ -15,11 +15,17 @@ def test_current_alerts_are_listed_by_urgency(manage):
     store_alert("no_quorum", "past", "resolved")
 
     def subjects(*arguments):
-        return [a["subject"] for a in manage("list_alerts", "--json", *arguments).json()]
+        return [
+            a["subject"] for a in manage("list_alerts", "--json", *arguments).json()
+        ]
 
     assert subjects() == ["shop", "blog", "later"]
     assert subjects("--severity", "Warning") == ["blog"]
-    assert subjects("--state", "all", "--rule", "no-quorum") == ["later", "shop", "past"]
+    assert subjects("--state", "all", "--rule", "no-quorum") == [
+        "later",
+        "shop",
+        "past",
+    ]
     assert subjects("--state", "resolved", "--cluster", "past") == ["past"]
 
 
@@ -29,7 +35,9 @@ def test_the_alert_table_has_no_control_characters_and_says_what_it_omits(manage
     Alert.objects.update(cause={"text": "{m} is down", "params": {"m": "a\x1b[2J\nb"}})
     result = manage("list_alerts", "--limit", "1")
     _headings, line = result.out.splitlines()
-    assert line.split()[2:] == "silenced critical no_quorum shop a [2J b is down".split()
+    assert (
+        line.split()[2:] == ["silenced", "critical", "no_quorum", "shop", "a", "[2J", "b", "is", "down"]
+    )
     for notice in ("Raise --limit", "not been evaluated", "no enabled notification"):
         assert notice in result.err
 

@@ -63,10 +63,18 @@ def test_current_alerts_are_listed_worst_first(visitor, mixed):
     assert subjects(page) == states
     assert [row.one(cls="badge").text for row in rows(page)] == states
     first = rows(page)[0]
-    assert "began 4 min ago etcd2 does not answer. Next step: Start etcd2." in first.text
+    assert (
+        "began 4 min ago etcd2 does not answer. Next step: Start etcd2." in first.text
+    )
     assert first.all("a")[0]["href"] == "/clusters/critical/"
     for state in states:
         assert subjects(visitor.get("/alerts/", show=state)) == [state]
+
+
+@pytest.mark.parametrize("mark", ["recovering", "suppressed"])
+def test_an_alert_that_does_not_repeat_says_why(visitor, mark):
+    store_alert(**{f"is_{mark}": True})
+    assert rows(visitor.get("/alerts/"))[0].one(cls="tag").text == mark
 
 
 def test_alerts_can_be_filtered(visitor, mixed):
@@ -151,7 +159,10 @@ def test_the_silence_button_fills_in_the_form(visitor, shop, docker, subject):
 def test_a_link_for_a_deleted_cluster_does_not_silence_all_clusters(visitor):
     form = form_data(visitor.get(NEW_SILENCE, cluster="gone"))
     page = visitor.post(NEW_SILENCE, form, comment="kept")
-    assert (page.status, page.notes("cluster")) == (422, "There is no cluster named gone.")
+    assert (page.status, page.notes("cluster")) == (
+        422,
+        "There is no cluster named gone.",
+    )
     assert form_data(page) == form | {"comment": "kept"}
     assert not Silence.objects.exists()
 
@@ -225,7 +236,9 @@ def test_the_activity_tab_omits_the_alerts_of_a_former_cluster(visitor, shop):
 def test_markup_stays_text(visitor, shop):
     for state in ("firing", "resolved"):
         names = ["shop", MARKUP]
-        store_alert("slow_disk", state=state, cause=MARKUP, subject=MARKUP, cluster_names=names)
+        store_alert(
+            "slow_disk", state=state, cause=MARKUP, subject=MARKUP, cluster_names=names
+        )
     visitor.post(NEW_SILENCE, comment=MARKUP)
     pages = [
         *map(visitor.get, ("/alerts/", "/alerts/history/", "/alerts/silences/")),

@@ -22,6 +22,12 @@ class AlertAnswer(Answer):
     severity = CharField(help_text="`warning` or `critical`.")
     state = CharField(help_text="`pending`, `firing` or `resolved`.")
     is_silenced = BooleanField()
+    is_suppressed = BooleanField(
+        help_text="Another alert or an operation accounts for the problem."
+    )
+    is_recovering = BooleanField(
+        help_text="The condition has ended; the alert resolves unless it returns."
+    )
     subject = CharField(help_text="The cluster, host or destination.")
     clusters = ListField(child=CharField(), help_text="The affected clusters.")
     host = CharField(help_text="The affected host, or empty.")

@@ -37,13 +37,19 @@ class Command(PanelCommand):
     examples = ("", "--severity critical --json", "--state resolved --cluster shop")
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("--state", default=CURRENT, help=choices_help(STATE_FILTERS))
         parser.add_argument(
-            "--severity", help=_("only those of this severity: %s") % ", ".join(Severity)
+            "--state", default=CURRENT, help=choices_help(STATE_FILTERS)
+        )
+        parser.add_argument(
+            "--severity",
+            help=_("only those of this severity: %s") % ", ".join(Severity),
         )
         parser.add_argument("--rule", help=_("only those of this rule"))
         parser.add_argument(
-            "--cluster", default="", metavar="NAME", help=_("only those of this cluster")
+            "--cluster",
+            default="",
+            metavar="NAME",
+            help=_("only those of this cluster"),
         )
         add_limit(parser)
 

@@ -26,7 +26,9 @@ class Command(PanelCommand):
     examples = ("", "--state expired")
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("--state", default=CURRENT, help=choices_help(STATE_FILTERS))
+        parser.add_argument(
+            "--state", default=CURRENT, help=choices_help(STATE_FILTERS)
+        )
         add_limit(parser)
 
     def run(self, args: Namespace) -> ExitCode:

@@ -44,7 +44,9 @@ class Command(PanelCommand):
         )
         switch = parser.add_mutually_exclusive_group()
         switch.add_argument("--enable", action="store_true", help=_("turn the rule on"))
-        switch.add_argument("--disable", action="store_true", help=_("turn the rule off"))
+        switch.add_argument(
+            "--disable", action="store_true", help=_("turn the rule off")
+        )
         parser.add_argument(
             "--reset",
             action="store_true",

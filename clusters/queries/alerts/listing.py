@@ -30,6 +30,8 @@ class AlertRow:
     severity: str
     state: str
     is_silenced: bool
+    is_suppressed: bool
+    is_recovering: bool
     subject: str
     clusters: tuple[str, ...]
     host: str
@@ -43,7 +45,7 @@ class AlertRow:
 
     @property
     def silence_fields(self) -> dict[str, str]:
-        """The narrowest silence that matches this alert."""
+        """The fields of a silence for this rule and subject."""
         if self.subject in self.clusters and len(self.clusters) == 1:
             return {"rule": self.rule, "cluster": self.subject}
         return {"rule": self.rule, **({"host": self.host} if self.host else {})}
@@ -183,6 +185,8 @@ def _row(alert: Alert) -> AlertRow:
         severity=alert.severity,
         state=alert.state,
         is_silenced=alert.is_silenced,
+        is_suppressed=alert.is_suppressed,
+        is_recovering=alert.is_recovering,
         subject=alert.subject,
         clusters=tuple(alert.cluster_names),
         host=alert.host.name if alert.host else "",

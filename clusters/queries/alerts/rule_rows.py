@@ -13,16 +13,18 @@ from clusters.core.alerts.rules import RULES, Rule, RuleName, Unit
 from clusters.queries.alerts.rules import effective_rules
 from clusters.queries.texts import translate
 
-_CONDITIONS: dict[str, str] = {
+_CONDITIONS = {
     RuleName.NO_QUORUM: gettext_noop("A cluster has no quorum."),
     RuleName.WRITES_REFUSED: gettext_noop(
         "An etcd alarm makes a cluster refuse writes."
     ),
     RuleName.DATA_AT_RISK: gettext_noop("A cluster's data is corrupt or was replaced."),
-    RuleName.CLUSTER_UNREACHABLE: gettext_noop("No member of a cluster answers."),
+    RuleName.CLUSTER_UNREACHABLE: gettext_noop(
+        "No member answers, or no worker checks the cluster."
+    ),
     RuleName.MEMBER_DOWN: gettext_noop("A member is not serving."),
-    RuleName.HOST_DOWN: gettext_noop("A host with members cannot be reached."),
-    "network_partition": gettext_noop("Some members cannot reach each other."),
+    RuleName.HOST_DOWN: gettext_noop("A host with members cannot be used."),
+    RuleName.NETWORK_PARTITION: gettext_noop("Some members cannot reach each other."),
     RuleName.QUOTA_NEARLY_FULL: gettext_noop(
         "A database has reached the threshold, as a share of its quota."
     ),
@@ -41,7 +43,7 @@ _CONDITIONS: dict[str, str] = {
     RuleName.FREQUENT_ELECTIONS: gettext_noop(
         "The number of leader changes in 15 minutes has reached the threshold."
     ),
-    RuleName.BACKUP_OVERDUE: gettext_noop("A scheduled snapshot is overdue."),
+    RuleName.BACKUP_OVERDUE: gettext_noop("A scheduled snapshot failed or is overdue."),
     RuleName.BACKUP_VERIFICATION_FAILED: gettext_noop(
         "The last verification of a cluster's snapshot failed."
     ),
@@ -55,7 +57,7 @@ _CONDITIONS: dict[str, str] = {
         "An operation failed and has not been dismissed."
     ),
     RuleName.OPERATION_PAUSED: gettext_noop("An operation is paused."),
-    "needs_attention": gettext_noop(
+    RuleName.NEEDS_ATTENTION: gettext_noop(
         "A cluster has a warning that no other rule covers."
     ),
 }

@@ -4,6 +4,7 @@ from typing import Any
 
 from clusters.core.alerts.rules import RuleName
 from clusters.core.health.status import ClusterState
+from clusters.core.recommendations.action import ActionKind
 from clusters.models.alert import AlertState
 from clusters.queries import ClusterPage
 from clusters.queries.alerts.listing import (
@@ -20,12 +21,15 @@ _HEALTH_RULES = {
     RuleName.WRITES_REFUSED,
     RuleName.CLUSTER_UNREACHABLE,
     RuleName.MEMBER_DOWN,
+    RuleName.HOST_DOWN,
 }
 
 
 def firing_context(cluster: ClusterPage) -> dict[str, Any]:
     """Return the firing alerts, and the IDs of those that the page already explains."""
-    alerts = alerts_by_urgency(AlertFilter(state=AlertState.FIRING, cluster=cluster.name))
+    alerts = alerts_by_urgency(
+        AlertFilter(state=AlertState.FIRING, cluster=cluster.name)
+    )
     return {
         "firing_alerts": alerts,
         "explained_alerts": {a.id for a in alerts if _is_explained(a, cluster)},
@@ -37,8 +41,13 @@ def history_context(cluster: ClusterPage) -> dict[str, Any]:
 
 
 def _is_explained(alert: AlertRow, cluster: ClusterPage) -> bool:
-    verdict = cluster.verdict
-    if verdict.state != ClusterState.HEALTHY and alert.rule in _HEALTH_RULES:
-        return True
-    notices = (verdict, *verdict.notes, *cluster.warnings)
-    return any(notice.what and notice.what in alert.cause for notice in notices)
+    verdict, step = cluster.verdict, cluster.next_act
+    shown = [notice.what for notice in (*verdict.notes, *cluster.warnings)]
+    if step is not None and step.offer == ActionKind.WATCH:  # the operation's banner
+        if alert.rule == RuleName.OPERATION_PAUSED:
+            return True
+    elif verdict.state != ClusterState.HEALTHY:
+        if alert.rule in _HEALTH_RULES:
+            return True
+        shown.append(verdict.what)
+    return any(text in alert.cause or alert.cause in text for text in shown if text)

@@ -66,7 +66,9 @@ def current(request: HttpRequest) -> HttpResponse:
 def history(request: HttpRequest) -> HttpResponse:
     """List resolved alerts, newest first."""
     selection, before = _selection(request), text_param(request.GET, "before")
-    rows, more = alert_list(replace(selection, state=AlertState.RESOLVED), before=before)
+    rows, more = alert_list(
+        replace(selection, state=AlertState.RESOLVED), before=before
+    )
     context = {
         "alerts": rows,
         "selection": selection,

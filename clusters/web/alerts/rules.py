@@ -50,7 +50,9 @@ def edit(request: HttpRequest, rule: str) -> HttpResponse:
             messages.success(request, _("Saved the rule “%s”.") % row.title)
             return redirect("alert_rules")
     context = {"rule": row, "enabled": enabled, "values": values, "errors": errors}
-    return render(request, "alerts/rule.html", context, status=INVALID if errors else 200)
+    return render(
+        request, "alerts/rule.html", context, status=INVALID if errors else 200
+    )
 
 
 @require_POST
