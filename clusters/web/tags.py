@@ -36,7 +36,7 @@ _NAV_SECTIONS = {
     **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
     "alerts": "alerts",
     "operations": "activity",
-    **dict.fromkeys(("users", "stores", "tokens"), "settings"),
+    **dict.fromkeys(("users", "stores", "tokens", "channels"), "settings"),
 }
 
 

@@ -35,9 +35,8 @@ def test_the_alert_table_has_no_control_characters_and_says_what_it_omits(manage
     Alert.objects.update(cause={"text": "{m} is down", "params": {"m": "a\x1b[2J\nb"}})
     result = manage("list_alerts", "--limit", "1")
     _headings, line = result.out.splitlines()
-    assert (
-        line.split()[2:] == ["silenced", "critical", "no_quorum", "shop", "a", "[2J", "b", "is", "down"]
-    )
+    assert line.split()[2:6] == ["silenced", "critical", "no_quorum", "shop"]
+    assert line.endswith("a [2J b is down")
     for notice in ("Raise --limit", "not been evaluated", "no enabled notification"):
         assert notice in result.err
 

@@ -1,4 +1,4 @@
-"""A cluster's firing alerts on its Overview, and its past alerts on its Activity tab."""
+"""A cluster's firing alerts on its Overview, and past ones on its Activity tab."""
 
 from typing import Any
 
