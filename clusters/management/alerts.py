@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from django.utils.translation import gettext as _
+from django.utils.translation import pgettext
 
 from clusters.core.alerts.rules import Severity
 from clusters.core.errors import Problem, SpecError
@@ -119,8 +120,8 @@ def _label(code: str) -> str:
         AlertState.PENDING: _("pending"),
         AlertState.FIRING: _("firing"),
         AlertState.RESOLVED: _("resolved"),
-        SilenceState.SCHEDULED: _("scheduled"),
-        SilenceState.ACTIVE: _("active"),
+        SilenceState.SCHEDULED: pgettext("silence", "scheduled"),
+        SilenceState.ACTIVE: pgettext("silence", "active"),
         SilenceState.EXPIRED: _("expired"),
     }
     return labels.get(code, code)

@@ -112,8 +112,8 @@ ALERT: Mapping[str, StateStyle] = {
 }
 
 SILENCE: Mapping[str, StateStyle] = {
-    "scheduled": StateStyle(_("scheduled"), "idle", "clock"),
-    "active": StateStyle(_("active"), "busy", "pause"),
+    "scheduled": StateStyle(pgettext_lazy("silence", "scheduled"), "idle", "clock"),
+    "active": StateStyle(pgettext_lazy("silence", "active"), "busy", "pause"),
     "expired": StateStyle(_("expired"), "idle", "minus"),
 }
 
