@@ -26,8 +26,8 @@ from tests import builders
 from tests.browser.conftest import Tab
 from tests.browser.fake_operation import FakeOperation
 from tests.sampling import chosen, is_sampled, seed
-from tests.stored_channels import store_failing_channel
 from tests.stored_alerts import store_alert, store_silence
+from tests.stored_channels import store_failing_channel
 from tests.stored_snapshots import store_snapshot
 from tests.web import discovery_builders
 from tests.web.test_cluster_detail import record_degraded

@@ -55,6 +55,7 @@ def mixed(db):
     store_alert("slow_disk", "warning", minutes=3)
     store_alert("no_quorum", "critical", minutes=4)
     store_alert("no_quorum", "resolved", "resolved")
+    store_alert("no_quorum", "ended", "pending", is_recovering=True)
 
 
 def test_current_alerts_are_listed_worst_first(visitor, mixed):

@@ -76,7 +76,7 @@ class AlertRuleBody(StrictSerializer):
     threshold = QuantityField(
         required=False,
         allow_null=True,
-        help_text="A number in the rule's `unit`, or a string such as 85% or 0.5s.",
+        help_text="A number in the rule's `unit`, or a string such as 250ms or 14d.",
     )
     hold_seconds = QuantityField(
         required=False,

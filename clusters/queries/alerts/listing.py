@@ -156,7 +156,10 @@ def rule_titles() -> dict[str, str]:
 
 
 def _select(selection: AlertFilter) -> QuerySet[Alert]:
-    rows = Alert.objects.select_related("host")
+    # A pending alert whose condition has ended is stored only to detect flapping.
+    rows = Alert.objects.select_related("host").exclude(
+        state=AlertState.PENDING, is_recovering=True
+    )
     if selection.state == CURRENT:
         rows = rows.filter(state__in=(AlertState.PENDING, AlertState.FIRING))
     elif selection.state != ALL:

@@ -167,7 +167,9 @@ def test_a_day_of_errors_leaves_a_bounded_queue_and_no_storm(channel):
 
     assert len(messages) <= 2
     latest = dict(pair for message in messages for pair in message)
-    assert {name for name, status in latest.items() if status == "firing"} == {"lasting"}
+    assert {name for name, status in latest.items() if status == "firing"} == {
+        "lasting"
+    }
     assert latest["old"] == "resolved"
     assert "brief40" not in latest
 
