@@ -11,7 +11,7 @@ INVALID_RANGE = say("Use a range from 1h to 30d, such as 90m, 6h or 7d.")
 
 
 def parse_range(text: str) -> timedelta | None:
-    """Parse `6h`, `7 days` or `1h30m`; None if invalid, out of range or without unit."""
+    """Parse `6h`, `7 days` or `1h30m`; None if invalid, too short or too long."""
     seconds = parse_duration(text, SECOND) if parse_integer(text) is None else None
     if seconds is None:
         return None

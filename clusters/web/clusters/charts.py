@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from enum import StrEnum
 
 from django.template.defaultfilters import filesizeformat, floatformat
@@ -114,7 +114,7 @@ class Chart:
             "span": [int(self.start), int(self.end)],
             "times": self.times,
             "lines": [{"name": one.name, "values": one.values} for one in self.lines],
-            "limits": [{"value": x.value, "values": x.values} for x in self.limits],
+            "limits": [asdict(limit) for limit in self.limits],
         }
         return json.dumps(data, separators=(",", ":"))
 

@@ -45,7 +45,7 @@ def line_styles(current: Iterable[str], charted: Iterable[str]) -> dict[str, str
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MetricCharts:
-    """Builds the charts. A value older than `max_age` seconds is not shown as latest."""
+    """Builds the charts. A latest value is at most `max_age` seconds old."""
 
     timeline: Timeline
     styles: Mapping[str, str]

@@ -27,7 +27,13 @@ from clusters.web.parameters import text_param
 from clusters.web.responses import is_partial_request
 from clusters.web.tags import format_duration
 
-RANGES = ("1h", "6h", "24h", "7d", "30d")
+_RANGES = {
+    timedelta(hours=1): "1h",
+    timedelta(hours=6): "6h",
+    timedelta(days=1): "1d",
+    timedelta(days=7): "7d",
+    timedelta(days=30): "30d",
+}
 # Until there is something to draw, the page asks again sooner.
 _REFRESH_SECONDS, _EMPTY_REFRESH_SECONDS = 30, 5
 
@@ -47,12 +53,11 @@ class Marker:
 
 
 def tab_context(request: HttpRequest, cluster: ClusterPage) -> dict[str, Any]:
-    """Return the range picker and scrape problems, and the charts if they are needed."""
+    """Return the range picker and scrape problems, and the charts when needed."""
     given = text_param(request.GET, "range") or DEFAULT_RANGE
     length = parse_range(given)
-    chosen = length or _length(DEFAULT_RANGE)
-    choices = {_length(text): text for text in RANGES}
-    choices.setdefault(chosen, given)
+    chosen = length or min(_RANGES)
+    choices = {chosen: given} | _RANGES
     scrape = latest_scrape(cluster.name)
     context = {
         "ranges": [
@@ -62,15 +67,9 @@ def tab_context(request: HttpRequest, cluster: ClusterPage) -> dict[str, Any]:
         "range_error": "" if length else translate(INVALID_RANGE),
         "problems": _problems(scrape),
     }
-    if is_partial_request(request) and "charts" not in request.GET:
+    if is_partial_request(request):
         return context
     return context | _chart_context(cluster, chosen, scrape)
-
-
-def _length(text: str) -> timedelta:
-    length = parse_range(text)
-    assert length is not None  # noqa: S101 (only the constants above are passed)
-    return length
 
 
 def _problems(scrape: ClusterMetrics | None) -> list[tuple[str, list[str]]]:
@@ -108,7 +107,6 @@ def _chart_context(
         "is_truncated": timeline.is_truncated,
         "was_scraped": scrape is not None,
         "step": format_duration(timeline.step),
-        "interval": format_duration(max(schedule.interval, 1)),
         "outlook": database_space(cluster.name).outlook,
         "refresh_seconds": _REFRESH_SECONDS if has_data else _EMPTY_REFRESH_SECONDS,
     }

@@ -79,7 +79,7 @@ def _chart(
 def _with_gaps(
     samples: Sequence[SizeSample], resolution: Resolution
 ) -> Iterator[_Point]:
-    """Yield time, size and size in use, with an empty point where samples are missing."""
+    """Yield time, size and size in use, with an empty point for each gap."""
     previous = None
     for sample in samples:
         at = int(sample.at.timestamp())

@@ -1,7 +1,7 @@
 """The cluster page: a shared heading, banner and Connect drawer above one tab."""
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from typing import Any
 from uuid import UUID
 
@@ -47,6 +47,7 @@ class Tab:
 
     `page` is the template of the whole page, which loads the tab's styles and scripts.
     `authorize` raises PanelError for a request for a tab that is not offered.
+    `parts` has the templates that those scripts request with `?part=`.
     """
 
     key: str
@@ -56,6 +57,7 @@ class Tab:
     page: str = "clusters/detail.html"
     is_offered: Callable[[HttpRequest, ClusterPage], bool] = lambda *_: True
     authorize: Callable[[HttpRequest, str], None] = lambda *_: None
+    parts: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def path(self) -> str:
@@ -85,8 +87,11 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "commands": client_commands(cluster),
         **tab.context(request, cluster),
     }
-    template = "clusters/_live.html" if is_partial_request(request) else tab.page
-    return render(request, template, context)
+    if is_partial_request(request):
+        return render(request, "clusters/_live.html", context)
+    return render(
+        request, tab.parts.get(request.GET.get("part", ""), tab.page), context
+    )
 
 
 def _active_operation(cluster: ClusterPage) -> OperationProgress | None:
@@ -184,6 +189,7 @@ TABS = (
         metrics.tab_context,
         is_secondary=True,
         page="clusters/pages/metrics.html",
+        parts={"charts": "clusters/metrics/_charts.html"},
     ),
     Tab(
         "logs",

@@ -147,6 +147,12 @@ export class Chart {
       ctx.setLineDash(pens[index].dash);
       ctx.stroke();
     });
+    // The first limit is the highest. If it is above the scale, say so.
+    if (limits[0]?.value > plot.scales.y.max) {
+      ctx.font = `${11 * uPlot.pxRatio}px ${getComputedStyle(this.box).fontFamily}`;
+      Object.assign(ctx, { fillStyle: pens[0].stroke, textAlign: "left", textBaseline: "top" });
+      ctx.fillText(`↑ ${limits[0].label}`, bbox.left + 4, bbox.top + 1);
+    }
     ctx.restore();
   }
 

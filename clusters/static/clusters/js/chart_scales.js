@@ -1,6 +1,8 @@
 // The vertical scale and ticks for each unit.
 
 const HEADROOM = 1.1;
+// Leaves room to name a limit that is above the scale.
+const LABEL_HEADROOM = 1.25;
 // A linear scale includes a limit once values reach this share of it. Before that, the
 // limit would flatten the lines.
 const NEAR_LIMIT = 0.25;
@@ -27,8 +29,9 @@ export function verticalScale(unit, getLimits) {
     return { distr: LOGARITHMIC, range, clamp: (_plot, _value, min) => min };
   }
   const range = (_plot, _min, max) => {
-    const near = getLimits().filter((limit) => max >= limit * NEAR_LIMIT);
-    return [0, (Math.max(max ?? 0, ...near) || 1) * HEADROOM];
+    const limit = Math.max(0, ...getLimits());
+    if (max < limit * NEAR_LIMIT) return [0, (max || 1) * LABEL_HEADROOM];
+    return [0, (Math.max(max, limit) || 1) * HEADROOM];
   };
   return { range };
 }

@@ -45,7 +45,7 @@ function refreshMetrics() {
   const refresh = async () => {
     clearTimeout(timer);
     if (document.hidden) return;
-    const html = await fetchFragment(fragmentUrl({ charts: "1" }));
+    const html = await fetchFragment(fragmentUrl({ part: "charts" }));
     if (html !== null) apply(html);
     again();
   };
@@ -58,7 +58,9 @@ document.addEventListener("fragment-applied", ({ target }) => {
 });
 document.addEventListener("change", ({ target }) => target.closest("#chart-members") && drawAll());
 document.addEventListener("click", ({ target }) => {
-  if (target.id === "reset-zoom") view.zoom("metrics", null);
+  if (target.id !== "reset-zoom") return;
+  view.zooms.clear();
+  drawAll();
 });
 new MutationObserver(drawAll).observe(document.documentElement, { attributeFilter: ["data-theme"] });
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawAll);

@@ -1,0 +1,34 @@
+"""Broken links between the members of an external cluster."""
+
+from types import SimpleNamespace
+
+from clusters.core.external.members import ExternalMember
+from clusters.core.observed import MemberReport
+from clusters.engine.health.external_metrics import QUOTA_SECONDS, read_if_due
+
+MEMBERS = [ExternalMember(id=key, name=key, endpoint=key) for key in "abc"]
+REPORTS = {key: MemberReport(endpoint=key, reachable=True, quota=1) for key in "abc"}
+NOW = 1000.0
+
+
+def links(peers, **previous):
+    """Return the broken links if each endpoint's page lists these peers."""
+
+    def page(url, _timeout):
+        lines = (f'etcd_network_active_peers{{Remote="{p}"}} 1' for p in peers[url])
+        return "\n".join(["", "etcd_server_has_leader 1", *lines])
+
+    start = SimpleNamespace(time=NOW, previous=previous)
+    etcd = SimpleNamespace(metrics=page)
+    return read_if_due(etcd, MEMBERS, REPORTS, start).broken_links
+
+
+def test_links_are_read_once_a_minute_and_while_one_is_broken():
+    peers, broken = {"a": "bc", "b": "a", "c": "a"}, (("b", "c"),)
+    assert links(peers, metrics_at=NOW - 5) == ()
+    assert links(peers, metrics_at=NOW - QUOTA_SECONDS) == broken
+    assert links(peers, metrics_at=NOW - 5, broken_links=[["b", "c"]]) == broken
+
+
+def test_a_load_balancer_that_mixes_up_pages_breaks_no_link():
+    assert links({"a": "ac", "b": "ab", "c": "ab"}) == ()
