@@ -9,15 +9,17 @@ from playwright.sync_api import expect
 from clusters.core.metrics.series import Series
 from tests import builders
 from tests.api.test_cluster_metrics import record_alert, record_operation
+from tests.browser.conftest import TIMEOUT_MS
 from tests.browser.test_cluster import PHONE, WIDE
 from tests.stored_metrics import TYPICAL, store_history
+from tests.up.panels import until
 from tests.web.health.test_space import sized
 
 __all__ = ["sized"]
 
 PATH = "/clusters/demo/metrics/"
-MARKUP = '<img src=x id="planted">'
-# The separate stretches of a chart's first line, as shares of the plot's width.
+MARKUP = 'x<img src=x id="planted">'
+# Counts the separate stretches of a chart's first line, by their color on the canvas.
 STRETCHES = r"""(figure) => {
   const canvas = figure.querySelector("canvas");
   const over = figure.querySelector(".u-over");
@@ -30,8 +32,9 @@ STRETCHES = r"""(figure) => {
     const isLine = wanted.every((part, n) => Math.abs(data[at + n] - part) < 24);
     if (isLine && data[at + 3] > 128) columns.add((at / 4) % width);
   }
-  return [...columns].filter((x) => !columns.has(x - 1)).map((x) => x / width).sort();
+  return [...columns].filter((x) => !columns.has(x - 1)).length;
 }"""
+FITS = "document.documentElement.scrollWidth <= innerWidth"
 REFRESH = "document.dispatchEvent(new Event('visibilitychange'))"
 
 
@@ -56,12 +59,9 @@ def point_at(page, chart, share):
     page.mouse.move(box["x"] + share * box["width"], box["y"] + box["height"] / 2)
 
 
-def expect_stretches(page, chart, count):
+def expect_stretches(chart, count):
     """Wait until the chart's first line is drawn in this many pieces."""
-    page.wait_for_function(
-        f"([figure, count]) => ({STRETCHES})(figure).length === count",
-        arg=[chart.element_handle(), count],
-    )
+    until(lambda: chart.evaluate(STRETCHES) == count, TIMEOUT_MS / 1000)
 
 
 def test_charts_keep_gaps_and_share_a_cursor_and_a_lasting_zoom(tab_with, cluster):
@@ -72,7 +72,7 @@ def test_charts_keep_gaps_and_share_a_cursor_and_a_lasting_zoom(tab_with, cluste
     )
     values = memory.locator("tbody .at-cursor")
     expect(page.locator("canvas")).to_have_count(9)
-    expect_stretches(page, memory, 3)
+    expect_stretches(memory, 3)
 
     point_at(page, size, 0.25)
     expect(values).to_have_text(["90.0\xa0MB", "300.0\xa0MB"])
@@ -83,23 +83,23 @@ def test_charts_keep_gaps_and_share_a_cursor_and_a_lasting_zoom(tab_with, cluste
     page.mouse.down()
     point_at(page, size, 0.8)
     page.mouse.up()
-    expect_stretches(page, memory, 2)
+    expect_stretches(memory, 2)
 
     now = time.time()
     store_history(cluster, "etcd3", now - 60, now)
     page.evaluate(REFRESH)
     expect(memory.locator("tbody tr")).to_have_count(3)
-    expect_stretches(page, memory, 2)
+    expect_stretches(memory, 2)
 
     page.emulate_media(color_scheme="dark")  # the line is found by its new color
-    expect_stretches(page, memory, 2)
+    expect_stretches(memory, 2)
     page.set_viewport_size(PHONE)
-    page.wait_for_function("() => document.documentElement.scrollWidth <= innerWidth")
+    until(lambda: page.evaluate(FITS), TIMEOUT_MS / 1000)
     page.get_by_role("button", name="Reset zoom").click()
-    expect_stretches(page, memory, 3)
+    expect_stretches(memory, 3)
 
     page.get_by_role("checkbox", name="etcd1").uncheck()
-    expect_stretches(page, memory, 0)
+    expect_stretches(memory, 0)
     expect(page.locator("#planted")).to_have_count(0)
     assert Axe().run(page, context="main").response["violations"] == []
 
