@@ -43,7 +43,9 @@ def tick_until(transactional_db, monkeypatch):
             thread.join()
 
 
-def test_a_hanging_receiver_delays_no_other_and_a_retry_is_identical(tick_until, caplog):
+def test_a_hanging_receiver_delays_no_other_and_a_retry_is_identical(
+    tick_until, caplog
+):
     with WebhookReceiver(mode="hang") as hanging, WebhookReceiver() as flaky:
         flaky.next_statuses = [500]
         store_channel("hanging", hanging.url)

@@ -17,7 +17,9 @@ GUIDE = Path(__file__).parents[2] / "docs/guides/notifications.md"
 SECRET = format_secret(b"k" * 32)
 TOKEN = "s3cr3t"
 PATIENT = 120
-MESSAGE = ServiceMessage("[严重] <b>a</b>", "<i>原因</i> @all\nNext step", "failure", "")
+MESSAGE = ServiceMessage(
+    "[严重] <b>a</b>", "<i>原因</i> @all\nNext step", "failure", ""
+)
 
 
 @pytest.fixture

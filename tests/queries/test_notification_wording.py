@@ -54,7 +54,9 @@ def test_a_digest_groups_by_rule_with_the_most_urgent_first():
 def test_long_texts_are_cut_but_keep_the_next_step_and_the_link(count):
     long, rules = Text("原因\n" * 5000), list(RuleName)
     events = [
-        alert_event(f"{n}\r\n" + "名" * 190, rule=rules[n % 9], cause=long, next_step=long)
+        alert_event(
+            f"{n}\r\n" + "名" * 190, rule=rules[n % 9], cause=long, next_step=long
+        )
         for n in range(count)
     ]
 

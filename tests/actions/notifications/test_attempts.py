@@ -15,8 +15,13 @@ from clusters.models import ChannelAlert, Delivery
 from clusters.queries.notifications.channels import channel_row, delivery_log
 from clusters.queries.notifications.status import failing_channels, has_channel
 from tests.actions.notifications.conftest import SENT, drain, pass_time, summary, tick
-from tests.stored_channels import store_notified_alert
-from tests.stored_channels import HTTP_500, PANEL, alert_event, store_channel
+from tests.stored_channels import (
+    HTTP_500,
+    PANEL,
+    alert_event,
+    store_channel,
+    store_notified_alert,
+)
 
 YEAR = 365 * 86_400
 

@@ -13,7 +13,6 @@ from clusters.models.reencryption import reencrypt_all
 from clusters.queries.notifications.channels import channel_row, delivery_log
 from clusters.queries.notifications.status import has_channel
 from tests.actions.notifications.conftest import SENT, drain, summary, tick
-from tests.stored_channels import store_notified_alert
 from tests.stored_channels import (
     CLOSED_URL,
     HTTP_500,
@@ -21,6 +20,7 @@ from tests.stored_channels import (
     TOKEN,
     alert_event,
     store_channel,
+    store_notified_alert,
 )
 
 pytestmark = pytest.mark.django_db
