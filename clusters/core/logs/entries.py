@@ -57,7 +57,7 @@ def parse_entry(raw: str) -> Entry:
         return Entry(_to_text(fields.pop("msg")), _known(level), timestamp, fields)
     first, _, trace = raw.partition("\n")
     if _TRACE_START.match(first[:20].encode()):
-        return Entry(first, "fatal", "", {"stacktrace": trace} if trace else {})
+        return Entry(first, "fatal", "", {"stacktrace": trace.strip()} if trace else {})
     line = read_text_line(raw)
     timestamp = f"{line.day}T{line.time}" if line.day else ""
     return Entry(line.message, _known(line.level), timestamp)
