@@ -24,6 +24,12 @@ def take_and_verify_snapshot(site, name):
     site.submit("POST", f"/snapshots/{snapshot['id']}/verify/", {})
 
 
+def scraped_members(site, name):
+    """Return the members with a memory value, which only their /metrics give."""
+    members = site.client.get(f"/clusters/{name}/metrics/")["members"]
+    return {one["name"] for one in members if any(one["series"]["memory_bytes"])}
+
+
 def test_a_cluster_spans_machines_of_which_one_is_behind_a_jump_host(site):
     hidden, jump = site.machines[0], site.machines[3]
     reach_through(site, hidden, jump)
@@ -33,6 +39,7 @@ def test_a_cluster_spans_machines_of_which_one_is_behind_a_jump_host(site):
     members = {row["host"]: row for row in site.client.members(name)}
     assert members[hidden.name]["status"] == "started"
     assert members[hidden.name]["endpoint"].startswith(f"{hidden.address}:")
+    until(lambda: scraped_members(site, name) == {m["name"] for m in members.values()})
     site.delete_cluster(name)
     site.assert_nothing_left(name)
 
