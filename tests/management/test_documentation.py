@@ -77,6 +77,7 @@ def test_command_list_is_complete():
         "enable_tls",
         "expire_silence",
         "export_cluster",
+        "export_prometheus",
         "free_space",
         "grant_permission",
         "import_cluster",

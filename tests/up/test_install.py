@@ -60,7 +60,7 @@ def test_wheel_contains_all_assets_and_nothing_else(wheel):
     assert {name.split("/")[0] for name in names} == own
     for path in (ROOT / "templates").rglob("*.html"):
         assert f"etcdpanel/{path.relative_to(ROOT)}" in names
-    for folder in ("clusters/static", "clusters/migrations"):
+    for folder in ("clusters/static", "clusters/migrations", "clusters/prometheus"):
         for path in (ROOT / folder).rglob("*.*[!c]"):
             assert str(path.relative_to(ROOT)) in names
     assert "clusters/locale/zh_Hans/LC_MESSAGES/django.mo" in names
