@@ -7,7 +7,9 @@ from django.urls import include, path
 from django.views.i18n import set_language
 
 from clusters.api.views.discovery_url import NewDiscoveryUrlAlias
+from clusters.api.views.prometheus import Metrics
 from clusters.web.accounts.account import SetPassword
+from etcdpanel import __version__
 from etcdpanel.health import healthz
 
 # Done here instead of at Django startup: workers and commands need no admin site, and
@@ -28,6 +30,7 @@ accounts = [
 
 urlpatterns = [
     path("healthz", healthz, name="healthz"),
+    path("metrics", Metrics.as_view(panel_version=__version__), name="metrics"),
     path("i18n/setlang/", login_not_required(set_language), name="set_language"),
     path("accounts/", include(accounts)),
     path("admin/", admin.site.urls),

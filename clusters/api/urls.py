@@ -28,6 +28,7 @@ from clusters.api.views import (
     maintenance,
     members,
     operations,
+    prometheus,
     restore_commands,
     snapshot_upload,
     snapshots,
@@ -216,6 +217,7 @@ _ROUTES = [
         discovery.Revoke.as_view(),
         name="burn",
     ),
+    path("prometheus/targets/", prometheus.Targets.as_view(), name="targets"),
     path("schema/", Schema.as_view(), name="schema"),
     path("docs/", Docs.as_view(), name="docs"),
 ]

@@ -373,6 +373,8 @@ MATRIX = {
     "api/v1/discovery/tokens/": {"get": VIEWER, "post": Probe(OPERATOR, {"size": 3})},
     "api/v1/discovery/tokens/<uuid:token_id>/": READ,
     "api/v1/discovery/tokens/<uuid:token_id>/burn/": POST,
+    "metrics": READ,
+    "api/v1/prometheus/targets/": READ,
     "api/v1/schema/": READ,
     "api/v1/docs/": READ,
     "api/v1/^.*$": dict.fromkeys(("get", *UNSAFE), VIEWER),
@@ -428,7 +430,7 @@ class RoleClient:
     def send(self, method, route, probe):
         path = re.sub(r"<(?:\w+:)?(\w+)>", lambda found: str(SAMPLES[found[1]]), route)
         path = "/" + path.replace("^.*$", "nothing") + probe.query
-        is_for_programs = path.startswith(("/api/", "/new"))
+        is_for_programs = path.startswith(("/api/", "/new", "/metrics"))
         client = self.program if is_for_programs else self.browser
         if method in {"get", "post"} and not is_for_programs:
             return getattr(client, method)(path, probe.body)

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from django.db.models import Count, Exists, OuterRef, Window
+from django.db.models import Count, Exists, OuterRef, QuerySet, Window
 
 from clusters.models import Operation
 from clusters.models.operation import FAILED_STATES
@@ -23,13 +23,18 @@ class Failures:
         return self.count - len(self.rows)
 
 
-def open_failures(limit: int = DEFAULT_LIMIT) -> Failures:
+def open_failure_rows() -> QuerySet[Operation]:
     """Return the undismissed failures that are their cluster's latest operation."""
     newer = Operation.objects.filter(
         cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
     )
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
-    rows = rows.exclude(Exists(newer)).annotate(count=Window(Count("pk")))
+    return rows.exclude(Exists(newer))
+
+
+def open_failures(limit: int = DEFAULT_LIMIT) -> Failures:
+    """Return the newest of `open_failure_rows`, and their number."""
+    rows = open_failure_rows().annotate(count=Window(Count("pk")))
     found = list(rows.order_by("-finished_at", "-pk")[:limit])
     count: int = found[0].count if found else 0
     return Failures(rows=tuple(map(operation_row, found)), count=count)

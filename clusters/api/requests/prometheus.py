@@ -1,0 +1,42 @@
+"""Query parameters of Prometheus' service discovery."""
+
+from typing import Any
+
+from rest_framework import serializers
+
+from clusters.api.fields import StrictSerializer
+
+
+class TargetsQuery(StrictSerializer):
+    """Filters for the members to scrape."""
+
+    cluster = serializers.CharField(
+        default="",
+        allow_blank=True,
+        max_length=4000,
+        help_text="Only these clusters, separated by commas.",
+    )
+    host = serializers.CharField(
+        default="",
+        allow_blank=True,
+        max_length=40,
+        help_text="Only the members on this host, or reached through it.",
+    )
+    scheme = serializers.ChoiceField(
+        ("http", "https"),
+        default="",
+        allow_blank=True,
+        help_text="Only the members without or with TLS.",
+    )
+    loopback = serializers.BooleanField(
+        default=True,
+        help_text="List loopback addresses of the panel's machine, or of `host` if "
+        "given. Set it to false if Prometheus runs elsewhere.",
+    )
+
+    def to_internal_value(self, data: Any) -> Any:
+        """Ignore case: all names and choices are in lowercase."""
+        return super().to_internal_value({k: v.lower() for k, v in data.items()})
+
+    def validate_cluster(self, value: str) -> tuple[str, ...]:
+        return tuple(filter(None, map(str.strip, value.split(","))))

@@ -1,0 +1,60 @@
+"""The views that Prometheus reads: metrics and HTTP service discovery."""
+
+from django.http import HttpResponse
+from django.utils.cache import patch_vary_headers
+from django.utils.decorators import method_decorator
+from django.views.decorators.gzip import gzip_page
+from drf_spectacular.utils import extend_schema
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from clusters.api.base import ApiView, parse_query
+from clusters.api.requests.base import NoQuery
+from clusters.api.requests.prometheus import TargetsQuery
+from clusters.api.responses.base import serialize_many
+from clusters.api.responses.prometheus import TargetGroupAnswer
+from clusters.api.views.discovery_url import PlainTextNegotiation
+from clusters.queries.prometheus.targets import TargetFilter, member_targets
+
+
+@extend_schema(exclude=True)
+@method_decorator(gzip_page, name="dispatch")
+class Metrics(ApiView):
+    """The panel's metrics, in the text or OpenMetrics format."""
+
+    # prometheus_client negotiates the format, and falls back to text instead of a 406.
+    content_negotiation_class = PlainTextNegotiation
+    panel_version = ""
+
+    def get(self, request: Request) -> HttpResponse:
+        # Imported here, so that a panel that nobody scrapes does not load the library.
+        from prometheus_client.exposition import choose_encoder
+
+        from clusters.queries.prometheus.collector import PanelCollector
+
+        parse_query(request, NoQuery)
+        encode, content_type = choose_encoder(request.headers.get("Accept", ""))
+        body = encode(PanelCollector(self.panel_version))
+        response = HttpResponse(body, content_type=content_type)
+        patch_vary_headers(response, ["Accept"])
+        return response
+
+
+class Targets(ApiView):
+    """The members that Prometheus can scrape."""
+
+    @extend_schema(
+        operation_id="list_prometheus_targets",
+        summary="List the members for Prometheus' HTTP service discovery",
+        description="The list has no pages. A filter that matches nothing gives an "
+        "empty list, because Prometheus keeps its old targets after an error.",
+        parameters=[TargetsQuery],
+        responses=TargetGroupAnswer(many=True),
+    )
+    def get(self, request: Request) -> Response:
+        given = request.query_params
+        clusters = ",".join(given.getlist("cluster"))  # it may be repeated
+        query = TargetsQuery(data=given.dict() | {"cluster": clusters})
+        query.is_valid(raise_exception=True)
+        selection = TargetFilter(**query.validated_data)
+        return Response(serialize_many(TargetGroupAnswer, member_targets(selection)))

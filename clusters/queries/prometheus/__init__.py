@@ -1,0 +1,1 @@
+"""What Prometheus reads: the metrics of the panel, and the members to scrape."""

@@ -1,0 +1,55 @@
+"""Metrics of the panel's own alerts and of their notifications."""
+
+from collections.abc import Iterator
+
+from django.db.models import Count
+from prometheus_client.core import Metric
+
+from clusters.core.alerts.rules import RULES
+from clusters.models import Alert
+from clusters.models.alert import AlertState
+from clusters.queries.alerts.status import last_evaluated_at
+from clusters.queries.notifications.status import channel_statuses
+from clusters.queries.prometheus.gauges import gauge
+
+
+def alert_metrics() -> Iterator[Metric]:
+    firing = Alert.objects.filter(state=AlertState.FIRING).order_by()
+    counts = {(name.value, rule.severity.value): 0 for name, rule in RULES.items()}
+    by_rule = firing.values_list("rule", "severity").annotate(Count("pk"))
+    counts |= {(rule, severity): count for rule, severity, count in by_rule}
+    yield gauge(
+        "alerts_firing",
+        "Number of the panel's alerts that fire, including silenced ones.",
+        ["rule", "severity"],
+        ((*key, count) for key, count in counts.items()),
+    )
+    by_cluster = firing.values_list("clusters__name", "rule", "severity")
+    yield gauge(
+        "cluster_alerts_firing",
+        "Number of those alerts that affect a cluster.",
+        ["cluster", "rule", "severity"],
+        (row for row in by_cluster.annotate(Count("pk")) if row[0] is not None),
+    )
+    yield gauge(
+        "alerts_last_evaluation_timestamp_seconds",
+        "When a worker last evaluated the alert rules, or 0 if none has.",
+        [],
+        [(last_evaluated_at() or 0,)],
+    )
+
+
+def notification_metrics() -> Iterator[Metric]:
+    channels = channel_statuses()
+    yield gauge(
+        "notification_channel_failing",
+        "Whether the last attempt to send to an enabled channel failed.",
+        ["channel", "service"],
+        ((c.name, c.service, c.failing_since is not None) for c in channels),
+    )
+    yield gauge(
+        "notification_channel_queued_alerts",
+        "Number of alerts that wait to be sent to the channel.",
+        ["channel", "service"],
+        ((c.name, c.service, c.queued) for c in channels),
+    )

@@ -1,0 +1,54 @@
+"""Metrics of snapshots and backup destinations."""
+
+from collections.abc import Iterator, Sequence
+
+from django.db.models import Max
+from prometheus_client.core import Metric
+
+from clusters.models import Cluster, Place, Snapshot
+from clusters.queries.prometheus.gauges import gauge
+
+_SECONDS_PER_HOUR = 3_600
+
+
+def backup_metrics(clusters: Sequence[Cluster]) -> Iterator[Metric]:
+    names = {str(cluster.pk): cluster.name for cluster in clusters}
+    snapshots = Snapshot.objects.filter(deleted_at=None).values_list("cluster_uuid")
+    newest = [
+        (names[key], taken, verified)
+        for key, taken, verified in snapshots.annotate(
+            Max("taken_at"), Max("proven_at")
+        )
+        if key in names
+    ]
+    yield gauge(
+        "cluster_last_snapshot_timestamp_seconds",
+        "When the newest snapshot was taken.",
+        ["cluster"],
+        ((name, taken.replace(microsecond=0)) for name, taken, _ in newest),
+    )
+    yield gauge(
+        "cluster_last_verification_timestamp_seconds",
+        "When a snapshot last passed a test restore.",
+        ["cluster"],
+        ((name, verified) for name, _, verified in newest),
+    )
+    yield gauge(
+        "cluster_snapshot_interval_seconds",
+        "Interval of the snapshot schedule.",
+        ["cluster"],
+        (
+            (cluster.name, cluster.snapshot_schedule.hours * _SECONDS_PER_HOUR)
+            for cluster in clusters
+            if hasattr(cluster, "snapshot_schedule")
+        ),
+    )
+    yield gauge(
+        "destination_failing",
+        "Whether a backup destination is failing.",
+        ["destination"],
+        (
+            (name, bool(code))
+            for name, code in Place.objects.values_list("name", "code")
+        ),
+    )

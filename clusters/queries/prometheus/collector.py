@@ -1,0 +1,46 @@
+"""The collector behind /metrics."""
+
+from collections.abc import Iterator
+
+from django.db.models.functions import Now
+from prometheus_client.core import Metric
+from prometheus_client.registry import Collector
+
+from clusters.models import Operation
+from clusters.models.operation import ACTIVE_STATES
+from clusters.queries.cluster_rows import with_observation
+from clusters.queries.prometheus.alerts import alert_metrics, notification_metrics
+from clusters.queries.prometheus.backups import backup_metrics
+from clusters.queries.prometheus.certificates import certificate_metrics
+from clusters.queries.prometheus.gauges import gauge
+from clusters.queries.prometheus.health import health_metrics
+from clusters.queries.prometheus.hosts import host_metrics
+from clusters.queries.prometheus.members import member_metrics
+from clusters.queries.prometheus.operations import operation_metrics
+
+
+class PanelCollector(Collector):
+    """Reads stored results only, in a number of queries that does not grow with them.
+
+    It keeps no state, so every web process gives the same answer.
+    """
+
+    def __init__(self, version: str) -> None:
+        self._version = version
+
+    def collect(self) -> Iterator[Metric]:
+        rows = with_observation(of_members=True).filter(serves="")
+        clusters = list(rows.annotate(now=Now()))
+        active = Operation.objects.filter(state__in=ACTIVE_STATES).defer("plan")
+        running = {operation.cluster_name: operation for operation in active}
+        yield gauge(
+            "build_info", "The panel's version.", ["version"], [(self._version, 1)]
+        )
+        yield from health_metrics(clusters, running)
+        yield from member_metrics(clusters)
+        yield from backup_metrics(clusters)
+        yield from certificate_metrics(clusters)
+        yield from host_metrics()
+        yield from operation_metrics(running)
+        yield from alert_metrics()
+        yield from notification_metrics()
