@@ -15,17 +15,20 @@ scrape_configs:
   - job_name: etcdpanel
     scheme: http
     authorization:
+      type: Bearer
       credentials_file: etcdpanel.token
     static_configs:
       - targets: ["127.0.0.1:8000"]
 
   # The members of all clusters without TLS. Add &loopback=false to the URL if
-  # Prometheus does not run on the panel's machine.
+  # Prometheus does not run on the panel's machine. Keep `type`: in service discovery,
+  # some versions of Prometheus have no default for it.
   - job_name: etcdpanel-members
     http_sd_configs:
       - url: http://127.0.0.1:8000/api/v1/prometheus/targets/?scheme=http
         refresh_interval: 30s
         authorization:
+          type: Bearer
           credentials_file: etcdpanel.token
 
   # Each cluster with TLS has its own CA, and so needs its own job. For the cluster
@@ -36,6 +39,7 @@ scrape_configs:
   #     - url: http://127.0.0.1:8000/api/v1/prometheus/targets/?scheme=https&cluster=shop
   #       refresh_interval: 30s
   #       authorization:
+  #         type: Bearer
   #         credentials_file: etcdpanel.token
   #   tls_config:
   #     ca_file: shop-prometheus/ca.crt
