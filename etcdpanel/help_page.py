@@ -52,7 +52,7 @@ SUBJECTS = {
         *("options", "upgrade", "downgrade", "restart"),
         *("space", "compact", "defragment", "alarms", "maintenance"),
     },
-    _("Clusters"): {"cluster", "clusters", "credentials", "connection"},
+    _("Clusters"): {"cluster", "clusters", "credentials", "connection", "prometheus"},
 }
 SUBJECT_ORDER = (
     *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups", "Alerts"),
