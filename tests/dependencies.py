@@ -197,6 +197,11 @@ def clock_library() -> Path:
     )
 
 
+def strace() -> Path:
+    """Return the strace binary, which can delay a process's system calls."""
+    return require(_program("strace"), "no strace", _install_command("strace"))
+
+
 def machines_bed(engine_name: str = "old") -> Bed:
     """Return the test bed if it can start machines, which run the named engine."""
     bed = Bed(_testbed_dir(), engine("old"))

@@ -37,6 +37,7 @@ def _test_files(pattern: str) -> tuple[str, ...]:
 BACKUP_SCENARIOS = _test_files("tests/scenarios/backups/test_*.py")
 MACHINE_SCENARIOS = _test_files("tests/scenarios/machines/test_*.py")
 TLS_SCENARIOS = _test_files("tests/scenarios/tls/test_*.py")
+ALERT_SCENARIOS = _test_files("tests/scenarios/alerts/test_*.py")
 # These run real members, also in the engine's tests.
 EXTERNAL = (
     *_test_files("tests/scenarios/external/test_*.py"),
@@ -46,7 +47,8 @@ EXTERNAL = (
 LIFECYCLE_SCENARIOS = tuple(
     file
     for file in _test_files("tests/scenarios/**/test_*.py")
-    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS + TLS_SCENARIOS + EXTERNAL
+    if file not in BACKUP_SCENARIOS + MACHINE_SCENARIOS + TLS_SCENARIOS
+    and file not in ALERT_SCENARIOS + EXTERNAL
 )
 ENGINE = tuple(
     file
@@ -123,6 +125,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="clients", paths=("tests/clients",), only_in_test_all=True),
     Suite(name="browser", paths=("tests/browser",)),
     Suite(name="sequences", paths=("tests/sequences",)),
+    Suite(name="scenarios-alerts", paths=ALERT_SCENARIOS),
     Suite(name="external", paths=EXTERNAL),
     Suite(name="faults-panel", paths=("tests/faults/panel",)),
     Suite(name="faults-outside", paths=("tests/faults/outside",)),
