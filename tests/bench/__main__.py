@@ -12,6 +12,7 @@ import pytest
 from etcdpanel.up.console import print_error, say
 from tests.bench import machine
 from tests.bench.figures import (
+    alerts,
     backups,
     connect,
     discovery,
@@ -56,6 +57,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "machines-ansible": machines.measure_ansible,
     "machines-engines": machines.measure_engines,
     "machines-drain": machines.measure_drain,
+    "alerts": alerts.measure,
     "health": health.measure,
     "metrics": metrics.measure,
     "pages": pages.measure,
