@@ -14,6 +14,11 @@ from tests.sequences.checks import check, check_at_end
 from tests.sequences.failures import SequenceError
 from tests.sequences.hosts import Docker, Packaged, Processes
 from tests.sequences.machine_hosts import Engines, Machines
+from tests.sequences.monitoring import (
+    METRICS_INTERVAL_SECONDS,
+    AlertTimeline,
+    check_monitoring,
+)
 from tests.sequences.notation import Step
 from tests.sequences.rest import Outcome, Rest
 from tests.sequences.steps.authentication import auth
@@ -51,13 +56,19 @@ class Run:
 def execute(run: Run, folder: Path, say: Callable[[str], None]) -> int:
     """Return the number of acknowledged writes, or raise SequenceError."""
     done: list[Step] = []
+    timeline = AlertTimeline()
     with _world(run, folder.resolve()) as world:
         try:
             check(world)
             for step in _steps(run, world):
                 done.append(step)
+                began = time.time()
                 say(_run_step(world, step))
+                timeline.record(world, TABLE[step.name], began)
+            ended = time.time()
             check_at_end(world)
+            check_monitoring(world, ended)
+            timeline.check(world)
         except Exception as error:
             where = f"step {world.number} ({world.step})"
             text = f"{where}: {error}\nReplay: {run.replay(done)}"
@@ -95,6 +106,7 @@ def _world(run: Run, folder: Path) -> Iterator[World]:
     settings = {"ETCDPANEL_ADMIN_PASSWORD": PASSWORD, **host.settings()}
     # Manual snapshots stay, so a long run with much data needs more than the default.
     settings["ETCDPANEL_SNAPSHOTS_GB"] = "1000"
+    settings["ETCDPANEL_METRICS_INTERVAL"] = str(METRICS_INTERVAL_SECONDS)
     panel = Panel(home_of(folder), free_port(), **settings)
     panel.prefix = ("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(run.checkout))
     with ExitStack() as stack:

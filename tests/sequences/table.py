@@ -43,6 +43,7 @@ class StepDefinition:
     interruptions: tuple[str, ...] = ()
     promises_writes: bool = False  # after success, even if it was full
     allows_outage: bool = False  # may run while a machine is off or cut off
+    is_fault: bool = False  # may raise an alert, though it leaves no member down
 
     def choices(self, world: World) -> list[str]:
         """Return the arguments that are possible now; none if a condition is unmet."""
@@ -117,7 +118,9 @@ STEP_DEFINITIONS = (
     StepDefinition(
         members.replace, "replace", (*HEALTHY, redundant), positions, 2, WORKER
     ),
-    StepDefinition(members.align, "align", (*HEALTHY, redundant), weight=1),
+    StepDefinition(
+        members.align, "align", (*HEALTHY, redundant), weight=1, is_fault=True
+    ),
     StepDefinition(members.lead, "lead", (all_up, redundant), positions),
     StepDefinition(members.stop, "stop", (*HEALTHY, redundant), positions),
     StepDefinition(
@@ -138,12 +141,14 @@ STEP_DEFINITIONS = (
         (*HEALTHY, lambda w: members.adjacent_release(w, -1)),
         interruptions=WORKER,
     ),
-    StepDefinition(faults.kill, "repair", (all_up,), positions),
-    StepDefinition(faults.reboot, "repair", (all_up,), weight=1),
+    StepDefinition(faults.kill, "repair", (all_up,), positions, is_fault=True),
+    StepDefinition(faults.reboot, "repair", (all_up,), weight=1, is_fault=True),
     StepDefinition(faults.freeze, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.lose, "", (*HEALTHY, redundant), positions),
     StepDefinition(faults.heal, "start replace", (lambda w: w.down,), weight=12),
-    StepDefinition(machines.reboot_machine, "", (on_machines, all_up), positions, 3),
+    StepDefinition(
+        machines.reboot_machine, "", (on_machines, all_up), positions, 3, is_fault=True
+    ),
     *(
         StepDefinition(outage, "", (on_machines, all_up), machines.minority_positions)
         for outage in (
@@ -190,6 +195,7 @@ STEP_DEFINITIONS = (
         (*HEALTHY, tls_is(OFF), lambda w: w.has_authentication),
         changes_with_snapshot,
         3,
+        is_fault=True,
     ),
     StepDefinition(
         backups.snapshot,
@@ -233,23 +239,30 @@ STEP_DEFINITIONS = (
         "recover",
         (all_up, redundant),
         lambda w: ["running", "killed"],
+        is_fault=True,
         interruptions=WORKER,
         promises_writes=True,
     ),
     StepDefinition(
-        recoveries.recover_lagging, "recover", (*HEALTHY, redundant), weight=1
+        recoveries.recover_lagging,
+        "recover",
+        (*HEALTHY, redundant),
+        weight=1,
+        is_fault=True,
     ),
     StepDefinition(
         recoveries.recover_returning,
         "recover",
         (*HEALTHY, redundant),
         lambda w: ["early", "late"],
+        is_fault=True,
         weight=1,
     ),
     StepDefinition(
         recoveries.recover_from_snapshot,
         "recover",
         (all_up, recoveries.newest_snapshot),
+        is_fault=True,
         weight=1,
         promises_writes=True,
     ),

@@ -78,10 +78,15 @@ def own_disk(folder: Path) -> Iterator[None]:
         subprocess.run(["umount", "--lazy", folder], check=True)
 
 
-def resize_disk(folder: Path, percent_used: int) -> None:
-    """Resize a file system from `own_disk`, so that its files take this share."""
-    size = shutil.disk_usage(folder).used * 100 // percent_used
-    _mount("-o", f"remount,size={size}", folder)
+@contextmanager
+def nearly_full_disk(folder: Path, percent: int) -> Iterator[None]:
+    """Shrink a file system from `own_disk`, so that its files take this share."""
+    usage = shutil.disk_usage(folder)
+    _mount("-o", f"remount,size={usage.used * 100 // percent}", folder)
+    try:
+        yield
+    finally:
+        _mount("-o", f"remount,size={usage.total}", folder)
 
 
 def _mount(*arguments: str | Path) -> None:

@@ -2,9 +2,12 @@
 
 import pytest
 
+from tests.scenarios.alerts.on_call import receiving_alerts, shortened_rules
 from tests.scenarios.machines.observing import wait_for, warning_codes
 
 pytestmark = pytest.mark.sampled(one_of=["kind"])
+
+OUTAGE_RULES = ("host_down", "member_down", "network_partition")
 
 
 def causes(cluster):
@@ -53,6 +56,25 @@ def test_cluster_survives_the_leaders_machine_and_heals_when_it_returns(site):
     assert changes(back) <= {"repair"}
 
 
+def test_a_dead_host_with_two_clusters_is_one_alert(site):
+    names = sorted(site.create_cluster() for _ in range(2))
+    machine = site.machines[0]
+    with (
+        shortened_rules(site.client, OUTAGE_RULES),
+        receiving_alerts(site.client) as on_call,
+    ):
+        machine.power_off()
+        link = f"/hosts/{machine.name}/"
+        alert = on_call.await_firing("host_down", machine.name, link)
+        for name in names:
+            wait_for(site, name, lambda c: c["serving"] == 2)
+        on_call.await_repeat(alert)
+        machine.power_on()
+        on_call.await_resolved(alert)
+    assert set(names) <= set(alert["clusters"])
+    assert f"the host {machine.name}" in alert["cause"]
+
+
 def test_panel_that_is_cut_off_does_not_call_the_cluster_down(site):
     name = site.create_cluster()
     first, second, third = site.machines[:3]
@@ -72,14 +94,22 @@ def test_panel_that_is_cut_off_does_not_call_the_cluster_down(site):
     # Between two followers, etcd itself takes minutes to notice dropped packets.
     leader = site.leader_machine(name)
     second = second if leader is first else leader
-    first.block(second)
     path = f"{first.name} cannot reach {second.name}"
-    split = wait_for(site, name, lambda c: path in c["verdict"]["what"])
+    with (
+        shortened_rules(site.client, OUTAGE_RULES),
+        receiving_alerts(site.client) as on_call,
+    ):
+        first.block(second)
+        split = wait_for(site, name, lambda c: path in c["verdict"]["what"])
+        alert = on_call.await_firing("network_partition", name, f"/clusters/{name}/")
+        on_call.await_repeat(alert)
+        first.reconnect()
+        on_call.await_resolved(alert)
+    assert "cannot reach" in alert["cause"]
     assert (split["verdict"]["state"], split["verdict"]["code"]) == (
         "degraded",
         "partition",
     )
-    first.reconnect()
     assert not changes(
         wait_for(site, name, lambda c: c["verdict"]["state"] == "healthy")
     )

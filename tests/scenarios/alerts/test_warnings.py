@@ -1,0 +1,158 @@
+"""Shortages and slowness: each alert fires, repeats and resolves."""
+
+import threading
+from contextlib import closing, contextmanager, suppress
+from itertools import cycle, pairwise
+
+import pytest
+
+from clusters.etcd.compat import etcdrpc, grpc
+from tests.continuous_writer import ContinuousWriter
+from tests.scenarios.alerts.clusters import (
+    MIB,
+    create,
+    external,
+    free_space,
+    grow,
+    leader_and_followers,
+)
+from tests.scenarios.alerts.injection import nearly_full_disk, slow_disk, slow_link
+from tests.scenarios.alerts.on_call import change_rule
+from tests.sequences.etcd import Connection, Endpoint
+from tests.tls_clients import issue
+
+pytestmark = pytest.mark.siblings(one_in=7)
+
+
+def test_a_database_is_near_its_quota(panel, on_call, name):
+    (member,) = create(panel, name, options={"quota_backend_bytes": 16 * MIB})
+    grow(member["endpoint"], 13 * MIB)
+    link = f"/clusters/{name}/members/"
+    alert = on_call.await_firing("quota_nearly_full", name, link)
+    on_call.await_repeat(alert)
+    free_space(panel, name)
+    on_call.await_resolved(alert)
+    assert "of 16 MiB (8" in alert["cause"]
+
+
+def test_a_database_fills_its_quota_fast(panel, on_call, name):
+    (member,) = create(panel, name, options={"quota_backend_bytes": 32 * MIB})
+    grow(member["endpoint"], 12 * MIB)
+    store_earlier_sizes(panel, name, {15: 3 * MIB, 10: 6 * MIB, 5: 9 * MIB})
+    link = f"/clusters/{name}/metrics/"
+    alert = on_call.await_firing("quota_filling_fast", name, link)
+    on_call.await_repeat(alert)
+    free_space(panel, name)
+    on_call.await_resolved(alert)
+    assert "it reaches the quota in about" in alert["cause"]
+    assert "Find the client" in alert["next_step"]
+
+
+def test_a_hosts_disk_is_nearly_full(panel, on_call, name):
+    create(panel, name)
+    with nearly_full_disk(panel.panel.home.path / "hosts/local", percent=93):
+        alert = on_call.await_firing("host_disk_nearly_full", "local", "/hosts/local/")
+        on_call.await_repeat(alert)
+    on_call.await_resolved(alert)
+    assert "The disk of local is 9" in alert["cause"]
+    assert alert["clusters"] == [name]
+
+
+def test_a_slow_disk_is_named_as_a_slow_disk(panel, on_call, name, tmp_path):
+    with (
+        external(panel, name, tmp_path, size=3) as etcd,
+        ContinuousWriter(etcd.urls).going_on() as writer,
+    ):
+        (leader, _), (follower, _), _ = leader_and_followers(etcd)
+        writer.switch([leader.url])
+        with slow_disk(follower.process.pid, milliseconds=600):
+            link = f"/clusters/{name}/metrics/"
+            alert = on_call.await_firing("slow_disk", name, link)
+            on_call.await_repeat(alert)
+        on_call.await_resolved(alert)
+    assert f"The disk of {name}/{follower.name} is slow" in alert["cause"]
+    assert "what else uses the disk" in alert["next_step"]
+
+
+def test_a_slow_link_between_members(panel, on_call, name, tmp_path):
+    # etcd reports a moving average, whose first value is an eighth of the delay.
+    change_rule(panel, "slow_peer_link", threshold=60)
+    try:
+        with external(panel, name, tmp_path, size=3) as etcd:
+            _, (far, far_id), _ = leader_and_followers(etcd)
+            update = ("member", "update", f"{far_id:x}", "--peer-urls")
+            with slow_link(far.peer_url, round_trip_seconds=0.6) as url:
+                etcd.etcdctl(*update, url)
+                link = f"/clusters/{name}/metrics/"
+                alert = on_call.await_firing("slow_peer_link", name, link)
+                on_call.await_repeat(alert)
+                etcd.etcdctl(*update, far.peer_url)
+                on_call.await_resolved(alert)
+    finally:
+        change_rule(panel, "slow_peer_link", threshold=150)
+    assert f"to {far.name} takes" in alert["cause"]
+    assert "Check the network" in alert["next_step"]
+
+
+def test_the_leader_changes_often(panel, on_call, name, tmp_path):
+    with external(panel, name, tmp_path, size=3) as etcd:
+        with changing_leaders(etcd):
+            link = f"/clusters/{name}/metrics/"
+            alert = on_call.await_firing("frequent_elections", name, link)
+            on_call.await_repeat(alert)
+        on_call.await_resolved(alert)
+    assert "The leader changed" in alert["cause"]
+
+
+def test_a_client_certificate_expires_soon(panel, on_call, name):
+    create(panel, name, tls=True)
+    issue(panel, name, "shop", days=10)
+    link = f"/clusters/{name}/security/"
+    alert = on_call.await_firing("certificate_expiring", name, link)
+    on_call.await_repeat(alert)
+    issue(panel, name, "shop")
+    on_call.await_resolved(alert)
+    assert "The client certificate shop is valid only until" in alert["cause"]
+    assert "Issue a new certificate" in alert["next_step"]
+
+
+def store_earlier_sizes(panel, name, sizes):
+    """Replace the size history, which has one sample in 5 minutes, by minutes ago."""
+    script = f"""
+from datetime import timedelta
+from django.utils import timezone
+from clusters.models import Cluster
+samples = Cluster.objects.get(name={name!r}).space_samples
+samples.all().delete()
+for minutes, size in {sizes}.items():
+    at = timezone.now() - timedelta(minutes=minutes)
+    samples.create(every=300, at=at, size=size, in_use=size)
+"""
+    panel.manage("shell", "-c", script)
+
+
+@contextmanager
+def changing_leaders(etcd):
+    """Pass the leadership on every two seconds, as members that lose it would."""
+    over, members = threading.Event(), leader_and_followers(etcd)
+
+    def pass_on():
+        for (old, _), (_, new_id) in cycle(pairwise([*members, members[0]])):
+            with suppress(grpc.RpcError):  # another member leads; its turn comes
+                move_leader(old.url, new_id)
+            if over.wait(2):
+                return
+
+    thread = threading.Thread(target=pass_on)
+    thread.start()
+    try:
+        yield
+    finally:
+        over.set()
+        thread.join()
+
+
+def move_leader(url, member_id):
+    with closing(Connection(Endpoint(url.removeprefix("http://")), 10.0)) as etcd:
+        request = etcdrpc.MoveLeaderRequest(targetID=member_id)
+        etcd.maintenance.MoveLeader(request, **etcd.options)
