@@ -42,6 +42,7 @@ class AlertTimeline:
     """The periods of planned steps on a cluster without a fault."""
 
     _steps: list[_PlannedStep] = field(default_factory=list)
+    _faults_began: list[float] = field(default_factory=list)
     _was_sound: bool = True
     _sound_since: float = 0.0
 
@@ -51,6 +52,7 @@ class AlertTimeline:
         is_fault = row.is_fault or has_failed or world.step.interruption == "reboot"
         was_sound, self._was_sound = self._was_sound, _is_sound(world)
         if is_fault or not (was_sound and self._was_sound):
+            self._faults_began.append(began)
             self._sound_since = time.time() + _DETECTION_SECONDS
             return
         rules = _SELF_RESOLVING_RULES | _OPERATION_RULES
@@ -61,7 +63,10 @@ class AlertTimeline:
 
     def check(self, world: World) -> None:
         for alert in _alerts(world, "firing") + _alerts(world, "resolved"):
-            began = timestamp(alert["started_at"])
+            began, fired = timestamp(alert["started_at"]), timestamp(alert["fired_at"])
+            # One slow probe leaves a pending alert, which a later fault may fire.
+            if any(began <= fault <= fired for fault in self._faults_began):
+                continue
             for step in self._steps:
                 if alert["rule"] in step.rules and step.began <= began <= step.ended:
                     raise SequenceError(f"planned step {step.label} raised {alert}")

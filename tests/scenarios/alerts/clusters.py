@@ -9,6 +9,7 @@ from clusters.etcd.compat import etcdrpc, grpc
 from tests import dependencies
 from tests.external_etcd import running_etcd
 from tests.freezing import freeze
+from tests.scenarios.alerts.injection import own_disk
 from tests.scenarios.external.round_trip import connect, first_verified_snapshot
 from tests.scenarios.panels import find_member_processes, ports
 from tests.sequences.etcd import Connection, Endpoint, call
@@ -28,8 +29,11 @@ def create(panel, name, size=1, line="3.6", **wanted):
 
 @contextmanager
 def external(panel, name, folder, size=1, **how):
-    """Run and connect an external cluster, and wait for its first backup."""
-    with running_etcd(folder, size, **how) as etcd:
+    """Run and connect an external cluster, and wait for its first backup.
+
+    It has its own disk, which other tests cannot slow down.
+    """
+    with own_disk(folder), running_etcd(folder, size, **how) as etcd:
         connect(panel, name, etcd.body)
         first_verified_snapshot(panel, name)
         yield etcd

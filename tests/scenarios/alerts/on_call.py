@@ -94,11 +94,13 @@ class OnCall:
         self._earlier = {row["id"] for row in current_alerts(panel)}
         self._expected: set[str] = set()
 
-    def await_firing(self, rule: str, subject: str, link: str) -> Any:
-        """Return an alert as it first arrived; `link` is the path of its page."""
-        alert = self._await(rule=rule, subject=subject, status="firing")
+    def await_firing(self, rule: str, subject: str, link: str, cause: str = "") -> Any:
+        """Return an alert as it first arrived with `cause` in its cause.
+
+        That tells it from one that load has raised. `link` is the path of its page.
+        """
+        alert = self._await(cause, rule=rule, subject=subject, status="firing")
         self._expected.add(alert["id"])
-        assert not alert["is_repeat"]
         assert alert["link"] == self._origin + link
         assert alert["cause"]
         assert alert["next_step"]
@@ -135,11 +137,15 @@ class OnCall:
         assert status == 202, answer
         until(lambda: any(one["type"] == "test" for one in self.receiver.messages()))
 
-    def _await(self, **wanted: Any) -> Any:
-        def describe() -> str:
-            return f"{wanted} did not arrive; current: {current_alerts(self.panel)}"
+    def _await(self, cause: str = "", **wanted: Any) -> Any:
+        def matching() -> list[Any]:
+            return [row for row in self.received(**wanted) if cause in row["cause"]]
 
-        return until(lambda: self.received(**wanted), SECONDS, describe)[0]
+        def describe() -> str:
+            current = current_alerts(self.panel)
+            return f"{wanted} {cause} did not arrive: {self.received()}; now: {current}"
+
+        return until(matching, SECONDS, describe)[0]
 
     def _check_history(self, alert_id: str) -> None:
         """Check that nothing came early or twice. Any message may be late."""

@@ -36,10 +36,11 @@ def test_a_member_of_a_tls_cluster_is_down(panel, on_call, name):
     members = create(panel, name, size=3, tls=True)
     follower = next(row["name"] for row in members if not row["is_leader"])
     with frozen(panel, name, follower):
-        alert = on_call.await_firing("member_down", name, f"/clusters/{name}/members/")
+        link = f"/clusters/{name}/members/"
+        cause = f"{follower} is not serving; 2 of 3 members are"
+        alert = on_call.await_firing("member_down", name, link, cause)
         on_call.await_repeat(alert)
     on_call.await_resolved(alert)
-    assert f"{follower} is not serving; 2 of 3 members are" in alert["cause"]
 
 
 def test_an_external_cluster_is_unreachable(panel, on_call, name, tmp_path):

@@ -1,13 +1,27 @@
 """Planned work raises no alert."""
 
+import pytest
+
 from tests import dependencies
 from tests.continuous_writer import ContinuousWriter
 from tests.faults.outside.helpers import await_health_checks, await_state
 from tests.scenarios.alerts.clusters import await_healthy, create, start
+from tests.scenarios.alerts.on_call import change_rule, shorten_rules
 from tests.scenarios.changes import endpoints
 from tests.up.panels import until
 
 
+@pytest.fixture
+def default_latency_rules(panel):
+    """With short times, these rules report each stall of a loaded machine."""
+    rules = ("slow_disk", "slow_peer_link")
+    for rule in rules:
+        change_rule(panel, rule, hold_seconds=None)
+    yield
+    shorten_rules(panel, rules)
+
+
+@pytest.mark.usefixtures("default_latency_rules")
 def test_a_rolling_upgrade_under_writes_sends_nothing(
     panel, on_call, name, hold_points
 ):

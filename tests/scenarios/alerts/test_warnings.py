@@ -67,10 +67,10 @@ def test_a_slow_disk_is_named_as_a_slow_disk(panel, on_call, name, tmp_path):
         writer.switch([leader.url])
         with slow_disk(follower.process.pid, milliseconds=600):
             link = f"/clusters/{name}/metrics/"
-            alert = on_call.await_firing("slow_disk", name, link)
+            cause = f"The disk of {name}/{follower.name} is slow: WAL fsync takes"
+            alert = on_call.await_firing("slow_disk", name, link, cause)
             on_call.await_repeat(alert)
         on_call.await_resolved(alert)
-    assert f"The disk of {name}/{follower.name} is slow" in alert["cause"]
     assert "what else uses the disk" in alert["next_step"]
 
 
@@ -83,14 +83,13 @@ def test_a_slow_link_between_members(panel, on_call, name, tmp_path):
             update = ("member", "update", f"{far_id:x}", "--peer-urls")
             with slow_link(far.peer_url, round_trip_seconds=0.6) as url:
                 etcd.etcdctl(*update, url)
-                link = f"/clusters/{name}/metrics/"
-                alert = on_call.await_firing("slow_peer_link", name, link)
+                link, cause = f"/clusters/{name}/metrics/", f"to {far.name} takes"
+                alert = on_call.await_firing("slow_peer_link", name, link, cause)
                 on_call.await_repeat(alert)
                 etcd.etcdctl(*update, far.peer_url)
                 on_call.await_resolved(alert)
     finally:
         change_rule(panel, "slow_peer_link", threshold=150)
-    assert f"to {far.name} takes" in alert["cause"]
     assert "Check the network" in alert["next_step"]
 
 
