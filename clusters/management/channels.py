@@ -7,6 +7,7 @@ from datetime import datetime
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
+from django.utils.translation import pgettext
 
 from clusters.actions.notifications.channels import SavedChannel
 from clusters.core.errors import SpecError
@@ -72,7 +73,7 @@ def channel_table(channels: Sequence[ChannelRow]) -> list[str]:
         _("SERVICE"),
         _("STATUS"),
         _("SEVERITY"),
-        _("WAITING"),
+        pgettext("channel", "WAITING"),
         "URL",
     )
     rows = [
@@ -115,7 +116,7 @@ def state_label(state: str) -> str:
         "failing": _("failing"),
         "disabled": _("disabled"),
         "paused": _("paused"),
-        "pending": _("pending"),
+        "pending": pgettext("delivery", "pending"),
         "delivered": _("delivered"),
         "failed": _("failed"),
         "canceled": _("canceled"),
