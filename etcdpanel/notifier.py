@@ -7,6 +7,8 @@ import uuid
 from collections.abc import Callable
 from typing import NamedTuple
 
+from django.db import InterfaceError, OperationalError
+
 from clusters.actions.notifications import attempts
 from clusters.core.notifications.message import Outgoing, SendResult
 from clusters.engine.health.threads import database_slot, logged_errors
@@ -54,7 +56,14 @@ class Notifier:
         return len(self._sending) < MAX_SENDING
 
     def _start(self, channel: attempts.DueChannel) -> None:
-        attempt = attempts.begin_attempt(channel.id)
+        try:
+            attempt = attempts.begin_attempt(channel.id)
+        except (OperationalError, InterfaceError):
+            raise
+        except Exception:
+            log.exception("Could not prepare a message for channel %s.", channel.id)
+            attempts.record_internal_error(channel.id)
+            return
         if attempt is None:
             return
         thread = threading.Thread(

@@ -91,6 +91,7 @@ class Migration(migrations.Migration):
                 ('updated_at', models.DateTimeField(db_default=django.db.models.functions.datetime.Now())),
                 ('is_queued', models.BooleanField(default=True)),
                 ('is_announced', models.BooleanField(default=False)),
+                ('is_rejected', models.BooleanField(default=False)),
                 ('incident_key', models.CharField(blank=True, max_length=64)),
                 ('channel', models.ForeignKey(on_delete=django.db.models.deletion.CASCADE, related_name='alerts', to='clusters.channel')),
                 ('delivery', models.ForeignKey(null=True, on_delete=django.db.models.deletion.SET_NULL, related_name='alerts', to='clusters.delivery')),

@@ -110,6 +110,8 @@ class ChannelAlert(models.Model):
     The rows with `is_queued` are the outbox. A newer event replaces an unsent one, so
     the outbox has one row for each alert at most. `delivery` is the pending delivery
     that reports the alert. `is_announced` means that the receiver knows of the alert.
+    An event that `is_rejected` was in a message that the receiver called invalid, and
+    is sent after the others.
     """
 
     channel = models.ForeignKey(
@@ -122,10 +124,11 @@ class ChannelAlert(models.Model):
     updated_at = models.DateTimeField(db_default=Now())
     is_queued = models.BooleanField(default=True)
     is_announced = models.BooleanField(default=False)
+    is_rejected = models.BooleanField(default=False)
     delivery = models.ForeignKey(
         Delivery, null=True, on_delete=models.SET_NULL, related_name="alerts"
     )
-    # PagerDuty's deduplication key, which the alerts of one digest share.
+    # PagerDuty's deduplication key, which several alerts of one rule may share.
     incident_key = models.CharField(max_length=64, blank=True)
 
     class Meta:

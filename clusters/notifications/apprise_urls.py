@@ -28,7 +28,13 @@ _FILE_OPTIONS = (
 )
 # The panel decides the format, escaping and retries, and has to see every failure.
 _IGNORED_OPTIONS = ("format", "emojis", "retry", "wait", "optional", "redirect")
-# In other URLs, the place of the host often has a token.
+# Apprise accepts these URLs without a recipient. ntfy then sends nothing, and Telegram
+# sends to whoever has written to the bot.
+_RECIPIENT_ATTRIBUTES = {
+    **dict.fromkeys(("ntfy", "ntfys"), "topics"),
+    **dict.fromkeys(("tgram", "telegram"), "targets"),
+}
+# Other schemes often have a token where the host would be, so it is not shown.
 _SCHEMES_WITH_SERVER = {"mailto", "mailtos", "ntfy", "ntfys"}
 _SERVICE_NAMES = {"Pager Duty": PAGERDUTY, "E-Mail": "E-mail", "WeCom Bot": "WeCom"}
 
@@ -37,6 +43,7 @@ def parse_apprise_url(url: str) -> ChannelAddress:
     """Validate a normalized URL, or raise SpecError."""
     scheme = url.partition("://")[0]
     plugin = load_plugin(url)
+    _require_recipients(scheme, plugin)
     server = ""
     if scheme in _SCHEMES_WITH_SERVER and plugin.host:
         server = f"{plugin.host}:{plugin.port}/" if plugin.port else f"{plugin.host}/"
@@ -83,6 +90,18 @@ def _require_usable_scheme(scheme: str) -> None:
                 service=_service_name(scheme),
             )
         )
+
+
+def _require_recipients(scheme: str, plugin: NotifyBase) -> None:
+    attribute = _RECIPIENT_ATTRIBUTES.get(scheme)
+    has_none = attribute is not None and not getattr(plugin, attribute)
+    if has_none or getattr(plugin, "invalid_targets", None):
+        text = say(
+            "A recipient, topic or chat ID is missing or invalid. The form of the URL "
+            "is described at {link}",
+            link=str(plugin.setup_url),
+        )
+        raise url_error(text)
 
 
 def _restrict(options: dict[str, Any]) -> dict[str, Any]:

@@ -25,10 +25,10 @@ _ROOT = Path(__file__).resolve().parents[2]
 def send(outgoing: Outgoing, seconds: float = DEADLINE_SECONDS) -> SendResult:
     """Return the result; a failure of the receiver or of the child raises nothing."""
     try:
-        error, is_rejected, retry_after = json.loads(_run_child(outgoing, seconds))
+        error, *details = json.loads(_run_child(outgoing, seconds))
     except (OSError, ValueError, subprocess.TimeoutExpired):
         return SendResult(say("The worker's sending process ended without a result."))
-    return SendResult(Text.from_json(error), is_rejected, retry_after)
+    return SendResult(Text.from_json(error), *details)
 
 
 def _run_child(outgoing: Outgoing, seconds: float) -> bytes:

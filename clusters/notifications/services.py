@@ -2,10 +2,12 @@
 
 import html
 import logging
+import smtplib
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
+from http import HTTPStatus
 
 from apprise import NotifyBase, NotifyFormat, NotifyType
 from requests import Response
@@ -23,10 +25,14 @@ from clusters.notifications.failures import (
     describe_exception,
     describe_response,
 )
-from clusters.notifications.transport import limit_responses
+from clusters.notifications.transport import limit_responses, record_accepted_mail
 
 _MAX_RESPONSE_BYTES = 1024**2
 _WITHOUT_MARKUP = ("mailto:", "mailtos:", "ntfy:", "ntfys:", "pagerduty:")
+_SOME_REFUSED = say(
+    "Some recipients were refused; the others got the message. Check the recipients in "
+    "the channel's URL."
+)
 
 
 class _LoggedExceptions(logging.Handler):
@@ -43,12 +49,11 @@ class _LoggedExceptions(logging.Handler):
 
 def prepare(url: str, messages: Sequence[ServiceMessage]) -> Callable[[], SendResult]:
     """Load the plugins, and return the function that sends the messages in order."""
-    return partial(_send_all, [build_notification(url, each) for each in messages])
+    return partial(_send_all, url, [(_load(url, each), each) for each in messages])
 
 
-def build_notification(url: str, message: ServiceMessage) -> Callable[[], bool]:
-    """Return the call of the URL's plugin that sends the message as plain text."""
-    plugin = _load(url, message)
+def _notify(url: str, plugin: NotifyBase, message: ServiceMessage) -> bool:
+    """Send the message as plain text."""
     title, text, text_format = message.title, message.text, NotifyFormat.TEXT
     if not url.startswith(_WITHOUT_MARKUP):
         title, text = break_markup(title), break_markup(text)
@@ -56,8 +61,7 @@ def build_notification(url: str, message: ServiceMessage) -> Callable[[], bool]:
         # This plugin passes plain text on as HTML, without escaping it.
         title, text = html.escape(title), html.escape(text).replace("\n", "<br>")
         text_format = NotifyFormat.HTML
-    return partial(
-        plugin.notify,
+    return plugin.notify(
         title=title,
         body=text,
         notify_type=NotifyType(message.type),
@@ -78,23 +82,53 @@ def _load(url: str, message: ServiceMessage) -> NotifyBase:
     return plugin
 
 
-def _send_all(notifications: Sequence[Callable[[], bool]]) -> SendResult:
+def _send_all(
+    url: str, messages: Sequence[tuple[NotifyBase, ServiceMessage]]
+) -> SendResult:
     responses = limit_responses(_MAX_RESPONSE_BYTES)
+    mails = record_accepted_mail()
     exceptions = _LoggedExceptions()
     logger = logging.getLogger("apprise")
     logger.setLevel(logging.DEBUG)
     logger.addHandler(exceptions)
-    for notify in notifications:
+    for plugin, message in messages:
         responses.clear()
         exceptions.seen.clear()
-        is_sent = notify()
+        reached = _record_reached_recipients(plugin)
+        is_sent = _notify(url, plugin, message)
         if responses and (code := _error_code(responses[-1])):
             return SendResult(
                 say("The service answered with error code {status}.", status=code)
             )
-        if not is_sent:
-            return _describe_failure(responses, exceptions.seen)
+        if is_sent:
+            continue
+        if (reached or mails) and not _is_temporary(responses, exceptions.seen):
+            return SendResult(_SOME_REFUSED, is_partial=True)
+        return _describe_failure(responses, exceptions.seen)
     return SendResult()
+
+
+def _record_reached_recipients(plugin: NotifyBase) -> list[object]:
+    """Return a list that grows with each recipient who gets the message."""
+    reached: list[object] = []
+
+    def mark_delivered(key: object, *, per_message: bool = False) -> None:
+        if not per_message:  # which plugins use for an icon
+            reached.append(key)
+
+    plugin.mark_delivered = mark_delivered  # type: ignore[method-assign,assignment]
+    return reached
+
+
+def _is_temporary(
+    responses: Sequence[Response], exceptions: Sequence[BaseException]
+) -> bool:
+    """Return whether a retry may reach the recipients that this attempt did not."""
+    return any(
+        each.status_code == HTTPStatus.TOO_MANY_REQUESTS
+        or each.status_code >= HTTPStatus.INTERNAL_SERVER_ERROR
+        for each in responses
+    ) or not all(isinstance(e, smtplib.SMTPRecipientsRefused) for e in exceptions)
 
 
 def _error_code(response: Response) -> int:

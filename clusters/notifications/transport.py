@@ -1,5 +1,6 @@
-"""Limit every HTTP response in the sending process, including those of plugins."""
+"""Patch the HTTP and SMTP clients of the sending process, which plugins also use."""
 
+from smtplib import SMTP
 from typing import Any
 
 from requests import Response, Session
@@ -22,3 +23,20 @@ def limit_responses(max_bytes: int) -> list[Response]:
     HTTPAdapter.send = send_limited  # type: ignore[method-assign,assignment]
     Session.get_redirect_target = lambda *_: None  # type: ignore[method-assign]
     return responses
+
+
+def record_accepted_mail() -> list[object]:
+    """Return a list that grows with each mail that any recipient accepts.
+
+    Apprise reports a mail as failed even if only a `cc` address was refused.
+    """
+    accepted: list[object] = []
+    sendmail = SMTP.sendmail
+
+    def send_recorded(smtp: SMTP, *args: Any, **kwargs: Any) -> Any:
+        refused = sendmail(smtp, *args, **kwargs)
+        accepted.append(refused)
+        return refused
+
+    SMTP.sendmail = send_recorded  # type: ignore[method-assign,assignment]
+    return accepted

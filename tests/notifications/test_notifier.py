@@ -10,6 +10,7 @@ import pytest
 
 from clusters.actions.notifications import attempts
 from clusters.actions.notifications.outbox import enqueue_notifications
+from clusters.models import ChannelAlert
 from clusters.notifications.sender import send
 from clusters.queries.notifications.channels import channel_row, delivery_log
 from etcdpanel import notifier
@@ -76,3 +77,16 @@ def test_the_sending_process_has_no_url_in_its_arguments_and_ends_with_its_paren
                 parent.kill()
 
         until(lambda: not alive(child.pid))
+
+
+def test_a_message_that_cannot_be_prepared_makes_its_channel_fail(db, caplog):
+    store_channel()
+    enqueue_notifications([alert_event()])
+    ChannelAlert.objects.update(event={})
+
+    notifier.Notifier(pytest.fail).tick()
+
+    channel = channel_row("on-call")
+    assert channel.failing_since is not None
+    assert "could not prepare the message" in channel.error
+    assert "KeyError" in caplog.text

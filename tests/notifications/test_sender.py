@@ -134,3 +134,29 @@ def test_mail_is_plain_text_and_a_refused_recipient_is_a_failure():
     assert mail.get_content_type() == "text/plain"
     assert mail.get_content().splitlines() == MESSAGE.text.splitlines()
     assert str(refused.error) == "The mail server refused the recipients."
+
+
+@pytest.mark.parametrize("others", [",nobody@example.org", "&cc=nobody@example.org"])
+def test_mail_that_reaches_some_recipients_is_partial(others):
+    with mail_server() as (port, messages):
+        url = f"mailto://127.0.0.1:{port}?from=panel@example.org&to=ops@example.org"
+        result = send(service(url + others), PATIENT)
+
+    assert len(messages) == 1
+    assert result.is_partial
+    assert "the others got the message" in str(result.error)
+
+
+@pytest.mark.parametrize(
+    ("statuses", "is_partial"),
+    [([200, 403], True), ([403, 403], False), ([200, 429], False), ([500, 200], False)],
+)
+def test_a_result_is_partial_only_if_a_retry_would_reach_nobody_new(
+    receiver, statuses, is_partial
+):
+    receiver.next_statuses = list(statuses)
+
+    result = send(service(f"ntfy://127.0.0.1:{receiver.port}/one/two"), PATIENT)
+
+    assert result.error
+    assert result.is_partial == is_partial

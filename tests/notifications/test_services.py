@@ -3,6 +3,7 @@
 import io
 import json
 import logging
+from smtplib import SMTP
 
 import pytest
 from requests import Response, Session
@@ -25,6 +26,7 @@ DINGTALK, TELEGRAM = "dingtalk://ab12", "tgram://123456789:abc/1234"
 def send(monkeypatch):
     """Replace the transport; return a function that gives the result and the bodies."""
     # The sending process changes these for good.
+    monkeypatch.setattr(SMTP, "sendmail", SMTP.sendmail)
     monkeypatch.setattr(Session, "get_redirect_target", Session.get_redirect_target)
     monkeypatch.setattr(logging.getLogger("apprise"), "handlers", [])
     monkeypatch.setattr(logging.getLogger("apprise"), "level", logging.NOTSET)

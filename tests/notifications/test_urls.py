@@ -78,6 +78,9 @@ def test_the_address_that_a_chat_service_shows_is_converted(native, converted):
         (f"file:///{S}", "No service has this scheme"),
         (f"slack://{S}", "not a valid URL for Slack"),
         (f"tgram://{S}", "not a valid URL for Telegram"),
+        (f"tgram://123456789:{S}", "chat ID is missing"),
+        (f"ntfys://u:{S}@ntfy.example", "chat ID is missing"),
+        (f"mailtos://u:{S}@mail.example?to=ops", "chat ID is missing"),
         *(
             (f"{scheme}://", "own machine")
             for scheme in ("syslog", "dbus", "GNOME", "macosx", "windows", "cups")

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from django.db import transaction
-from django.db.models.functions import Now
+from django.db.models.functions import Coalesce, Now
 
 from clusters.actions.notifications import completion
 from clusters.actions.notifications.composition import create_delivery
@@ -18,12 +18,14 @@ from clusters.core.alerts.notification import EventKind
 from clusters.core.alerts.rules import Severity
 from clusters.core.notifications import schedule
 from clusters.core.notifications.message import Outgoing, SendResult
+from clusters.core.text import say
 from clusters.models import Channel, Delivery
 from clusters.models.clock import database_now
 from clusters.models.notification import DeliveryState
 from clusters.queries.notifications.channels import KEY_LOST, read_secrets
 
 LEASE_SECONDS = 15
+_INTERNAL_ERROR = say("The worker could not prepare the message. See the worker's log.")
 
 
 class DueChannel(NamedTuple):
@@ -51,8 +53,8 @@ def due_channels() -> list[DueChannel]:
         for pk, failing_since, due_at, leased_until, now in rows.values_list(
             "pk", "failing_since", "due_at", "leased_until", Now()
         )
-        if not _wait(due_at, now, schedule.MAX_RETRY_SECONDS)
-        and not _wait(leased_until, now, LEASE_SECONDS)
+        if not _seconds_until(due_at, now, schedule.MAX_RETRY_SECONDS)
+        and not _seconds_until(leased_until, now, LEASE_SECONDS)
     ]
 
 
@@ -64,13 +66,22 @@ def begin_attempt(channel_id: uuid.UUID) -> Attempt | None:
     if channel is None:
         return None
     now = database_now(row)
-    if _wait(channel.leased_until, now, LEASE_SECONDS):
+    if _seconds_until(channel.leased_until, now, LEASE_SECONDS):
         return None
     channel.lease_token = channel.leased_until = None
     delivery = _next_delivery(channel, now)
     attempt = None if delivery is None else _claim(channel, delivery, now)
     channel.save()
     return attempt
+
+
+def record_internal_error(channel_id: uuid.UUID) -> None:
+    """Show the channel as failing after `begin_attempt` raised, and try again later."""
+    Channel.objects.filter(pk=channel_id).update(
+        error=_INTERNAL_ERROR.as_json(),
+        failing_since=Coalesce("failing_since", Now()),
+        due_at=Now() + timedelta(seconds=schedule.RETRY_SECONDS_WITH_BACKLOG),
+    )
 
 
 def renew_leases(tokens: Collection[uuid.UUID]) -> None:
@@ -114,24 +125,26 @@ def _next_delivery(channel: Channel, now: datetime) -> Delivery | None:
         pending = None
     if pending is None:
         return _compose(channel, now)
-    wait = _retry_wait(pending, now)
+    wait = _seconds_until_retry(pending, now)
     channel.due_at = now + timedelta(seconds=wait)
     return None if wait else pending
 
 
 def _is_outdated(delivery: Delivery, now: datetime) -> bool:
-    """Detect a panel that was stopped for long, or died in the last attempt."""
+    """Return whether it is too old to send, or its worker died in the last attempt."""
     age = (now - delivery.created_at).total_seconds()
     is_exhausted = delivery.attempts >= schedule.MAX_ATTEMPTS
     return is_exhausted or age > schedule.MAX_DELIVERY_AGE_SECONDS
 
 
-def _retry_wait(delivery: Delivery, now: datetime) -> float:
-    wait = _wait(delivery.next_attempt_at, now, schedule.MAX_RETRY_SECONDS)
+def _seconds_until_retry(delivery: Delivery, now: datetime) -> float:
+    wait = _seconds_until(delivery.next_attempt_at, now, schedule.MAX_RETRY_SECONDS)
     last = delivery.attempted_at or now
     if delivery.channel.alerts.filter(is_queued=True, updated_at__gt=last).exists():
         shorter = schedule.RETRY_SECONDS_WITH_BACKLOG
-        return min(wait, _wait(last + timedelta(seconds=shorter), now, shorter))
+        return min(
+            wait, _seconds_until(last + timedelta(seconds=shorter), now, shorter)
+        )
     return wait
 
 
@@ -141,13 +154,13 @@ def _compose(channel: Channel, now: datetime) -> Delivery | None:
         channel.due_at = None
         return None
     urgent = queued.filter(kind=EventKind.FIRING, severity=Severity.CRITICAL)
-    debt = _wait(channel.throttled_until, now, schedule.MAX_DEBT_SECONDS)
-    wait = schedule.throttle_delay(debt, is_urgent=urgent.exists())
+    level = _seconds_until(channel.throttled_until, now, schedule.MAX_LEVEL_SECONDS)
+    wait = schedule.throttle_delay(level, is_urgent=urgent.exists())
     channel.due_at = now + timedelta(seconds=wait)
     delivery = None if wait else create_delivery(channel, now)
     if delivery is not None:
-        debt = schedule.debt_after(debt, delivery.alert_count)
-        channel.throttled_until = now + timedelta(seconds=debt)
+        level = schedule.level_after(level, delivery.alert_count)
+        channel.throttled_until = now + timedelta(seconds=level)
     return delivery
 
 
@@ -170,15 +183,14 @@ def _record(
     channel: Channel, delivery: Delivery, result: SendResult, now: datetime
 ) -> None:
     delivery.error = channel.error = result.error.as_json() if result.error else {}
-    if not result.error:
-        channel.failing_since, channel.delivered_at = None, now
+    channel.failing_since = (channel.failing_since or now) if result.error else None
+    if not result.error or result.is_partial:
+        channel.delivered_at = now
         completion.mark_delivered(delivery, now)
         # After a successful test, a delivery in backoff need not wait.
         channel.deliveries.exclude(next_attempt_at=None).update(next_attempt_at=now)
-        return
-    channel.failing_since = channel.failing_since or now
-    if result.is_rejected and delivery.attempts >= schedule.MAX_REJECTED_ATTEMPTS:
-        completion.mark_rejected(delivery)
+    elif result.is_rejected and _should_requeue_rejected(delivery):
+        completion.mark_rejected(delivery, now)
     elif delivery.is_test or delivery.attempts >= schedule.MAX_ATTEMPTS:
         completion.mark_failed(delivery, now)
     else:
@@ -187,11 +199,22 @@ def _record(
         delivery.save(update_fields=["error", "next_attempt_at"])
 
 
+def _should_requeue_rejected(delivery: Delivery) -> bool:
+    """Return whether a rejected delivery may be too large, or delays newer alerts.
+
+    Otherwise it is retried as usual: receivers also reject a wrong secret or chat ID.
+    """
+    if delivery.attempts < schedule.MAX_REJECTED_ATTEMPTS:
+        return False
+    newer = delivery.channel.alerts.filter(is_queued=True, is_rejected=False)
+    return delivery.alert_count > schedule.MAX_ALERTS_AFTER_REJECTION or newer.exists()
+
+
 def _pending(channel: Channel, **conditions: object) -> Delivery | None:
     return channel.deliveries.filter(state=DeliveryState.PENDING, **conditions).first()
 
 
-def _wait(until: datetime | None, now: datetime, longest: float) -> float:
+def _seconds_until(until: datetime | None, now: datetime, longest: float) -> float:
     if until is None:
         return 0
-    return schedule.remaining((until - now).total_seconds(), longest)
+    return schedule.remaining_wait((until - now).total_seconds(), longest)

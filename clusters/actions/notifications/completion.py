@@ -9,26 +9,26 @@ from clusters.models import Alert, Channel, ChannelAlert, Delivery
 from clusters.models.notification import DeliveryState
 
 LOG_LENGTH = 200
-# How long a failing channel is still owed a resolution, by whether it knows the alert.
+# How long an unsent resolution is kept, by whether the receiver knows of the alert.
 _KEEP_ANNOUNCED = timedelta(days=7)
 _KEEP_UNANNOUNCED = timedelta(hours=1)
 
 
 def mark_delivered(delivery: Delivery, now: datetime) -> None:
     delivery.alerts.update(is_announced=True)
-    _drop_sent_resolutions(delivery)
+    delivery.alerts.filter(kind=EventKind.RESOLVED, is_queued=False).delete()
     _end(delivery, DeliveryState.DELIVERED)
     _drop_ended_alerts(delivery.channel.alerts.filter(is_queued=False), now)
 
 
-def mark_rejected(delivery: Delivery) -> None:
-    """Give up a message that the receiver calls invalid. Its alerts repeat later."""
-    _drop_sent_resolutions(delivery)
-    _end(delivery, DeliveryState.FAILED)
+def mark_rejected(delivery: Delivery, now: datetime) -> None:
+    """End a delivery that the receiver calls invalid, and queue its alerts last."""
+    delivery.alerts.filter(is_queued=False).update(is_rejected=True)
+    mark_failed(delivery, now)
 
 
 def mark_failed(delivery: Delivery, now: datetime) -> None:
-    """Give up after the last attempt; what is still news goes into the next message."""
+    """End the delivery and queue its alerts again, except for old resolutions."""
     requeue(delivery, DeliveryState.FAILED)
     if delivery.is_test:
         return
@@ -36,6 +36,7 @@ def mark_failed(delivery: Delivery, now: datetime) -> None:
     alerts.filter(
         kind=EventKind.RESOLVED,
         is_announced=False,
+        incident_key="",  # a failed delivery may have opened some of its incidents
         updated_at__lt=now - _KEEP_UNANNOUNCED,
     ).delete()
     _drop_ended_alerts(alerts, now)
@@ -50,10 +51,6 @@ def requeue(delivery: Delivery, state: DeliveryState) -> None:
 def cancel_pending(channel: Channel) -> None:
     for delivery in channel.deliveries.filter(state=DeliveryState.PENDING):
         requeue(delivery, DeliveryState.CANCELED)
-
-
-def _drop_sent_resolutions(delivery: Delivery) -> None:
-    delivery.alerts.filter(kind=EventKind.RESOLVED, is_queued=False).delete()
 
 
 def _drop_ended_alerts(rows: QuerySet[ChannelAlert], now: datetime) -> None:

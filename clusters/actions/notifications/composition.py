@@ -1,5 +1,6 @@
 """Create deliveries. The caller has locked the channel."""
 
+import uuid
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -8,15 +9,16 @@ from django.db.models import Case, When
 from django.utils import translation
 
 from clusters.core.alerts.notification import AlertEvent, EventKind
+from clusters.core.alerts.rules import Severity
+from clusters.core.notifications import schedule
 from clusters.core.notifications.addresses import PAGERDUTY, WEBHOOK
 from clusters.core.notifications.events import load_event
 from clusters.core.notifications.message import ServiceMessage
-from clusters.core.notifications.schedule import MAX_ALERTS_PER_DELIVERY
 from clusters.models import Channel, ChannelAlert, Delivery
 from clusters.queries.notifications import bodies
 from clusters.queries.notifications.wording import title_of
 
-# More new alerts at once share one incident.
+# Above this number, the new alerts of one rule and severity share an incident.
 _MAX_NEW_INCIDENTS = 3
 # Each is a request of its own, and all share the attempt's deadline.
 _MAX_INCIDENTS_PER_DELIVERY = 10
@@ -40,13 +42,11 @@ def create_test_delivery(channel: Channel, now: datetime) -> Delivery:
 
 def create_delivery(channel: Channel, now: datetime) -> Delivery | None:
     """Move queued alerts into one delivery; None if they need no message."""
-    critical_first = Case(When(severity="critical", then=0), default=1)
-    queued = channel.alerts.filter(is_queued=True).order_by(critical_first, "pk")
-    rows = list(queued[:MAX_ALERTS_PER_DELIVERY])
+    rows = _next_rows(channel)
     delivery = Delivery(channel=channel, created_at=now)
     with translation.override(channel.language):
         if channel.service == PAGERDUTY:
-            incidents = _assign_incidents(channel, rows, str(delivery.uuid))
+            incidents = _group_by_incident(channel, rows)
             rows = [row for each in incidents.values() for row in each]
             delivery.body = bodies.service_body(
                 [_incident_message(key, each) for key, each in incidents.items()]
@@ -62,6 +62,13 @@ def create_delivery(channel: Channel, now: datetime) -> Delivery | None:
     return delivery
 
 
+def _next_rows(channel: Channel) -> list[ChannelAlert]:
+    critical_first = Case(When(severity=Severity.CRITICAL, then=0), default=1)
+    queued = channel.alerts.filter(is_queued=True).order_by(critical_first, "pk")
+    rows = queued.filter(is_rejected=False)[: schedule.MAX_ALERTS_PER_DELIVERY]
+    return list(rows or queued[: schedule.MAX_ALERTS_AFTER_REJECTION])
+
+
 def _single_message_body(delivery: Delivery, events: Sequence[AlertEvent]) -> str:
     message = bodies.alert_message(events)
     if delivery.channel.service != WEBHOOK:
@@ -69,25 +76,36 @@ def _single_message_body(delivery: Delivery, events: Sequence[AlertEvent]) -> st
     return bodies.webhook_body(str(delivery.uuid), delivery.created_at, message, events)
 
 
-def _assign_incidents(
-    channel: Channel, rows: Sequence[ChannelAlert], digest_key: str
+def _group_by_incident(
+    channel: Channel, rows: Sequence[ChannelAlert]
 ) -> dict[str, list[ChannelAlert]]:
     """Group the rows by PagerDuty incident, which resolves with its last alert."""
+    _assign_incident_keys(
+        [row for row in rows if not row.incident_key and row.kind != EventKind.RESOLVED]
+    )
     firing = channel.alerts.exclude(kind=EventKind.RESOLVED)
-    open_keys = {"", *firing.values_list("incident_key", flat=True)}
-    new = [r for r in rows if not r.incident_key and r.kind != EventKind.RESOLVED]
-    for row in new:
-        row.incident_key = digest_key if len(new) > _MAX_NEW_INCIDENTS else row.alert_id
-    ChannelAlert.objects.bulk_update(new, ["incident_key"])
+    open_keys = set(firing.values_list("incident_key", flat=True))
     incidents: dict[str, list[ChannelAlert]] = {}
     needless = []
     for row in sorted(rows, key=lambda row: row.is_announced):
-        if row.kind == EventKind.RESOLVED and row.incident_key in open_keys:
+        ends_incident = row.incident_key and row.incident_key not in open_keys
+        if row.kind == EventKind.RESOLVED and not ends_incident:
             needless.append(row.pk)
         else:
             incidents.setdefault(row.incident_key, []).append(row)
     channel.alerts.filter(pk__in=needless).delete()
     return dict(list(incidents.items())[:_MAX_INCIDENTS_PER_DELIVERY])
+
+
+def _assign_incident_keys(rows: Sequence[ChannelAlert]) -> None:
+    groups: dict[tuple[str, str], list[ChannelAlert]] = {}
+    for row in rows:
+        groups.setdefault((row.event["rule"], row.severity), []).append(row)
+    for group in groups.values():
+        shared_key = str(uuid.uuid4()) if len(group) > _MAX_NEW_INCIDENTS else None
+        for row in group:
+            row.incident_key = shared_key or row.alert_id
+    ChannelAlert.objects.bulk_update(rows, ["incident_key"])
 
 
 def _incident_message(key: str, rows: Sequence[ChannelAlert]) -> ServiceMessage:
@@ -100,8 +118,8 @@ def _events(rows: Sequence[ChannelAlert]) -> list[AlertEvent]:
 
 def _event(row: ChannelAlert) -> AlertEvent:
     event = load_event(row.event)
-    is_news = event.kind == EventKind.REPEATED and not row.is_announced
-    return replace(event, kind=EventKind.FIRING) if is_news else event
+    is_first = event.kind == EventKind.REPEATED and not row.is_announced
+    return replace(event, kind=EventKind.FIRING) if is_first else event
 
 
 def _update(rows: Sequence[ChannelAlert], **values: object) -> None:

@@ -70,7 +70,10 @@ def _store(channel: Channel, events: Iterable[AlertEvent]) -> None:
         ],
         update_conflicts=True,
         unique_fields=["channel", "alert_id"],
-        update_fields=["kind", "severity", "event", "updated_at", "is_queued"],
+        update_fields=[
+            *("kind", "severity", "event", "updated_at"),
+            *("is_queued", "is_rejected"),
+        ],
     )
 
 

@@ -1,4 +1,4 @@
-"""What is sent to a receiver, and what comes of it."""
+"""The input and result of an attempt, and functions that clean its text."""
 
 import re
 from dataclasses import dataclass, field
@@ -38,14 +38,17 @@ class Outgoing:
 
 
 class SendResult(NamedTuple):
-    """`error` is empty after a success. `is_rejected`: the message itself is at fault.
+    """The result of an attempt. `error` is empty after a success.
 
-    `retry_after` is the pause in seconds that the receiver asked for.
+    `is_rejected` means that the receiver called the message invalid. `retry_after` is
+    the pause in seconds that it asked for. `is_partial` means that some recipients got
+    the message and the others were refused, so a retry would only send duplicates.
     """
 
     error: Text = NOTHING
     is_rejected: bool = False
     retry_after: int = 0
+    is_partial: bool = False
 
 
 def one_line(text: str) -> str:

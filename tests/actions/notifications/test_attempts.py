@@ -12,7 +12,11 @@ from clusters.actions.notifications import attempts, completion
 from clusters.actions.notifications.outbox import enqueue_notifications
 from clusters.core.notifications import schedule
 from clusters.models import ChannelAlert, Delivery
-from clusters.queries.notifications.channels import channel_row, delivery_log
+from clusters.queries.notifications.channels import (
+    channel_row,
+    delivery_log,
+    find_channel,
+)
 from clusters.queries.notifications.status import failing_channels, has_channel
 from tests.actions.notifications.conftest import SENT, drain, pass_time, summary, tick
 from tests.stored_channels import (
@@ -24,6 +28,7 @@ from tests.stored_channels import (
 )
 
 YEAR = 365 * 86_400
+REJECTED = HTTP_500._replace(is_rejected=True)
 
 
 @pytest.fixture
@@ -121,14 +126,56 @@ def test_a_new_alert_shortens_the_backoff(channel):
     assert len(tick()) == 1
 
 
+def accepted_by(accepts, ticks):
+    """Run a receiver that rejects some lists of subjects; return the other lists."""
+    accepted = []
+    for _ in range(ticks):
+        pass_time(30)
+        if attempt := attempts.begin_attempt(find_channel("on-call").pk):
+            alerts = json.loads(attempt.outgoing.body)["alerts"]
+            subjects = [alert["subject"] for alert in alerts]
+            accepted += [subjects] if accepts(subjects) else []
+            attempts.finish_attempt(attempt, SENT if accepts(subjects) else REJECTED)
+    return accepted
+
+
 def test_a_message_that_the_receiver_rejects_does_not_block_the_next(channel):
     enqueue()
-    for _ in range(schedule.MAX_REJECTED_ATTEMPTS):
-        tick(HTTP_500._replace(is_rejected=True))
-        pass_time(30)
+    assert accepted_by(lambda _: False, schedule.MAX_REJECTED_ATTEMPTS) == []
     enqueue("other")
 
-    assert summary(drain()) == [[("other", "firing")]]
+    assert accepted_by(lambda subjects: "shop" not in subjects, 2) == [["other"]]
+
+
+def test_a_receiver_that_rejects_everything_for_a_time_misses_nothing(channel):
+    enqueue("old")
+    drain()
+    enqueue("old", "resolved")
+    accepted_by(lambda _: False, 5)
+    assert len(delivery_log("on-call")) == 2
+    enqueue("new")
+    accepted_by(lambda _: False, 10)
+
+    assert summary(drain()) == [[("new", "firing")], [("old", "resolved")]]
+
+
+def test_a_digest_that_is_too_large_for_the_receiver_is_split(channel):
+    names = [f"c{number}" for number in range(50)]
+    enqueue_notifications([alert_event(name) for name in names])
+
+    accepted = accepted_by(lambda subjects: len(subjects) < 50, 8)
+
+    assert accepted == [names[:20], names[20:40], names[40:]]
+
+
+def test_a_message_that_reached_some_recipients_is_not_sent_again(channel):
+    enqueue()
+
+    tick(HTTP_500._replace(is_partial=True))
+
+    assert drain() == []
+    assert delivery_log("on-call")[0].state == "delivered"
+    assert [each.name for each in failing_channels()] == ["on-call"]
 
 
 def test_200_clusters_failing_over_20_ticks_become_a_few_digests(channel):

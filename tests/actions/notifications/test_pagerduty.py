@@ -6,8 +6,8 @@ from clusters import actions
 from clusters.actions.notifications.outbox import enqueue_notifications
 from clusters.core.notifications.message import ServiceMessage
 from clusters.models import ChannelAlert
-from tests.actions.notifications.conftest import drain
-from tests.stored_channels import PANEL, alert_event, store_channel
+from tests.actions.notifications.conftest import drain, pass_time, tick
+from tests.stored_channels import HTTP_500, PANEL, alert_event, store_channel
 
 NAMES = [f"c{number}" for number in range(200)]
 
@@ -56,3 +56,23 @@ def test_a_test_resolves_its_own_incident():
     key = str(actions.send_test_notification(PANEL, "on-call").uuid)
 
     assert incidents() == [("info", key), ("success", key)]
+
+
+def test_an_incident_does_not_stay_open_for_the_alerts_of_another_rule():
+    warnings = [alert_event(name, rule="certificate_expiring") for name in NAMES[:4]]
+    enqueue_notifications(warnings)
+
+    (outage_type, outage_key), (warning_type, _) = incidents(["a"])
+
+    assert (outage_type, warning_type) == ("failure", "warning")
+    assert incidents(["a"], "resolved") == [("success", outage_key)]
+
+
+def test_an_incident_that_a_failed_delivery_may_have_opened_is_resolved():
+    enqueue_notifications([alert_event("a")])
+    tick(HTTP_500)
+    pass_time(2 * 3600)
+    enqueue_notifications([alert_event("a", "resolved")])
+    pass_time(2 * 3600)
+
+    assert incidents() == [("success", alert_event("a").alert_id)]
