@@ -34,18 +34,19 @@ class Entry(NamedTuple):
     fields: Mapping[str, Any] = {}
 
     def text_fields(self) -> dict[str, str]:
-        return {_valid(name): _to_text(value) for name, value in self.fields.items()}
+        return {_to_text(name): _to_text(value) for name, value in self.fields.items()}
 
 
 def find_entries(lines: Sequence[bytes]) -> Iterator[range]:
     """Yield the positions of each entry's lines. Only a stack trace has several."""
     start, is_trace = 0, False
     for position, line in enumerate(lines):
-        if is_trace and not _ENTRY_START.match(line):
+        starts_trace = bool(_TRACE_START.match(line))
+        if is_trace and not starts_trace and not _ENTRY_START.match(line):
             continue
         if position:
             yield range(start, position)
-        start, is_trace = position, bool(_TRACE_START.match(line))
+        start, is_trace = position, starts_trace
     if lines:
         yield range(start, len(lines))
 
@@ -54,13 +55,15 @@ def parse_entry(raw: str) -> Entry:
     if raw.startswith("{") and (fields := _parse_json(raw)):
         level = _to_text(fields.pop("level", "")).lower()
         timestamp = _to_text(fields.pop("ts", ""))
-        return Entry(_to_text(fields.pop("msg")), _known(level), timestamp, fields)
+        return Entry(
+            _to_text(fields.pop("msg")), _normalize_level(level), timestamp, fields
+        )
     first, _, trace = raw.partition("\n")
     if _TRACE_START.match(first[:20].encode()):
         return Entry(first, "fatal", "", {"stacktrace": trace.strip()} if trace else {})
     line = read_text_line(raw)
     timestamp = f"{line.day}T{line.time}" if line.day else ""
-    return Entry(line.message, _known(line.level), timestamp)
+    return Entry(line.message, _normalize_level(line.level), timestamp)
 
 
 def matches(raw: str, entry: Entry, wanted: LogFilter) -> bool:
@@ -87,7 +90,7 @@ def _parse_json(raw: str) -> dict[str, Any] | None:
     return fields if "msg" in fields else None
 
 
-def _known(level: str) -> str:
+def _normalize_level(level: str) -> str:
     level = LEVEL_ALIASES.get(level, level)
     return level if level in LEVELS else ""
 
@@ -95,9 +98,5 @@ def _known(level: str) -> str:
 def _to_text(value: object) -> str:
     if not isinstance(value, str):
         value = json.dumps(value, ensure_ascii=False, separators=(",", ":"))
-    return _valid(value)
-
-
-def _valid(text: str) -> str:
-    """Replace unpaired surrogates, which JSON can express and UTF-8 cannot."""
-    return text if text.isascii() else text.encode(errors="replace").decode()
+    # Replace unpaired surrogates, which JSON can express and UTF-8 cannot.
+    return value if value.isascii() else value.encode(errors="replace").decode()

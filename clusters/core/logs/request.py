@@ -9,13 +9,15 @@ LEVELS = ("debug", "info", "warn", "error", "fatal")
 DEFAULT_TAIL = 200
 MAX_TAIL = 2000
 MAX_TEXT_LENGTH = 200
-# One read looks at no more of a member's log.
+# The most that one read scans of a member's log.
 MAX_SCANNED_LINES = 10_000
 MAX_SCANNED_BYTES = 8 * 1024**2
-# One read returns no more. The number of lines applies to reads from a cursor.
+# The most lines that one read from a cursor returns.
 MAX_NEW_LINES = 1000
-MAX_RESULT_LENGTH = 1024**2
-# Of one line, or of a panic with its stack trace.
+# The size of a result as JSON. By default, Redis disconnects a subscriber that has
+# 32 MiB of unread messages, and a reader has one result per member.
+MAX_RESULT_BYTES = 1024**2
+# The size of one line, or of a panic with its stack trace.
 MAX_ENTRY_BYTES = 16 * 1024
 
 
@@ -40,8 +42,8 @@ class LogRecord(NamedTuple):
 class LogResult:
     """The matching entries of one member, oldest first, and where to continue.
 
-    `dropped` counts the matching entries over the limits. If the log has more lines
-    that the request concerns, `scanned_from` is the time of the oldest one looked at.
+    `dropped` counts the matching entries over the limits. If the scan ended before it
+    had covered the request, `scanned_from` is the time of the oldest line scanned.
     """
 
     records: list[LogRecord]

@@ -15,9 +15,9 @@ from clusters.engine.hosts.inspection import UNREACHABLE_CODES
 from clusters.engine.logs.selection import select_entries
 from clusters.models import Host, Installation, Member
 
-# A stack trace is one entry of many lines.
+# Read beyond the tail, because a stack trace is one entry of many lines.
 _EXTRA_LINES = 200
-# Each thread that computes delays the probes of health checks, so only one may.
+# Parsing competes with health checks for the GIL, so one thread parses at a time.
 _parsing = threading.Lock()
 
 

@@ -1,6 +1,7 @@
 """Select the entries of a log that a request asks for, within the limits."""
 
 import heapq
+import json
 from collections.abc import Iterator
 from datetime import UTC, datetime
 
@@ -8,7 +9,7 @@ from clusters.core.logs.entries import Entry, find_entries, matches, parse_entry
 from clusters.core.logs.request import (
     MAX_ENTRY_BYTES,
     MAX_NEW_LINES,
-    MAX_RESULT_LENGTH,
+    MAX_RESULT_BYTES,
     LogFilter,
     LogRecord,
     LogResult,
@@ -22,7 +23,7 @@ _LATEST_TIME = datetime(9000, 1, 1, tzinfo=UTC).timestamp()
 def select_entries(chunk: LogChunk, wanted: LogFilter, tail: int | None) -> LogResult:
     """Return the last `tail` matching entries; without `tail`, all that fit."""
     records: list[LogRecord] = []
-    length, dropped = 0, 0
+    size, dropped = 0, 0
     scanned_from = _find_start(chunk) if chunk.is_truncated and tail != 0 else None
     streams = map(_newest_first, chunk.streams)
     for record, entry in heapq.merge(*streams, key=lambda pair: -pair[0].time):
@@ -32,9 +33,9 @@ def select_entries(chunk: LogChunk, wanted: LogFilter, tail: int | None) -> LogR
             break
         if not matches(record.raw, entry, wanted):
             continue
-        length += len(record.raw)
+        size += len(json.dumps(record.raw))  # up to 12 bytes per character
         is_full = tail is None and len(records) == MAX_NEW_LINES
-        if is_full or length > MAX_RESULT_LENGTH:
+        if is_full or size > MAX_RESULT_BYTES:
             dropped += 1
         else:
             records.append(record)
@@ -47,14 +48,14 @@ def select_entries(chunk: LogChunk, wanted: LogFilter, tail: int | None) -> LogR
 
 
 def _find_start(chunk: LogChunk) -> float | None:
-    """Return the time at which the longest log, which the limits cut, begins."""
+    """Return the first time in the longest stream, which is the truncated one."""
     longest = max(chunk.streams, key=lambda stream: len(stream.lines))
     beginning = longest._replace(lines=longest.lines[:_BEGINNING_LINES])
     return min((record.time for record, _ in _newest_first(beginning)), default=None)
 
 
 def _newest_first(stream: LogStream) -> Iterator[tuple[LogRecord, Entry]]:
-    """Yield the entries. One without any time gets that of the next, or the file's."""
+    """Yield the entries. A missing time is that of the next entry or the last write."""
     lines = [line.text for line in stream.lines]
     time = stream.modified_at
     for positions in reversed(list(find_entries(lines))):

@@ -10,7 +10,7 @@ from clusters.core.logs.entries import parse_entry
 from clusters.core.logs.request import (
     MAX_ENTRY_BYTES,
     MAX_NEW_LINES,
-    MAX_RESULT_LENGTH,
+    MAX_RESULT_BYTES,
     LogFilter,
 )
 from clusters.drivers.logs import LogChunk, LogStream, RawLine
@@ -119,5 +119,18 @@ def test_flood_keeps_the_newest_lines_and_counts_the_others():
 
 def test_result_is_limited_in_size():
     result = select(stream(*[json_line(1, "x" * 10_000)] * 300), tail=300)
-    assert len(json.dumps(result.records)) < 1.1 * MAX_RESULT_LENGTH
+    assert len(json.dumps(result.records)) < 1.1 * MAX_RESULT_BYTES
     assert len(result.records) + result.dropped == 300
+
+
+@pytest.mark.parametrize("character", ["\x01", "\N{GRINNING FACE}"])
+def test_size_limit_counts_the_escapes_that_the_broker_receives(character):
+    result = select(stream(*[character.encode() * 4000] * 300), tail=300)
+    assert len(json.dumps(result.records)) > MAX_RESULT_BYTES / 2
+    assert len(json.dumps(result.records)) < 1.1 * MAX_RESULT_BYTES
+
+
+def test_each_panic_of_a_crash_loop_is_an_entry():
+    """The output.log of a process has no other lines between them."""
+    result = select(stream(*PANIC, *PANIC, b"fatal error: out of memory", *PANIC[1:]))
+    assert messages(result) == [PANIC[0].decode()] * 2 + ["fatal error: out of memory"]
