@@ -62,31 +62,52 @@ class Tail(NamedTuple):
 def read_by_tail(
     read_tail: Callable[[int], Tail | None], request: LogRequest
 ) -> LogChunk | None:
-    """Read ever longer tails until one contains the line that the cursor names.
+    """Read longer and longer tails until one contains the line that the cursor names.
 
     Unlike a timestamp, that line is still found after the host's clock was set back.
+    Its time is used only if the line is gone, as after a power failure of the host.
     """
-    instance_id, _, key = (request.cursor or "").partition(":")
+    instance_id, _, position = (request.cursor or "").partition(":")
     short = [count for count in _SHORT_TAILS if count < request.limit]
     start = None
     for count in (*(() if request.cursor is None else short), request.limit):
         tail = read_tail(count)
         if tail is None:
             return None
-        key = key if tail.instance_id == instance_id else ""
-        start = _find_after(tail.lines, key)
+        position = position if tail.instance_id == instance_id else ""
+        start = _find_after(tail.lines, position)
         if start is not None or tail.is_complete:
             break
     assert tail is not None  # noqa: S101 (the loop runs at least once)
-    last_key = tail.lines[-1].key if tail.lines else key
-    has_gap = not tail.is_complete or bool(key and tail.lines)
+    if start is None:
+        start = _find_after_time(tail.lines, position)
+    last = _position_of(tail.lines[-1]) if tail.lines else position
+    has_gap = not tail.is_complete or bool(position and tail.lines)
     return LogChunk(
         streams=[LogStream(tail.lines[start:])],
-        cursor=f"{tail.instance_id}:{last_key}",
+        cursor=f"{tail.instance_id}:{last}",
         is_truncated=start is None and has_gap,
     )
 
 
-def _find_after(lines: Sequence[RawLine], key: str) -> int | None:
-    positions = reversed(range(len(lines)))
-    return next((at + 1 for at in positions if lines[at].key == key), None)
+def _position_of(line: RawLine) -> str:
+    return f"{line.key}:{_microseconds(line)}"
+
+
+def _microseconds(line: RawLine) -> int:
+    return round((line.time or 0) * 1e6)
+
+
+def _find_after(lines: Sequence[RawLine], position: str) -> int | None:
+    key = position.partition(":")[0]
+    indexes = reversed(range(len(lines)))
+    return next((at + 1 for at in indexes if lines[at].key == key), None)
+
+
+def _find_after_time(lines: Sequence[RawLine], position: str) -> int | None:
+    """Return the index of the first later line, or None if no line is earlier."""
+    time = position.partition(":")[2]
+    if not time.isdecimal() or not int(time):
+        return None
+    later = (at for at, line in enumerate(lines) if _microseconds(line) > int(time))
+    return next(later, len(lines)) or None
