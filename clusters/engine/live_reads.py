@@ -4,16 +4,18 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from django.db import DatabaseError, InterfaceError, connection
+from django.db import InterfaceError, OperationalError, connection
 
+from clusters.core.errors import Unavailable
 from clusters.core.logs.request import READ_LOG
+from clusters.core.text import say
 from clusters.engine import routing
 from clusters.engine.logs.member_log import prepare_log_read
 from clusters.engine.worker_identity import worker_absent_error
 from clusters.live_reads.server import Call, LiveReadServer
 from clusters.models import Installation
 
-# Each function may read the database. The call that it returns may not.
+# Each function may use the database; the call that it returns must not.
 KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {READ_LOG: prepare_log_read}
 
 
@@ -38,9 +40,12 @@ class WorkerReads:
 def _reconnect_after_error() -> Iterator[None]:
     try:
         yield
-    except (DatabaseError, InterfaceError):
+    except (OperationalError, InterfaceError) as error:
         connection.close()
-        raise
+        # Unlike other errors, a PanelError is not logged at every poll of every reader.
+        raise Unavailable(
+            say("The panel's database does not respond."), code="database_unavailable"
+        ) from error
 
 
 class LiveReadJob:

@@ -1,4 +1,4 @@
-"""The side of live reads that asks: a web process or a command."""
+"""The client of live reads, in a web process or a command."""
 
 import itertools
 import logging
@@ -16,7 +16,7 @@ log = logging.getLogger(__name__)
 
 # How long to look for a worker, including the retries while all are busy.
 FIND_SECONDS = 15.0
-# Longer than the timeouts of the drivers, whose errors say more.
+# Longer than the drivers' timeouts, so that their more specific errors arrive first.
 RESULT_SECONDS = 45.0
 _BUSY_RETRY_SECONDS = 0.1
 _FIND_RETRY_SECONDS = 3.0
@@ -30,6 +30,7 @@ class Read:
     kind: str
     host: str
     params: Mapping[str, Any]
+    started_at: float = field(default_factory=time.monotonic)
     is_done: bool = False
     result: Any = None
     error: PanelError | None = None
@@ -62,9 +63,9 @@ class LiveReader:
         self._numbers = itertools.count()
 
     def start(self, kind: str, host: str, params: Mapping[str, Any]) -> Read:
-        """Begin a read by a worker that can use `host`; any worker if it is ""."""
+        """Ask a worker that can use `host`, or any worker if `host` is empty."""
         read = Read(kind=kind, host=host, params=params)
-        deadline = time.monotonic() + FIND_SECONDS
+        deadline = read.started_at + FIND_SECONDS
         self._attempts[next(self._numbers)] = _Attempt(
             read=read, find_deadline=deadline
         )

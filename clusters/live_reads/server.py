@@ -1,4 +1,4 @@
-"""The side of live reads that answers, in a worker."""
+"""The server of live reads, in a worker."""
 
 import logging
 import threading
@@ -44,7 +44,7 @@ class Handler(Protocol):
 
 
 class LiveReadServer:
-    """Answers reads, each in a thread. It queues none: at its limits it is busy."""
+    """Answers each read in a thread. At its limits it replies BUSY; nothing waits."""
 
     def __init__(self, handler: Handler) -> None:
         self._handler = handler

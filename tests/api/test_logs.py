@@ -2,11 +2,13 @@
 
 import io
 import json
+import threading
 from contextlib import closing
 from http.client import HTTPConnection
 
 import pytest
 from django.core.management import call_command
+from django.db import OperationalError, connection
 from django.test import Client
 from redis import Redis
 
@@ -15,7 +17,9 @@ from clusters.actions.logs import reader as reader_module
 from clusters.actions.logs.reader import LogReader
 from clusters.api import log_stream
 from clusters.core.errors import NotFoundError
-from clusters.core.logs.request import MAX_NEW_LINES, MAX_SCANNED_LINES
+from clusters.core.logs.request import MAX_NEW_LINES, MAX_SCANNED_LINES, MAX_TAIL
+from clusters.drivers.process import log_reader
+from clusters.engine import routing
 from clusters.models import ApiToken, Member, Restriction
 from clusters.models.operation import Via
 from tests import builders
@@ -172,6 +176,18 @@ def test_host_of_an_absent_worker_fails_alone(worker, shop, api):
     assert "The log of etcd4 cannot be read" in err
 
 
+def test_worker_without_its_database_says_so_and_logs_no_traceback(
+    worker, api, monkeypatch, caplog
+):
+    def fail():
+        raise OperationalError("connection refused")
+
+    monkeypatch.setattr(routing, "foreign_hosts", fail)
+    failures = api.found(PATH)["failures"]
+    assert [one["code"] for one in failures] == ["database_unavailable"] * 3
+    assert "Traceback" not in caplog.text
+
+
 def test_flood_is_bounded_and_reported(worker, shop, api):
     cursor = api.found(PATH)["cursor"]
     shop.write("etcd1", json_line(5, "flood") * (MAX_NEW_LINES + 50))
@@ -186,6 +202,16 @@ def test_flood_is_bounded_and_reported(worker, shop, api):
     found = api.found(f"{PATH}?grep=o&level=warn")
     assert messages(found) == ["four"]
     assert [n["code"] for n in found["notices"]] == ["search_limited"]
+
+
+def test_time_range_with_too_many_lines_says_where_they_begin(worker, shop, api):
+    for member in ("etcd1", "etcd2"):
+        shop.write(member, json_line(5, "many") * (MAX_TAIL // 2))
+    (notice,) = api.found(f"{PATH}?since=9999w")["notices"]
+    assert notice["code"] == "tail_limited"
+    assert "from 2026-01-31 08:00:05 UTC" in notice["message"]
+    for query in ("since=9999w&level=warn", "since=9999w&tail=5", f"tail={MAX_TAIL}"):
+        assert api.found(f"{PATH}?{query}")["notices"] == [], query
 
 
 def test_command_neutralizes_terminal_escapes(worker, shop):
@@ -221,6 +247,37 @@ def test_following_survives_restarts_of_worker_and_broker(shop, broker, follower
         follower.expect("without a broker")
         follower.poll_until(lambda: not follower.failures)
         assert follower.seen == []
+
+
+def test_following_reports_a_slow_host_and_continues(worker, follower, monkeypatch):
+    proceed, read_log = threading.Event(), log_reader.read_log
+
+    def hang_on_etcd2(folder, *arguments):
+        if folder.name == "shop-etcd2":
+            proceed.wait(60)
+        return read_log(folder, *arguments)
+
+    monkeypatch.setattr(log_reader, "read_log", hang_on_etcd2)
+    monkeypatch.setattr(reader_module, "DELAYED_SECONDS", 0.5)
+    try:
+        follower.expect("one", "three", "four")
+        follower.poll_until(lambda: follower.failures == ["log_delayed"])
+    finally:
+        proceed.set()
+    follower.expect("two")
+    follower.poll_until(lambda: not follower.failures)
+
+
+def test_following_survives_an_outage_of_the_database(worker, shop, follower):
+    def fail(*_query):
+        raise OperationalError("server closed the connection unexpectedly")
+
+    follower.expect("one", "two", "three", "four")
+    with connection.execute_wrapper(fail):
+        shop.write("etcd1", json_line(5, "meanwhile"))
+        follower.expect("meanwhile")
+    shop.add_member("etcd4", json_line(6, "afterwards"))
+    follower.expect("afterwards")
 
 
 def test_following_includes_new_and_recreated_members(worker, shop, follower):

@@ -1,6 +1,6 @@
-"""The lines and notices that every interface shows."""
+"""The log lines and notices that the tab, REST and the command show."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Self
@@ -11,6 +11,8 @@ from clusters.core.logs.request import LogRecord, LogResult
 from clusters.core.text import Text, say, say_count
 from clusters.live_reads.errors import BROKER_UNREACHABLE, NO_WORKER
 from clusters.queries.texts import translate
+
+_TIME_FORMAT = "%Y-%m-%d %H:%M:%S"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -60,6 +62,24 @@ class LogNotice:
         message = f"{translate(text)} {translate(error.advice)}".strip()
         return cls(member=member, code=error.code, message=message)
 
+    @classmethod
+    def for_delay(cls, member: str) -> Self:
+        text = say(
+            "The log of {member} is delayed: its host or the worker is slow to answer.",
+            member=member,
+        )
+        return cls(member=member, code="log_delayed", message=translate(text))
+
+    @classmethod
+    def for_full_tail(cls, lines: Sequence[MemberLine]) -> Self:
+        text = say(
+            "Only the last {count} lines of the time range are shown, from {time} UTC. "
+            "Use a filter to see earlier ones.",
+            count=len(lines),
+            time=f"{lines[0].time:{_TIME_FORMAT}}",
+        )
+        return cls(member="", code="tail_limited", message=translate(text))
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class LogBatch:
@@ -88,7 +108,7 @@ def describe_gaps(
         text = say("{member} has no log on its host.", member=member)
         yield notice("no_log", text)
     if result.scanned_from is not None:
-        time = f"{datetime.fromtimestamp(result.scanned_from, UTC):%Y-%m-%d %H:%M:%S}"
+        time = f"{datetime.fromtimestamp(result.scanned_from, UTC):{_TIME_FORMAT}}"
         if is_history:
             text = say(
                 "The log of {member} was searched back to {time} UTC. Earlier lines "

@@ -10,12 +10,14 @@ import time
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 
+from django.db import InterfaceError, OperationalError, connection
+
 from clusters.actions.logs.batch import LogBatch, LogNotice, MemberLine, describe_gaps
 from clusters.actions.logs.query import encode_cursors, parse_log_query
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import PanelError
-from clusters.core.logs.request import READ_LOG, LogRecord, LogResult
+from clusters.core.logs.request import MAX_TAIL, READ_LOG, LogRecord, LogResult
 from clusters.core.names import is_dns_label
 from clusters.core.spec import HostKind
 from clusters.live_reads import errors
@@ -27,8 +29,9 @@ POLL_SECONDS = 1.0
 # Each read of a journal starts an SSH session and several programs.
 JOURNAL_POLL_SECONDS = 2.0
 # How long a round waits for a slow host before the lines of the others are returned.
-HISTORY_WAIT_SECONDS = 5.0
 ROUND_WAIT_SECONDS = 1.5
+# A read that takes this long is reported as delayed. The first round waits as long.
+DELAYED_SECONDS = 5.0
 
 
 def authorize_logs(actor: Actor, name: str) -> None:
@@ -70,10 +73,13 @@ class LogReader:
         Raises NotFoundError once the cluster is deleted.
         """
         threading.Event().wait(self._next_round - time.monotonic())
-        self._hosts = self._load_hosts()
+        try:
+            self._hosts = self._load_hosts()
+        except (OperationalError, InterfaceError):
+            connection.close()  # the next round reconnects
         is_first, self._is_first_round = self._is_first_round, False
         self._start_reads()
-        self._live.wait(HISTORY_WAIT_SECONDS if is_first else ROUND_WAIT_SECONDS)
+        self._live.wait(DELAYED_SECONDS if is_first else ROUND_WAIT_SECONDS)
         batch = self._collect()
         has_units = HostKind(self._cluster.host_kind).capabilities.units
         pause = JOURNAL_POLL_SECONDS if has_units else POLL_SECONDS
@@ -81,7 +87,7 @@ class LogReader:
         return batch
 
     def require_worker(self) -> None:
-        """Raise Unavailable if the last read of no member reached a worker."""
+        """Raise Unavailable if every member's last read failed to reach a worker."""
         failures = [e for e in self._errors.values() if e.code in errors.CODES]
         if failures and len(failures) == len(self._cursors):
             raise failures[0]
@@ -132,14 +138,26 @@ class LogReader:
                 MemberLine.from_record(name, LogRecord(*r)) for r in result.records
             ]
             (history if is_history else new).append(lines)
-        failures = (LogNotice.from_error(*pair) for pair in self._errors.items())
+        past = _merge(history)[-self._query.tail :]
+        if self._query.filter.since and len(past) == MAX_TAIL:
+            notices.append(LogNotice.for_full_tail(past))
         return LogBatch(
-            lines=_merge([_merge(history)[-self._query.tail :], *new]),
+            lines=_merge([past, *new]),
             notices=notices,
-            failures=list(dict.fromkeys(failures)),
+            failures=self._describe_failures(),
             members=list(self._hosts),
             cursor=encode_cursors(self._cursors),
         )
+
+    def _describe_failures(self) -> list[LogNotice]:
+        failed = [LogNotice.from_error(*pair) for pair in self._errors.items()]
+        delayed = [
+            LogNotice.for_delay(name)
+            for name, read in self._reads.items()
+            if name not in self._errors
+            and time.monotonic() - read.started_at >= DELAYED_SECONDS
+        ]
+        return list(dict.fromkeys(failed + delayed))
 
     def _take_results(self) -> dict[str, LogResult]:
         results = {}
