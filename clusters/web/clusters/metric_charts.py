@@ -23,7 +23,7 @@ from clusters.web.tags import format_duration
 
 # charts.css defines line-1 to line-8.
 _STYLES = 8
-# The slow-disk rule allows a commit this share of its threshold for fsync.
+# The slow-disk rule's threshold for commits, as a share of that for fsync.
 _COMMIT_SHARE = 0.5
 _TRAILING_NUMBER = re.compile(r"[0-9]{1,6}$")
 
@@ -31,8 +31,8 @@ _TRAILING_NUMBER = re.compile(r"[0-9]{1,6}$")
 def line_styles(current: Iterable[str], charted: Iterable[str]) -> dict[str, str]:
     """Return a style for each member, distinct for up to eight of them.
 
-    It follows from the name, so it stays when other members join or leave. Current
-    members choose first, so it is the same in every range.
+    A style is derived from the name, so it stays when other members join or leave.
+    Current members are assigned theirs first, so that it is the same in every range.
     """
     chosen: dict[str, int] = {}
     for name in dict.fromkeys([*sorted(current), *sorted(charted)]):

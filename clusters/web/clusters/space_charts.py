@@ -10,9 +10,6 @@ from clusters.core.health.space import DAY, MONTH, Resolution
 from clusters.queries import DatabaseSpace, SizeSample
 from clusters.web.clusters.charts import Chart, Line, Unit, quota_limit
 
-# The line breaks where samples are more than this many intervals apart.
-_GAP = 3
-
 _Point = tuple[int, int | None, int | None]
 
 
@@ -83,7 +80,7 @@ def _with_gaps(
     previous = None
     for sample in samples:
         at = int(sample.at.timestamp())
-        if previous is not None and at - previous > _GAP * resolution.every:
+        if previous is not None and at - previous >= 2 * resolution.every:
             yield previous + resolution.every, None, None
         yield at, sample.size, sample.in_use
         previous = at

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from clusters.core.health.partitions import Link
 from clusters.core.health.reachability import PANEL_CUT_OFF
 from clusters.core.health.status import MemberStatus
+from clusters.core.spec import Role
 from clusters.queries.members.rows import Condition, MemberRow
 
 # In SVG units; topology.css gives the rows and the SVG the same proportions.
@@ -99,7 +100,8 @@ def _leader_links(rows: Sequence[MemberRow]) -> set[frozenset[int]]:
     working = [
         number
         for number, member in enumerate(rows)
-        if member.condition == MemberStatus.STARTED or member.cause == PANEL_CUT_OFF
+        if member.role != Role.PROXY
+        and (member.condition == MemberStatus.STARTED or member.cause == PANEL_CUT_OFF)
     ]
     leaders = [number for number in working if rows[number].is_leader]
     if len(leaders) != 1:

@@ -74,6 +74,15 @@ def test_chart_has_a_gap_where_samples_are_missing(visitor, sized):
         assert line["values"][1:-1].count(None) == 1
 
 
+def test_one_missing_sample_is_a_gap(visitor, sized):
+    sized(samples=100)
+    SpaceSample.objects.filter(size=450 * MIB).delete()
+    card = visitor.get("/clusters/demo/members/").root.id("space")
+    for period in ("day", "month"):
+        line = json.loads(card.id(f"chart-{period}")["data-chart"])["lines"][0]
+        assert line["values"].count(None) == 1
+
+
 def test_no_quota_means_no_bar_or_forecast(visitor, sized):
     sized(quota=None)
     card = visitor.get("/clusters/demo/members/").root.id("space")

@@ -69,6 +69,12 @@ def test_a_member_that_is_down_has_no_link(visitor, docker):
     assert "zone" not in card.text.lower()
 
 
+def test_a_proxy_does_not_follow_the_leader(visitor, cluster):
+    facts = builders.member_facts(cluster.to_spec(), "etcd4", role="proxy")
+    Observation.keep("started", facts, member=cluster.members.get(name="etcd4"))
+    assert arcs(picture(visitor), "link") == [(0, 1), (1, 2)]
+
+
 def test_a_link_is_broken_once_two_checks_have_found_it(visitor, cluster):
     record_links(cluster, ("etcd1", "etcd4"))
     assert arcs(picture(visitor), "broken") == []
