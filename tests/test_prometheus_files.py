@@ -296,7 +296,13 @@ CASES = [
         5,
         "No majority of a answers Prometheus.",
         A,
-        etcd("up", 0, 1) | series("up", "1 1 0+0x9", **member("m4")),
+        etcd("up", 0, 1)
+        | series("up", "1 1 0+0x9", **member("m4"))
+        | panel("cluster_state", 0, state="creating", **A)
+        | series("up", 0, **member("m1", cluster="firewalled"))
+        | panel("cluster_has_quorum", 1, cluster="firewalled")
+        | series("up", 0, **member("m1", cluster="new"))
+        | panel("cluster_state", 1, state="creating", cluster="new"),
     ),
     Case(
         "EtcdNoLeader",
@@ -495,3 +501,14 @@ def test_dashboard_panels_use_its_variables_and_do_not_overlap():
     assert used == {"cluster", "__rate_interval"}
     assert len({one["id"] for one in panels}) == len(panels)
     assert len(set(cells)) == len(cells)
+
+
+def test_dashboard_rates_span_four_scrapes():
+    """Without a query's `interval`, Grafana assumes that scrapes are 15 s apart."""
+    dashboard = json.loads((SHIPPED / "grafana-dashboard.json").read_text())
+    example = yaml.safe_load((SHIPPED / "prometheus.yml").read_text())
+    targets = [one for each in dashboard["panels"] for one in each.get("targets", ())]
+
+    assert {t.get("interval") for t in targets if "$__rate_interval" in t["expr"]} == {
+        example["global"]["scrape_interval"]
+    }

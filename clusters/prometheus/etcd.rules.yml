@@ -19,7 +19,11 @@ groups:
             certificate of the job.
 
       - alert: EtcdMajorityDown
-        expr: avg by (cluster) (up{job=~"etcdpanel-members.*"}) <= 0.5
+        # If the panel sees a quorum, only the scrapes fail: see EtcdMemberNotScraped.
+        expr: |
+          avg by (cluster) (up{job=~"etcdpanel-members.*"}) <= 0.5
+          unless on (cluster) etcdpanel_cluster_has_quorum == 1
+          unless on (cluster) etcdpanel_cluster_state{state=~"creating|deleting"} == 1
         for: 3m
         labels:
           severity: critical

@@ -20,14 +20,14 @@ def alert_metrics() -> Iterator[Metric]:
     counts |= {(rule, severity): count for rule, severity, count in by_rule}
     yield gauge(
         "alerts_firing",
-        "Number of the panel's alerts that fire, including silenced ones.",
+        "Number of firing alerts, including silenced ones.",
         ["rule", "severity"],
         ((*key, count) for key, count in counts.items()),
     )
     by_cluster = firing.values_list("clusters__name", "rule", "severity")
     yield gauge(
         "cluster_alerts_firing",
-        "Number of those alerts that affect a cluster.",
+        "Number of firing alerts that affect the cluster.",
         ["cluster", "rule", "severity"],
         (row for row in by_cluster.annotate(Count("pk")) if row[0] is not None),
     )

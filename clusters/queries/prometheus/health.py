@@ -8,7 +8,7 @@ from prometheus_client.core import Metric
 from clusters.core.health.status import ClusterState
 from clusters.models import Cluster, Operation
 from clusters.queries.cluster_rows import observed_facts, serving_count
-from clusters.queries.health.cluster_warnings import cluster_warnings
+from clusters.queries.health.cluster_warnings import find_warnings
 from clusters.queries.prometheus.gauges import gauge
 
 # In the other states, the panel cannot tell.
@@ -19,7 +19,11 @@ _HAS_QUORUM = {
 }
 _SPACE = (
     ("size", "database_size_bytes", "Size of the database closest to its quota."),
-    ("in_use", "database_in_use_bytes", "The part of that database that holds data."),
+    (
+        "in_use",
+        "database_in_use_bytes",
+        "Bytes in use in the database closest to its quota.",
+    ),
     ("quota", "database_quota_bytes", "The size at which etcd refuses writes."),
 )
 
@@ -95,15 +99,12 @@ def _problem_metrics(
         ["cluster", "code"],
         ((c.name, code, 1) for c in clusters for code in _issue_codes(c)),
     )
+    warnings = {(c.name, found.code) for c, found in find_warnings(clusters, running)}
     yield gauge(
         "cluster_warning",
         "1 for each warning, such as an overdue backup.",
         ["cluster", "code"],
-        (
-            (name, code, 1)
-            for name, warnings in cluster_warnings(clusters, running).items()
-            for code in sorted({warning.code for warning in warnings})
-        ),
+        ((name, code, 1) for name, code in sorted(warnings)),
     )
 
 

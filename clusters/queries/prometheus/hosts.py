@@ -11,7 +11,11 @@ _GAUGES = (
     ("usable", "usable", "Whether the panel could use the host at its last check."),
     ("members", "members", "Number of members on the host."),
     ("disk_size", "disk_size_bytes", "Size of the disk that holds members' data."),
-    ("disk_free", "disk_free_bytes", "Free space on that disk."),
+    (
+        "disk_free",
+        "disk_free_bytes",
+        "Free space on the disk that holds members' data.",
+    ),
     ("seen_at", "last_check_timestamp_seconds", "When the host was last checked."),
 )
 

@@ -22,13 +22,13 @@ def operation_metrics(running: Mapping[str, Operation]) -> Iterator[Metric]:
     counts = Counter(state for _, _, state in rows)
     yield gauge(
         "operations",
-        "Number of active operations, and of failed ones that are still shown.",
+        "Number of operations that are active, or have failed and are not dismissed.",
         ["state"],
         ((state, counts[state]) for state in (*ACTIVE_STATES, _PAUSED, _FAILED)),
     )
     yield gauge(
         "cluster_operation",
-        "1 for each of those operations.",
+        "1 for each operation that is active, or has failed and is not dismissed.",
         ["cluster", "kind", "state"],
         ((*row, 1) for row in sorted(rows)),
     )

@@ -40,9 +40,9 @@ class TargetGroup:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class _Candidate:
-    """A member as the machine of `host` reaches it, or the panel's if that is empty.
+    """A member. `endpoint` is valid on `host`, or on the panel's machine if it is "".
 
-    `machine_address` reaches it from elsewhere, if it listens on every address.
+    `machine_address` is its address for other machines, if it listens on 0.0.0.0.
     """
 
     endpoint: Endpoint
@@ -71,7 +71,7 @@ def member_targets(selection: TargetFilter) -> list[TargetGroup]:
 
 
 def _reachable(member: _Candidate, *, is_local: bool) -> Endpoint | None:
-    """Leave out another machine's loopback, whose port could be any member's here."""
+    """Return None for another machine's loopback: it would reach the wrong process."""
     if is_local or not is_local_url(member.endpoint.url):
         return member.endpoint
     if member.machine_address:
