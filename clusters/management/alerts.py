@@ -55,6 +55,11 @@ def notice_lines(notices: AlertingNotices) -> Iterator[str]:
         yield _(
             "Alerts have not been evaluated recently. Check that a worker is running."
         )
+    if notices.is_sending_stalled:
+        yield _("No worker is sending notifications. Restart the workers.")
+    if end := notices.all_silenced_until:
+        text = _("All alerts are silenced until %(end)s UTC.")
+        yield text % {"end": f"{end:%Y-%m-%d %H:%M}"}
     if not notices.has_channel:
         yield _("There is no enabled notification channel.")
     for channel in notices.failing_channels:

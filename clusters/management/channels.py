@@ -12,7 +12,7 @@ from django.utils.translation import pgettext
 from clusters.actions.notifications.channels import SavedChannel
 from clusters.core.errors import SpecError
 from clusters.core.network.urls import MAX_URL_LENGTH
-from clusters.core.notifications.settings import field_error
+from clusters.core.notifications.channel_settings import field_error
 from clusters.core.text import say
 from clusters.management.base import PanelCommand
 from clusters.management.files import read_file_head
@@ -98,9 +98,7 @@ def print_heartbeat(command: PanelCommand, args: Namespace) -> None:
         command.print_table(
             format_table([headings, (heartbeat.redacted_url, state, last)])
         )
-        if heartbeat.state == "paused":
-            command.print_line(_("No worker is evaluating alerts."))
-        elif heartbeat.error:
+        if heartbeat.error:
             command.print_line(heartbeat.error)
 
 

@@ -22,7 +22,7 @@ def test_a_resolution_has_its_times_and_the_cause():
     assert (message.title, message.type) == ("[Resolved] No quorum: shop", "success")
     assert message.text.splitlines() == [
         "Fired at 2027-01-15 08:00:00 UTC, resolved at 2027-01-15 08:01:30 UTC.",
-        "The cause was: 2 of 3 members of shop are down.",
+        "Last status: 2 of 3 members of shop are down.",
         "http://panel/clusters/shop/",
     ]
 

@@ -7,6 +7,7 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
+from clusters.management.alerts import notice_lines
 from clusters.models import AlertRuleOverride, Channel, Restriction, Silence
 from clusters.queries.alerts import notices
 from clusters.queries.alerts.rules import effective_rules
@@ -132,6 +133,29 @@ def test_notices_say_why_nobody_might_be_notified(visitor, monkeypatch):
     assert "last evaluated 10 min ago" in found["stale"]
     assert MARKUP in found["failing-channels"]
     assert "Slow disk" in found["disabled-rules"]
+
+
+def test_notices_name_a_lost_key_stalled_sending_and_a_silence_of_everything(
+    visitor, monkeypatch
+):
+    monkeypatch.setattr(notices, "last_evaluated_at", timezone.now)
+    store_silence(rule="slow_disk")
+    store_silence(starts=1, ends=2)
+    Channel.objects.create(name="on-call")
+    assert not visitor.get("/alerts/").root.id("alerts").all(cls="notice")
+    Channel.objects.update(
+        encrypted_secrets="other key", due_at=timezone.now() - timedelta(minutes=3)
+    )
+    end = store_silence().ends_at
+
+    page = visitor.get("/alerts/").text
+    printed = " ".join(notice_lines(notices.alerting_notices()))
+
+    assert "The URL of the channel on-call cannot be decrypted." in page
+    assert "Notifications to on-call are failing." in printed
+    for output in (page, printed):
+        assert "No worker is sending notifications." in output
+        assert f"All alerts are silenced until {end:%Y-%m-%d %H:%M} UTC." in output
 
 
 def test_the_history_is_paged(visitor):

@@ -142,9 +142,8 @@ def _seconds_until_retry(delivery: Delivery, now: datetime) -> float:
     last = delivery.attempted_at or now
     if delivery.channel.alerts.filter(is_queued=True, updated_at__gt=last).exists():
         shorter = schedule.RETRY_SECONDS_WITH_BACKLOG
-        return min(
-            wait, _seconds_until(last + timedelta(seconds=shorter), now, shorter)
-        )
+        sooner = last + timedelta(seconds=shorter)
+        return min(wait, _seconds_until(sooner, now, shorter))
     return wait
 
 

@@ -15,7 +15,7 @@ from clusters.actions.notifications.composition import create_test_delivery
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.alerts.notification import EventKind
 from clusters.core.errors import ConflictError, PanelError, Problem, SpecError
-from clusters.core.notifications import settings
+from clusters.core.notifications import channel_settings
 from clusters.core.notifications.addresses import (
     WEBHOOK,
     ChannelAddress,
@@ -74,9 +74,10 @@ def add_channel(actor: Actor, request: ChannelRequest) -> SavedChannel:
     authorize_notifications(actor)
     values = _parse(request, required=("name", "url"))
     with _unique_name(), transaction.atomic():
-        if Channel.objects.count() >= settings.MAX_CHANNELS:
+        limit = channel_settings.MAX_CHANNELS
+        if Channel.objects.count() >= limit:
             raise ConflictError(
-                say("There can be {limit} channels.", limit=settings.MAX_CHANNELS),
+                say("There can be {limit} channels.", limit=limit),
                 code="too_many_channels",
                 advice=say("Remove a channel first."),
             )
@@ -96,12 +97,12 @@ def change_channel(
             cancel_pending(channel)
         if "url" in values:
             channel.alerts.update(is_announced=False)
-        _drop_unwanted(channel)
+        _unqueue_excluded(channel)
         return saved
 
 
 def replace_channel_secret(actor: Actor, reference: Reference) -> SavedChannel:
-    """Generate a webhook's signing secret anew. Later attempts use only the new one."""
+    """Generate a new signing secret. Later attempts use only the new one."""
     authorize_notifications(actor)
     with _locked(reference) as channel:
         stored = read_secrets(channel)
@@ -149,10 +150,10 @@ def parse_channel_url(text: str) -> ChannelAddress:
 
 def _parse(request: ChannelRequest, required: tuple[str, ...] = ()) -> dict[str, Any]:
     parsers: dict[str, Callable[[str], object]] = {
-        "name": settings.parse_name,
+        "name": channel_settings.parse_name,
         "url": parse_channel_url,
-        "min_severity": settings.parse_severity,
-        "language": settings.parse_language,
+        "min_severity": channel_settings.parse_severity,
+        "language": channel_settings.parse_language,
     }
     values: dict[str, Any] = {}
     problems: list[Problem] = []
@@ -193,12 +194,12 @@ def _set_address(channel: Channel, address: ChannelAddress) -> str | None:
     return secret if secret and not old else None
 
 
-def _drop_unwanted(channel: Channel) -> None:
+def _unqueue_excluded(channel: Channel) -> None:
     """Unqueue the firing alerts that the channel's settings now exclude."""
-    unwanted = channel.alerts.exclude(kind=EventKind.RESOLVED)
+    excluded = channel.alerts.exclude(kind=EventKind.RESOLVED)
     if channel.is_enabled:
-        unwanted = unwanted.exclude(severity__in=(channel.min_severity, "critical"))
-    unwanted.update(is_queued=False)
+        excluded = excluded.exclude(severity__in=(channel.min_severity, "critical"))
+    excluded.update(is_queued=False)
 
 
 def _generate_secret() -> str:
@@ -225,4 +226,4 @@ def _unique_name() -> Iterator[None]:
 
 def _name_taken() -> SpecError:
     text = say("A channel with this name exists already.")
-    return settings.field_error("name", "name_taken", text)
+    return channel_settings.field_error("name", "name_taken", text)

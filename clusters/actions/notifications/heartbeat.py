@@ -1,4 +1,4 @@
-"""Set the heartbeat URL, and request it while alerts are evaluated."""
+"""Set the heartbeat URL, and request it while alerts are evaluated and sent."""
 
 from collections.abc import Callable
 
@@ -11,7 +11,7 @@ from clusters.core.notifications.message import Outgoing, SendResult
 from clusters.models import Heartbeat
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
 from clusters.queries.notifications.channels import KEY_LOST
-from clusters.queries.notifications.heartbeat import INTERVAL_SECONDS, is_evaluating
+from clusters.queries.notifications.heartbeat import INTERVAL_SECONDS, pause_reason
 
 
 def set_heartbeat(actor: Actor, url: str) -> None:
@@ -40,7 +40,7 @@ def request_heartbeat(send: Callable[[Outgoing], SendResult]) -> None:
     now, last = heartbeat.now, heartbeat.requested_at
     # The absolute value covers a clock that was set back.
     is_due = last is None or abs((now - last).total_seconds()) >= INTERVAL_SECONDS
-    if not is_due or not is_evaluating(now):
+    if not is_due or pause_reason(now):
         return
     row = Heartbeat.objects.filter(encrypted_url=heartbeat.encrypted_url)
     if not row.filter(requested_at=last).update(requested_at=now):

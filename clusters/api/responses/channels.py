@@ -55,10 +55,10 @@ class HeartbeatAnswer(Answer):
 
     state = CharField(
         help_text="`off`, `waiting`, `working`, `failing`, or `paused` while no worker "
-        "evaluates alerts."
+        "evaluates or sends alerts."
     )
     redacted_url = CharField()
     interval_seconds = IntegerField()
-    error = CharField(help_text="Why the last request failed; empty if it succeeded.")
+    error = CharField(help_text="Why it is failing or paused; otherwise empty.")
     requested_at = DateTimeField(allow_null=True)
     succeeded_at = DateTimeField(allow_null=True)

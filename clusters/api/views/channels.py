@@ -73,7 +73,7 @@ class Channels(_AdminView):
     @extend_schema(
         operation_id="add_channel",
         summary="Add a notification channel",
-        description="The channel is told of the alerts that already fire.",
+        description="The channel gets the alerts that already fire.",
         request=ChannelBody,
         responses={201: SavedChannelAnswer},
     )

@@ -30,6 +30,5 @@ def newest_first(
     if len(found) <= limit:
         return found, None
     last = found[limit - 1]
-    return found[
-        :limit
-    ], f"{(getattr(last, field) - _EPOCH) // _MICROSECOND}-{last.pk.hex}"
+    microseconds = (getattr(last, field) - _EPOCH) // _MICROSECOND
+    return found[:limit], f"{microseconds}-{last.pk.hex}"

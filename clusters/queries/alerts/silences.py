@@ -82,6 +82,13 @@ def find_silence(reference: str) -> uuid.UUID:
     raise SpecError([Problem(field="silence", code="no_such_silence", text=text)])
 
 
+def all_silenced_until() -> datetime | None:
+    """Return the end of the active silence that matches every alert, if any."""
+    active = Silence.objects.filter(starts_at__lte=Now(), ends_at__gt=Now())
+    rows = active.filter(rule="", cluster=None, host=None).order_by("ends_at")
+    return rows.values_list("ends_at", flat=True).last()
+
+
 def silence_targets() -> tuple[list[str], list[str]]:
     """Return the names of the clusters and of the hosts that a silence can match."""
     return (

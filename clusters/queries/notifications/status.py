@@ -1,18 +1,27 @@
 """Whether notifications reach anyone. Any role may see this: it has no addresses."""
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from django.db.models import Count, Q
+from django.db.models.functions import Now
 
 from clusters.models import Channel
+from clusters.queries.notifications.channels import read_secrets
+
+# Longer than a working channel waits for a free sending process.
+_STALLED_AFTER = timedelta(minutes=2)
 
 
 class ChannelStatus(NamedTuple):
-    """An enabled channel. `queued` counts the alerts that wait to be sent to it."""
+    """An enabled channel. `queued` counts the alerts that wait to be sent to it.
+
+    One whose URL cannot be decrypted is failing even before its first failed attempt.
+    """
 
     name: str
     service: str
+    is_failing: bool
     failing_since: datetime | None
     queued: int
 
@@ -29,11 +38,24 @@ def channel_statuses() -> list[ChannelStatus]:
         Channel.objects.filter(is_enabled=True)
         .annotate(queued=Count("alerts", filter=unsent))
         .order_by("name")
-        .values_list("name", "service", "failing_since", "queued")
     )
-    return [ChannelStatus(*row) for row in rows]
+    return [
+        ChannelStatus(
+            name=channel.name,
+            service=channel.service,
+            is_failing=bool(channel.failing_since) or read_secrets(channel) is None,
+            failing_since=channel.failing_since,
+            queued=channel.queued,
+        )
+        for channel in rows
+    ]
 
 
 def failing_channels() -> list[ChannelStatus]:
-    """Return the enabled channels whose last attempt failed."""
-    return [status for status in channel_statuses() if status.failing_since]
+    return [status for status in channel_statuses() if status.is_failing]
+
+
+def is_sending_stalled() -> bool:
+    """Return whether a working channel is overdue and no worker has claimed it."""
+    overdue = Channel.objects.filter(due_at__lt=Now() - _STALLED_AFTER)
+    return overdue.filter(is_enabled=True, failing_since=None).exists()

@@ -41,9 +41,8 @@ def title_of(events: Sequence[AlertEvent]) -> Text:
         None: say("Resolved"),
     }[worst_severity(events)]
     resolved = sum(event.kind == EventKind.RESOLVED for event in events)
-    if len(events) > 1 and (
-        len({e.rule for e in events}) > 1 or resolved % len(events)
-    ):
+    is_partly_resolved = 0 < resolved < len(events)
+    if is_partly_resolved or len({event.rule for event in events}) > 1:
         return say(
             "[{label}] Alerts: {firing} firing, {resolved} resolved",
             label=label,
@@ -119,7 +118,7 @@ def _details(event: AlertEvent, max_bytes: int) -> str:
     if event.kind == EventKind.RESOLVED:
         ended = _format_time(event.resolved_at or event.fired_at)
         when = say("Fired at {start}, resolved at {end}.", start=fired, end=ended)
-        lines = [when, say("The cause was: {cause}", cause=event.cause)]
+        lines = [when, say("Last status: {cause}", cause=event.cause)]
     else:
         lines = [event.cause]
         if event.next_step:

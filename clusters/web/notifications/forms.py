@@ -8,7 +8,7 @@ from django.utils.translation import gettext_lazy as _
 from clusters.actions.notifications.channels import ChannelRequest
 from clusters.core.errors import Problem
 from clusters.core.network.urls import MAX_URL_LENGTH
-from clusters.core.notifications.settings import MAX_NAME_LENGTH
+from clusters.core.notifications.channel_settings import MAX_NAME_LENGTH
 from clusters.queries.texts import translate
 
 

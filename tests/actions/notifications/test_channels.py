@@ -7,7 +7,7 @@ from clusters.actions.notifications import attempts
 from clusters.actions.notifications.channels import ChannelRequest
 from clusters.actions.notifications.outbox import enqueue_notifications
 from clusters.core.errors import ConflictError, SpecError
-from clusters.core.notifications import settings as limits
+from clusters.core.notifications import channel_settings
 from clusters.models import Channel
 from clusters.models.reencryption import reencrypt_all
 from clusters.queries.notifications.channels import channel_row, delivery_log
@@ -35,7 +35,7 @@ def send_test():
     return tick()
 
 
-def test_a_new_channel_learns_of_the_firing_alerts_once():
+def test_a_new_channel_gets_the_firing_alerts_once():
     store_notified_alert(cluster="firing")
     store_notified_alert(cluster="silenced", is_silenced=True)
     store_notified_alert(cluster="suppressed", is_suppressed=True)
@@ -59,7 +59,7 @@ def test_the_minimum_severity_filters_alerts_until_it_is_lowered():
     assert summary(drain()) == [[("warning", "firing")]]
 
 
-def test_a_disabled_channel_gets_nothing_but_is_owed_its_resolutions():
+def test_a_disabled_channel_gets_its_resolutions_when_it_is_enabled_again():
     store_channel()
     enqueue_notifications([alert_event("old")])
     drain()
@@ -77,7 +77,7 @@ def test_a_disabled_channel_gets_nothing_but_is_owed_its_resolutions():
     assert summary(drain()) == [[("old", "resolved")]]
 
 
-def test_a_new_url_keeps_the_secret_and_learns_of_the_firing_alerts():
+def test_a_new_url_keeps_the_secret_and_gets_the_firing_alerts():
     store_notified_alert()
     channel = store_channel()
     in_flight = attempts.begin_attempt(channel.pk)
@@ -161,7 +161,7 @@ def test_a_name_must_be_short_unique_and_no_url(name):
 
 
 def test_the_number_of_channels_is_limited(monkeypatch):
-    monkeypatch.setattr(limits, "MAX_CHANNELS", 1)
+    monkeypatch.setattr(channel_settings, "MAX_CHANNELS", 1)
     store_channel()
 
     with pytest.raises(ConflictError, match="There can be 1"):

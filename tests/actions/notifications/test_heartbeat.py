@@ -11,8 +11,8 @@ from clusters.core.errors import SpecError
 from clusters.models import Heartbeat
 from clusters.queries.notifications import heartbeat
 from clusters.queries.notifications.heartbeat import heartbeat_row
-from tests.actions.notifications.conftest import SENT, pass_time
-from tests.stored_channels import CLOSED_URL, HTTP_500, PANEL, TOKEN
+from tests.actions.notifications.conftest import SENT, pass_time, tick
+from tests.stored_channels import CLOSED_URL, HTTP_500, PANEL, TOKEN, store_channel
 
 
 @pytest.fixture(autouse=True)
@@ -54,6 +54,17 @@ def test_it_pauses_while_nothing_is_evaluated(monkeypatch, minutes):
 
     assert requested() == []
     assert heartbeat_row().state == "paused"
+
+
+def test_it_pauses_while_nothing_is_sent():
+    store_channel()
+    actions.send_test_notification(PANEL, "on-call")
+    pass_time(180)
+
+    assert requested() == []
+    assert "No worker is sending" in heartbeat_row().error
+    tick()
+    assert requested() == [CLOSED_URL]
 
 
 def test_it_continues_after_the_clock_is_set_back():

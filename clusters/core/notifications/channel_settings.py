@@ -1,4 +1,4 @@
-"""Parse the settings of a channel, in their usual spellings."""
+"""Parse and validate the settings of a channel."""
 
 from clusters.core.alerts.rules import Severity
 from clusters.core.errors import Problem, SpecError
