@@ -1,4 +1,4 @@
-"""The process in which a worker runs health checks.
+"""The process in which a worker runs health checks and the jobs of monitor_jobs.py.
 
 It is separate from Celery's pool, so that checks and operations never wait for each
 other, and from the worker's main process, which forks and so cannot use gRPC.
@@ -17,13 +17,16 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import django
 from celery import bootsteps
 from django.db import connections
 
 from etcdpanel.home import ROOT
+
+if TYPE_CHECKING:
+    from etcdpanel.monitor_jobs import JobRunner
 
 log = logging.getLogger(__name__)
 
@@ -76,6 +79,12 @@ class Watchdog:
 def send_heartbeat(fd: int) -> None:
     with suppress(BlockingIOError, BrokenPipeError):  # the worker is frozen or gone
         os.write(fd, b".")
+
+
+def send_heartbeat_unless_hung(jobs: "JobRunner", fd: int) -> None:
+    """Let the worker replace the process if a job hangs: a thread cannot be ended."""
+    if jobs.is_responding():
+        send_heartbeat(fd)
 
 
 class MonitorProcess:
@@ -132,7 +141,7 @@ def run(worker_pid: int, heartbeat_fd: int) -> None:
     """Run health checks until the worker is gone."""
     # These need django.setup().
     from clusters.engine.monitor.loop import Monitor
-    from etcdpanel.monitor_jobs import start_jobs
+    from etcdpanel.monitor_jobs import JobRunner, create_jobs
 
     gc.set_threshold(_GC_THRESHOLD)
     sys.setswitchinterval(_SWITCH_SECONDS)
@@ -141,8 +150,11 @@ def run(worker_pid: int, heartbeat_fd: int) -> None:
         Path("/proc/self/comm").write_text(PROCESS_NAME)
     threading.Thread(target=_exit_with, args=[worker_pid], daemon=True).start()
     monitor = Monitor(max_channels=_raise_open_files_limit() // 2)
-    start_jobs()
-    monitor.run_forever(after_tick=partial(send_heartbeat, heartbeat_fd))
+    jobs = JobRunner(create_jobs())
+    jobs.start()
+    monitor.run_forever(
+        after_tick=partial(send_heartbeat_unless_hung, jobs, heartbeat_fd)
+    )
 
 
 def _exit_with(worker_pid: int) -> None:

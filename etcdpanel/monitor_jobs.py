@@ -1,8 +1,10 @@
 """The periodic jobs that run beside the health checks, each in a thread of its own."""
 
+import logging
+import math
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -14,35 +16,71 @@ from clusters.engine.metrics.scraper import Scraper
 from clusters.notifications.sender import send
 from etcdpanel import notifier
 
+log = logging.getLogger(__name__)
+
+HUNG_AFTER_SECONDS = 60.0
+
 
 class Job(NamedTuple):
-    """A function that is called every `seconds`, or at once if it took longer."""
+    """A function that is called every `seconds`, or at once if it took longer.
+
+    The job hangs if no call has returned for `hung_after` seconds.
+    """
 
     name: str
     seconds: float
     tick: Callable[[], object]
+    hung_after: float = HUNG_AFTER_SECONDS
 
 
-def start_jobs() -> None:
-    for job in _create_jobs():
-        threading.Thread(target=_repeat, args=[job], name=job.name, daemon=True).start()
-
-
-def _create_jobs() -> list[Job]:
+def create_jobs() -> list[Job]:
     scraper = Scraper()
     return [
-        Job("live-reads", 1.0, LiveReadJob().run),
+        # One call serves until the connection to the broker fails.
+        Job("live-reads", 1.0, LiveReadJob().run, hung_after=math.inf),
         Job("scraper", scraper.tick_seconds, scraper.tick),
         Job("alerts", evaluation.TICK_SECONDS, evaluation.Evaluator().tick),
         Job("notifications", notifier.TICK_SECONDS, notifier.Notifier().tick),
-        Job("heartbeat-url", 5, partial(request_heartbeat, send)),
+        Job("heartbeat-url", 5.0, partial(request_heartbeat, send)),
     ]
 
 
-def _repeat(job: Job) -> None:
-    pause = threading.Event()
-    while True:
-        ends = time.monotonic() + job.seconds
-        with logged_errors():
+class JobRunner:
+    """Runs the jobs, and notices one that hangs or whose thread has died."""
+
+    def __init__(
+        self, jobs: Sequence[Job], clock: Callable[[], float] = time.monotonic
+    ) -> None:
+        self._jobs, self._clock = jobs, clock
+        self._returned_at = {job.name: clock() for job in jobs}
+        self._hung: set[str] = set()
+
+    def start(self) -> None:
+        for job in self._jobs:
+            threading.Thread(
+                target=self._repeat, args=[job], name=job.name, daemon=True
+            ).start()
+
+    def is_responding(self) -> bool:
+        """Return whether no job hangs, and log each one that has begun to."""
+        hung = {
+            job.name
+            for job in self._jobs
+            if self._clock() - self._returned_at[job.name] > job.hung_after
+        }
+        for name in hung - self._hung:
+            log.error("The job %s is not responding.", name)
+        self._hung = hung
+        return not hung
+
+    def run_once(self, job: Job) -> None:
+        with logged_errors(f"The job {job.name}"):
             job.tick()
-        pause.wait(ends - time.monotonic())
+        self._returned_at[job.name] = self._clock()
+
+    def _repeat(self, job: Job) -> None:
+        pause = threading.Event()
+        while True:
+            ends = time.monotonic() + job.seconds
+            self.run_once(job)
+            pause.wait(ends - time.monotonic())

@@ -45,12 +45,12 @@ def network_call() -> Iterator[None]:
 
 
 @contextmanager
-def logged_errors() -> Iterator[None]:
+def logged_errors(subject: str = "A health check") -> Iterator[None]:
     """Log any error, so that the thread continues with its next job."""
     try:
         yield
     except (OperationalError, InterfaceError) as error:
-        log.warning("A health check could not use the database: %s", error)
+        log.warning("%s could not use the database: %s", subject, error)
         connection.close()
     except Exception:
-        log.exception("A health check failed; the others continue.")
+        log.exception("%s failed; the others continue.", subject)
