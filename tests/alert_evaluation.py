@@ -48,7 +48,9 @@ class Evaluations:
     def after(self, seconds=0):
         """Evaluate `seconds` later; return the new events as (kind, rule, subject)."""
         known = len(self.events)
-        AlertEvaluation.objects.update(elapsed=F("elapsed") + seconds, next_full_at=0)
+        # Slightly more, since (elapsed + 60) - elapsed can round to less than 60.
+        later = F("elapsed") + seconds + 1e-6
+        AlertEvaluation.objects.update(elapsed=later, next_full_at=0)
         # However slow the test, no time but `seconds` passes.
         AlertEvaluation.objects.update(evaluated_at=timezone.now())
         assert evaluation.evaluate_alerts()

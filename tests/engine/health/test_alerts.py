@@ -1,5 +1,6 @@
 """The alert rules understand what health checks and operations really store."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -8,6 +9,7 @@ from django.db.models.functions import Now
 from clusters import actions
 from clusters.core.alerts.rules import RULES
 from clusters.engine.health import full_check
+from clusters.etcd.fake_connection import FakeConnection
 from clusters.models import (
     CertificateAuthority,
     ClientCertificate,
@@ -46,10 +48,17 @@ def test_outages_in_turn(cluster, world, change, observe):
     assert list(observe()) == [("firing", "no_quorum")]
 
 
-def test_full_database_and_stopped_engine(cluster, world, observe):
+def test_full_database_and_stopped_engine(cluster, world, observe, monkeypatch):
     world.fill("a-etcd1", 1_800 * 1024**2)
     assert list(observe()) == [("firing", "quota_nearly_full")]
     world.fill("a-etcd1", 3 * 1024**3)
+    assert observe()["firing", "quota_nearly_full"].severity == "critical"
+    probe = FakeConnection.probe  # the fake etcd reports no alarm by itself
+    monkeypatch.setattr(
+        FakeConnection,
+        "probe",
+        lambda *args: replace(probe(*args), alarms=("NOSPACE",)),
+    )
     assert list(observe()) == [("firing", "writes_refused")]
     world.stop_engine()
     assert list(observe()) == [("firing", "host_down")]
