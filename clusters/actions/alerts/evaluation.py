@@ -21,7 +21,7 @@ from clusters.queries.alerts.conditions.sources import find_conditions
 from clusters.queries.alerts.rules import effective_rules
 
 TICK_SECONDS = 1.0
-# An evaluation that changes nothing is stored this often, as a sign of life.
+# An evaluation that changes nothing is stored this often, to show that it runs.
 HEARTBEAT_SECONDS = 10.0
 # The interval of full evaluations grows with the number of clusters.
 MIN_FULL_SECONDS, MAX_FULL_SECONDS = 5.0, 60.0
@@ -43,20 +43,21 @@ class Evaluator:
         began, cpu_before = time.monotonic(), time.thread_time()
         if began < self._resumes_at:
             return
-        if not evaluate_alerts():
+        was_full = evaluate_alerts()
+        if not was_full:
             pause = (time.thread_time() - cpu_before) / _MAX_CPU_SHARE
             self._resumes_at = began + min(pause, _MAX_PAUSE_SECONDS)
 
 
 def evaluate_alerts() -> bool:
-    """Evaluate the rules that are due, and return whether these were all."""
+    """Evaluate the rules that are due, and return whether the evaluation was full."""
     last, now = _read_last_evaluation()
     step = (now - last.evaluated_at).total_seconds()
     clock = Clock(
         elapsed=last.elapsed, resumed_at=last.resumed_at, caught_up_at=last.caught_up_at
     ).advance(step)
     if step < 0:
-        _follow_clock_back(last, now, clock)
+        _move_silences_back(last, now, clock)
         return False
     alerts = load_active_alerts()
     context = Context(
@@ -117,7 +118,7 @@ def _claim(
 
 
 @transaction.atomic
-def _follow_clock_back(last: AlertEvaluation, now: datetime, clock: Clock) -> None:
+def _move_silences_back(last: AlertEvaluation, now: datetime, clock: Clock) -> None:
     """Move the active silences with the clock, so that their remaining time stays."""
     if _claim(last, now, clock, first_evaluated_at=min(last.first_evaluated_at, now)):
         jump = last.evaluated_at - now

@@ -41,7 +41,7 @@ def load_active_alerts() -> dict[AlertKey, Alert]:
 
 
 class AlertChanges:
-    """The writes and notifications that follow; false if there are none."""
+    """The writes and notifications of one evaluation. It is false if it has none."""
 
     def __init__(
         self,
@@ -66,9 +66,10 @@ class AlertChanges:
         }
         previous = self._load_previous(new)
         for key, condition in new.items():
-            rule, elapsed = context.rules[condition.rule], context.clock.elapsed
-            progress = begin(condition, rule, elapsed, previous.get(key)).as_json()
-            alert = Alert(**key._asdict(), started_at=context.now, progress=progress)
+            progress = begin(condition, context.clock.elapsed, previous.get(key))
+            alert = Alert(
+                **key._asdict(), started_at=context.now, progress=progress.as_json()
+            )
             self._update(key, alert)
 
     def __bool__(self) -> bool:

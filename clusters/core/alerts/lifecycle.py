@@ -15,8 +15,7 @@ from clusters.core.alerts.rules import Rule, Severity
 MAX_RECOVERY_SECONDS = 60
 # Each time a problem returns, its alert stays for this many more hold times.
 FLAPPING_HOLDS = 5
-# A problem that returns within this many hold times of its end is flapping.
-RECURRENCE_HOLDS = 12
+# The limit for that. A problem that returns within this time of its end is flapping.
 MAX_FLAPPING_SECONDS = 15 * 60
 MAX_UNKNOWN_SECONDS = 3_600
 
@@ -66,13 +65,13 @@ class Step(NamedTuple):
 
 
 def begin(
-    condition: Condition, rule: Rule, now: float, previous: Progress | None = None
+    condition: Condition, now: float, previous: Progress | None = None
 ) -> Progress:
     """Return the state of a new alert; `previous` is that of its last occurrence."""
     progress = Progress(first_observed_at=condition.observed_at)
     if previous is None or previous.clear_since is None:
         return progress
-    if now - previous.clear_since > _hold_times(rule, RECURRENCE_HOLDS):
+    if now - previous.clear_since > MAX_FLAPPING_SECONDS:
         return progress
     return replace(progress, episodes=previous.episodes + 1)
 
@@ -110,13 +109,13 @@ def _note_presence(
         is_critical=is_critical,
         is_rise_unreported=is_critical and has_risen,
         episodes=progress.episodes + (progress.clear_since is not None),
-        present_since=_first(progress.present_since, now),
+        present_since=_or_default(progress.present_since, now),
         clear_since=None,
         unknown_since=None,
     )
     if progress.is_firing:
         return progress
-    hold = _first(condition.hold_seconds, rule.hold_seconds)
+    hold = _or_default(condition.hold_seconds, rule.hold_seconds)
     # A result stays stored until the next check, so its age alone proves nothing.
     is_confirmed = (
         not hold
@@ -158,10 +157,10 @@ def _note_absence(progress: Progress, absence: Absence, now: float) -> Progress:
         progress,
         held=progress.seconds_held(now),
         present_since=None,
-        clear_since=_first(progress.clear_since, now)
+        clear_since=_or_default(progress.clear_since, now)
         if is_clear
         else progress.clear_since,
-        unknown_since=_first(progress.unknown_since, now) if is_unknown else None,
+        unknown_since=_or_default(progress.unknown_since, now) if is_unknown else None,
     )
 
 
@@ -192,9 +191,9 @@ def _hold_times(rule: Rule, count: int) -> float:
     return min(count * rule.hold_seconds, MAX_FLAPPING_SECONDS)
 
 
-def _first(value: float | None, default: float) -> float:
+def _or_default(value: float | None, default: float) -> float:
     return default if value is None else value
 
 
 def _since(moment: float | None, now: float) -> float:
-    return now - _first(moment, now)
+    return now - _or_default(moment, now)

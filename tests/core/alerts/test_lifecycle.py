@@ -26,7 +26,7 @@ def play(*phases, rule=RULE, silenced=range(0)):
         now += 1
         if progress is None and not isinstance(found, Condition):
             continue
-        progress = progress or begin(found, rule, now, previous)
+        progress = progress or begin(found, now, previous)
         step = advance(progress, found, rule, now, is_silenced=now in silenced)
         events += [(now, step.event)] if step.event else []
         progress = None if step.is_over else step.progress
@@ -58,6 +58,11 @@ def test_flapping_fires_once_although_no_outage_lasts_the_hold_time():
 def test_problem_that_returns_after_it_resolved_stays_in_one_alert_from_then_on():
     events = play(*[(DOWN, 90), (UP, 120)] * 20)
     assert [event for _, event in events] == ["firing", "resolved", "firing"]
+
+
+def test_quorum_that_is_lost_every_two_minutes_stops_notifying():
+    events = play(*[(DOWN, 10), (UP, 110)] * 30, rule=RULES[RuleName.NO_QUORUM])
+    assert [event for _, event in events] == ["firing", "resolved"] * 5 + ["firing"]
 
 
 @pytest.mark.parametrize(("hold", "delay"), [(0, 0), (2, 2), (600, 60)])
