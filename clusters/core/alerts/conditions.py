@@ -1,6 +1,6 @@
 """What one evaluation found out about the problems that the rules describe."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import NamedTuple
@@ -64,6 +64,7 @@ class Findings:
         self.conditions: dict[AlertKey, Condition] = {}
         self._absences: dict[AlertKey, Absence] = {}
         self._endings: dict[AlertKey, Text] = {}
+        self._unknown_rules: set[str] = set()
 
     def add(self, condition: Condition) -> None:
         self.conditions.setdefault(AlertKey(condition.rule, condition.key), condition)
@@ -77,12 +78,23 @@ class Findings:
         self.conditions.pop(key, None)
         self._absences[key], self._endings[key] = Absence.ENDED, reason
 
+    def discard(self, rules: Collection[RuleName]) -> None:
+        """Drop the incomplete findings of these rules; their alerts are UNKNOWN."""
+        self._unknown_rules.update(rules)
+        self.conditions = {
+            k: v for k, v in self.conditions.items() if k.rule not in rules
+        }
+        self._absences = {
+            k: v for k, v in self._absences.items() if k.rule not in rules
+        }
+
     def get(self, key: AlertKey) -> Condition | Absence:
+        default = Absence.UNKNOWN if key.rule in self._unknown_rules else Absence.CLEAR
         scope = AlertKey(key.rule, key.key.partition("/")[0])
         return (
             self.conditions.get(key)
             or self._absences.get(key)
-            or self._absences.get(scope, Absence.CLEAR)
+            or self._absences.get(scope, default)
         )
 
     def describe_ending(self, key: AlertKey) -> Text:

@@ -11,8 +11,10 @@ from django.utils import timezone, translation
 
 from clusters.actions.alerts import evaluation
 from clusters.core.alerts.rules import RULES
+from clusters.core.text import NOTHING
 from clusters.models import Alert, AlertEvaluation, Observation, Silence
 from clusters.queries.alerts.conditions import sources
+from clusters.queries.alerts.conditions.context import cluster_condition
 from clusters.queries.alerts.status import last_evaluated_at
 from tests.alert_evaluation import (
     STOPPED,
@@ -109,7 +111,7 @@ def test_alert_is_not_stored_without_its_notification(alerts, degraded, monkeypa
     assert alerts.after() == [("firing", "member_down", "a")]
 
 
-def test_defect_in_one_source_leaves_its_alerts_and_the_other_rules(
+def test_defect_in_one_source_is_reported_and_leaves_its_alerts_and_other_rules(
     alerts, degraded, monkeypatch
 ):
     alerts.lasting(60)
@@ -118,8 +120,30 @@ def test_defect_in_one_source_leaves_its_alerts_and_the_other_rules(
     broken = sources.OUTAGES._replace(find=lambda _: 1 / 0)
     monkeypatch.setattr(sources, "OUTAGES", broken)
     end(operation_row(kind="upgrade"), "failed")
-    assert alerts.lasting(600) == [("firing", "operation_failed", "a")]
+    assert alerts.lasting(600) == [
+        ("firing", "operation_failed", "a"),
+        ("firing", "needs_attention", "etcdpanel"),
+    ]
     assert errors
+    assert ("member_down", "firing") in active_alerts()
+    assert alerts.events[-1].severity == "critical"
+    assert "no_quorum" in str(alerts.events[-1].cause)
+
+
+def test_source_of_needs_attention_reports_its_own_defect(alerts, monkeypatch):
+    def find_and_fail(context):
+        texts = (NOTHING, NOTHING)
+        context.findings.add(cluster_condition("backup_overdue", cluster, texts))
+        raise ValueError
+
+    cluster = checked_cluster()
+    monkeypatch.setattr(alerts, "exception", lambda *_: None)
+    with monkeypatch.context() as patch:
+        broken = sources.Source(find_and_fail, sources.warnings.RULES)
+        patch.setattr(sources, "COSTLY_SOURCES", (broken,))
+        assert alerts.lasting(600) == [("firing", "needs_attention", "etcdpanel")]
+    assert alerts.events[0].severity == "warning"
+    assert alerts.lasting(60) == [("resolved", "needs_attention", "etcdpanel")]
 
 
 def test_alerts_are_stored_untranslated(alerts, degraded):

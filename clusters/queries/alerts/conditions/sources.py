@@ -6,8 +6,9 @@ from typing import NamedTuple
 
 from django.db import InterfaceError, OperationalError
 
-from clusters.core.alerts.conditions import Absence
-from clusters.core.alerts.rules import RuleName
+from clusters.core.alerts.conditions import Absence, Condition
+from clusters.core.alerts.rules import RuleName, Severity
+from clusters.core.text import say
 from clusters.queries.alerts.conditions import (
     certificates,
     operations,
@@ -37,23 +38,52 @@ COSTLY_SOURCES = (
     Source(warnings.find_warning_conditions, warnings.RULES),
     Source(operations.find_operation_conditions, operations.RULES),
 )
+# One error, as from a row that was deleted between two queries, raises no alert.
+_FAILURE_HOLD_SECONDS = 30
 
 
 def find_conditions(context: Context, *, is_full: bool) -> set[RuleName]:
-    """Fill in the context's findings, and return the rules that were evaluated."""
-    evaluated: set[RuleName] = set()
-    for source in (OUTAGES, *COSTLY_SOURCES) if is_full else (OUTAGES,):
-        try:
-            source.find(context)
-        except (OperationalError, InterfaceError):
-            raise
-        except Exception:  # a defect in one source must not stop all alerts
-            log.exception("Could not evaluate %s.", ", ".join(source.rules))
-        else:
-            evaluated.update(source.rules)
+    """Fill in the context's findings, and return the rules that they cover."""
+    sources = (OUTAGES, *COSTLY_SOURCES) if is_full else (OUTAGES,)
+    failed = [source for source in sources if not _run(source, context)]
     if is_full:
         _keep_alerts_of_skipped_clusters(context)
-    return evaluated
+    if failed:
+        rules = [rule for source in failed for rule in source.rules]
+        context.findings.discard(rules)
+        context.findings.add(_failure_condition(rules))
+    return {rule for source in sources for rule in source.rules}
+
+
+def _run(source: Source, context: Context) -> bool:
+    try:
+        source.find(context)
+    except (OperationalError, InterfaceError):
+        raise
+    except Exception:  # a defect in one source must not stop all alerts
+        log.exception("Could not evaluate %s.", ", ".join(source.rules))
+        return False
+    return True
+
+
+def _failure_condition(rules: Sequence[RuleName]) -> Condition:
+    """Report rules that cannot fire, since their silence looks like health."""
+    return Condition(
+        rule=RuleName.NEEDS_ATTENTION,
+        key="evaluation",
+        subject="etcdpanel",
+        cause=say(
+            "The panel cannot evaluate these alert rules: {names}.",
+            names=", ".join(rules),
+        ),
+        next_step=say(
+            "Look for “Could not evaluate” in the worker's log. Until the error is "
+            "fixed, these rules raise no alert."
+        ),
+        path="/alerts/",
+        severity=Severity.CRITICAL if RuleName.NO_QUORUM in rules else None,
+        hold_seconds=_FAILURE_HOLD_SECONDS,
+    )
 
 
 def _keep_alerts_of_skipped_clusters(context: Context) -> None:
