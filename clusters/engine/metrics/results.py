@@ -41,10 +41,10 @@ def apply(
     row = due.row
     peers = {target.member_id: target.name for target in due.targets}
     # The time since the last scrape was set by the interval that was then in effect.
-    elapsed = schedule._replace(interval=max(schedule.interval, row.interval))
+    since_last = schedule._replace(interval=max(schedule.interval, row.interval))
     left = sorted(row.states.keys() - attempts.keys())
     for name, attempt in attempts.items():
-        update = track(states[name], attempt, peers, elapsed)
+        update = track(states[name], attempt, peers, since_last)
         row.states[name] = update.state.as_json()
         if update.recent:
             row.recent[name] = update.recent.as_json()

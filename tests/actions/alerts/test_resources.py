@@ -9,7 +9,7 @@ from clusters.core.health.issue import HealthIssue, IssueCode
 from clusters.core.health.space import DAY
 from clusters.core.metrics.recent import LeaderChanges
 from clusters.core.text import say
-from clusters.models import Operation, SpaceSample
+from clusters.models import Observation, Operation, SpaceSample
 from tests.alert_evaluation import (
     ANSWERING,
     STOPPED,
@@ -63,6 +63,16 @@ def test_quota_alert_rises_and_gives_way_to_the_alarm(alerts):
     alarm = HealthIssue(code=IssueCode.NO_SPACE, what=say("No writes."))
     check(cluster, issues=[alarm], space=space(1_000))
     assert alerts.lasting(5 * 3_600) == [("firing", "writes_refused", "a")]
+
+
+def test_quota_that_is_no_longer_known_does_not_resolve_its_alert(alerts):
+    cluster = checked_cluster()
+    check(cluster, space=space(850))
+    alerts.lasting(60)
+    check(cluster, space=space(850) | {"quota": None}, is_quota_known=False)
+    assert alerts.lasting(600) == []
+    check(cluster, space=space(850) | {"quota": None})  # it was lifted
+    assert alerts.lasting(60) == [("resolved", "quota_nearly_full", "a")]
 
 
 @pytest.mark.parametrize(
@@ -161,6 +171,25 @@ def test_slow_disk_does_not_hide_a_member_that_has_exited(alerts):
     scrape(cluster, fsync_p99=2.0)
     check(cluster, STOPPED)
     assert ("firing", "member_down", "a") in alerts.lasting(60)
+
+
+def test_slow_disk_that_then_hangs_does_not_resolve(alerts):
+    cluster = checked_cluster()
+    scrape(cluster, fsync_p99=2.0)
+    assert alerts.lasting(600) == [("firing", "slow_disk", "docker")]
+    scrape(cluster)  # no fsync has ended
+    check(cluster, ANSWERING)
+    assert alerts.lasting(600) == [("firing", "member_down", "a")]
+
+
+def test_member_that_a_slow_disk_stalls_is_reported_during_an_operation(alerts):
+    cluster = checked_cluster()
+    operation_row(kind="upgrade", started_at=ago(minutes=10))
+    scrape(cluster, fsync_p99=2.0)
+    check(cluster, ANSWERING)
+    assert alerts.lasting(60) == []  # a brief side effect, so far
+    Observation.objects.update(since=ago(minutes=1))
+    assert alerts.lasting(60) == [("firing", "slow_disk", "docker")]
 
 
 def test_latencies_and_elections_of_an_operation_raise_nothing(alerts):

@@ -1,7 +1,7 @@
 """The inputs that all sources of conditions share."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Any
@@ -25,6 +25,8 @@ class Context:
     """One evaluation. `now` is the database's time.
 
     `ongoing` has the cluster names of each stored alert that is not recovering.
+    `stalled_members` (cluster ID and name) do not serve because of a slow disk; the
+    source of outages finds them, and leaves their alert to the rule `slow_disk`.
     """
 
     now: datetime
@@ -33,6 +35,7 @@ class Context:
     rules: Mapping[RuleName, Rule]
     ongoing: Mapping[AlertKey, Collection[str]]
     findings: Findings
+    stalled_members: set[tuple[str, str]] = field(default_factory=set)
 
     @cached_property
     def running(self) -> dict[str, Operation]:

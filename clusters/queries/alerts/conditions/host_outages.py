@@ -146,7 +146,7 @@ class HostOutages:
             and not (voter.answers or voter.is_stopped or voter.cause == PANEL_CUT_OFF)
         ]
         losses = self._describe_losses(clusters, silent)
-        reason, cure = self._diagnosis(host)
+        reason, advice = self._diagnosis(host)
         names = {cluster.scope: cluster.row.name for cluster in clusters}
         has_outage = bool(silent or losses)
         condition = Condition(
@@ -172,7 +172,7 @@ class HostOutages:
                 ),
                 losses,
             ),
-            next_step=join_sentences(cure, _advice(host, has_outage=has_outage)),
+            next_step=join_sentences(advice, _advice(host, has_outage=has_outage)),
             path=f"/hosts/{host.name}/",
             observed_at=seen_at.timestamp()
             if self._context.is_fresh(seen_at)
@@ -193,9 +193,8 @@ class HostOutages:
     def _diagnosis(self, host: Host) -> tuple[Text, Text]:
         if _is_unusable(host):
             facts = host.observation.facts
-            return Text.from_json(facts.get("reason")), Text.from_json(
-                facts.get("cure")
-            )
+            advice = Text.from_json(facts.get("cure"))
+            return Text.from_json(facts.get("reason")), advice
         _, voter = self._cut_off(host.pk)[0]
         reason = Text.from_json(voter.facts.get("why")).params.get("reason")
         advice = Text.from_json(voter.facts.get("advice"))

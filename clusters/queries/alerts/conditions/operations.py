@@ -78,7 +78,7 @@ def _report_active(context: Context, operation: Operation) -> None:
 
 
 def _open_failures(context: Context) -> QuerySet[Operation]:
-    """Return the failures that were not dismissed, retried or made up for."""
+    """Return the failures that were not dismissed, retried or superseded."""
     later = Operation.objects.filter(
         cluster_name=OuterRef("cluster_name"), created_at__gt=OuterRef("created_at")
     )
@@ -86,9 +86,8 @@ def _open_failures(context: Context) -> QuerySet[Operation]:
     changed = later.filter(state=OperationState.SUCCEEDED).exclude(
         kind__in=READ_ONLY_KINDS
     )
-    # No change to a cluster makes up for a snapshot that cannot be restored.
+    # Only a successful verification supersedes a failed one.
     is_verification = Q(kind=OperationKind.PROVE, cluster__isnull=False)
-
     is_backup = Q(kind=OperationKind.SNAPSHOT, cluster__snapshot_schedule__isnull=False)
     rows = Operation.objects.filter(state__in=FAILED_STATES, dismissed_at=None)
     verified = Snapshot.objects.filter(

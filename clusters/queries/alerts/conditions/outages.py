@@ -24,7 +24,7 @@ from clusters.queries.alerts.conditions.observed import (
     Voter,
     load_clusters,
 )
-from clusters.queries.alerts.conditions.performance import describe_slow_disk
+from clusters.queries.alerts.conditions.slow_disks import describe_slow_disk
 from clusters.queries.health.summaries import STALE_AFTER
 from clusters.queries.metrics.recent import recent_metrics
 
@@ -45,6 +45,7 @@ _CLUSTER_RULES = (*_AVAILABILITY_RULES, *_SERVING_RULES)
 RULES = (*_CLUSTER_RULES, RuleName.HOST_DOWN)
 _UNCHECKED = "unchecked"
 
+# The description of a member's disk, by cluster ID and member name
 _SlowDisks = dict[tuple[str, str], Text]
 
 
@@ -59,7 +60,8 @@ def find_outages(context: Context) -> None:
             context.findings.mark(Absence.SUPPRESSED, cluster.scope, *_CLUSTER_RULES)
         elif not cluster.is_fresh:
             context.findings.mark(Absence.UNKNOWN, cluster.scope, *_CLUSTER_RULES)
-            unchecked += [] if hosts.accounts_for_cluster(cluster) else [cluster]
+            if not hosts.accounts_for_cluster(cluster):
+                unchecked.append(cluster)
         else:
             _report_cluster(context, cluster, hosts, slow_disks)
     _report_unchecked(context, unchecked)
@@ -78,14 +80,29 @@ def _report_cluster(
     is_reported_as_a_whole = not cluster.serves and context.is_enabled(
         _availability_rule(cluster)
     )
-    for voter in () if is_reported_as_a_whole else cluster.down:
-        condition = _member_condition(cluster, voter)
-        if (
+    if not is_reported_as_a_whole:
+        _report_members(context, cluster, hosts, slow_disks)
+
+
+def _report_members(
+    context: Context,
+    cluster: ObservedCluster,
+    hosts: HostOutages,
+    slow_disks: _SlowDisks,
+) -> None:
+    for voter in cluster.down:
+        condition, member = (
+            _member_condition(cluster, voter),
+            (cluster.scope, voter.name),
+        )
+        is_explained = (
             hosts.accounts_for_member(voter)
-            or (cluster.scope, voter.name) in slow_disks
             or _is_planned(cluster, voter)
             or _follows_from_issue(context, cluster, voter)
-        ):
+        )
+        if member in slow_disks and not is_explained:
+            context.stalled_members.add(member)
+        if member in slow_disks or is_explained:
             context.findings.mark(Absence.SUPPRESSED, condition.key, condition.rule)
         else:
             context.findings.add(condition)
@@ -149,12 +166,13 @@ def _follows_from_issue(
     is_cut_off = voter.answers and any(
         voter.name in link for link in cluster.facts.get("broken_links", ())
     )
-    is_displaced = voter.cause == IssueCode.FOREIGN_PROCESS or (
+    # In a managed cluster, the issue does not say whose port is taken.
+    is_port_taken = voter.cause == IssueCode.FOREIGN_PROCESS or (
         cluster.row.is_managed and len(cluster.down) == 1
     )
     reasons = (
         (IssueCode.PARTITION, RuleName.NETWORK_PARTITION, is_cut_off),
-        (IssueCode.FOREIGN_PROCESS, RuleName.DATA_AT_RISK, is_displaced),
+        (IssueCode.FOREIGN_PROCESS, RuleName.DATA_AT_RISK, is_port_taken),
         (IssueCode.OTHER_ID, RuleName.DATA_AT_RISK, not cluster.row.is_managed),
         (IssueCode.DEFINITION_OUTDATED, RuleName.NEEDS_ATTENTION, True),
     )
@@ -192,18 +210,18 @@ def _member_condition(cluster: ObservedCluster, voter: Voter) -> Condition:
 
 def _report_issues(context: Context, cluster: ObservedCluster) -> None:
     change, issues = cluster.change, find_issues(cluster.row)
-    is_passing = change is not None and change.has_side_effect(cluster.since)
+    is_side_effect = change is not None and change.has_side_effect(cluster.since)
     for code, rule in ISSUE_RULES.items():
         if code not in issues:
             continue
-        # The alarm stops writes; that the members differ is its reason.
+        # A CORRUPT alarm covers differing data, and a lost quorum covers a partition.
         is_covered = (
             code == IssueCode.DIFFERS
             and IssueCode.CORRUPT in issues
             and context.is_enabled(RuleName.WRITES_REFUSED)
         ) or (code == IssueCode.PARTITION and not cluster.serves)
         condition = cluster_condition(rule, cluster.row, issues[code], detail=code)
-        if is_covered or (is_passing and rule != RuleName.WRITES_REFUSED):
+        if is_covered or (is_side_effect and rule != RuleName.WRITES_REFUSED):
             context.findings.mark(Absence.SUPPRESSED, condition.key, rule)
         else:
             context.findings.add(_as_observed(condition, cluster))

@@ -40,7 +40,7 @@ class PlannedChange:
     targets: frozenset[str]
 
     def has_side_effect(self, since: datetime) -> bool:
-        """Return whether an outage that began at `since` may be a passing effect."""
+        """Return whether an outage that began at `since` may be a brief side effect."""
         return (
             self.started_at <= since <= (self.ended_at or since)
             and abs(self.now - since) < _SIDE_EFFECT
