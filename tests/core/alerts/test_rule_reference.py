@@ -14,6 +14,12 @@ def seconds(cell):
     return parse_duration(cell.strip(), SECOND)
 
 
+def threshold_cell(threshold):
+    if threshold is None:
+        return ""
+    return f"{threshold.value:g} {threshold.unit}".removesuffix(" count")
+
+
 def test_table_has_the_defaults_of_every_rule():
     rows = re.findall(r"^\| `(\w+)` \|" + r"([^|]*)\|" * 5 + "$", PAGE, re.MULTILINE)
     documented = [
@@ -24,7 +30,7 @@ def test_table_has_the_defaults_of_every_rule():
         (
             rule.name,
             rule.severity,
-            f"{rule.limit:g} {rule.threshold.unit}" if rule.threshold else "",
+            threshold_cell(rule.threshold),
             rule.hold_seconds,
             rule.repeat_seconds,
         )
