@@ -45,6 +45,9 @@ class LogStream:
 
     async def events(self) -> AsyncIterator[bytes]:
         """Yield events until the client, its access or the cluster is gone."""
+        # Concurrent requests can all pass the view's check before any stream starts.
+        if len(OPEN_READERS) >= MAX_READERS:
+            return  # the client reconnects, and gets 429
         thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="log-stream")
         OPEN_READERS.add(self._reader)
         try:
@@ -94,9 +97,9 @@ class LogStream:
             for name in ("cursor", "failures", "members")
         )
 
-    def _end(self, reason: str, message: str) -> bytes:
+    def _end(self, code: str, message: str) -> bytes:
         self._is_done = True
-        return format_event("end", {"code": reason, "message": message})
+        return format_event("end", {"code": code, "message": message})
 
     def _close(self) -> None:
         OPEN_READERS.discard(self._reader)

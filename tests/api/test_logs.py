@@ -7,6 +7,7 @@ from contextlib import closing
 from http.client import HTTPConnection
 
 import pytest
+from asgiref.sync import async_to_sync
 from django.core.management import call_command
 from django.db import OperationalError, connection
 from django.test import Client
@@ -159,6 +160,15 @@ def test_missing_worker_or_broker_is_named(shop, api):
 def test_number_of_readers_is_limited(shop, api, monkeypatch):
     monkeypatch.setattr(log_stream, "MAX_READERS", 0)
     assert api.get(PATH).status_code == 429
+
+
+def test_streams_that_are_requested_together_keep_to_the_limit(shop, api, monkeypatch):
+    async def first_event(response):
+        return await anext(response.streaming_content, None)
+
+    response = api.client.get(f"/api/v1{PATH}", headers={"Accept": "text/event-stream"})
+    monkeypatch.setattr(log_stream, "MAX_READERS", 0)  # others have started meanwhile
+    assert async_to_sync(first_event)(response) is None
 
 
 def test_host_of_an_absent_worker_fails_alone(worker, shop, api):

@@ -100,9 +100,9 @@ def describe_gaps(
 ) -> Iterator[LogNotice]:
     """Yield a notice for each reason that the result is incomplete."""
 
-    def notice(reason: str, text: Text, dropped: int = 0) -> LogNotice:
+    def notice(code: str, text: Text, dropped: int = 0) -> LogNotice:
         message = translate(text)
-        return LogNotice(member=member, code=reason, message=message, dropped=dropped)
+        return LogNotice(member=member, code=code, message=message, dropped=dropped)
 
     if is_history and not result.exists:
         text = say("{member} has no log on its host.", member=member)
