@@ -1,5 +1,6 @@
 """Every driver reads the log of a real member, and continues from a cursor."""
 
+import re
 from contextlib import closing
 
 import pytest
@@ -8,6 +9,7 @@ from clusters.core.logs.entries import parse_entry
 from clusters.drivers.logs import LogRequest
 from clusters.drivers.releases.cache import ReleaseCache
 from clusters.drivers.systemd import SystemdDriver
+from clusters.etcd.compat import open_client
 from tests.drivers.conftest import connect_to
 from tests.drivers.sites import by_host_kind
 from tests.up.panels import until
@@ -83,6 +85,33 @@ def test_long_line_stays_one_line_at_its_beginning(site, member):
     log = Follower(site)
     until(lambda: log.count("not defined"))
     assert log.count("xxxxxxxx") == 1
+
+
+@pytest.mark.parametrize("host_setup", REAL_HOSTS[1:4], indirect=True)
+def test_each_line_is_read_once_while_the_log_rotates(site, member):
+    """At the debug level, etcd logs keys; these fill more than a file of 10 MB.
+
+    They are few and long, because etcd samples a message after 100 in a second.
+    """
+    site.make(member, flags=(*site.launch(member).flags, "--log-level=debug"))
+    site.start(member)
+    site.await_service(member)
+    log = Follower(site)
+    host, _, port = site.endpoint(member).rpartition(":")
+    with open_client(host, int(port), 60) as client:
+        for number in range(80):
+            client.put(f"key-{number}-{'x' * 150_000}", "")
+            if number % 5 == 0:
+                log.count("")
+
+    def logged_numbers():
+        log.count("")
+        stats = [line for line in log.lines if '"request stats"' in line]
+        return [int(n) for n in re.findall(r"key-(\d+)-", " ".join(stats))]
+
+    until(lambda: 79 in logged_numbers())
+    assert sorted(logged_numbers()) == list(range(80))
+    assert not [line[:20] for line in log.lines if line.startswith("x")]
 
 
 @pytest.mark.parametrize("host_setup", ["systemd-newest"], indirect=True)
