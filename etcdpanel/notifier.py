@@ -46,7 +46,7 @@ class Notifier:
             self._renewed_at = time.monotonic()
         for channel in attempts.due_channels():
             if channel.id not in self._sending and self._has_room(channel):
-                with logged_errors():
+                with logged_errors("Starting a delivery"):
                     self._start(channel)
 
     def _has_room(self, channel: attempts.DueChannel) -> bool:
@@ -73,7 +73,7 @@ class Notifier:
         self._sending[channel.id] = _Sending(thread, attempt.token, channel.is_failing)
 
     def _deliver(self, attempt: attempts.Attempt) -> None:
-        with logged_errors():
+        with logged_errors("A delivery"):
             result = self._send(attempt.outgoing)
             if result.error:
                 log.warning("Channel %s: %s", attempt.channel_name, result.error)

@@ -26,6 +26,7 @@ from clusters.queries.alerts.conditions.context import Context
 
 _AlertCluster = Alert.clusters.through
 _MAX_SUBJECT = 200
+_HISTORY_PATH = "/alerts/history/"
 _FIELDS = (
     *("severity", "state", "subject", "cluster_names", "host_id", "cause", "next_step"),
     *("path", "is_silenced", "is_suppressed", "is_recovering", "progress"),
@@ -132,6 +133,7 @@ class AlertChanges:
             findings.end(key, say("The rule was disabled."))
         elif is_orphan and key not in findings.conditions:
             findings.end(key, say("The cluster was deleted or disconnected."))
+            alert.path = _HISTORY_PATH  # the cluster's page is gone
         return findings.get(key) == Absence.ENDED
 
     def _update(self, key: AlertKey, alert: Alert) -> None:

@@ -77,7 +77,7 @@ def add_channel(actor: Actor, request: ChannelRequest) -> SavedChannel:
         limit = channel_settings.MAX_CHANNELS
         if Channel.objects.count() >= limit:
             raise ConflictError(
-                say("There can be {limit} channels.", limit=limit),
+                say("There can be at most {limit} channels.", limit=limit),
                 code="too_many_channels",
                 advice=say("Remove a channel first."),
             )

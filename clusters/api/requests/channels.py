@@ -21,7 +21,7 @@ class ChannelBody(StrictSerializer):
         required=False, help_text="`warning` (the default) or `critical`."
     )
     language = StrictCharField(
-        required=False, help_text="Of the messages: `en` (the default) or `zh-hans`."
+        required=False, help_text="The messages' language: `en` (default) or `zh-hans`."
     )
     enabled = StrictBooleanField(required=False, help_text="True by default.")
 
@@ -40,7 +40,7 @@ class ChannelChangeBody(ChannelBody):
 
 
 class HeartbeatBody(StrictSerializer):
-    """The URL of a service that raises an alarm when the requests stop."""
+    """The URL of a service that notifies you when the requests stop."""
 
     url = StrictCharField(
         max_length=MAX_URL_LENGTH,

@@ -26,7 +26,7 @@ class TargetsQuery(StrictSerializer):
         ("http", "https"),
         default="",
         allow_blank=True,
-        help_text="Only the members without or with TLS.",
+        help_text="`http` lists members without TLS, `https` those with it.",
     )
     loopback = serializers.BooleanField(
         default=True,

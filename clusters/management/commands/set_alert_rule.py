@@ -50,7 +50,7 @@ class Command(PanelCommand):
         parser.add_argument(
             "--reset",
             action="store_true",
-            help=_("return the settings that are not given to their defaults"),
+            help=_("restore the defaults, except for the settings given"),
         )
 
     def run(self, args: Namespace) -> ExitCode:

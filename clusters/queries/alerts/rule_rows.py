@@ -29,7 +29,7 @@ _CONDITIONS = {
         "A database has reached the threshold, as a share of its quota."
     ),
     RuleName.QUOTA_FILLING_FAST: gettext_noop(
-        "At its current growth, a database reaches its quota within the threshold."
+        "At its current growth, a database reaches its quota within this time."
     ),
     RuleName.HOST_DISK_NEARLY_FULL: gettext_noop(
         "The used share of a host's disk has reached the threshold."
@@ -51,7 +51,7 @@ _CONDITIONS = {
         "Snapshots cannot be copied to a backup destination."
     ),
     RuleName.CERTIFICATE_EXPIRING: gettext_noop(
-        "A certificate expires within the threshold."
+        "A certificate expires within this time."
     ),
     RuleName.OPERATION_FAILED: gettext_noop(
         "An operation failed and has not been dismissed."

@@ -45,7 +45,7 @@ def notification_metrics() -> Iterator[Metric]:
         "notification_channel_failing",
         "Whether the last attempt to send to an enabled channel failed.",
         ["channel", "service"],
-        ((c.name, c.service, c.failing_since is not None) for c in channels),
+        ((c.name, c.service, c.is_failing) for c in channels),
     )
     yield gauge(
         "notification_channel_queued_alerts",

@@ -66,7 +66,8 @@ def test_suppressed_alert_resolves_only_with_its_problem(alerts):
     cluster = checked_cluster()
     check(cluster, STOPPED)
     assert alerts.lasting(60) == [("firing", "member_down", "a")]
-    assert str(alerts.events[0].cause) == "etcd1 is not serving; 2 of 3 members are."
+    cause = "etcd1 is not serving. 2 of 3 members still serve."
+    assert str(alerts.events[0].cause) == cause
     check(cluster, STOPPED, STOPPED, ANSWERING)
     assert alerts.lasting(5 * 3_600) == [("firing", "no_quorum", "a")]
     assert Alert.objects.get(rule="member_down").is_suppressed

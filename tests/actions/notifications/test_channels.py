@@ -164,5 +164,5 @@ def test_the_number_of_channels_is_limited(monkeypatch):
     monkeypatch.setattr(channel_settings, "MAX_CHANNELS", 1)
     store_channel()
 
-    with pytest.raises(ConflictError, match="There can be 1"):
+    with pytest.raises(ConflictError, match="There can be at most 1"):
         store_channel("second")

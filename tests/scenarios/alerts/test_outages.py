@@ -37,7 +37,7 @@ def test_a_member_of_a_tls_cluster_is_down(panel, on_call, name):
     follower = next(row["name"] for row in members if not row["is_leader"])
     with frozen(panel, name, follower):
         link = f"/clusters/{name}/members/"
-        cause = f"{follower} is not serving; 2 of 3 members are"
+        cause = f"{follower} is not serving. 2 of 3 members still serve"
         alert = on_call.await_firing("member_down", name, link, cause)
         on_call.await_repeat(alert)
     on_call.await_resolved(alert)

@@ -186,7 +186,7 @@ def _member_condition(cluster: ObservedCluster, voter: Voter) -> Condition:
     why = Text.from_json(voter.facts.get("why"))
     cause = join_sentences(
         say(
-            "{name} is not serving; {serving} of {size} members are.",
+            "{name} is not serving. {serving} of {size} members still serve.",
             name=voter.name,
             serving=sum(bool(one.facts.get("serves")) for one in cluster.voters),
             size=len(cluster.voters),

@@ -180,9 +180,9 @@ def _disk_condition(
         host_id=host.pk,
         severity=Severity.CRITICAL if percent >= CRITICAL_DISK_PERCENT else None,
         cause=say(
-            "The disk of {host} is {percent} % full: {free} of {size} {unit} are free.",
+            "The disk of {host} is {percent} full: {free} of {size} {unit} are free.",
             host=host.name,
-            percent=percent,
+            percent=f"{percent} %",
             free=format_in_unit(free, size),
             size=format_in_unit(size, size),
             unit=get_unit_name(size),
