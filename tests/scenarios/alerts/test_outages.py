@@ -65,7 +65,7 @@ def test_a_full_database_refuses_writes(panel, on_call, name):
     on_call.await_repeat(alert)
     free_space(panel, name)
     on_call.await_resolved(alert)
-    assert "quota" in alert["cause"]
+    assert "the database is full" in alert["cause"]
 
 
 def test_another_cluster_at_the_same_address_puts_data_at_risk(

@@ -32,7 +32,7 @@ def test_a_database_is_near_its_quota(panel, on_call, name):
     on_call.await_repeat(alert)
     free_space(panel, name)
     on_call.await_resolved(alert)
-    assert "of 16 MiB (8" in alert["cause"]
+    assert "of 16 MB (8" in alert["cause"]
 
 
 def test_a_database_fills_its_quota_fast(panel, on_call, name):
