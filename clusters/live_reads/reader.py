@@ -137,6 +137,8 @@ class LiveReader:
                 self._finish(number, None)
             case MessageType.ERROR:
                 self._finish(number, error_from_json(message["error"]))
+            case _:
+                pass  # a late answer from a worker that was not chosen
 
     def _assign(
         self, connection: Connection, attempt: _Attempt, offer: Message

@@ -63,7 +63,7 @@ class Migration(migrations.Migration):
                 ('id', models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name='ID')),
                 ('uuid', models.UUIDField(default=uuid.uuid4, editable=False, unique=True, verbose_name='ID')),
                 ('is_test', models.BooleanField(default=False)),
-                ('state', models.CharField(choices=[('pending', 'Pending'), ('delivered', 'Delivered'), ('failed', 'Failed'), ('canceled', 'Canceled')], default='pending', max_length=10, verbose_name='state')),
+                ('state', models.CharField(choices=[('pending', 'pending'), ('delivered', 'delivered'), ('failed', 'failed'), ('canceled', 'canceled')], default='pending', max_length=10, verbose_name='state')),
                 ('title', models.JSONField(default=dict)),
                 ('body', models.TextField(blank=True)),
                 ('alert_count', models.PositiveIntegerField(default=0, verbose_name='alerts')),

@@ -7,6 +7,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Lower, Now
 from django.utils.translation import gettext_lazy as _
+from django.utils.translation import pgettext_lazy
 
 from clusters.core.alerts.rules import Severity
 
@@ -55,10 +56,10 @@ class Channel(models.Model):
 class DeliveryState(models.TextChoices):
     """A delivery is pending until it succeeds or its last attempt fails."""
 
-    PENDING = "pending"
-    DELIVERED = "delivered"
-    FAILED = "failed"
-    CANCELED = "canceled"
+    PENDING = "pending", pgettext_lazy("delivery", "pending")
+    DELIVERED = "delivered", _("delivered")
+    FAILED = "failed", _("failed")
+    CANCELED = "canceled", _("canceled")
 
 
 class Delivery(models.Model):

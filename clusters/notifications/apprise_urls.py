@@ -55,7 +55,7 @@ def load_plugin(url: str, **overrides: Any) -> NotifyBase:
     scheme = url.partition("://")[0]
     _require_usable_scheme(scheme)
     try:
-        options = _restrict(url_to_dict(url))
+        options = _restrict(url_to_dict(url))  # type: ignore[no-untyped-call]
         plugin: NotifyBase = N_MGR[options["schema"]](**options | overrides)
     except SpecError:
         raise

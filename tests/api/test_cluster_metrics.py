@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from clusters.core.metrics.series import Series
 from clusters.models import Alert, Operation
-from clusters.queries.metrics.timeline import MAX_OPERATIONS
+from clusters.queries.timeline import MAX_OPERATIONS
 from tests import builders
 from tests.stored_metrics import TYPICAL, store_history
 

@@ -80,7 +80,7 @@ class AlertChanges:
         """Write all changes, in the caller's transaction."""
         if self._forgotten:
             Alert.objects.filter(pk__in=[row.pk for row in self._forgotten]).delete()
-        host_ids = {alert.host_id for alert in self._changed} - {None}
+        host_ids = {alert.host_id for alert in self._changed if alert.host_id}
         hosts = set(Host.objects.filter(pk__in=host_ids).values_list("pk", flat=True))
         for alert in self._changed:
             alert.host_id = alert.host_id if alert.host_id in hosts else None

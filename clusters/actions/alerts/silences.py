@@ -7,10 +7,11 @@ from typing import TypeVar
 from django.db import transaction
 from django.db.models.functions import Least, Now
 
+from clusters.actions.alerts.silence_period import parse_period
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
 from clusters.core.alerts.rule_settings import find_rule
-from clusters.core.alerts.silence_period import MAX_COMMENT_LENGTH, parse_period
+from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Silence

@@ -17,7 +17,7 @@ from clusters.queries.notifications.heartbeat import INTERVAL_SECONDS, pause_rea
 def set_heartbeat(actor: Actor, url: str) -> None:
     authorize_notifications(actor)
     address = parse_http_url(normalize_url(url))
-    values = {
+    values: dict[str, object] = {
         "redacted_url": address.redacted,
         "encrypted_url": encrypt_fields({"url": address.url}),
         "requested_at": None,

@@ -22,15 +22,19 @@ def enqueue_notifications(events: Sequence[AlertEvent]) -> None:
         return
     with transaction.atomic():
         for channel in Channel.objects.select_for_update().order_by("pk"):
-            known = set(channel.alerts.values_list("alert_id", flat=True))
-            latest = {}
-            for event in events:
-                if _receives(channel, event, is_known=event.alert_id in known):
-                    known.add(event.alert_id)
-                    latest[event.alert_id] = event
-            if latest:
-                _store(channel, latest.values())
-                Channel.objects.filter(pk=channel.pk).update(due_at=Now())
+            _enqueue(channel, events)
+
+
+def _enqueue(channel: Channel, events: Sequence[AlertEvent]) -> None:
+    known = set(channel.alerts.values_list("alert_id", flat=True))
+    latest = {}
+    for event in events:
+        if _receives(channel, event, is_known=event.alert_id in known):
+            known.add(event.alert_id)
+            latest[event.alert_id] = event
+    if latest:
+        _store(channel, latest.values())
+        Channel.objects.filter(pk=channel.pk).update(due_at=Now())
 
 
 def enqueue_current_alerts(channel: Channel) -> None:

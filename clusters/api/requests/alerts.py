@@ -9,7 +9,7 @@ from rest_framework import serializers
 from clusters.api.fields import StrictBooleanField, StrictCharField, StrictSerializer
 from clusters.api.requests.base import PageQuery
 from clusters.core.alerts.rules import RuleName, Severity
-from clusters.core.alerts.silence_period import MAX_COMMENT_LENGTH
+from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
 from clusters.queries.alerts import listing, silences
 from clusters.queries.alerts.paging import CURSOR
 

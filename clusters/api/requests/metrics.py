@@ -19,7 +19,7 @@ class MetricsQuery(StrictSerializer):
     )
 
     def validate_range(self, text: str) -> timedelta:
-        length = parse_range(text)
-        if length is None:
+        seconds = parse_range(text)
+        if seconds is None:
             raise serializers.ValidationError(translate(INVALID_RANGE), "invalid")
-        return length
+        return timedelta(seconds=seconds)

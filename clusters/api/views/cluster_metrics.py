@@ -9,7 +9,7 @@ from clusters.api.requests.metrics import MetricsQuery
 from clusters.api.responses.base import serialize
 from clusters.api.responses.metrics import MetricsAnswer
 from clusters.api.views.changes import ClusterApiView
-from clusters.queries.metrics.timeline import cluster_timeline
+from clusters.queries.timeline import cluster_timeline
 
 
 class ClusterMetrics(ClusterApiView):

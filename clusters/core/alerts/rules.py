@@ -6,6 +6,8 @@ from enum import StrEnum
 from clusters.core.text import Text, say
 
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
+# The slow-disk rule's threshold for commits, as a share of that for fsync.
+COMMIT_SHARE = 0.5
 
 
 class RuleName(StrEnum):

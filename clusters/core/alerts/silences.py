@@ -3,6 +3,8 @@
 from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
+MAX_COMMENT_LENGTH = 500
+
 
 class Matcher(NamedTuple):
     """An active silence. A field that is empty or None matches every alert."""

@@ -42,7 +42,7 @@ def _read_tail(client: Client, container_id: str, count: int) -> Tail:
     size, frames, is_complete, is_continued = 0, 0, True, False
     with client.open_log(container_id, count) as response:
         response.raw.auto_close = False  # a buffered reader fails on a closed file
-        for frame in _read_frames(io.BufferedReader(response.raw)):  # type: ignore[type-var]
+        for frame in _read_frames(io.BufferedReader(response.raw)):
             frames += 1
             # The engine splits lines at 16 KiB, and the panel shows no more than that.
             if not is_continued:

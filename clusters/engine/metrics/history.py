@@ -3,6 +3,7 @@
 import uuid
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
 
 from django.db.models import Q, QuerySet
 
@@ -31,20 +32,17 @@ def build_chunks(
     touched = Q()
     for resolution in RESOLUTIONS:
         touched |= Q(every=resolution.every, start__in=_starts(everyone, resolution))
-    stored = defaultdict(list)
+    stored: dict[tuple[str, int], dict[int, bytes]] = defaultdict(dict)
     rows = MetricChunk.objects.filter(touched, cluster=cluster_id)
-    for name, every, *chunk in rows.values_list(
+    for name, every, start, data in rows.values_list(
         "member_name", "every", "start", "data"
     ):
-        stored[name, every].append(chunk)
+        stored[name, every][start] = bytes(data)
     changed: list[MetricChunk] = []
     for resolution in RESOLUTIONS:
         for name, own in samples.items():
-            points: Points = {}
             starts = _starts(own, resolution)
-            for start, data in stored[name, resolution.every]:
-                if start in starts:
-                    points |= chunks.decode(data, start, resolution)
+            points = _decode(stored[name, resolution.every], starts, resolution)
             add_samples(points, own, resolution)
             changed += (
                 MetricChunk(
@@ -57,6 +55,15 @@ def build_chunks(
                 for start in starts
             )
     return changed
+
+
+def _decode(
+    stored: Mapping[int, bytes], starts: Iterable[int], resolution: Resolution
+) -> Points:
+    points: Points = {}
+    for start in stored.keys() & starts:
+        points |= chunks.decode(stored[start], start, resolution)
+    return points
 
 
 def save_chunks(changed: Sequence[MetricChunk]) -> None:
@@ -86,6 +93,6 @@ def delete_expired(now: float) -> None:
     _delete(MetricChunk.objects.exclude(cluster__in=clusters))
 
 
-def _delete(rows: QuerySet[MetricChunk] | QuerySet[MetricScrape]) -> None:
+def _delete(rows: QuerySet[Any]) -> None:
     while ids := list(rows.values_list("pk", flat=True)[:_BATCH]):
         rows.model.objects.filter(pk__in=ids).delete()

@@ -78,6 +78,7 @@ class Scraper:
     def _read_clock(self) -> datetime | None:
         """Return the database's time, or None if it has no cluster."""
         before = time.monotonic()
+        now: datetime
         for now in Cluster.objects.order_by().values_list(Now(), flat=True)[:1]:
             self._clock.observe(now.timestamp(), before, time.monotonic())
             return now

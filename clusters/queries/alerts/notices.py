@@ -5,9 +5,9 @@ from datetime import datetime, timedelta
 
 from django.utils import timezone
 
+from clusters.queries.alert_evaluation import last_evaluated_at
 from clusters.queries.alerts.rules import effective_rules
 from clusters.queries.alerts.silences import all_silenced_until
-from clusters.queries.alerts.status import last_evaluated_at
 from clusters.queries.notifications.status import (
     ChannelStatus,
     failing_channels,

@@ -62,7 +62,7 @@ def _load(
             break
     points: dict[str, Points] = defaultdict(dict)
     for name, begins, data in stored:
-        points[name] |= chunks.decode(data, begins, resolution)
+        points[name] |= chunks.decode(bytes(data), begins, resolution)
     for name, samples in pending.items():
         add_samples(points[name], map(Sample.from_json, samples), resolution)
     return points
@@ -91,11 +91,11 @@ def _earlier(
         samples = list(rows.values_list("at", "size", "in_use"))
         for moment, size, in_use in samples:
             at = int(moment.timestamp())
-            if at + resolution.every <= before:
-                for slot in range(
-                    max(at - at % step, times[0]), at + resolution.every, step
-                ):
-                    sizes[slot] = max(sizes.get(slot, (0, 0)), (size, in_use))
+            end = at + resolution.every
+            if end > before:
+                continue
+            for slot in range(max(at - at % step, times[0]), end, step):
+                sizes[slot] = max(sizes.get(slot, (0, 0)), (size, in_use))
         if samples:
             before = min(before, samples[0][0].timestamp())
     if sizes.keys().isdisjoint(times):

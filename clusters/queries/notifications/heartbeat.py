@@ -7,7 +7,7 @@ from django.db.models.functions import Now
 
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Heartbeat
-from clusters.queries.alerts.status import last_evaluated_at
+from clusters.queries.alert_evaluation import last_evaluated_at
 from clusters.queries.notifications.status import is_sending_stalled
 from clusters.queries.texts import translate, translate_stored
 

@@ -8,7 +8,7 @@ from django.db.models.functions import Now
 from prometheus_client.core import Metric
 
 from clusters.core.checkup.evidence import Evidence
-from clusters.core.spec import HostKind
+from clusters.core.spec import MANAGED_KINDS
 from clusters.core.tls_state import TlsState
 from clusters.models import (
     CertificateAuthority,
@@ -86,7 +86,7 @@ def _clients(states: Mapping[uuid.UUID, TlsState]) -> _Expiries:
 
 def _external() -> _Expiries:
     """Yield the certificates that the check-up of each external cluster found."""
-    rows = CheckupEvidence.objects.filter(cluster__host_kind=HostKind.EXTERNAL)
+    rows = CheckupEvidence.objects.exclude(cluster__host_kind__in=MANAGED_KINDS)
     for pk, values in rows.values_list("cluster", "values"):
         evidence = Evidence.from_json(values)
         for kind, certificates in (

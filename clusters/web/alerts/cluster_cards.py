@@ -42,7 +42,8 @@ def history_context(cluster: ClusterPage) -> dict[str, Any]:
 
 def _is_explained(alert: AlertRow, cluster: ClusterPage) -> bool:
     verdict, step = cluster.verdict, cluster.next_act
-    shown = [notice.what for notice in (*verdict.notes, *cluster.warnings)]
+    shown = [note.what for note in verdict.notes]
+    shown += [warning.what for warning in cluster.warnings]
     if step is not None and step.offer == ActionKind.WATCH:  # the operation's banner
         if alert.rule == RuleName.OPERATION_PAUSED:
             return True

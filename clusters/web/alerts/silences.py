@@ -14,7 +14,7 @@ from django.views.decorators.http import (
 
 from clusters import actions
 from clusters.actions.submission import authorize
-from clusters.core.alerts.silence_period import MAX_COMMENT_LENGTH
+from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
 from clusters.core.errors import SpecError
 from clusters.queries.alerts.listing import CURRENT, rule_titles
 from clusters.queries.alerts.silences import (

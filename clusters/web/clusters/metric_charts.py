@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 from django.utils.translation import gettext as _
 
-from clusters.core.alerts.rules import Rule, RuleName
+from clusters.core.alerts.rules import COMMIT_SHARE, Rule, RuleName
 from clusters.core.metrics.series import Series
-from clusters.queries.metrics.timeline import Timeline
+from clusters.queries.timeline import Timeline
 from clusters.web.clusters.charts import (
     Chart,
     Limit,
@@ -23,8 +23,6 @@ from clusters.web.tags import format_duration
 
 # charts.css defines line-1 to line-8.
 _STYLES = 8
-# The slow-disk rule's threshold for commits, as a share of that for fsync.
-_COMMIT_SHARE = 0.5
 _TRAILING_NUMBER = re.compile(r"[0-9]{1,6}$")
 
 
@@ -57,7 +55,7 @@ class MetricCharts:
             "{step}", format_duration(self.timeline.step)
         )
         fsync = self._latency_limits(RuleName.SLOW_DISK)
-        commit = self._latency_limits(RuleName.SLOW_DISK, _COMMIT_SHARE)
+        commit = self._latency_limits(RuleName.SLOW_DISK, COMMIT_SHARE)
         peer = self._latency_limits(RuleName.SLOW_PEER_LINK)
         rows: Sequence[tuple[Series, Unit, str, str, Sequence[Limit]]] = (
             (Series.SIZE, Unit.BYTES, _("Database size"), "", self._quota_limits()),

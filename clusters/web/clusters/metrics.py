@@ -15,13 +15,13 @@ from clusters.queries import ClusterPage, database_space
 from clusters.queries.alerts.listing import AlertRow
 from clusters.queries.alerts.rules import effective_rules
 from clusters.queries.metrics.recent import ClusterMetrics
-from clusters.queries.metrics.timeline import (
+from clusters.queries.operations.progress import OperationRow
+from clusters.queries.texts import translate
+from clusters.queries.timeline import (
     cluster_timeline,
     is_routine,
     latest_scrape,
 )
-from clusters.queries.operations.progress import OperationRow
-from clusters.queries.texts import translate
 from clusters.web.clusters.metric_charts import MetricCharts, line_styles
 from clusters.web.parameters import text_param
 from clusters.web.responses import is_partial_request
@@ -55,7 +55,8 @@ class Marker:
 def tab_context(request: HttpRequest, cluster: ClusterPage) -> dict[str, Any]:
     """Return the range picker and scrape problems, and the charts when needed."""
     given = text_param(request.GET, "range") or DEFAULT_RANGE
-    length = parse_range(given)
+    seconds = parse_range(given)
+    length = None if seconds is None else timedelta(seconds=seconds)
     chosen = length or min(_RANGES)
     choices = {chosen: given} | _RANGES
     scrape = latest_scrape(cluster.name)

@@ -13,9 +13,9 @@ from clusters.actions.alerts import evaluation
 from clusters.core.alerts.rules import RULES
 from clusters.core.text import NOTHING
 from clusters.models import Alert, AlertEvaluation, Observation, Silence
+from clusters.queries.alert_evaluation import last_evaluated_at
 from clusters.queries.alerts.conditions import sources
 from clusters.queries.alerts.conditions.context import cluster_condition
-from clusters.queries.alerts.status import last_evaluated_at
 from tests.alert_evaluation import (
     STOPPED,
     Evaluations,
@@ -178,6 +178,7 @@ def test_alert_ends_at_once_and_says_why(alerts, degraded, reason):
         override("member_down", is_enabled=False)
     assert alerts.after() == [("resolved", "member_down", "a")]
     assert reason in str(alerts.events[-1].cause)
+    assert (alerts.events[-1].path == "/alerts/history/") == (reason == "deleted")
     assert alerts.events[-1].clusters == ("a",)
     assert alerts.lasting(60) == []
 

@@ -1,7 +1,7 @@
 """The rule `host_down`: one alert for a host, in place of those of its clusters."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -214,7 +214,7 @@ class HostOutages:
         if silent and (lost or unreachable):
             down_since = min(voter.since for voter in silent)
             lost += [c for c in clusters if self._will_lose_quorum(c, down_since)]
-        sentences = (
+        sentences: tuple[tuple[list[ObservedCluster], Callable[[str], Text]], ...] = (
             (lost, lambda names: say("Quorum lost: {names}.", names=names)),
             (
                 unreachable,

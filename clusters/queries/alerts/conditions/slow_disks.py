@@ -10,7 +10,7 @@ from clusters.core.alerts.conditions import (
     Condition,
     join_first_sentences,
 )
-from clusters.core.alerts.rules import Rule, RuleName
+from clusters.core.alerts.rules import COMMIT_SHARE, Rule, RuleName
 from clusters.core.metrics.recent import MemberMetrics
 from clusters.core.text import NOTHING, Text, say
 from clusters.models import Cluster, Host
@@ -125,13 +125,13 @@ def describe_slow_disk(name: str, metrics: MemberMetrics | None, rule: Rule) -> 
             value=round(fsync),
             limit=f"{rule.limit:g}",
         )
-    if commit > rule.limit / 2:
+    if commit > rule.limit * COMMIT_SHARE:
         return say(
             "The disk of {name} is slow: a backend commit takes {value} ms at p99, "
             "over the limit of {limit} ms.",
             name=name,
             value=round(commit),
-            limit=f"{rule.limit / 2:g}",
+            limit=f"{rule.limit * COMMIT_SHARE:g}",
         )
     return NOTHING
 
@@ -155,6 +155,7 @@ def _stopped_members(cluster: Cluster) -> set[str]:
 
 def _has_outage(cluster: Cluster) -> bool:
     facts = observed_facts(cluster)
-    expected = cluster.size - facts.get("unchecked", 0) - len(_stopped_members(cluster))
+    unchecked: int = facts.get("unchecked", 0)
+    expected = cluster.size - unchecked - len(_stopped_members(cluster))
     serving: int = facts.get("serving") or 0
     return serving < expected

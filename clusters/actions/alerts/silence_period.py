@@ -8,7 +8,6 @@ from clusters.core.quantities import normalize, parse_integer
 from clusters.core.text import Text, say
 
 MAX_DAYS = 365
-MAX_COMMENT_LENGTH = 500
 
 _LIMIT = timedelta(days=MAX_DAYS)
 
