@@ -63,6 +63,8 @@ class AlertTimeline:
 
     def check(self, world: World) -> None:
         for alert in _alerts(world, "firing") + _alerts(world, "resolved"):
+            if _is_about_rejection(world, alert):
+                continue
             began, fired = timestamp(alert["started_at"]), timestamp(alert["fired_at"])
             # One slow probe leaves a pending alert, which a later fault may fire.
             if any(began <= fault <= fired for fault in self._faults_began):
@@ -83,6 +85,14 @@ def check_monitoring(world: World, ended: float) -> None:
 def _is_sound(world: World) -> bool:
     """Return whether no fault lasts. A member that a user stopped is none."""
     return not world.is_full and set(world.down.values()) <= {"stopped"}
+
+
+def _is_about_rejection(world: World, alert: Any) -> bool:
+    """A step may repeat a rejected request, which alerts until the next one starts."""
+    return (
+        alert["rule"] == RuleName.OPERATION_FAILED
+        and world.rest.get(alert["path"])["state"] == "rejected"
+    )
 
 
 def _alerts(world: World, state: str) -> list[Any]:

@@ -15,12 +15,14 @@ from tests.sequences.table import TABLE
 STEP_SECONDS = 100
 
 
-def check(monkeypatch, sequence, rule, started, fired):
+def check(monkeypatch, sequence, rule, started, fired, operation_state="failed"):
     """Check steps of equal length, with one alert at these seconds from the start."""
     times = {"started_at": started, "fired_at": fired}
     alert = {k: datetime.fromtimestamp(at, UTC).isoformat() for k, at in times.items()}
+    alert |= {"rule": rule, "path": "/operations/1/"}
+    answers = {alert["path"]: {"state": operation_state}}
     world = SimpleNamespace(
-        rest=SimpleNamespace(get=lambda _: {"results": [alert | {"rule": rule}]}),
+        rest=SimpleNamespace(get=lambda path: answers.get(path, {"results": [alert]})),
         outcome=Outcome("succeeded"),
         is_full=False,
         down={},
@@ -64,3 +66,9 @@ def test_an_alert_of_a_fault_is_accepted(monkeypatch, sequence, started, fired):
     planned = sequence.replace("kill:1", "restart")
     with pytest.raises(SequenceError):
         check(monkeypatch, planned, "member_down", started, fired)
+
+
+def test_an_alert_of_a_rejected_request_is_accepted(monkeypatch):
+    check(monkeypatch, "restore:1", "operation_failed", 10, 10, "rejected")
+    with pytest.raises(SequenceError):
+        check(monkeypatch, "restore:1", "operation_failed", 10, 10, "failed")
