@@ -4,11 +4,12 @@ import json
 import os
 import shutil
 import sys
-from argparse import Namespace
+from argparse import SUPPRESS, Action, ArgumentParser, Namespace
 from collections.abc import Iterable, Iterator
 from enum import IntEnum
 from typing import Any
 
+import django
 from django.core.management.base import (
     BaseCommand,
     CommandParser,
@@ -59,6 +60,22 @@ class ExampleHelpFormatter(DjangoHelpFormatter):
         return "\n".join(filled)
 
 
+class _DjangoVersion(Action):
+    """Django's `--version`, which refuses a value: that was meant as etcd's version."""
+
+    def __call__(
+        self,
+        parser: ArgumentParser,
+        namespace: Namespace,  # noqa: ARG002
+        values: Any,
+        option_string: str | None = None,  # noqa: ARG002
+    ) -> None:
+        if values is not None:
+            parser.error(_("This command has no option --version. See --help."))
+        sys.stdout.write(f"{django.get_version()}\n")
+        parser.exit()
+
+
 class PanelCommand(BaseCommand):
     """Calls an action or a query, prints the result and ends with an exit code.
 
@@ -104,6 +121,11 @@ class PanelCommand(BaseCommand):
             ]
             parser.epilog = "\n".join([_("Examples:"), *lines]) if lines else None
         return parser
+
+    def add_base_argument(self, parser: Any, *args: Any, **kwargs: Any) -> None:
+        if args == ("--version",):
+            kwargs = {"action": _DjangoVersion, "nargs": "?", "default": SUPPRESS}
+        super().add_base_argument(parser, *args, **kwargs)
 
     def command_line(self, name: str, *arguments: str) -> str:
         """Format another command line in the style that this one was invoked with."""
