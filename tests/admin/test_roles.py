@@ -10,11 +10,21 @@ from django.contrib.auth.models import Permission, User
 from django.test import RequestFactory
 from django.urls import reverse
 
-from clusters.models import ApiToken, Cluster, DiscoveryToken, Restriction
+from clusters.models import (
+    ApiToken,
+    Channel,
+    Cluster,
+    Delivery,
+    DiscoveryToken,
+    Heartbeat,
+    Restriction,
+)
 from clusters.models.roles import is_viewer
 from tests.admin.conftest import AdminClient
 
-ADMIN_MODELS = sorted(admin.site._registry, key=lambda model: model.__name__)
+# test_channels.py checks that only superusers see these.
+HIDDEN = {Channel, Delivery, Heartbeat}
+ADMIN_MODELS = sorted(admin.site._registry.keys() - HIDDEN, key=lambda m: m.__name__)
 LIST = reverse("admin:auth_user_changelist")
 PASSWORD = "a long enough one"
 

@@ -155,6 +155,7 @@ READS_THAT_CONFLICT = {
     "/api/v1/clusters/{name}/credentials/",
     "/api/v1/clusters/{name}/export/",
     "/api/v1/clusters/{name}/login/",
+    "/api/v1/clusters/{name}/logs/",
     "/api/v1/clusters/{name}/maintenance/",
     "/api/v1/clusters/{name}/member-certificates/",
     "/api/v1/snapshots/{snapshot_id}/restore-commands/",

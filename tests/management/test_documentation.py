@@ -4,7 +4,8 @@ import re
 from pathlib import Path
 
 import pytest
-from django.core.management import get_commands, load_command_class
+from django import get_version
+from django.core.management import CommandError, get_commands, load_command_class
 
 from clusters.core.old_names import OLD_COMMANDS
 from clusters.management.base import ExitCode
@@ -38,6 +39,7 @@ def own_options(name):
 def test_command_list_is_complete():
     assert COMMANDS == [
         "accept_cluster_id",
+        "add_channel",
         "add_destination",
         "add_etcd_role",
         "add_etcd_user",
@@ -50,6 +52,7 @@ def test_command_list_is_complete():
         "allow_maintenance",
         "approve_destination",
         "cancel_operation",
+        "change_channel",
         "change_cluster",
         "change_connection",
         "change_destination",
@@ -85,7 +88,9 @@ def test_command_list_is_complete():
         "list_alert_rules",
         "list_alerts",
         "list_certificates",
+        "list_channels",
         "list_clusters",
+        "list_deliveries",
         "list_destinations",
         "list_discovery_tokens",
         "list_hosts",
@@ -95,6 +100,7 @@ def test_command_list_is_complete():
         "list_snapshots",
         "list_stores",
         "list_tokens",
+        "logs",
         "move_leader",
         "move_member",
         "new_token",
@@ -103,12 +109,15 @@ def test_command_list_is_complete():
         "prove_snapshot",
         "reconcile",
         "recover_cluster",
+        "remove_channel",
         "remove_destination",
         "remove_etcd_role",
         "remove_etcd_user",
+        "remove_heartbeat",
         "remove_host",
         "remove_member",
         "remove_place",
+        "replace_channel_secret",
         "replace_member",
         "replace_ssh_key",
         "resize_cluster",
@@ -126,6 +135,7 @@ def test_command_list_is_complete():
         "schedule_snapshots",
         "set_alert_rule",
         "set_credentials",
+        "set_heartbeat",
         "set_login",
         "set_options",
         "set_role",
@@ -134,6 +144,7 @@ def test_command_list_is_complete():
         "show_certificates",
         "show_checkup",
         "show_cluster",
+        "show_heartbeat",
         "show_host",
         "show_restore_commands",
         "show_ssh_key",
@@ -144,6 +155,7 @@ def test_command_list_is_complete():
         "stop_member",
         "sync_members",
         "take_member_back",
+        "test_channel",
         "undo_restore",
         "upgrade_cluster",
         "upload_snapshot",
@@ -154,7 +166,7 @@ def test_command_list_is_complete():
 def options_in(title):
     lines = doc_section(title).splitlines()
     rows = [line.split("|")[1] for line in lines if line.startswith("| `")]
-    return set(re.findall(r"`(?:--[a-z-]+, )?(--[a-z-]+)", "".join(rows)))
+    return set(re.findall(r"`(?:-[a-z-]+, )?(--[a-z-]+)", "".join(rows)))
 
 
 @pytest.mark.parametrize("name", sorted({*COMMANDS} - {*OLD_COMMANDS}))
@@ -190,3 +202,15 @@ def test_version_option_means_the_etcd_version():
     parser = load_command_class("clusters", "create_cluster").create_parser("m", "c")
     given = parser.parse_args(["a", "--version", "3.6.17"])
     assert given.version == "3.6.17"
+
+
+def test_version_option_elsewhere_prints_djangos_and_refuses_a_value(capsys):
+    command = load_command_class("clusters", "upgrade_cluster")
+    parser = command.create_parser("manage.py", "upgrade_cluster")
+
+    with pytest.raises(CommandError, match="no option --version"):
+        parser.parse_args(["a", "--version", "3.6.17"])
+    with pytest.raises(SystemExit) as ended:
+        parser.parse_args(["--version"])
+
+    assert (ended.value.code, capsys.readouterr().out) == (0, f"{get_version()}\n")

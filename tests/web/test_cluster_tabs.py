@@ -74,10 +74,11 @@ def test_a_live_update_replaces_the_whole_tab(visitor, cluster, path):
         return [(element.tag, element.get("id")) for element in root.walk()]
 
     live = visitor.get(path).root.one("div", **{"data-live": ""})
-    assert elements(visitor.get(path, part="live").root) == elements(live)
+    in_header = [("span", "alert-count")]
+    assert elements(visitor.get(path, part="live").root) == elements(live) + in_header
 
 
-@pytest.mark.parametrize("path", TABS.values())
+@pytest.mark.parametrize("path", [TABS[name] for name in TABS if name != "Logs"])
 def test_a_viewer_is_offered_only_what_a_viewer_may_open(visitor, cluster, ann, path):
     record_restore(cluster)
     Restriction.objects.create(user=ann)

@@ -24,7 +24,7 @@ class Command(PanelCommand):
     examples = (
         '--host m1 --duration 2h --comment "kernel update"',
         "--cluster shop --rule slow_disk --duration 1d",
-        '--all --start "2030-01-31 22:00" --end "2030-01-31 23:30"',
+        '--all --start "2030-01-31 22:00" --duration 90m',
     )
 
     def add_arguments(self, parser: CommandParser) -> None:

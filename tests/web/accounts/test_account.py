@@ -132,7 +132,8 @@ def test_menu_depends_on_the_role(visitor, ann):
     ann.is_superuser = ann.is_staff = True
     ann.save()
     menu = visitor.get("/").root.id("settings-menu")
-    assert [a["href"] for a in menu.all("a")] == ["/users/", *everyones, "/admin/"]
+    admins = ["/users/", "/channels/", *everyones, "/admin/"]
+    assert [a["href"] for a in menu.all("a")] == admins
     menu = visitor.get("/").root.id("account-menu")
     assert [a["href"] for a in menu.all("a")] == ["/account/"]
     assert re.search("Log out", menu.text)
