@@ -34,7 +34,10 @@ USER_COMMANDS = {
 }
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
-    _("Alerts"): {"alert", "alerts", "silence", "silences", "channel", "channels"},
+    _("Alerts"): {
+        *("alert", "alerts", "silence", "silences"),
+        *("channel", "channels", "deliveries", "heartbeat"),
+    },
     _("Security"): {
         *("tls", "ca", "certificate", "certificates", "server", "secret"),
         *("auth", "etcd", "permission"),

@@ -39,15 +39,24 @@ def alert_table(alerts: Sequence[AlertRow]) -> list[str]:
 
 
 def _alert_row(alert: AlertRow) -> tuple[str, ...]:
-    is_silenced = alert.is_silenced and alert.state == AlertState.FIRING
     return (
         f"{alert.started_at:%Y-%m-%d %H:%M}",
-        _("silenced") if is_silenced else _label(alert.state),
+        _state_label(alert),
         _label(alert.severity),
         alert.rule,
         _printable(alert.subject),
         _printable(alert.cause),
     )
+
+
+def _state_label(alert: AlertRow) -> str:
+    if alert.state != AlertState.FIRING:
+        return _label(alert.state)
+    if alert.is_silenced:
+        return _("silenced")
+    if alert.is_recovering:
+        return _("recovering")
+    return _("suppressed") if alert.is_suppressed else _label(alert.state)
 
 
 def notice_lines(notices: AlertingNotices) -> Iterator[str]:

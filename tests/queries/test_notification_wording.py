@@ -44,10 +44,18 @@ def test_a_digest_groups_by_rule_with_the_most_urgent_first():
         "For example, c0:",
         "2 of 3 members of c0 are down.",
         "Next step: Start the members.",
+        "Fired at 2027-01-15 08:00:00 UTC.",
     ]
     assert second.startswith("[Warning] Slow disk: slow\n")
     assert third.endswith("Still firing, since 2027-01-15 08:00:00 UTC.")
-    assert (rest, link) == ("Other alerts: 1", "http://panel/alerts/")
+    assert rest == "Other alerts: 1\n[Resolved] No quorum: old"
+    assert link == "http://panel/alerts/"
+
+
+def test_a_title_names_a_subject_once():
+    events = [alert_event(rule="slow_disk"), alert_event(rule="slow_disk")]
+
+    assert alert_message(events).title == "[Warning] Slow disk: shop"
 
 
 @pytest.mark.parametrize("count", [1, 2, 3, 250])

@@ -194,7 +194,10 @@ def test_a_link_for_a_deleted_cluster_does_not_silence_all_clusters(visitor):
 
 def test_a_silence_with_an_end_time_moves_to_the_expired_ones(visitor):
     end = f"{timezone.now() + timedelta(days=2):%Y-%m-%d %H:%M}"
-    visitor.post(NEW_SILENCE, ends_at=end)
+    unconfirmed = visitor.post(NEW_SILENCE, ends_at=end)
+    assert (unconfirmed.status, Silence.objects.count()) == (422, 0)
+    assert unconfirmed.root.one("button", name="all").text == "Silence all alerts"
+    visitor.post(NEW_SILENCE, ends_at=end, all="yes")
     (row,) = rows(visitor.get("/alerts/silences/"), "silences")
     assert end in row.text
     visitor.post(row.one("form")["action"])
@@ -264,7 +267,7 @@ def test_markup_stays_text(visitor, shop):
         store_alert(
             "slow_disk", state=state, cause=MARKUP, subject=MARKUP, cluster_names=names
         )
-    visitor.post(NEW_SILENCE, comment=MARKUP)
+    visitor.post(NEW_SILENCE, comment=MARKUP, all="yes")
     pages = [
         *map(visitor.get, ("/alerts/", "/alerts/history/", "/alerts/silences/")),
         *map(visitor.get, ("/clusters/shop/", "/clusters/shop/activity/")),

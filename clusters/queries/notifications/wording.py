@@ -18,6 +18,7 @@ MAX_TITLE_BYTES = 200
 _MAX_LISTED_ONE_BY_ONE = 3
 _MAX_SUBJECTS = 5
 _MIN_BLOCK_BYTES = 480
+_MAX_SUMMARY_BYTES = 120
 
 
 def absolute_link(path: str) -> str:
@@ -68,9 +69,18 @@ def text_of(events: Sequence[AlertEvent]) -> str:
     groups = _group(sorted(events, key=_urgency))
     shown = groups[: MAX_TEXT_BYTES // _MIN_BLOCK_BYTES]
     blocks = [_block(group, MAX_TEXT_BYTES // len(shown)) for group in shown]
-    if omitted := sum(map(len, groups[len(shown) :])):
-        blocks.append(translate(say("Other alerts: {count}", count=omitted)))
+    if omitted := [event for group in groups[len(shown) :] for event in group]:
+        blocks.append(_summary(omitted))
     return "\n\n".join([*blocks, link_of(events)])
+
+
+def _summary(omitted: Sequence[AlertEvent]) -> str:
+    """Count the alerts without details, and name the most urgent one that resolved."""
+    lines = [translate(say("Other alerts: {count}", count=len(omitted)))]
+    if resolved := [event for event in omitted if event.kind == EventKind.RESOLVED]:
+        same_rule = [event for event in resolved if event.rule == resolved[0].rule]
+        lines.append(shorten(format_title(title_of(same_rule)), _MAX_SUMMARY_BYTES))
+    return "\n".join(lines)
 
 
 def _urgency(event: AlertEvent) -> tuple[bool, bool, bool]:
@@ -103,13 +113,14 @@ def _block(group: Sequence[AlertEvent], max_bytes: int) -> str:
 
 
 def _subjects(events: Sequence[AlertEvent]) -> Text | str:
-    if len(events) == 1:
-        return events[0].subject
-    names = shorten(", ".join(e.subject for e in events[:_MAX_SUBJECTS]), 100)
-    if len(events) <= _MAX_SUBJECTS:
+    subjects = list(dict.fromkeys(event.subject for event in events))
+    if len(subjects) == 1:
+        return subjects[0]
+    names = shorten(", ".join(subjects[:_MAX_SUBJECTS]), 100)
+    if len(subjects) <= _MAX_SUBJECTS:
         return names
     return say(
-        "{names} and {count} more", names=names, count=len(events) - _MAX_SUBJECTS
+        "{names} and {count} more", names=names, count=len(subjects) - _MAX_SUBJECTS
     )
 
 
@@ -125,6 +136,8 @@ def _details(event: AlertEvent, max_bytes: int) -> str:
             lines.append(say("Next step: {advice}", advice=event.next_step))
         if event.kind == EventKind.REPEATED:
             lines.append(say("Still firing, since {start}.", start=fired))
+        else:  # a retry can arrive much later
+            lines.append(say("Fired at {start}.", start=fired))
     return "\n".join(_fit([one_line(translate(line)) for line in lines], max_bytes))
 
 

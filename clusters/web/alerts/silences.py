@@ -55,7 +55,11 @@ def create(request: HttpRequest) -> HttpResponse:
     # One character past the limit, so that the action refuses a longer comment.
     values = {f: text_param(given, f, MAX_COMMENT_LENGTH + 1) for f in _FIELDS}
     errors = {}
-    if request.method == "POST":
+    matches_all = not (values["rule"] or values["cluster"] or values["host"])
+    needs_confirmation = request.method == "POST" and matches_all
+    if needs_confirmation and not request.POST.get("all"):
+        errors["rule"] = _("Choose a rule, cluster or host, or confirm below.")
+    elif request.method == "POST":
         has_end = values["duration"] or values["ends_at"]
         fields = values if has_end else values | {"duration": _DEFAULT_DURATION}
         try:
@@ -70,6 +74,7 @@ def create(request: HttpRequest) -> HttpResponse:
     context = {
         "values": values,
         "errors": errors,
+        "needs_confirmation": needs_confirmation,
         "default_duration": _DEFAULT_DURATION,
         "rules": _options(rule_titles(), values["rule"]),
         "clusters": _options({name: name for name in clusters}, values["cluster"]),

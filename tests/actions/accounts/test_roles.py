@@ -42,6 +42,7 @@ HELPERS = {
     "Upload",
     "UserRequest",
     "authorize",
+    "authorize_logs",
     "build_store_cluster_request",
     "get_active_superuser_ids",
     "require_other_superuser",

@@ -316,6 +316,14 @@ def test_members_that_a_user_stopped_raise_nothing(alerts):
     assert active_alerts() == []
 
 
+def test_lost_quorum_advises_starting_what_a_user_stopped(alerts):
+    cluster = checked_cluster()
+    Member.objects.filter(name="etcd1").update(stopped_at=timezone.now())
+    check(cluster, STOPPED, STOPPED, ANSWERING)
+    assert alerts.lasting(5) == [("firing", "no_quorum", "a")]
+    assert str(alerts.events[0].next_step).startswith("Start etcd1: the panel does not")
+
+
 # Missing checks
 
 

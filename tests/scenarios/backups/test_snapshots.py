@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import os
 import sqlite3
 import subprocess
 import urllib.request
@@ -14,6 +15,11 @@ from tests.continuous_writer import ContinuousWriter
 from tests.scenarios.changes import endpoints, submit_and_wait
 from tests.scenarios.discovery_setup import KINDS, LINES, version
 from tests.up.panels import until
+
+
+def files_in(folder):
+    """List the files. Unlike `rglob`, `os.walk` skips a folder deleted meanwhile."""
+    return {(path, name) for path, _, names in os.walk(folder) for name in names}
 
 
 def etcdutl(*arguments):
@@ -34,7 +40,7 @@ def test_downloaded_snapshot_contains_the_written_data(
 ):
     driven = discovery_panel.driven
     folder = driven.panel.home.path / "snapshots"
-    others = {*folder.rglob("*.*")}
+    others = files_in(folder)
     body = discovery_panel.body("static", host, name, version=version(line))
     submit_and_wait(driven, "POST", "/clusters/", body)
     with ContinuousWriter(endpoints(driven, name)).going_on() as writes:
@@ -63,7 +69,7 @@ def test_downloaded_snapshot_contains_the_written_data(
     assert status == 200, plan
     status, _ = driven.ask("DELETE", f"/snapshots/{snapshot['id']}/")
     assert status == 204
-    until(lambda: {*folder.rglob("*.*")} <= others)
+    until(lambda: files_in(folder) <= others)
 
 
 @pytest.mark.sampled(rows=())

@@ -132,6 +132,12 @@ def _report_unavailable(
     )
     disks = (slow_disks.get((cluster.scope, v.name), NOTHING) for v in cluster.voters)
     advice = do or say("Check the hosts first, then the members' last log lines.")
+    if stopped := [voter.name for voter in cluster.down if voter.is_stopped]:
+        start = say(
+            "Start {names}: the panel does not restart members that a user stopped.",
+            names=list_names(stopped),
+        )
+        advice = join_sentences(start, advice)
     texts = (join_sentences(what, why, *disks), advice)
     condition = cluster_condition(_availability_rule(cluster), cluster.row, texts)
     findings.add(_as_observed(condition, cluster))
@@ -220,7 +226,14 @@ def _report_issues(context: Context, cluster: ObservedCluster) -> None:
             and IssueCode.CORRUPT in issues
             and context.is_enabled(RuleName.WRITES_REFUSED)
         ) or (code == IssueCode.PARTITION and not cluster.serves)
-        condition = cluster_condition(rule, cluster.row, issues[code], detail=code)
+        cause, advice = issues[code]
+        if code == IssueCode.NO_SPACE and cluster.down:
+            first = say(
+                "Bring back {names} first: freeing space needs every member.",
+                names=list_names(voter.name for voter in cluster.down),
+            )
+            advice = join_sentences(first, advice)
+        condition = cluster_condition(rule, cluster.row, (cause, advice), detail=code)
         if is_covered or (is_side_effect and rule != RuleName.WRITES_REFUSED):
             context.findings.mark(Absence.SUPPRESSED, condition.key, rule)
         else:
