@@ -55,7 +55,10 @@ SUBJECTS = {
         *("options", "upgrade", "downgrade", "restart"),
         *("space", "compact", "defragment", "alarms", "maintenance"),
     },
-    _("Clusters"): {"cluster", "clusters", "credentials", "connection", "prometheus"},
+    _("Clusters"): {
+        *("cluster", "clusters", "credentials", "connection"),
+        *("checkup", "prometheus"),
+    },
 }
 SUBJECT_ORDER = (
     *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups", "Alerts"),

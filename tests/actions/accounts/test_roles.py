@@ -36,6 +36,9 @@ HELPERS = {
     "ChannelRequest",
     "SavedChannel",
     "Drain",
+    "LogBatch",
+    "LogReader",  # checks the role; see tests/api/test_logs.py
+    "MAX_CURSOR_LENGTH",
     "MAX_FREE_SPACE_DAYS",
     "AccessLevel",
     "SnapshotFile",

@@ -52,6 +52,7 @@ def test_a_single_alert_is_sent_by_the_next_tick(channel, settings):
     assert body["text"].splitlines() == [
         "2 of 3 members of shop are down.",
         "Next step: Start the members.",
+        "Fired at 2027-01-15 08:00:00 UTC.",
         "https://panel.example.org/clusters/shop/",
     ]
     assert body["alerts"][0]["fired_at"] == "2027-01-15T08:00:00Z"
