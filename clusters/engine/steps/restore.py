@@ -194,6 +194,9 @@ def _build_restore_request(
 def _await_download(job: Job) -> Outcome:
     """Wait for the snapshot's download from a destination; fail if none has it."""
     reason = job.backends.catalog.request_download(job.spec.snapshot)
+    if reason is None and get_source_snapshot(job) is not None:
+        # The download ended after the step had looked for the file.
+        reason = say("The snapshot is being copied to the panel's disk.")
     return NotYet(why=reason, retry_in=1) if reason else _snapshot_missing_failure()
 
 

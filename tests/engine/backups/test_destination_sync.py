@@ -114,6 +114,28 @@ def test_copy_is_restored_after_the_panel_disk_is_lost(take, add, home, finish):
     assert row().is_here
 
 
+def test_restore_uses_a_download_that_ends_while_its_step_checks(
+    take, add, home, finish, monkeypatch
+):
+    add(passphrase="correct horse")
+    take()
+    sync_destinations()
+    shutil.rmtree(home)
+    sync_destinations()
+    catalog = type(wiring.get_snapshot_catalog())
+    request_download = catalog.request_download
+
+    def download_first(self, key):
+        request_download(self, key)
+        sync_destinations()
+        return request_download(self, key)
+
+    monkeypatch.setattr(catalog, "request_download", download_first)
+    operation = actions.restore_as_new(ACTOR, row().id, "b")
+
+    assert finish(operation).state == "succeeded"
+
+
 def test_new_panel_finds_existing_copies(take, add):
     add()
     take()
