@@ -58,8 +58,6 @@ class AlertTimeline:
         rules = _SELF_RESOLVING_RULES | _OPERATION_RULES
         if _READ_ONLY_KINDS.issuperset(row.kinds.split()):
             rules -= _OUTAGE_RULES  # it stops nothing, so only load can raise these
-        if world.number in world.provoked_rejections:
-            rules -= {RuleName.OPERATION_FAILED}
         label, began = f"{world.number} ({world.step})", max(began, self._sound_since)
         self._steps.append(_PlannedStep(label, began, time.time(), rules))
 

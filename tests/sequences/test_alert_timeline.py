@@ -26,7 +26,6 @@ def check(monkeypatch, sequence, rule, started, fired, operation_state="failed")
         outcome=Outcome("succeeded"),
         is_full=False,
         down={},
-        provoked_rejections=set(),
     )
     timeline = AlertTimeline()
     for number, word in enumerate(sequence.split(), 1):

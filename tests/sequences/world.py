@@ -42,7 +42,6 @@ class World:
         self.down: dict[str, str] = {}  # "stopped", "frozen", "lost" or AWAY, by name
         self.quota = self.first_quota = 0
         self.is_full = False
-        self.provoked_rejections: set[int] = set()  # numbers of the steps that did
         self.has_authentication = False
         self.has_destination = self.has_key_copies = False
         self.tls = OFF

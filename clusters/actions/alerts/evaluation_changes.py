@@ -133,7 +133,8 @@ class AlertChanges:
             findings.end(key, say("The rule was disabled."))
         elif is_orphan and key not in findings.conditions:
             findings.end(key, say("The cluster was deleted or disconnected."))
-            alert.path = _HISTORY_PATH  # the cluster's page is gone
+            if alert.path.startswith("/clusters/"):  # an operation's page remains
+                alert.path = _HISTORY_PATH
         return findings.get(key) == Absence.ENDED
 
     def _update(self, key: AlertKey, alert: Alert) -> None:

@@ -69,7 +69,6 @@ def confirm(world: World, path: str, body: dict[str, Any], **how: Any) -> Outcom
         outcome = world.rest.run("POST", path, body)
         if (outcome.state, outcome.code) != ("rejected", "cannot_raise_revision"):
             raise GuaranteeError(2, f"expected cannot_raise_revision, got {outcome}")
-        world.provoked_rejections.add(world.number)
         body["raise_revision"] = False
     return world.request("POST", path, body, **how)
 
