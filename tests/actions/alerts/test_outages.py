@@ -106,6 +106,12 @@ def test_health_issue_raises_its_rule(alerts, code, rule):
     assert (str(event.cause), str(event.next_step)) == ("It is bad.", "Fix it.")
 
 
+def test_full_database_advises_bringing_back_a_member_first(alerts):
+    check(checked_cluster(), STOPPED, issues=[issue(IssueCode.NO_SPACE)])
+    assert alerts.lasting(5) == [("firing", "writes_refused", "a")]
+    assert str(alerts.events[0].next_step).startswith("Bring back etcd1 first")
+
+
 def test_alarm_does_not_resolve_when_the_quorum_is_lost(alerts):
     cluster = checked_cluster()
     check(cluster, issues=[issue(IssueCode.NO_SPACE)])
