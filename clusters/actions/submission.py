@@ -15,7 +15,7 @@ from clusters.actions.enqueue import enqueue_operation
 from clusters.actions.lookup import require_current_definition
 from clusters.core.errors import ConflictError, IdempotencyError, PanelError
 from clusters.core.text import say
-from clusters.models import Cluster, Event, Operation, StepRecord
+from clusters.models import ApiToken, Cluster, Event, Operation, StepRecord
 from clusters.models.event import LogLine
 from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
 from clusters.models.roles import is_viewer
@@ -24,11 +24,16 @@ from clusters.models.step import StepState
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Actor:
-    """The requesting user, the interface they used, and their idempotency key."""
+    """The requesting user, the interface they used, and their idempotency key.
+
+    `address` is the client's IP address, and `token` the API token of the request.
+    """
 
     user: User | None
     via: Via
     key: str = ""
+    address: str = ""
+    token: ApiToken | None = None
 
     @property
     def name(self) -> str:
@@ -40,6 +45,7 @@ class AccessLevel(StrEnum):
 
     VIEW = "look"
     READ_LOGS = "read_logs"
+    READ_VALUES = "read_values"
     CHANGE = "change"
     MANAGE_HOSTS = "manage_hosts"
     MANAGE_USERS = "manage_users"
@@ -58,6 +64,12 @@ def authorize(actor: Actor, level: AccessLevel = AccessLevel.CHANGE) -> None:
     if level == AccessLevel.READ_LOGS and is_viewer(actor.user):
         raise PanelError(
             say("Your account has the Viewer role and cannot read members' logs."),
+            code="only_looks",
+            advice=say("Ask an admin for the Operator role."),
+        )
+    if level == AccessLevel.READ_VALUES and is_viewer(actor.user):
+        raise PanelError(
+            say("Your account has the Viewer role and cannot read values."),
             code="only_looks",
             advice=say("Ask an admin for the Operator role."),
         )

@@ -32,7 +32,8 @@ class ActionRequest(HttpRequest):
 def get_actor(request: HttpRequest, key: str = "") -> Actor:
     if not request.user.is_authenticated:  # no user would mean the panel itself
         raise PermissionDenied
-    return Actor(user=request.user, via=Via.ADMIN, key=key)
+    address = request.META.get("REMOTE_ADDR", "")
+    return Actor(user=request.user, via=Via.ADMIN, key=key, address=address)
 
 
 def format_error(error: PanelError) -> SafeString:

@@ -20,6 +20,7 @@ from clusters.api.fields import StrictSerializer
 from clusters.api.parsers import JsonParser
 from clusters.api.schema import PanelSchema
 from clusters.api.throttles import ChangeThrottle, CheckThrottle
+from clusters.models import ApiToken
 from clusters.models.operation import Via
 
 READ_METHODS = ("GET", "HEAD")
@@ -63,7 +64,9 @@ class ApiView(APIView):
 
     def get_actor(self, key: str = "") -> Actor:
         user = cast(User, self.request.user)  # ensured by IsAuthenticated
-        return Actor(user=user, via=Via.REST, key=key)
+        token = self.request.auth if isinstance(self.request.auth, ApiToken) else None
+        address = self.request.META.get("REMOTE_ADDR", "")
+        return Actor(user=user, via=Via.REST, key=key, address=address, token=token)
 
 
 def parse_query(request: Request, query: type[StrictSerializer]) -> dict[str, Any]:

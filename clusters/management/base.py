@@ -20,6 +20,7 @@ from django.db import OperationalError, ProgrammingError
 from django.utils import translation
 from django.utils.translation import gettext as _
 
+from clusters.actions import Actor
 from clusters.core.errors import (
     ConflictError,
     NotFoundError,
@@ -30,6 +31,7 @@ from clusters.core.errors import (
 from clusters.core.text import say
 from clusters.management.tables import shorten
 from clusters.models.external_rules import require_managed
+from clusters.models.operation import Via
 from clusters.queries.texts import translate
 
 MAX_LIMIT = 1000
@@ -98,6 +100,9 @@ class PanelCommand(BaseCommand):
         "--no-color",
         "--force-color",
     }
+
+    # Whom the command acts for.
+    actor = Actor(user=None, via=Via.COMMAND)
 
     def run(self, args: Namespace) -> ExitCode:
         """Run the command and return its exit code."""

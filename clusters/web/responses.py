@@ -73,7 +73,8 @@ def error_status(error: PanelError) -> int:
 def get_actor(request: HttpRequest, key: str = "") -> Actor:
     if not isinstance(request.user, User):  # no user would mean the panel itself
         raise PermissionDenied
-    return Actor(user=request.user, via=Via.FORM, key=key)
+    address = request.META.get("REMOTE_ADDR", "")
+    return Actor(user=request.user, via=Via.FORM, key=key, address=address)
 
 
 def is_partial_request(request: HttpRequest) -> bool:
