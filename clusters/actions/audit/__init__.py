@@ -1,0 +1,18 @@
+"""Write the audit log.
+
+Mark an action with `audited`, which records its refusals, and call `record` in the
+transaction of its change, or before it returns values or a credential:
+
+    @audited("key.put", cluster="name", target="key")
+    def put_key(actor: Actor, name: str, key: str, value: bytes) -> None:
+        ...
+        record(actor, "key.put", cluster=name, target=key, new={"revision": revision})
+
+Actions are named `subject.verb`. Never pass secrets or the values of keys.
+"""
+
+from clusters.actions.audit.decorators import audited
+from clusters.actions.audit.entries import record
+from clusters.actions.audit.refusals import record_refusal
+
+__all__ = ["audited", "record", "record_refusal"]

@@ -1,0 +1,92 @@
+"""Build and store audit entries."""
+
+import os
+import pwd
+import uuid
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Protocol
+
+from clusters.core.audit.redaction import redact_settings, redact_text
+from clusters.models import Cluster
+from clusters.models.audit import AuditEntry, Outcome
+from clusters.models.operation import Via
+
+if TYPE_CHECKING:
+    from django.contrib.auth.models import User
+
+    from clusters.models import ApiToken
+
+Settings = Mapping[str, Any]
+
+
+class Requester(Protocol):
+    """What an entry says about an `Actor`, whose module imports this package."""
+
+    @property
+    def user(self) -> "User | None": ...
+    @property
+    def via(self) -> Via: ...
+    @property
+    def address(self) -> str: ...
+    @property
+    def token(self) -> "ApiToken | None": ...
+
+
+def record(  # noqa: PLR0913 (the parts of an entry, as keywords)
+    actor: Requester,
+    action: str,
+    *,
+    target: str = "",
+    cluster: Cluster | str | None = None,
+    old: Settings | None = None,
+    new: Settings | None = None,
+    operation_id: uuid.UUID | None = None,
+) -> None:
+    """Write the entry of a successful request, in the caller's transaction.
+
+    A database error propagates: what cannot be recorded must not happen.
+    """
+    entry = build_entry(actor, action, target=target, cluster=cluster)
+    entry.old, entry.new = redact_settings(old or {}), redact_settings(new or {})
+    entry.operation_id = operation_id
+    entry.save()
+
+
+def build_entry(
+    actor: Requester, action: str, *, target: str, cluster: Cluster | str | None
+) -> AuditEntry:
+    """Return an unsaved entry. A name stands for the cluster that has it now."""
+    name = cluster.name if isinstance(cluster, Cluster) else cluster or ""
+    name = redact_text(name, 40)
+    return AuditEntry(
+        user_name=_get_user_name(actor),
+        user_id=actor.user.pk if actor.user else None,
+        token_name=redact_text(actor.token.name, 60) if actor.token else "",
+        address=redact_text(actor.address, 45),
+        via=actor.via,
+        action=redact_text(action, 60),
+        cluster_name=name,
+        cluster_id=cluster.pk if isinstance(cluster, Cluster) else _find_id(name),
+        target=redact_text(target),
+        outcome=Outcome.SUCCEEDED,
+    )
+
+
+def _find_id(name: str) -> uuid.UUID | None:
+    if not name:
+        return None
+    return Cluster.objects.filter(name=name).values_list("pk", flat=True).first()
+
+
+def _get_user_name(actor: Requester) -> str:
+    """Return the name; those of panel users contain neither colon nor parentheses."""
+    if actor.user is not None:
+        return actor.user.get_username()
+    if actor.via == Via.PANEL:
+        return "(panel)"
+    if actor.via != Via.COMMAND:
+        return ""
+    try:
+        return f"os:{pwd.getpwuid(os.getuid()).pw_name}"
+    except KeyError:  # a container may run with a user ID that has no name
+        return f"os:{os.getuid()}"

@@ -1,0 +1,1 @@
+"""Rules for what the audit log stores."""
