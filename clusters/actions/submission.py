@@ -12,10 +12,12 @@ from django.contrib.auth.models import User
 from django.db import IntegrityError, transaction
 
 from clusters.actions.enqueue import enqueue_operation
-from clusters.actions.lookup import require_current_definition
+from clusters.actions.lookup import cluster_not_found_error, require_current_definition
 from clusters.core.errors import ConflictError, IdempotencyError, PanelError
+from clusters.core.names import is_dns_label
 from clusters.core.text import say
 from clusters.models import ApiToken, Cluster, Event, Operation, StepRecord
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.event import LogLine
 from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
 from clusters.models.roles import is_viewer
@@ -39,11 +41,36 @@ class Actor:
     def name(self) -> str:
         return self.user.get_username() if self.user else f"({self.via})"
 
+    @property
+    def is_viewer(self) -> bool:
+        """Return whether the user is a viewer or the token is read-only."""
+        if self.token is not None and self.token.read_only:
+            return True
+        return self.user is not None and is_viewer(self.user)
+
+    @property
+    def is_admin(self) -> bool:
+        """Return whether the actor has all rights. No limited token has."""
+        if self.token is not None and self.token.is_limited:
+            return False
+        return self.user is None or self.user.is_superuser
+
+    @property
+    def is_cluster_limited(self) -> bool:
+        return self.token is not None and self.token.cluster_uuids is not None
+
+    @property
+    def scope(self) -> ClusterScope:
+        """Return the clusters that the actor may see, for a list query's `scope`."""
+        return ALL_CLUSTERS if self.token is None else self.token.load_scope()
+
 
 class AccessLevel(StrEnum):
-    """The access that an action requires. Each level includes the previous ones."""
+    """The access that an action requires, from the lowest role to the highest."""
 
     VIEW = "look"
+    # One's own API tokens: any role may, but no limited token
+    MANAGE_TOKENS = "manage_tokens"
     READ_LOGS = "read_logs"
     READ_VALUES = "read_values"
     CHANGE = "change"
@@ -51,42 +78,93 @@ class AccessLevel(StrEnum):
     MANAGE_USERS = "manage_users"
 
 
-def authorize(actor: Actor, level: AccessLevel = AccessLevel.CHANGE) -> None:
-    """Raise PanelError unless the actor has the required access level.
+_VIEWER_LEVELS = (AccessLevel.VIEW, AccessLevel.MANAGE_TOKENS)
+_MANAGEMENT_LEVELS = (
+    AccessLevel.MANAGE_TOKENS,
+    AccessLevel.MANAGE_HOSTS,
+    AccessLevel.MANAGE_USERS,
+)
 
-    All authorization is decided here. The CLI and the panel itself always pass. `VIEW`
-    covers anything read-only, however expensive: checks, previews, dry runs.
+
+def authorize(
+    actor: Actor,
+    level: AccessLevel = AccessLevel.CHANGE,
+    *,
+    cluster: Cluster | str | None = None,
+) -> None:
+    """Raise PanelError unless the actor's role and token allow the access level.
+
+    A `cluster` (or its name) outside the token's clusters raises NotFoundError. Local
+    commands and the panel itself always pass. `VIEW` covers anything read-only, however
+    expensive: checks, previews, dry runs.
     """
     if actor.user is None:
         return
     if not actor.user.is_active:
         raise PanelError(say("Log in to do this."), code="not_allowed")
-    if level == AccessLevel.READ_LOGS and is_viewer(actor.user):
-        raise PanelError(
-            say("Your account has the Viewer role and cannot read members' logs."),
-            code="only_looks",
-            advice=say("Ask an admin for the Operator role."),
-        )
-    if level == AccessLevel.READ_VALUES and is_viewer(actor.user):
-        raise PanelError(
-            say("Your account has the Viewer role and cannot read values."),
-            code="only_looks",
-            advice=say("Ask an admin for the Operator role."),
-        )
-    if level == AccessLevel.CHANGE and is_viewer(actor.user):
-        raise PanelError(
-            say("Your account has the Viewer role and cannot make changes."),
-            code="only_looks",
-            advice=say("Ask an admin for the Operator role."),
-        )
-    if level == AccessLevel.MANAGE_HOSTS and not actor.user.is_superuser:
+    if cluster is not None and actor.is_cluster_limited:
+        _require_visible(actor.scope, cluster)
+    if level not in _VIEWER_LEVELS:
+        _require_role(actor.user, level)
+    if actor.token is not None and level != AccessLevel.VIEW:
+        _require_token_rights(actor.token, level)
+
+
+def _require_visible(scope: ClusterScope, cluster: Cluster | str) -> None:
+    if isinstance(cluster, Cluster):
+        if not scope.includes(cluster.pk):
+            raise cluster_not_found_error(cluster.name)
+    elif (
+        not is_dns_label(cluster)
+        or not scope.filter(Cluster.objects.filter(name=cluster), "pk").exists()
+    ):
+        raise cluster_not_found_error(cluster)
+
+
+def _require_role(user: User, level: AccessLevel) -> None:
+    if user.is_superuser:
+        return
+    if level == AccessLevel.MANAGE_HOSTS:
         raise PanelError(
             say("Only an admin can manage hosts."), code="superuser_needed"
         )
-    if level == AccessLevel.MANAGE_USERS and not actor.user.is_superuser:
+    if level == AccessLevel.MANAGE_USERS:
         raise PanelError(
             say("Only an admin can manage users."), code="superuser_needed"
         )
+    if not is_viewer(user):
+        return
+    if level == AccessLevel.READ_LOGS:
+        text = say("Your account has the Viewer role and cannot read members' logs.")
+    elif level == AccessLevel.READ_VALUES:
+        text = say("Your account has the Viewer role and cannot read values.")
+    else:
+        text = say("Your account has the Viewer role and cannot make changes.")
+    raise PanelError(
+        text, code="only_looks", advice=say("Ask an admin for the Operator role.")
+    )
+
+
+def _require_token_rights(token: ApiToken, level: AccessLevel) -> None:
+    if token.read_only:
+        raise PanelError(
+            say("This API token is read-only, and this request needs more rights."),
+            code="token_read_only",
+            advice=say("Use a token that is not read-only."),
+        )
+    if token.is_limited and level in _MANAGEMENT_LEVELS:
+        raise limited_token_error()
+
+
+def limited_token_error() -> PanelError:
+    return PanelError(
+        say(
+            "This API token is limited to certain clusters, and this request is not "
+            "about one of them."
+        ),
+        code="token_limited",
+        advice=say("Use a token for all clusters."),
+    )
 
 
 def hash_request(kind: OperationKind, request: Mapping[str, Any]) -> str:
@@ -104,7 +182,13 @@ def find_by_idempotency_key(actor: Actor, digest: str) -> Operation | None:
     found = Operation.objects.filter(
         actor_name=actor.name, idempotency_key=actor.key
     ).first()
-    if found is not None and found.request_hash != digest:
+    if found is None:
+        return None
+    # The key belongs to the user, who may have used it with another token.
+    visible = actor.scope.filter_operations(Operation.objects.filter(pk=found.pk))
+    if found.request_hash != digest or (
+        actor.is_cluster_limited and not visible.exists()
+    ):
         raise key_reused_error()
     return found
 
@@ -154,6 +238,8 @@ def start_operation(
     the first line of the log.
     """
     name = cluster if isinstance(cluster, str) else cluster.name
+    if isinstance(cluster, Cluster) and not actor.scope.includes(cluster.pk):
+        raise limited_token_error()
     require_idle(name)
     if isinstance(cluster, Cluster):
         require_current_definition(cluster, kind)
@@ -171,6 +257,8 @@ def start_operation(
                 keep=bool(request.get("keep_on_failure")),
             )
             Event.first(operation, _build_requested_line(actor, operation), *details)
+            if actor.token is not None and actor.is_cluster_limited:
+                actor.token.operations.add(operation)
     except IntegrityError as error:
         require_idle(name)
         raise concurrent_change_error(name) from error

@@ -2,7 +2,8 @@
 
 import re
 import uuid
-from typing import Any, cast
+from collections.abc import Mapping
+from typing import Any, ClassVar, cast
 
 from django.contrib.auth.models import User
 from django.http import HttpRequest
@@ -15,6 +16,7 @@ from rest_framework.response import Response
 from rest_framework.views import APIView
 
 from clusters.actions import Actor
+from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.fields import StrictSerializer
 from clusters.api.parsers import JsonParser
@@ -25,11 +27,20 @@ from clusters.models.operation import Via
 
 READ_METHODS = ("GET", "HEAD")
 _REQUEST_ID = re.compile(r"[A-Za-z0-9._-]{1,64}")
+# The URL parameter that holds the target
+_TARGETS = {
+    TokenScope.CLUSTER: "name",
+    TokenScope.OPERATION: "operation_id",
+    TokenScope.SNAPSHOT: "snapshot_id",
+}
 
 
 class ApiView(APIView):
     """Base JSON view: requires a session or token and adds a request ID."""
 
+    # How a token that is limited to clusters applies: one rule, or one for each method,
+    # as in `{"GET": TokenScope.FILTERED}`. A method without a rule is refused.
+    token_scope: ClassVar[TokenScope | Mapping[str, TokenScope]] = TokenScope.REFUSED
     # For the schema: a GET answers 409 for an object to which the URL does not apply.
     reads_can_conflict = False
     authentication_classes = (BearerAuthentication, SessionAuthentication)
@@ -46,6 +57,20 @@ class ApiView(APIView):
         super().setup(request, *args, **kwargs)
         given = request.headers.get("X-Request-ID", "")
         self.request_id = given if _REQUEST_ID.fullmatch(given) else uuid.uuid4().hex
+
+    def check_permissions(self, request: Request) -> None:
+        super().check_permissions(request)
+        if isinstance(request.auth, ApiToken):
+            rule = self.get_token_scope(request.method or "")
+            target = self.kwargs[_TARGETS[rule]] if rule in _TARGETS else ""
+            require_token_scope(self.get_actor(), rule, target)
+
+    @classmethod
+    def get_token_scope(cls, method: str) -> TokenScope:
+        if isinstance(cls.token_scope, TokenScope):
+            return cls.token_scope
+        method = "GET" if method == "HEAD" else method
+        return cls.token_scope.get(method, TokenScope.REFUSED)
 
     def get_throttles(self) -> list[Any]:
         """Throttle dry runs separately so that previews do not block real changes."""

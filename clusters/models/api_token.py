@@ -7,14 +7,27 @@ from django.utils import timezone
 from django.utils.translation import gettext_lazy as _
 from knox.models import AbstractAuthToken
 
+from clusters.models.cluster import Cluster
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.models.operation import Operation
+
 LAST_USED_INTERVAL = timedelta(minutes=1)
 
 
 class ApiToken(AbstractAuthToken):  # type: ignore[misc]  # knox is untyped
-    """One named token of a user."""
+    """One named token of a user. Its limits only ever reduce the user's rights."""
 
     name = models.CharField(_("name"), max_length=60)
     last_used = models.DateTimeField(_("last used"), null=True, editable=False)
+    read_only = models.BooleanField(
+        _("read-only"), default=False, db_default=False, editable=False
+    )
+    # Null means all clusters. The UUIDs of deleted clusters stay and match nothing.
+    cluster_uuids = models.JSONField(null=True, editable=False)
+    # The operations requested with this token, if it is limited to clusters
+    operations = models.ManyToManyField(
+        Operation, related_name="limited_tokens", editable=False
+    )
 
     class Meta:
         verbose_name = _("API token")
@@ -22,6 +35,18 @@ class ApiToken(AbstractAuthToken):  # type: ignore[misc]  # knox is untyped
 
     def __str__(self) -> str:
         return f"{self.name} ({self.user})"
+
+    @property
+    def is_limited(self) -> bool:
+        return self.read_only or self.cluster_uuids is not None
+
+    def load_scope(self) -> ClusterScope:
+        """Return those of the token's clusters that exist now."""
+        if self.cluster_uuids is None:
+            return ALL_CLUSTERS
+        existing = Cluster.objects.filter(pk__in=self.cluster_uuids)
+        uuids = frozenset(map(str, existing.values_list("pk", flat=True)))
+        return ClusterScope(uuids, self.pk)
 
     @property
     def was_noted(self) -> bool:

@@ -12,7 +12,7 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
-from clusters.models import ApiToken
+from clusters.models import ApiToken, Cluster
 from clusters.models.roles import UserRole, role_of
 
 ROLES: Mapping[str, tuple[Promise, Promise]] = {
@@ -36,7 +36,10 @@ ROLES: Mapping[str, tuple[Promise, Promise]] = {
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ApiTokenRow:
-    """One API token. `key` is its prefix; the rest is not stored."""
+    """One API token. `key` is its prefix; the rest is not stored.
+
+    `clusters` names those of its clusters that still exist; None means all clusters.
+    """
 
     key: str
     name: str
@@ -44,6 +47,8 @@ class ApiTokenRow:
     expires_at: datetime | None
     last_used: datetime | None
     is_over: bool
+    read_only: bool = False
+    clusters: tuple[str, ...] | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -85,7 +90,16 @@ def _token(token: ApiToken) -> ApiTokenRow:
         expires_at=token.expiry,
         last_used=token.last_used,
         is_over=token.expiry is not None and token.expiry < timezone.now(),
+        read_only=token.read_only,
+        clusters=_cluster_names(token),
     )
+
+
+def _cluster_names(token: ApiToken) -> tuple[str, ...] | None:
+    if token.cluster_uuids is None:
+        return None
+    rows = Cluster.objects.filter(pk__in=token.cluster_uuids)
+    return tuple(rows.values_list("name", flat=True))
 
 
 def user_list() -> tuple[UserRow, ...]:

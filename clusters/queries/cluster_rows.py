@@ -15,6 +15,7 @@ from clusters.core.spec import HostKind
 from clusters.core.text import say
 from clusters.core.tls_state import TlsState
 from clusters.models import Cluster, Member, Operation
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.health.cluster_warnings import (
     ClusterWarning,
@@ -92,10 +93,16 @@ class ClusterRow:
 
 
 def cluster_list(
-    *, after: str = "", search: str = "", state: str = "", limit: int = PAGE_SIZE
+    *,
+    after: str = "",
+    search: str = "",
+    state: str = "",
+    limit: int = PAGE_SIZE,
+    scope: ClusterScope = ALL_CLUSTERS,
 ) -> tuple[tuple[ClusterRow, ...], str | None]:
     """Return one page of clusters by name, and the cursor for the next page."""
     rows = with_observation().filter(serves="", name__gt=after).order_by("name")
+    rows = scope.filter(rows, "pk")
     if search:
         rows = rows.filter(name__contains=search.lower())
     if state:

@@ -3,21 +3,25 @@
 import re
 import uuid
 
+from django.db.models import QuerySet
+
 from clusters.core.backups.manifest import SnapshotReason
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.queries.snapshot_losses import find_last_before_reset
 
 _ID_PREFIX = re.compile(r"[0-9a-f][0-9a-f-]{3,35}")
 
 
-def find_operation(reference: str) -> uuid.UUID:
+def find_operation(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uuid.UUID:
     """Find an operation by ID, a prefix of 4 or more characters, or cluster name.
 
     A cluster name means its newest operation, which is the running one if there is one.
     """
-    found = _operations_with_prefix(reference.lower())
+    operations = scope.filter_operations(Operation.objects.all())
+    found = _operations_with_prefix(operations, reference.lower())
     if len(found) > 1:
         raise _operation_error(
             say(
@@ -26,7 +30,7 @@ def find_operation(reference: str) -> uuid.UUID:
             )
         )
     if not found:
-        named = Operation.objects.filter(cluster_name=reference)
+        named = operations.filter(cluster_name=reference)
         newest = named.order_by("-created_at", "-pk")
         found = list(newest.values_list("pk", flat=True)[:1])
     if not found:
@@ -38,9 +42,11 @@ def find_operation(reference: str) -> uuid.UUID:
     return found[0]
 
 
-def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
+def find_snapshot(
+    reference: str, *, by_cluster: bool = True, scope: ClusterScope = ALL_CLUSTERS
+) -> uuid.UUID:
     """Find a snapshot by ID or ID prefix; a cluster name means its newest one."""
-    snapshots = Snapshot.objects.filter(deleted_at=None)
+    snapshots = scope.filter(Snapshot.objects.filter(deleted_at=None), "cluster_uuid")
     is_prefix = _ID_PREFIX.fullmatch(reference.lower())
     rows = (
         snapshots.filter(pk__startswith=reference.lower())
@@ -49,11 +55,11 @@ def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
     )
     found = list(rows.values_list("pk", flat=True)[:2])
     if not found and by_cluster:
-        found = _newest_snapshot(reference)
+        found = _newest_snapshot(snapshots, reference)
     if len(found) == 1:
         return found[0]
     text = say("There is no snapshot {id}.", id=reference)
-    if by_cluster and _is_cluster(reference):
+    if by_cluster and _is_cluster(reference, scope):
         text = say("{name} has no snapshots yet.", name=reference)
     if found:
         text = say(
@@ -63,9 +69,11 @@ def find_snapshot(reference: str, *, by_cluster: bool = True) -> uuid.UUID:
     raise SpecError([problem])
 
 
-def find_snapshot_to_restore(reference: str) -> uuid.UUID:
+def find_snapshot_to_restore(
+    reference: str, *, scope: ClusterScope = ALL_CLUSTERS
+) -> uuid.UUID:
     """Like `find_snapshot`, but a name never selects data that went back."""
-    found = find_snapshot(reference)
+    found = find_snapshot(reference, scope=scope)
     row = Snapshot.objects.get(pk=found)
     if row.cluster_name == reference and (before := find_last_before_reset(row)):
         text = say(
@@ -80,15 +88,15 @@ def find_snapshot_to_restore(reference: str) -> uuid.UUID:
     return found
 
 
-def _is_cluster(name: str) -> bool:
-    return Cluster.objects.filter(name=name).exists()
+def _is_cluster(name: str, scope: ClusterScope) -> bool:
+    return scope.filter(Cluster.objects.filter(name=name), "pk").exists()
 
 
-def _newest_snapshot(name: str) -> list[uuid.UUID]:
+def _newest_snapshot(snapshots: QuerySet[Snapshot], name: str) -> list[uuid.UUID]:
     """Return the newest snapshot, never that of a former cluster if the name is
     reused.
     """
-    named = Snapshot.objects.filter(deleted_at=None, cluster_name=name)
+    named = snapshots.filter(cluster_name=name)
     named = named.order_by("-taken_at", "-pk")
     cluster = Cluster.objects.filter(name=name).first()
     own = named.filter(cluster_uuid=str(cluster.pk)) if cluster else named
@@ -111,10 +119,12 @@ def _newest_snapshot(name: str) -> list[uuid.UUID]:
     return found
 
 
-def _operations_with_prefix(reference: str) -> list[uuid.UUID]:
+def _operations_with_prefix(
+    operations: QuerySet[Operation], reference: str
+) -> list[uuid.UUID]:
     if not _ID_PREFIX.fullmatch(reference):
         return []
-    rows = Operation.objects.filter(pk__startswith=reference)
+    rows = operations.filter(pk__startswith=reference)
     return list(rows.values_list("pk", flat=True)[:2])
 
 

@@ -1,25 +1,37 @@
 """Create and revoke API tokens."""
 
+from collections.abc import Sequence
 from datetime import timedelta
 
 from django.contrib.auth import get_user_model
 
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.core.names import is_dns_label
 from clusters.core.text import say
-from clusters.models import ApiToken
+from clusters.models import ApiToken, Cluster
 
 PREFIX = "pnl_"
 DEFAULT_DAYS = MAX_DAYS = 365
 MAX_NAME_LENGTH = 60
+MAX_CLUSTERS = 200
 
 
-def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
+def create_token(
+    username: str,
+    name: str,
+    *,
+    days: int = DEFAULT_DAYS,
+    read_only: bool = False,
+    clusters: Sequence[str] | None = None,
+) -> str:
     """Create a token and return it, this once; only its digest is stored.
 
-    For the CLI, which may act for any user. Other interfaces use `new_api_token`.
+    `clusters` are names; None means all clusters, and an empty list is invalid. This
+    function authorizes nothing: interfaces use `new_api_token`.
     """
     _validate_token(name, days)
+    cluster_uuids = None if clusters is None else _find_cluster_uuids(clusters)
     user = get_user_model().objects.filter(username=username, is_active=True).first()
     if user is None:
         raise NotFoundError(
@@ -27,35 +39,70 @@ def create_token(username: str, name: str, *, days: int = DEFAULT_DAYS) -> str:
             code="no_such_user",
         )
     _, plain = ApiToken.objects.create(
-        user=user, expiry=timedelta(days=days), prefix=PREFIX, name=name
+        user=user,
+        expiry=timedelta(days=days),
+        prefix=PREFIX,
+        name=name,
+        read_only=read_only,
+        cluster_uuids=cluster_uuids,
     )
     return str(plain)
 
 
 def new_api_token(
-    actor: Actor, name: str, *, days: int = DEFAULT_DAYS, username: str = ""
+    actor: Actor,
+    name: str,
+    *,
+    days: int = DEFAULT_DAYS,
+    username: str = "",
+    read_only: bool = False,
+    clusters: Sequence[str] | None = None,
 ) -> str:
-    """Create a token for the actor, with the same role as its user.
+    """Create a token for the actor, with its user's role unless it is limited.
 
     A superuser may create one for another user.
     """
     actor_name = actor.user.get_username() if actor.user else ""
     is_own = username in {"", actor_name}
-    authorize(actor, AccessLevel.VIEW if is_own else AccessLevel.MANAGE_USERS)
-    return create_token(username or actor_name, name, days=days)
+    authorize(actor, AccessLevel.MANAGE_TOKENS if is_own else AccessLevel.MANAGE_USERS)
+    return create_token(
+        username or actor_name, name, days=days, read_only=read_only, clusters=clusters
+    )
 
 
 def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
     """Revoke one of the actor's tokens; a superuser may revoke any."""
-    authorize(actor, AccessLevel.VIEW)
+    authorize(actor, AccessLevel.MANAGE_TOKENS)
     tokens = ApiToken.objects.select_related("user").filter(token_key=token_key)
-    if actor.user is not None and not actor.user.is_superuser:
+    if not actor.is_admin:
         tokens = tokens.filter(user=actor.user)
     token: ApiToken | None = tokens.first()
     if token is None:
         raise NotFoundError(say("There is no such token."), code="no_such_token")
     tokens.delete()
     return token
+
+
+def _find_cluster_uuids(names: Sequence[str]) -> list[str]:
+    if not 1 <= len(names) <= MAX_CLUSTERS:
+        text = say("Choose from 1 to {most} clusters.", most=MAX_CLUSTERS)
+        raise SpecError([Problem(field="clusters", code="clusters_invalid", text=text)])
+    rows = Cluster.objects.filter(
+        name__in=[name for name in names if is_dns_label(name)]
+    )
+    found = dict(rows.values_list("name", "pk"))
+    problems = [
+        Problem(
+            field="clusters",
+            code="no_such_cluster",
+            text=say("There is no cluster named {name}.", name=name[:60]),
+        )
+        for name in dict.fromkeys(names)
+        if name not in found
+    ]
+    if problems:
+        raise SpecError(problems)
+    return sorted(map(str, found.values()))
 
 
 def _validate_token(name: str, days: int) -> None:

@@ -10,6 +10,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import queries
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView
 from clusters.api.responses.operations import AcceptedAnswer
 from clusters.core.errors import NotFoundError
@@ -48,6 +49,8 @@ def accepted_response(operation: Operation) -> Response:
 
 class ClusterApiView(ApiView):
     """Base view for URLs that contain a cluster name."""
+
+    token_scope = TokenScope.CLUSTER
 
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         super().initial(request, *args, **kwargs)

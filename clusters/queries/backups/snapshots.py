@@ -27,6 +27,7 @@ from clusters.core.backups.verification import describe_verification
 from clusters.core.errors import NotFoundError
 from clusters.core.text import Text, say
 from clusters.models import Cluster, Operation, Snapshot
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, OperationKind
 from clusters.queries.backups.expiry import expiry_times
 from clusters.queries.cluster_rows import find_cluster
@@ -97,14 +98,18 @@ def snapshot_list(
     cluster_uuid: str = "",
     before: str = "",
     limit: int = PAGE_SIZE,
+    scope: ClusterScope = ALL_CLUSTERS,
 ) -> tuple[tuple[SnapshotRow, ...], str | None]:
     """Return one page of snapshots, newest first, and the next cursor.
 
     `cluster` matches all clusters that ever had that name; `cluster_uuid` exactly one.
     """
-    rows = _snapshots(cluster, cluster_uuid)
+    rows = scope.filter(_snapshots(cluster, cluster_uuid), "cluster_uuid")
     if before:
         last = get_snapshot(before)
+        if not scope.includes(last.cluster_uuid):
+            text = say("There is no such snapshot.")
+            raise NotFoundError(text, code="no_such_snapshot")
         same = Q(taken_at=last.taken_at, pk__lt=last.pk)
         rows = rows.filter(Q(taken_at__lt=last.taken_at) | same)
     found = list(rows.order_by("-taken_at", "-pk")[: limit + 1])
@@ -112,8 +117,11 @@ def snapshot_list(
     return page, (page[-1].id if len(found) > limit else None)
 
 
-def snapshot_total(*, cluster: str = "", cluster_uuid: str = "") -> SnapshotTotal:
+def snapshot_total(
+    *, cluster: str = "", cluster_uuid: str = "", scope: ClusterScope = ALL_CLUSTERS
+) -> SnapshotTotal:
     rows = _snapshots(cluster, cluster_uuid).filter(is_here=True)
+    rows = scope.filter(rows, "cluster_uuid")
     return SnapshotTotal(
         count=rows.count(), size=rows.aggregate(n=Sum("size"))["n"] or 0
     )

@@ -13,6 +13,7 @@ from clusters.core.plan import StepKind
 from clusters.core.plan.turns import RolloutProgress
 from clusters.core.text import say
 from clusters.models import Event, Operation, StepRecord
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import FAILED_STATES, OperationState
 from clusters.models.step import StepState, get_rolling_progress
 from clusters.queries.codes import format_actor
@@ -131,12 +132,13 @@ def operation_list(
     state: str = "",
     before: str = "",
     limit: int = PAGE_SIZE,
+    scope: ClusterScope = ALL_CLUSTERS,
 ) -> tuple[tuple[OperationRow, ...], str | None]:
     """Return one page of operations, newest first, and the next cursor.
 
     `before` is the last ID of the previous page; `search` is part of a cluster name.
     """
-    rows = Operation.objects.order_by("-created_at", "-pk")
+    rows = scope.filter_operations(Operation.objects.order_by("-created_at", "-pk"))
     if cluster_name:
         rows = rows.filter(cluster_name=cluster_name)
     if search:
@@ -144,7 +146,7 @@ def operation_list(
     if state:
         rows = rows.filter(state=state)
     if before:
-        last = _find(uuid.UUID(before))
+        last = _find(uuid.UUID(before), scope)
         same_moment = Q(created_at=last.created_at, pk__lt=last.pk)
         rows = rows.filter(Q(created_at__lt=last.created_at) | same_moment)
     found = list(rows[: limit + 1])
@@ -193,8 +195,10 @@ def events_after(
     return tuple(_line(event) for event in rows.order_by("number")[:limit])
 
 
-def _find(operation_id: uuid.UUID) -> Operation:
-    operation = Operation.objects.filter(pk=operation_id).first()
+def _find(operation_id: uuid.UUID, scope: ClusterScope = ALL_CLUSTERS) -> Operation:
+    operation = scope.filter_operations(
+        Operation.objects.filter(pk=operation_id)
+    ).first()
     if operation is None:
         raise NotFoundError(
             say("There is no such operation."), code="no_such_operation"
