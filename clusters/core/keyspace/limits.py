@@ -1,0 +1,16 @@
+"""The limits of reading and changing keys."""
+
+PAGE_SIZE = 100
+MAX_PAGE_SIZE = 500
+HISTORY_PAGE_SIZE = 20
+LEASE_PAGE_SIZE = 50
+MAX_KEYS_PER_LEASE = 20
+MAX_KEY_BYTES = 4096
+# Above etcd's default request limit of 1.5 MiB.
+MAX_VALUE_BYTES = 2 * 1024**2
+# How much of a value a history or a watch shows.
+PREVIEW_BYTES = 1024
+MAX_WATCH_EVENTS = 500
+# etcd serves no other write while it compares and deletes a range.
+MAX_DELETED_KEYS = 100_000
+MAX_REVISION = 2**63 - 2

@@ -1,0 +1,57 @@
+"""The names of the live reads of keys, and their results as JSON."""
+
+import base64
+from dataclasses import fields, is_dataclass
+from enum import StrEnum
+from types import UnionType
+from typing import Any, TypeVar, get_args, get_origin
+
+ResultT = TypeVar("ResultT")
+
+
+class KeyRequest(StrEnum):
+    """The kinds of live reads. Writes travel the same way."""
+
+    LIST = "keys.list"
+    VALUE = "keys.value"
+    HISTORY = "keys.history"
+    LEASES = "keys.leases"
+    SPACE = "keys.space"
+    COUNT = "keys.count"
+    WATCH = "keys.watch"
+    PUT = "keys.put"
+    DELETE = "keys.delete"
+    DELETE_PREFIX = "keys.delete_prefix"
+
+    @property
+    def is_write(self) -> bool:
+        return self in {self.PUT, self.DELETE, self.DELETE_PREFIX}
+
+
+def to_wire(value: Any) -> Any:
+    """Return a result or a parameter as a JSON value, with bytes in base64."""
+    if isinstance(value, bytes):
+        return base64.b64encode(value).decode()
+    if isinstance(value, tuple):
+        return [to_wire(item) for item in value]
+    if is_dataclass(value):
+        return {f.name: to_wire(getattr(value, f.name)) for f in fields(value)}
+    return value
+
+
+def from_wire(kind: type[ResultT], value: Any) -> ResultT:
+    """Reverse `to_wire` for a value of this type."""
+    result: ResultT = _decode(kind, value)
+    return result
+
+
+def _decode(kind: Any, value: Any) -> Any:
+    if value is None or kind in {str, int, bool}:
+        return value
+    if kind is bytes:
+        return base64.b64decode(value)
+    if get_origin(kind) is tuple:
+        return tuple(_decode(get_args(kind)[0], item) for item in value)
+    if get_origin(kind) is UnionType:  # X | None
+        return _decode(get_args(kind)[0], value)
+    return kind(**{f.name: _decode(f.type, value[f.name]) for f in fields(kind)})

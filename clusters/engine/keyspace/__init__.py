@@ -1,0 +1,1 @@
+"""The live reads of keys, in a worker."""

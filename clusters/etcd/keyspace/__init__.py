@@ -1,0 +1,1 @@
+"""Read, watch and change the keys of a cluster over gRPC."""
