@@ -6,7 +6,7 @@ from django.db import migrations, models
 class Migration(migrations.Migration):
 
     dependencies = [
-        ('clusters', '0043_metric_samples'),
+        ('clusters', '0044_audit_log'),
     ]
 
     operations = [
