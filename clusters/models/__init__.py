@@ -2,6 +2,7 @@
 
 from clusters.models.alert import Alert, AlertEvaluation, AlertRuleOverride, Silence
 from clusters.models.api_token import ApiToken
+from clusters.models.audit import AuditEntry
 from clusters.models.auth import AuthEvent, AuthObservation
 from clusters.models.certificate import (
     CertificateAuthority,
@@ -40,6 +41,7 @@ __all__ = [
     "AlertEvaluation",
     "AlertRuleOverride",
     "ApiToken",
+    "AuditEntry",
     "AuthEvent",
     "AuthObservation",
     "CertificateAuthority",
