@@ -1,34 +1,38 @@
 """Shared parts of the commands for etcd's authentication, users and roles."""
 
-import sys
 from argparse import Namespace
 from dataclasses import asdict, replace
-from getpass import getpass
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
-from clusters.actions import Actor
 from clusters.actions.authentication import change_auth
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.auth.change import AuthChange
 from clusters.core.auth.permissions import Access, Permission, build_permission
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.files import read_text_file
-from clusters.management.prompts import add_accept, with_accepted_warnings
+from clusters.management.prompts import (
+    add_accept,
+    read_hidden,
+    read_password,
+    with_accepted_warnings,
+)
 from clusters.management.tables import format_table
-from clusters.models.operation import Via
+from clusters.management.terminal.current import current_terminal
 from clusters.queries.authentication import AuthView, auth_view
 from clusters.queries.cluster_rows import find_cluster
-
-ACTOR = Actor(user=None, via=Via.COMMAND)
 
 
 class AuthCommand(PanelCommand):
     """Makes one change, then prints the users and roles."""
 
     is_managed_only = True
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_change_arguments(self, parser: CommandParser) -> None:
         """Add the arguments that follow the cluster's name."""
@@ -47,7 +51,9 @@ class AuthCommand(PanelCommand):
         state = with_accepted_warnings(
             self,
             args,
-            lambda codes: change_auth(ACTOR, args.name, replace(change, accept=codes)),
+            lambda codes: change_auth(
+                self.actor, args.name, replace(change, accept=codes)
+            ),
             _("Continue anyway? [y/N] "),
         )
         print_auth(self, args, auth_view(args.name, state))
@@ -103,10 +109,9 @@ def read_new_password(user: str, path: str | None) -> str:
     if path is not None:
         text = read_text_file(path, field="password_file")
         return text.partition("\n")[0].removesuffix("\r")
-    if not sys.stdin.isatty():
-        return sys.stdin.readline().rstrip("\r\n")
-    password = getpass(_("Password of %s: ") % user)
-    if getpass(_("Repeat the password: ")) != password:
+    password = read_password(user)
+    is_typed = current_terminal().is_interactive()
+    if is_typed and read_hidden(_("Repeat the password: ")) != password:
         mismatch = say("The two passwords differ.")
         raise SpecError([Problem(field="password", code="mismatch", text=mismatch)])
     return password

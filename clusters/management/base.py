@@ -1,19 +1,15 @@
 """Base class for management commands: language, help, errors and exit codes."""
 
 import json
-import os
-import shutil
 import sys
-from argparse import SUPPRESS, Action, ArgumentParser, Namespace
+from argparse import SUPPRESS, Namespace
 from collections.abc import Iterable, Iterator
 from enum import IntEnum
 from typing import Any
 
-import django
 from django.core.management.base import (
     BaseCommand,
     CommandParser,
-    DjangoHelpFormatter,
 )
 from django.core.serializers.json import DjangoJSONEncoder
 from django.db import OperationalError, ProgrammingError
@@ -21,6 +17,9 @@ from django.utils import translation
 from django.utils.translation import gettext as _
 
 from clusters.actions import Actor
+from clusters.actions.audit import record_refusal
+from clusters.actions.submission import AccessLevel, authorize
+from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.errors import (
     ConflictError,
     NotFoundError,
@@ -29,9 +28,19 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.text import say
+from clusters.management.parser import (
+    LOCAL_OPTIONS,
+    DjangoVersion,
+    ExampleHelpFormatter,
+    RefusedOption,
+    redirect_messages,
+)
 from clusters.management.tables import shorten
+from clusters.management.terminal.current import current_terminal
+from clusters.management.terminal.interface import Terminal
 from clusters.models.external_rules import require_managed
 from clusters.models.operation import Via
+from clusters.queries.lookup import find_operation, find_snapshot
 from clusters.queries.texts import translate
 
 MAX_LIMIT = 1000
@@ -49,40 +58,22 @@ class ExitCode(IntEnum):
     INTERRUPTED = 130
 
 
-class ExampleHelpFormatter(DjangoHelpFormatter):
-    """Wraps help text but leaves indented examples intact so they can be copied."""
-
-    def _fill_text(self, text: str, width: int, indent: str) -> str:
-        filled = []
-        for line in text.splitlines():
-            is_example = line.startswith(" ")
-            filled.append(
-                line if is_example else super()._fill_text(line, width, indent)
-            )
-        return "\n".join(filled)
-
-
-class _DjangoVersion(Action):
-    """Django's `--version`, which refuses a value: that was meant as etcd's version."""
-
-    def __call__(
-        self,
-        parser: ArgumentParser,
-        namespace: Namespace,  # noqa: ARG002
-        values: Any,
-        option_string: str | None = None,  # noqa: ARG002
-    ) -> None:
-        if values is not None:
-            parser.error(_("This command has no option --version. See --help."))
-        sys.stdout.write(f"{django.get_version()}\n")
-        parser.exit()
-
-
 class PanelCommand(BaseCommand):
     """Calls an action or a query, prints the result and ends with an exit code.
 
     Each entry of `examples` holds the arguments of one example in the help.
+
+    A command may run in the web process for a remote client. It therefore acts as
+    `self.actor`, and uses only `self.stdout`, `self.stderr`, `self.terminal` and the
+    modules `files` and `prompts` for input, output, files and waiting.
     """
+
+    # What a remote user needs, as for the matching REST route. None means that the
+    # command runs only on the panel's machine.
+    access: AccessLevel | None = None
+    # For a token limited to clusters. The target is the argument `name`, `operation` or
+    # `snapshot`; pass `self.actor.scope` to lookups and lists.
+    token_scope = TokenScope.REFUSED
 
     examples: tuple[str, ...] = ()
     # The invocation: `manage.py list_clusters` or `etcdpanel list-clusters`.
@@ -104,6 +95,39 @@ class PanelCommand(BaseCommand):
     # Whom the command acts for.
     actor = Actor(user=None, via=Via.COMMAND)
 
+    @property
+    def terminal(self) -> Terminal:
+        return current_terminal()
+
+    def required_access(self, args: Namespace) -> AccessLevel | None:
+        """Return the access that these arguments need. Anyone may make a dry run."""
+        is_dry_run = self.access is not None and getattr(args, "dry_run", False)
+        return AccessLevel.VIEW if is_dry_run else self.access
+
+    def authorize(self, args: Namespace) -> None:
+        """Raise PanelError unless a remote user may run the command."""
+        level = self.required_access(args)
+        if level is None:
+            raise local_only_error()
+        if self.actor.is_cluster_limited:
+            require_token_scope(self.actor, self.token_scope, self._find_target(args))
+        authorize(self.actor, level)
+
+    def _find_target(self, args: Namespace) -> str:
+        if self.token_scope == TokenScope.OPERATION:
+            return str(find_operation(args.operation, scope=self.actor.scope))
+        if self.token_scope == TokenScope.SNAPSHOT:
+            return str(find_snapshot(args.snapshot, scope=self.actor.scope))
+        return str(args.name) if self.token_scope == TokenScope.CLUSTER else ""
+
+    def _authorize_and_audit(self, args: Namespace) -> None:
+        try:
+            self.authorize(args)
+        except PanelError as error:
+            command = self.invoked_as.rpartition(" ")[2].replace("_", "-")
+            record_refusal(self.actor, "command.run", error.code, target=command)
+            raise
+
     def run(self, args: Namespace) -> ExitCode:
         """Run the command and return its exit code."""
         raise NotImplementedError
@@ -121,6 +145,8 @@ class PanelCommand(BaseCommand):
                 "--json", action="store_true", help=_("print JSON, for programs")
             )
             self.invoked_as = parser.prog
+            if self.terminal.is_remote:
+                redirect_messages(parser, self.stdout, self.stderr)
             lines = [
                 f"  {parser.prog} {arguments}".rstrip() for arguments in self.examples
             ]
@@ -129,7 +155,9 @@ class PanelCommand(BaseCommand):
 
     def add_base_argument(self, parser: Any, *args: Any, **kwargs: Any) -> None:
         if args == ("--version",):
-            kwargs = {"action": _DjangoVersion, "nargs": "?", "default": SUPPRESS}
+            kwargs = {"action": DjangoVersion, "nargs": "?", "default": SUPPRESS}
+        elif args[0] in LOCAL_OPTIONS and self.terminal.is_remote:
+            kwargs = {"action": RefusedOption, "nargs": "?"}
         super().add_base_argument(parser, *args, **kwargs)
 
     def command_line(self, name: str, *arguments: str) -> str:
@@ -146,6 +174,8 @@ class PanelCommand(BaseCommand):
     def handle(self, *_args: Any, **options: Any) -> None:
         parsed = Namespace(**options)
         try:
+            if self.actor.user is not None:
+                self._authorize_and_audit(parsed)
             if self.is_managed_only:
                 require_managed(parsed.name)
             code = self.run(parsed)
@@ -168,10 +198,16 @@ class PanelCommand(BaseCommand):
     def print_table(self, lines: Iterable[str]) -> None:
         """Print lines, truncated to the terminal width only if stdout is a terminal."""
         if self.stdout.isatty():
-            columns = shutil.get_terminal_size().columns
+            columns = self.terminal.columns()
             lines = [shorten(line, columns) for line in lines]
         for line in lines:
             self.print_line(line)
+
+    def ask(self, question: str) -> str:
+        """Print a question and return the line that the user types."""
+        self.stdout.write(question, ending="")
+        self.stdout.flush()
+        return self.terminal.read_line().strip()
 
     def print_error(self, line: str) -> None:
         self.stderr.write(line)
@@ -192,6 +228,14 @@ class PanelCommand(BaseCommand):
             if isinstance(error, ConflictError)
             else ExitCode.BAD_INPUT
         )
+
+
+def local_only_error() -> PanelError:
+    return PanelError(
+        say("This command runs only on the panel's machine."),
+        code="local_only",
+        advice=say("Run it there, without --url and ETCDPANEL_URL."),
+    )
 
 
 def choices_help(names: Iterable[str]) -> str:
@@ -219,8 +263,7 @@ def validate_limit(limit: int) -> None:
 
 def _language() -> str:
     """Return the language of the shell's locale, or English."""
-    names = ("LC_ALL", "LC_MESSAGES", "LANG")
-    named = next(filter(None, map(os.environ.get, names)), "")
+    named = current_terminal().locale()
     try:
         return translation.get_supported_language_variant(
             named.partition(".")[0].replace("_", "-").lower()

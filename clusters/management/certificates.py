@@ -1,6 +1,5 @@
 """Write, list and look up client certificates on the command line."""
 
-import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
@@ -9,6 +8,7 @@ from django.utils.translation import gettext as _
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.tables import format_table
+from clusters.management.terminal.current import current_terminal
 from clusters.queries.cluster_rows import find_cluster
 from clusters.queries.tls.client_certificates import (
     CertificateRow,
@@ -20,7 +20,9 @@ from clusters.queries.tls.delivery import pending_members
 
 def require_absent(folder: Path, names: Iterable[str]) -> None:
     """Raise SpecError if one of these files exists."""
-    for path in filter(os.path.lexists, (folder / name for name in names)):
+    for path in (folder / name for name in names):
+        if not current_terminal().inspect(str(path)).exists:
+            continue
         text = say(
             "{path} exists. Choose another folder, or add --force.", path=str(path)
         )

@@ -1,6 +1,5 @@
 """Print backup destinations and wait for a worker to sync one."""
 
-import threading
 import time
 from collections.abc import Callable, Sequence
 
@@ -10,6 +9,7 @@ from django.utils.translation import gettext as _
 from clusters import queries
 from clusters.management.stores import usable_label
 from clusters.management.tables import format_table
+from clusters.management.terminal.current import current_terminal
 from clusters.queries import DestinationRow
 from clusters.queries.backups.destinations import clusters_without_key_copy
 
@@ -79,9 +79,8 @@ def wait_for_sync(name: str) -> DestinationRow:
 def wait_until(is_done: Callable[[], bool], seconds: float) -> bool:
     """Poll `is_done` and return whether it became true in time."""
     deadline = time.monotonic() + seconds
-    pause = threading.Event()
     while not is_done():
         if time.monotonic() >= deadline:
             return False
-        pause.wait(_POLL_SECONDS)
+        current_terminal().wait(_POLL_SECONDS)
     return True

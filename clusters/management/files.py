@@ -1,39 +1,50 @@
-"""Read and write files named on the command line."""
+"""Read and write files named on the command line, on the user's machine."""
 
-import os
-import shutil
-import sys
-import tempfile
-from collections.abc import Iterator, Mapping
+import io
+from collections.abc import Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
 
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
+from clusters.management.terminal.current import current_terminal
+from clusters.management.terminal.interface import CHUNK_BYTES, STANDARD_INPUT
 
-STANDARD_INPUT = "-"
-_CHUNK_BYTES = 1 << 20
+__all__ = [
+    "STANDARD_INPUT",
+    "copy_file",
+    "find_sibling",
+    "read_chunks",
+    "read_file_head",
+    "read_text_file",
+    "write_chunks",
+    "write_files",
+]
+
+MAX_TEXT_BYTES = 4 << 20
 
 
 def read_text_file(path: str, *, field: str) -> str:
     """Return a file's UTF-8 text; raise SpecError for `field` if unreadable."""
-    if path == STANDARD_INPUT:
-        return sys.stdin.read()
+    content = read_file_head(path, field=field, max_bytes=MAX_TEXT_BYTES + 1)
+    if len(content) > MAX_TEXT_BYTES:
+        text = say(
+            "{path} is empty or has more than {most} bytes.",
+            path=path[:200],
+            most=MAX_TEXT_BYTES,
+        )
+        raise SpecError([Problem(field=field, code="file_unreadable", text=text)])
+    newline = "" if path == STANDARD_INPUT else None
     try:
-        return Path(path).read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError) as error:
+        return io.TextIOWrapper(io.BytesIO(content), "utf-8", newline=newline).read()
+    except UnicodeDecodeError as error:
         raise _unreadable(path, field, error) from error
 
 
 def read_file_head(path: str, *, field: str, max_bytes: int) -> bytes:
     """Return the first `max_bytes` bytes of a file without decoding them."""
     try:
-        if path == STANDARD_INPUT:
-            # A replaced stdin, such as a StringIO in tests, has no binary buffer.
-            raw = getattr(sys.stdin, "buffer", None)
-            return raw.read(max_bytes) if raw else sys.stdin.read(max_bytes).encode()
-        with Path(path).open("rb") as file:
-            return file.read(max_bytes)
+        return b"".join(current_terminal().read_file(path, max_bytes))
     except OSError as error:
         raise _unreadable(path, field, error) from error
 
@@ -41,39 +52,35 @@ def read_file_head(path: str, *, field: str, max_bytes: int) -> bytes:
 def read_chunks(path: str, *, field: str) -> Iterator[bytes]:
     """Yield a file of any size in chunks."""
     try:
-        if path == STANDARD_INPUT:
-            yield from iter(partial(sys.stdin.buffer.read, _CHUNK_BYTES), b"")
-            return
-        with Path(path).open("rb") as file:
-            yield from iter(partial(file.read, _CHUNK_BYTES), b"")
+        yield from current_terminal().read_file(path)
     except OSError as error:
         raise _unreadable(path, field, error) from error
 
 
 def find_sibling(path: str, name: str) -> str:
     """Return the readable file `name` in the same folder as `path`, or ""."""
-    found = Path(path).parent / name
-    is_readable = (
-        path != STANDARD_INPUT and os.access(found, os.R_OK) and found.is_file()
-    )
-    return str(found) if is_readable else ""
-
-
-def _unreadable(path: str, field: str, error: Exception) -> SpecError:
-    text = say("Cannot read {path}: {why}", path=path[:200], why=str(error))
-    return SpecError([Problem(field=field, code="file_unreadable", text=text)])
+    if path == STANDARD_INPUT:
+        return ""
+    sibling = str(Path(path).parent / name)
+    found = current_terminal().inspect(sibling)
+    return sibling if found.is_file and found.is_readable else ""
 
 
 def copy_file(source: Path, target: Path) -> None:
-    """Copy a file, deleting a partial copy on failure."""
+    """Copy a file of the panel to the user's machine."""
+    with source.open("rb") as file:
+        chunks = iter(partial(file.read, CHUNK_BYTES), b"")
+        write_chunks(target, chunks, size=source.stat().st_size, field="file")
+
+
+def write_chunks(
+    target: Path, chunks: Iterable[bytes], *, field: str, size: int = 0
+) -> None:
+    """Write a file of any size, leaving no partial file on failure."""
     try:
-        shutil.copyfile(source, target)
+        current_terminal().write_file(str(target), chunks, size)
     except OSError as error:
-        if target.is_file() and not target.samefile(source):
-            target.unlink()
-        text = say("Cannot write {path}: {why}", path=str(target), why=str(error))
-        problem = Problem(field="file", code="file_unwritable", text=text)
-        raise SpecError([problem]) from error
+        raise _unwritable(target, field, error) from error
 
 
 def write_files(
@@ -81,13 +88,17 @@ def write_files(
 ) -> list[Path]:
     """Write files, creating the folder if needed; replace none until all exist."""
     try:
-        folder.mkdir(mode=0o700 if is_private else 0o777, parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=folder) as staging:
-            for name, content in files.items():
-                Path(staging, name).touch(mode=0o600 if is_private else 0o666)
-                Path(staging, name).write_text(content, encoding="utf-8")
-            return [Path(staging, name).replace(folder / name) for name in files]
+        current_terminal().write_files(str(folder), files, is_private=is_private)
     except OSError as error:
-        text = say("Cannot write {path}: {why}", path=str(folder), why=str(error))
-        problem = Problem(field="to", code="file_unwritable", text=text)
-        raise SpecError([problem]) from error
+        raise _unwritable(folder, "to", error) from error
+    return [folder / name for name in files]
+
+
+def _unreadable(path: str, field: str, error: Exception) -> SpecError:
+    text = say("Cannot read {path}: {why}", path=path[:200], why=str(error))
+    return SpecError([Problem(field=field, code="file_unreadable", text=text)])
+
+
+def _unwritable(path: Path, field: str, error: OSError) -> SpecError:
+    text = say("Cannot write {path}: {why}", path=str(path), why=str(error))
+    return SpecError([Problem(field=field, code="file_unwritable", text=text)])

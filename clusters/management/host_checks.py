@@ -1,9 +1,9 @@
 """Wait for the first check of each host, which a panel makes when it starts."""
 
-import threading
 import time
 
 from clusters import queries
+from clusters.management.terminal.current import current_terminal
 
 TIMEOUT_SECONDS = 10.0
 _POLL_SECONDS = 0.1
@@ -16,8 +16,7 @@ def await_host_checks() -> None:
     processes just before Docker is detected.
     """
     deadline = time.monotonic() + TIMEOUT_SECONDS
-    pause = threading.Event()
     while any(host.usable is None for host in queries.host_list()):
         if time.monotonic() >= deadline:
             return
-        pause.wait(_POLL_SECONDS)
+        current_terminal().wait(_POLL_SECONDS)

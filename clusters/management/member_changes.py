@@ -1,6 +1,5 @@
 """The commands of the declared cluster actions, and how they print a plan."""
 
-import sys
 from argparse import SUPPRESS, Namespace
 from collections.abc import Iterator
 from dataclasses import asdict
@@ -9,8 +8,9 @@ from typing import Any, ClassVar
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
-from clusters.actions import Actor
 from clusters.actions.members.declared import ActionCall, ActionPlan
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.members.cluster_actions import ACTION_BY_COMMAND
 from clusters.core.members.declaration import Argument, ClusterAction
 from clusters.core.members.fault_tolerance import QuorumState
@@ -32,7 +32,7 @@ from clusters.management.prompts import (
 from clusters.management.provisioning import ProvisioningCommand
 from clusters.management.tables import format_table
 from clusters.models.external_rules import require_permitted
-from clusters.models.operation import OperationKind, Via
+from clusters.models.operation import OperationKind
 from clusters.queries import MemberChange, Replacement
 from clusters.queries.members.changes import TLS_KINDS
 from clusters.queries.texts import translate
@@ -42,10 +42,15 @@ class ActionCommand(ProvisioningCommand):
     """Submits a cluster action; with `--dry-run` it only prints the plan."""
 
     action: ClassVar[ClusterAction]
+    token_scope = TokenScope.CLUSTER
 
     @classmethod
     def for_action(cls, action: ClusterAction) -> type["ActionCommand"]:
-        attributes = {"help": str(action.summary), "examples": action.examples}
+        attributes = {
+            "help": str(action.summary),
+            "examples": action.examples,
+            "access": AccessLevel(action.permission),
+        }
         return type("Command", (cls,), {"action": action, **attributes})
 
     def run_from_argv(self, argv: list[str]) -> None:
@@ -98,7 +103,7 @@ class ActionCommand(ProvisioningCommand):
             self,
             args,
             lambda codes: call.submit(
-                Actor(user=None, via=Via.COMMAND),
+                self.actor,
                 accept=codes,
                 confirm=confirm or typed,
                 previewed=plan.fingerprint if typed else "",
@@ -118,9 +123,7 @@ class ActionCommand(ProvisioningCommand):
             return ""
         for line in change_lines(plan):
             self.print_line(line)
-        self.stdout.write(_("Type %s to confirm: ") % name, ending="")
-        self.stdout.flush()
-        return sys.stdin.readline().strip()
+        return self.ask(_("Type %s to confirm: ") % name)
 
 
 def action_command(module: str) -> type[ActionCommand]:

@@ -1,6 +1,5 @@
 """Follow an operation's progress by polling the database."""
 
-import threading
 import time
 import uuid
 from dataclasses import dataclass, field
@@ -9,6 +8,7 @@ from typing import Any, Protocol
 from django.utils.translation import gettext as _
 
 from clusters import queries
+from clusters.management.terminal.current import current_terminal
 from clusters.models.operation import OperationState
 from clusters.queries import EventLine, OperationProgress
 
@@ -78,7 +78,6 @@ def follow_operation(
     Return None on timeout; the operation keeps running.
     """
     deadline = time.monotonic() + timeout
-    pause = threading.Event()
     stall = StallDetector()
     shown = 0
     try:
@@ -94,6 +93,6 @@ def follow_operation(
                 return None
             if message := stall.notice(progress):
                 display.note(message)
-            pause.wait(POLL_SECONDS)
+            current_terminal().wait(POLL_SECONDS)
     finally:
         display.end()

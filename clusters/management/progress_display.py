@@ -1,6 +1,5 @@
 """Progress displays: a redrawn bar for terminals, plain lines otherwise."""
 
-import shutil
 from collections.abc import Mapping
 from typing import Protocol
 
@@ -8,6 +7,7 @@ from django.utils import timezone
 
 from clusters.management.progress import ProgressDisplay
 from clusters.management.tables import truncate
+from clusters.management.terminal.current import current_terminal
 from clusters.models.step import StepState
 from clusters.queries import EventLine, OperationProgress
 from clusters.queries.codes import translate_code
@@ -63,7 +63,7 @@ class BarDisplay:
         for line in lines:
             if line.level != "info":
                 self.output.write(f"{_CLEAR_LINE}{_format_line(line)}")
-        columns = shutil.get_terminal_size().columns - 1
+        columns = current_terminal().columns() - 1
         self.output.write(
             _CLEAR_LINE + truncate(format_bar(progress), columns), ending=""
         )

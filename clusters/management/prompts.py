@@ -10,6 +10,7 @@ from django.utils.translation import gettext as _
 
 from clusters.core.errors import SpecError
 from clusters.management.base import ExitCode, PanelCommand
+from clusters.management.terminal.current import current_terminal
 from clusters.queries.texts import translate
 
 Result = TypeVar("Result")
@@ -61,21 +62,35 @@ def read_confirmation(
     """Return `--confirm`, or prompt for the name at a terminal, after `preamble`."""
     if args.confirm is not None:
         return str(args.confirm)
-    if args.json or not sys.stdin.isatty():
+    if args.json or not command.terminal.is_interactive():
         return ""
     for line in preamble:
         command.print_line(line)
-    command.stdout.write(question % name, ending="")
-    command.stdout.flush()
-    return sys.stdin.readline().strip()
+    return command.ask(question % name)
+
+
+def read_password(user: str) -> str:
+    """Prompt for a password at a terminal, or else read a line of standard input."""
+    terminal = current_terminal()
+    if not terminal.is_interactive():
+        return terminal.read_line().rstrip("\r\n")
+    return read_hidden(_("Password of %s: ") % user)
+
+
+def read_hidden(prompt: str) -> str:
+    """Prompt without echo; the end of input gives ""."""
+    try:
+        return current_terminal().read_password(prompt)
+    except EOFError:
+        return ""
 
 
 def is_interactive(command: PanelCommand) -> bool:
     """Return whether stdin is a terminal and the program is not `manage.py`."""
-    return sys.stdin.isatty() and not command.invoked_as.startswith("manage.py")
+    return command.terminal.is_interactive() and not command.invoked_as.startswith(
+        "manage.py"
+    )
 
 
 def _prompt_yes_no(command: PanelCommand, question: str) -> bool:
-    command.stdout.write(question, ending="")
-    command.stdout.flush()
-    return sys.stdin.readline().strip().lower() in {"y", "yes"}
+    return command.ask(question).lower() in {"y", "yes"}

@@ -81,7 +81,7 @@ def test_variables_fill_in_for_flags_and_the_password_is_asked_for(
 
     monkeypatch.setattr("sys.stdin", FakeTerminal())
     monkeypatch.setattr(
-        "clusters.management.external.connection_arguments.getpass",
+        "clusters.management.terminal.local.getpass",
         {"Password of root: ": ROOT_PASSWORD}.get,
     )
     assert "authentication on" in manage("connect_cluster", "a", "--dry-run").out

@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -18,6 +18,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Accept the members' current cluster ID and data.")
     examples = ("shop", "shop --cluster-id 8f2a2ec5c0087dcb")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -29,9 +31,8 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
         accepted = actions.accept_cluster_id(
-            actor, args.name, cluster_id=args.cluster_id
+            self.actor, args.name, cluster_id=args.cluster_id
         )
         if args.json:
             self.print_json(asdict(queries.cluster_page(accepted.name)))

@@ -6,11 +6,10 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
 from clusters.actions.notifications.channels import ChannelRequest
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -21,6 +20,7 @@ class Command(PanelCommand):
         "on-call --url-file url.txt",
         "pager --url-file - --min-severity critical",
     )
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)
@@ -34,6 +34,6 @@ class Command(PanelCommand):
             min_severity=args.min_severity,
             language=args.language,
         )
-        saved = actions.add_channel(Actor(user=None, via=Via.COMMAND), request)
+        saved = actions.add_channel(self.actor, request)
         channels.print_saved(self, args, saved)
         return ExitCode.DONE

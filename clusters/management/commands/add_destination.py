@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS
 from clusters.core.backups.destinations import build_destination_request
 from clusters.management.arguments import add_argument, parse_fields
@@ -19,7 +19,6 @@ from clusters.management.destinations import (
     wait_for_sync,
 )
 from clusters.management.files import read_text_file
-from clusters.models.operation import Via
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.texts import translate
 
@@ -37,6 +36,7 @@ class Command(PanelCommand):
         "nas /mnt/nas/etcd --passphrase-file passphrase.txt",
         "s3 s3://etcd --access-key ID --secret-key-file key",
     )
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
@@ -64,14 +64,13 @@ class Command(PanelCommand):
         values |= {name: _read_file_option(args, name) for name in _FILE_FIELDS}
         if not values["passphrase"] and (warning := unencrypted_copies_warning()):
             self.print_error(warning)
-        actor = Actor(user=None, via=Via.COMMAND)
         destination = wait_for_sync(
-            actions.add_destination(actor, build_destination_request(values)).name
+            actions.add_destination(self.actor, build_destination_request(values)).name
         )
         is_refused = destination.code in _PASSPHRASE_CODES
         if is_refused:
             actions.remove_destination(
-                actor, destination.name, confirm=destination.name
+                self.actor, destination.name, confirm=destination.name
             )
             advice = _("The destination was not added. Check --passphrase-file.")
             destination = replace(destination, cure=advice)

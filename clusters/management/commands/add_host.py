@@ -7,12 +7,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.hosts.fields import HOST_FIELDS
 from clusters.core.hosts.settings import guess_kind
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.hosts import add_host_options, parse_host_options, report_check
-from clusters.models.operation import Via
 from clusters.queries.texts import translate
 
 
@@ -25,6 +24,7 @@ class Command(PanelCommand):
         "db2 admin@10.0.0.12 --kind docker --private-key-file key",
         "db3 db3 --ca-file ca --certificate-file crt --key-file key",
     )
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))
@@ -39,7 +39,6 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         given = parse_host_options(args)
-        actor = Actor(user=None, via=Via.COMMAND)
         kind = args.kind or guess_kind(given)
-        host = actions.add_host(actor, args.name, kind, **given)
+        host = actions.add_host(self.actor, args.name, kind, **given)
         return report_check(self, args, host.name)

@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -18,6 +18,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Update an outdated configuration from the running members.")
     examples = ("shop", "shop --fingerprint 3c1f0a9be27d4a55")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -31,7 +33,7 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         outdated = queries.cluster_page(args.name).outdated
         actions.adopt_members(
-            Actor(user=None, via=Via.COMMAND),
+            self.actor,
             args.name,
             fingerprint=args.fingerprint or (outdated.fingerprint if outdated else ""),
         )

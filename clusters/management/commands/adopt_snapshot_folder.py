@@ -6,9 +6,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -16,9 +15,10 @@ class Command(PanelCommand):
 
     help = gettext_noop("Use this home's snapshot folder from now on.")
     examples = ("",)
+    access = AccessLevel.CHANGE
 
     def run(self, args: Namespace) -> ExitCode:
-        root = actions.adopt_snapshot_folder(Actor(user=None, via=Via.COMMAND))
+        root = actions.adopt_snapshot_folder(self.actor)
         if args.json:
             self.print_json({"folder": str(root)})
         else:

@@ -7,9 +7,10 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions import Actor, set_maintenance_allowed
+from clusters.actions import set_maintenance_allowed
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 from clusters.queries.external.maintenance import maintenance_view
 
 
@@ -18,6 +19,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Allow maintenance of an external cluster.")
     examples = ("prod", "prod --withdraw")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -28,8 +31,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        set_maintenance_allowed(actor, args.name, allowed=not args.withdraw)
+        set_maintenance_allowed(self.actor, args.name, allowed=not args.withdraw)
         if args.json:
             self.print_json(asdict(maintenance_view(args.name)))
             return ExitCode.DONE

@@ -8,10 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, key_notes, wait_for_sync
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -19,6 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Approve an encrypted destination for the clusters' CA keys.")
     examples = ("offsite", "offsite --withdraw")
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
@@ -29,8 +29,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        actions.approve_destination(actor, args.name, approved=not args.withdraw)
+        actions.approve_destination(self.actor, args.name, approved=not args.withdraw)
         destination = wait_for_sync(args.name)
         if args.json:
             self.print_json(asdict(destination))

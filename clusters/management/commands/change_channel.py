@@ -7,11 +7,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
 from clusters.actions.notifications.channels import ChannelRequest
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -19,6 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Change, disable or enable a notification channel.")
     examples = ("on-call --disable", "on-call --url-file url.txt --language zh-hans")
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)
@@ -43,8 +43,6 @@ class Command(PanelCommand):
             language=args.language,
             enabled=args.enable if args.enable or args.disable else None,
         )
-        saved = actions.change_channel(
-            Actor(user=None, via=Via.COMMAND), args.name, request
-        )
+        saved = actions.change_channel(self.actor, args.name, request)
         channels.print_saved(self, args, saved)
         return ExitCode.DONE

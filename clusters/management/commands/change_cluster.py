@@ -9,11 +9,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.quantities import DAY, MINUTE
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.durations import NEVER, interval
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -26,6 +26,8 @@ class Command(PanelCommand):
         "shop --server-name etcd.example.com",
     )
     is_managed_only = True
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -70,8 +72,7 @@ class Command(PanelCommand):
                 ),
                 returncode=ExitCode.BAD_INPUT,
             )
-        actor = Actor(user=None, via=Via.COMMAND)
-        actions.change_cluster(actor, args.name, changes)
+        actions.change_cluster(self.actor, args.name, changes)
         page = queries.cluster_page(args.name)
         if args.json:
             self.print_json(asdict(page))

@@ -9,7 +9,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import Problem, SpecError
 from clusters.core.external.request import ConnectionChange
 from clusters.core.text import say
@@ -20,7 +21,6 @@ from clusters.management.external.connection_arguments import (
 )
 from clusters.management.external.connection_report import preview_json, print_preview
 from clusters.management.prompts import with_accepted_warnings
-from clusters.models.operation import Via
 from clusters.queries.external.connection_choices import require_connection
 
 
@@ -33,6 +33,8 @@ class Command(PanelCommand):
         "pg --endpoints db1:2379,db2:2379 --user root",
         "edge --via '' --dry-run",
     )
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         rule = _("An omitted flag keeps its setting, and an empty value removes it.")
@@ -45,9 +47,8 @@ class Command(PanelCommand):
         if not change.given and not args.dry_run:
             text = say("Give a setting to change, such as --endpoints or --cert.")
             raise SpecError([Problem(field="endpoints", code="required", text=text)])
-        actor = Actor(user=None, via=Via.COMMAND)
         apply = partial(
-            actions.change_connection, actor, args.name, dry_run=args.dry_run
+            actions.change_connection, self.actor, args.name, dry_run=args.dry_run
         )
         preview = with_accepted_warnings(
             self,

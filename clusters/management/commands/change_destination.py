@@ -8,11 +8,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, wait_for_sync
 from clusters.management.files import read_text_file
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -20,6 +19,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Replace the access key of a bucket.")
     examples = ("s3 --access-key AKIA… --secret-key-file key.txt",)
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
@@ -37,8 +37,7 @@ class Command(PanelCommand):
         secret = read_text_file(args.secret_key_file, field="secret-key-file").rstrip(
             "\r\n"
         )
-        actor = Actor(user=None, via=Via.COMMAND)
-        actions.change_key(actor, args.name, args.access_key, secret)
+        actions.change_key(self.actor, args.name, args.access_key, secret)
         destination = wait_for_sync(args.name)
         if args.json:
             self.print_json(asdict(destination))

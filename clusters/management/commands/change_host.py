@@ -7,7 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
@@ -20,7 +20,6 @@ from clusters.management.hosts import (
     report_check,
 )
 from clusters.management.prompts import add_accept
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -32,6 +31,7 @@ class Command(PanelCommand):
         "db1 --host-key SHA256:…",
         "db1 --undrain",
     )
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))
@@ -51,13 +51,12 @@ class Command(PanelCommand):
         if not (given or args.undrain or args.accept_engine):
             text = say("Give at least one option to change.")
             raise SpecError([Problem(field="name", code="nothing_changed", text=text)])
-        actor = Actor(user=None, via=Via.COMMAND)
         is_drained = False if args.undrain else None
         actions.change_host(
-            actor, args.name, is_drained=is_drained, accept=args.accept, **given
+            self.actor, args.name, is_drained=is_drained, accept=args.accept, **given
         )
         if args.accept_engine:
-            actions.accept_engine(actor, args.name)
+            actions.accept_engine(self.actor, args.name)
             wait_until(
                 lambda: (
                     args.no_wait or not queries.host_view(args.name).can_accept_engine

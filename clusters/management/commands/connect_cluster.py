@@ -1,6 +1,5 @@
 """Connect a cluster that already runs from the command line."""
 
-import os
 from argparse import Namespace
 from dataclasses import replace
 
@@ -9,7 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.errors import SpecError
 from clusters.core.external.request import ConnectRequest
 from clusters.core.provisioning.validation import unaccepted_problems
@@ -22,7 +21,6 @@ from clusters.management.external.connection_report import print_preview
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import with_accepted_warnings
 from clusters.models import Operation
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 
 
@@ -35,6 +33,7 @@ class Command(OperationStartCommand):
         "k8s --cacert ca.crt --cert c.crt --key c.key",
         "edge --endpoints 127.0.0.1:2379 --via m1 --dry-run",
     )
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         rule = _("etcdctl's environment variables fill in for missing flags.")
@@ -43,9 +42,10 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        request = ConnectRequest(name=args.name, **read_connection(args, os.environ))
-        preview = actions.examine_external_cluster(actor, request)
+        request = ConnectRequest(
+            name=args.name, **read_connection(args, self.terminal.etcdctl_variables())
+        )
+        preview = actions.examine_external_cluster(self.actor, request)
         print_preview(self, args, preview)
         if args.dry_run:
             return ExitCode.DONE
@@ -53,7 +53,7 @@ class Command(OperationStartCommand):
         def connect(accept: tuple[str, ...]) -> Operation:
             if problems := unaccepted_problems(preview.warnings, accept):
                 raise SpecError(problems)
-            return actions.connect_cluster(actor, replace(request, accept=accept))
+            return actions.connect_cluster(self.actor, replace(request, accept=accept))
 
         question = _("Connect it anyway? [y/N] ")
         operation = with_accepted_warnings(self, args, connect, question)

@@ -8,7 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.arguments import (
     add_request_arguments,
     parse_cluster_request,
@@ -18,7 +18,6 @@ from clusters.management.base import ExitCode
 from clusters.management.host_checks import await_host_checks
 from clusters.management.prompts import with_accepted_warnings
 from clusters.management.provisioning import ProvisioningCommand
-from clusters.models.operation import Via
 
 
 class Command(ProvisioningCommand):
@@ -31,6 +30,7 @@ class Command(ProvisioningCommand):
         "shop --host m1 --host m2 --host m3 --tls --wait",
         "shop --dry-run",
     )
+    access = AccessLevel.CHANGE
 
     def run_from_argv(self, argv: list[str]) -> None:
         super().run_from_argv(rewrite_etcd_flags(argv))
@@ -50,10 +50,11 @@ class Command(ProvisioningCommand):
             await_host_checks()
         if args.dry_run:
             return self.show_plan(args, queries.preview_cluster(request))
-        actor = Actor(user=None, via=Via.COMMAND)
         operation = with_accepted_warnings(
             self,
             args,
-            lambda codes: actions.create_cluster(actor, replace(request, accept=codes)),
+            lambda codes: actions.create_cluster(
+                self.actor, replace(request, accept=codes)
+            ),
         )
         return self.report_operation(args, operation)

@@ -8,12 +8,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.network.urls import url_problem
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.old_names import add_renamed_flag
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -21,6 +20,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Create a discovery token in a store that the panel runs.")
     examples = ("--size 3",)
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -48,7 +48,7 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         _validate_host(args.reached_as)
         token = actions.new_token(
-            Actor(user=None, via=Via.COMMAND),
+            self.actor,
             size=args.size,
             store=args.store,
             reached_as=args.reached_as,

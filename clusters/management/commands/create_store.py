@@ -9,7 +9,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.discovery_config import StoreAccess
 from clusters.core.provisioning.fields import (
     ACCESS_FIELDS,
@@ -25,7 +25,6 @@ from clusters.management.host_checks import await_host_checks
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import with_accepted_warnings
 from clusters.management.stores import store_table
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.texts import translate
 
@@ -40,6 +39,7 @@ class Command(OperationStartCommand):
         "etcd-discovery --wait",
         "ours --protocol v3 --member-url https://10.0.0.5:2379",
     )
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=translate(STORE_FIELDS["name"].help))
@@ -49,7 +49,6 @@ class Command(OperationStartCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
         request = _request(args)
         if not request.is_external:
             if not request.host:
@@ -58,11 +57,11 @@ class Command(OperationStartCommand):
                 self,
                 args,
                 lambda codes: actions.create_managed_store(
-                    actor, replace(request, accept=codes)
+                    self.actor, replace(request, accept=codes)
                 ),
             )
             return self.report_operation(args, operation)
-        store = actions.add_external_store(actor, request)
+        store = actions.add_external_store(self.actor, request)
         if args.json:
             self.print_json(asdict(queries.store_page(store.name)))
         else:

@@ -8,11 +8,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
 from clusters.management.base import ExitCode
 from clusters.management.external.disconnect import DisconnectCommand
 from clusters.management.prompts import read_confirmation
-from clusters.models.operation import OperationKind, OperationState, Via
+from clusters.models.operation import OperationKind, OperationState
 from clusters.queries import OperationProgress, RemovalView
 from clusters.queries.external.connection_choices import cluster_connection
 
@@ -51,7 +50,7 @@ class Command(DisconnectCommand):
             self, args, removal.name, question, _removal_lines(removal)
         )
         operation = actions.delete_cluster(
-            Actor(user=None, via=Via.COMMAND),
+            self.actor,
             args.name,
             confirm=confirm,
             generation=removal.generation,

@@ -7,10 +7,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.prompts import add_accept
-from clusters.models.operation import Via
 from clusters.queries.lookup import find_snapshot
 
 
@@ -19,15 +19,16 @@ class Command(PanelCommand):
 
     help = gettext_noop("Delete a snapshot.")
     examples = ("1f3a9c2e",)
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.SNAPSHOT
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("snapshot", help=_("snapshot ID or ID prefix"))
         add_accept(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(args.snapshot, by_cluster=False)
-        row = actions.delete_snapshot(actor, found, accept=args.accept)
+        found = find_snapshot(args.snapshot, by_cluster=False, scope=self.actor.scope)
+        row = actions.delete_snapshot(self.actor, found, accept=args.accept)
         if args.json:
             self.print_json({"id": str(row.pk), "file": row.key})
         else:

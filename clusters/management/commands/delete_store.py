@@ -8,11 +8,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation
-from clusters.models.operation import OperationState, Via
+from clusters.models.operation import OperationState
 from clusters.queries import OperationProgress, StorePage
 
 
@@ -21,6 +21,7 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Delete a discovery store, or remove an external one.")
     examples = ("etcd-discovery --confirm etcd-discovery --wait",)
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the store"))
@@ -38,8 +39,7 @@ class Command(OperationStartCommand):
         confirm = read_confirmation(
             self, args, store.name, _("Type %s to delete it: "), [unused]
         )
-        actor = Actor(user=None, via=Via.COMMAND)
-        operation = actions.delete_store(actor, store.name, confirm=confirm)
+        operation = actions.delete_store(self.actor, store.name, confirm=confirm)
         if operation is None:
             return self._report_removed(args, store)
         if operation.rules.rolls_back:  # its rollback removes the same things

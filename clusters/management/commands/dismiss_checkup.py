@@ -8,9 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 from clusters.queries.checkup.report import checkup_report
 
 
@@ -19,6 +19,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Dismiss an item of a cluster's check-up.")
     examples = ("shop even_size", "shop even_size --restore")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -28,11 +30,10 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
         if args.restore:
-            actions.restore_checkup_item(actor, args.name, args.code)
+            actions.restore_checkup_item(self.actor, args.name, args.code)
         else:
-            actions.dismiss_checkup_item(actor, args.name, args.code)
+            actions.dismiss_checkup_item(self.actor, args.name, args.code)
         if args.json:
             self.print_json(asdict(checkup_report(args.name)))
         else:

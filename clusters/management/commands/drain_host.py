@@ -10,8 +10,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
-from clusters.actions import Actor
 from clusters.actions.drain import Drain, drain_host
+from clusters.actions.submission import AccessLevel
 from clusters.core.members.move_arguments import (
     DRAIN_HOSTS,
     WAIT_FOR_CLIENTS,
@@ -23,7 +23,7 @@ from clusters.management.member_changes import change_json, change_lines, move_l
 from clusters.management.progress import NullDisplay, follow_operation
 from clusters.management.prompts import add_accept, with_accepted_warnings
 from clusters.management.provisioning import ProvisioningCommand
-from clusters.models.operation import OperationState, Via
+from clusters.models.operation import OperationState
 from clusters.queries.members.drain import DrainPreview, DrainRequest, preview_drain
 from clusters.queries.texts import translate
 
@@ -33,6 +33,7 @@ class Command(ProvisioningCommand):
 
     help = gettext_noop("Move all members off a host, and give it no new ones.")
     examples = ("m1 --dry-run", "m1 --to m4 --wait")
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))
@@ -54,11 +55,10 @@ class Command(ProvisioningCommand):
         )
         if args.dry_run:
             return self._show_preview(args, preview_drain(request))
-        actor = Actor(user=None, via=Via.COMMAND)
         drain = with_accepted_warnings(
             self,
             args,
-            lambda codes: drain_host(actor, request, accept=codes),
+            lambda codes: drain_host(self.actor, request, accept=codes),
             _("Do it anyway? [y/N] "),
         )
         return (

@@ -8,9 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 from clusters.queries.alerts.silences import find_silence, silence_row
 
 
@@ -19,13 +18,14 @@ class Command(PanelCommand):
 
     help = gettext_noop("End a silence now.")
     examples = ("3f2a9c1e",)
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("silence", help=_("ID of the silence, or its beginning"))
 
     def run(self, args: Namespace) -> ExitCode:
         silence_id = find_silence(args.silence)
-        actions.expire_silence(Actor(user=None, via=Via.COMMAND), silence_id)
+        actions.expire_silence(self.actor, silence_id)
         if args.json:
             self.print_json(asdict(silence_row(silence_id)))
         else:

@@ -7,11 +7,11 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.actions.tls.key_export import export_keys
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, choices_help
 from clusters.management.files import write_files
-from clusters.models.operation import Via
 from clusters.queries.exports import FORMATS, export_cluster
 
 
@@ -21,6 +21,8 @@ class Command(PanelCommand):
     help = gettext_noop("Export a cluster so that it runs without the panel.")
     examples = ("shop > compose.yml", "shop --format systemd --to units")
     is_managed_only = True
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -42,10 +44,12 @@ class Command(PanelCommand):
             ),
         )
 
+    def required_access(self, args: Namespace) -> AccessLevel | None:
+        return AccessLevel.CHANGE if args.keys else self.access
+
     def run(self, args: Namespace) -> ExitCode:
         if args.keys:
-            actor = Actor(user=None, via=Via.COMMAND)
-            exported = export_keys(actor, args.name, args.format)
+            exported = export_keys(self.actor, args.name, args.format)
         else:
             exported = export_cluster(args.name, args.format)
         paths = (

@@ -8,6 +8,8 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import require_absent
 from clusters.management.files import write_files
@@ -20,6 +22,8 @@ class Command(PanelCommand):
         "Write a Prometheus configuration, alert rules and a Grafana dashboard."
     )
     examples = ("", "--to /etc/prometheus/etcdpanel")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.UNRESTRICTED
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

@@ -10,7 +10,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.compose.decoding import decode
 from clusters.core.compose.tokens import TokenChoice
 from clusters.core.errors import SpecError
@@ -19,7 +19,6 @@ from clusters.management.files import find_sibling, read_file_head
 from clusters.management.host_checks import await_host_checks
 from clusters.management.prompts import with_accepted_warnings
 from clusters.management.provisioning import ProvisioningCommand, plan_json
-from clusters.models.operation import Via
 from clusters.queries.compose.import_preview import ImportLine, ImportView, read_import
 from clusters.queries.compose.yaml_io import MAX_FILE_BYTES
 
@@ -32,6 +31,7 @@ class Command(ProvisioningCommand):
         "compose.yml --name shop --dry-run",
         "compose.yml --name shop --wait",
     )
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("file", help=_("a Compose file; - for standard input"))
@@ -102,11 +102,10 @@ class Command(ProvisioningCommand):
         if args.dry_run:
             return self._dry_run(args, view)
         self._print_report(args, view)
-        actor = Actor(user=None, via=Via.COMMAND)
         operation = with_accepted_warnings(
             self,
             args,
-            lambda codes: actions.import_cluster(actor, view, accept=codes),
+            lambda codes: actions.import_cluster(self.actor, view, accept=codes),
         )
         return self.report_operation(args, operation)
 

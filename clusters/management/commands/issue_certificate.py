@@ -1,6 +1,7 @@
 """Issue a client certificate from the command line."""
 
 from argparse import Namespace
+from contextlib import nullcontext
 from dataclasses import asdict
 from pathlib import Path
 
@@ -10,13 +11,18 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions import Actor
-from clusters.actions.tls.client_certificates import issue_certificate
+from clusters.actions.submission import AccessLevel
+from clusters.actions.tls.client_certificates import (
+    issue_certificate,
+    revoke_certificate,
+)
+from clusters.actions.token_scope import TokenScope
+from clusters.core.errors import SpecError
 from clusters.core.quantities import DAY, parse_duration
 from clusters.core.tls.client_certificates import DEFAULT_DAYS
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import require_absent
 from clusters.management.files import write_files
-from clusters.models.operation import Via
 from clusters.queries.clusters.client_bundle import BUNDLE_FILES, client_bundle
 from clusters.queries.tls.client_certificates import IssuedCertificate, bundle_name
 
@@ -27,6 +33,8 @@ class Command(PanelCommand):
     help = gettext_noop("Issue a client certificate and write its files.")
     examples = ("shop app", "shop patroni --for-gateway --to certs")
     is_managed_only = True
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -57,14 +65,12 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         if args.json and not args.to:
-            self.print_json(asdict(_issue(args)))
+            self.print_json(asdict(_issue(self.actor, args)))
             return ExitCode.DONE
-        with transaction.atomic():  # no certificate is recorded without its files
-            issued = _issue(args)
-            folder = Path(args.to or bundle_name(args.name, issued.name))
-            require_absent(folder, () if args.force else BUNDLE_FILES)
-            files = client_bundle(args.name, issued)
-            paths = write_files(folder, files, is_private=True)
+        # Locally, no certificate is recorded without its files. A transaction must not
+        # wait for a remote client, because it blocks every other writer.
+        with nullcontext() if self.terminal.is_remote else transaction.atomic():
+            issued, paths = self._issue_files(args)
         if args.json:
             public = {k: v for k, v in asdict(issued).items() if k != "key"}
             self.print_json(public | {"files": [str(path) for path in paths]})
@@ -77,10 +83,22 @@ class Command(PanelCommand):
             self.print_line(str(path))
         return ExitCode.DONE
 
+    def _issue_files(self, args: Namespace) -> tuple[IssuedCertificate, list[Path]]:
+        folder = Path(args.to or bundle_name(args.name, args.client.strip()))
+        require_absent(folder, () if args.force else BUNDLE_FILES)
+        issued = _issue(self.actor, args)
+        try:
+            files = client_bundle(args.name, issued)
+            return issued, write_files(folder, files, is_private=True)
+        except (SpecError, KeyboardInterrupt):
+            if self.terminal.is_remote:
+                revoke_certificate(self.actor, args.name, issued.serial)
+            raise
 
-def _issue(args: Namespace) -> IssuedCertificate:
+
+def _issue(actor: Actor, args: Namespace) -> IssuedCertificate:
     return issue_certificate(
-        Actor(user=None, via=Via.COMMAND),
+        actor,
         args.name,
         name=args.client,
         for_gateway=args.for_gateway,

@@ -5,6 +5,7 @@ from dataclasses import asdict
 
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
 from clusters.management.alerts import rule_table
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.alerts.rule_rows import alert_rule_list
@@ -15,6 +16,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List the alert rules and their settings.")
     examples = ("",)
+    access = AccessLevel.VIEW
 
     def run(self, args: Namespace) -> ExitCode:
         rules = alert_rule_list()

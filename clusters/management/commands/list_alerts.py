@@ -7,6 +7,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
 from clusters.core.alerts.rule_settings import find_rule
 from clusters.core.alerts.rules import Severity
 from clusters.management.alerts import alert_table, notice_lines, parse_choice
@@ -35,6 +36,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List current or past alerts.")
     examples = ("", "--severity critical --json", "--state resolved --cluster shop")
+    access = AccessLevel.VIEW
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

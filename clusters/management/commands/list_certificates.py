@@ -7,6 +7,8 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import certificate_table, pending_lines
 from clusters.queries.tls.client_certificates import certificate_list
@@ -18,6 +20,8 @@ class Command(PanelCommand):
     help = gettext_noop("List the client certificates of a cluster.")
     examples = ("shop",)
     is_managed_only = True
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

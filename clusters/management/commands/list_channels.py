@@ -6,6 +6,7 @@ from dataclasses import asdict
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.notifications.channels import (
@@ -18,6 +19,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List notification channels.")
     examples = ("",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def run(self, args: Namespace) -> ExitCode:
         rows = channel_list()

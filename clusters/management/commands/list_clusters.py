@@ -8,6 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.health.status import ClusterState
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import (
@@ -16,6 +18,7 @@ from clusters.management.list_tables import (
     validate_states,
     worst_first,
 )
+from clusters.models.cluster_scope import ClusterScope
 from clusters.queries import ClusterRow
 
 PAGE_SIZE = 200
@@ -27,6 +30,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("List clusters with their problems, worst first.")
     examples = ("", "--state no_quorum --state degraded", "--check --json")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.FILTERED
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -45,7 +50,11 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         validate_states(args.state, STATES)
         states = args.state or STATES
-        found = [row for row in _all_clusters() if row.verdict.state in states]
+        found = [
+            row
+            for row in _all_clusters(self.actor.scope)
+            if row.verdict.state in states
+        ]
         clusters = worst_first(found)
         if args.json:
             self.print_json([asdict(cluster) for cluster in clusters])
@@ -64,11 +73,11 @@ class Command(PanelCommand):
             self.print_line(_("There are no clusters yet. Create one with: %s") % line)
 
 
-def _all_clusters() -> list[ClusterRow]:
+def _all_clusters(scope: ClusterScope) -> list[ClusterRow]:
     """Return the rows of all pages."""
     rows: list[ClusterRow] = []
     after: str | None = ""
     while after is not None:
-        page, after = queries.cluster_list(after=after, limit=PAGE_SIZE)
+        page, after = queries.cluster_list(after=after, limit=PAGE_SIZE, scope=scope)
         rows += page
     return rows

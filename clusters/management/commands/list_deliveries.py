@@ -7,6 +7,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
 from clusters.core.notifications.message import one_line
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
@@ -21,6 +22,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show the delivery log of a notification channel.")
     examples = ("on-call",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)

@@ -7,6 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, disk_warnings, key_notes
 
@@ -16,6 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List backup destinations.")
     examples = ("",)
+    access = AccessLevel.VIEW
 
     def run(self, args: Namespace) -> ExitCode:
         destinations = queries.destination_list()

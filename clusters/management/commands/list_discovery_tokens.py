@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.stores import token_table
 
@@ -17,6 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List discovery tokens and the members registered with them.")
     examples = ("--store etcd-discovery",)
+    access = AccessLevel.VIEW
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

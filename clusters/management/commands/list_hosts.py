@@ -7,6 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.list_tables import host_table
 
@@ -16,6 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List the hosts where members can run.")
     examples = ("",)
+    access = AccessLevel.VIEW
 
     def run(self, args: Namespace) -> ExitCode:
         hosts = queries.host_list()

@@ -8,6 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.list_tables import operation_table, validate_states
 from clusters.models.operation import OperationState
@@ -18,6 +20,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("List operations, newest first.")
     examples = ("", "--cluster shop --state failed")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.FILTERED
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -38,7 +42,10 @@ class Command(PanelCommand):
         validate_limit(args.limit)
         validate_states(filter(None, [args.state]), OperationState.values)
         operations, _more = queries.operation_list(
-            cluster_name=args.cluster, state=args.state, limit=args.limit
+            cluster_name=args.cluster,
+            state=args.state,
+            limit=args.limit,
+            scope=self.actor.scope,
         )
         if args.json:
             self.print_json([asdict(operation) for operation in operations])

@@ -7,6 +7,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
 from clusters.management.alerts import parse_choice, silence_table
 from clusters.management.base import (
     ExitCode,
@@ -24,6 +25,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List the silences of alerts.")
     examples = ("", "--state expired")
+    access = AccessLevel.VIEW
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(

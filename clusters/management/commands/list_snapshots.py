@@ -8,6 +8,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.snapshots import snapshot_table
 
@@ -17,6 +19,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("List snapshots, newest first.")
     examples = ("", "--cluster shop")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.FILTERED
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -29,7 +33,9 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         validate_limit(args.limit)
-        rows, _more = queries.snapshot_list(cluster=args.cluster, limit=args.limit)
+        rows, _more = queries.snapshot_list(
+            cluster=args.cluster, limit=args.limit, scope=self.actor.scope
+        )
         if args.json:
             self.print_json([asdict(row) for row in rows])
         elif rows:

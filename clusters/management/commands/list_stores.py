@@ -6,6 +6,7 @@ from dataclasses import asdict
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.stores import store_table
 
@@ -15,6 +16,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("List discovery stores and their state.")
     examples = ("",)
+    access = AccessLevel.VIEW
 
     def run(self, args: Namespace) -> ExitCode:
         stores = queries.store_list()

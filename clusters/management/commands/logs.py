@@ -1,7 +1,6 @@
 """Print or follow the logs of a cluster's members."""
 
 import json
-import select
 from argparse import Namespace
 from contextlib import closing
 from dataclasses import asdict
@@ -10,13 +9,13 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions import Actor
 from clusters.actions.logs.batch import LogBatch, LogNotice, MemberLine
 from clusters.actions.logs.reader import LogReader
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import PanelError, Unavailable
 from clusters.core.logs.request import DEFAULT_TAIL, LEVELS, MAX_TAIL
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -29,6 +28,8 @@ class Command(PanelCommand):
         "shop --member etcd2 --grep leader --json",
     )
     is_managed_only = True
+    access = AccessLevel.READ_LOGS
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -73,8 +74,7 @@ class Command(PanelCommand):
         names = ("level", "grep", "since", "tail")
         params = {name: str(getattr(args, name)) for name in names}
         params["member"] = ",".join(args.member)
-        actor = Actor(user=None, via=Via.COMMAND)
-        with closing(LogReader(actor, args.name, params)) as reader:
+        with closing(LogReader(self.actor, args.name, params)) as reader:
             if args.follow:
                 self._follow(args, reader)
                 return ExitCode.DONE
@@ -90,7 +90,7 @@ class Command(PanelCommand):
         batch = reader.poll()
         reader.require_worker()  # later outages are waited out
         known: list[LogNotice] = []
-        while not self._is_output_closed():
+        while not self.terminal.is_output_closed():
             self._print_batch(args, batch, known)
             if known and not batch.failures:
                 message = _("All logs can be read again.")
@@ -113,18 +113,6 @@ class Command(PanelCommand):
         self.print_error(
             json.dumps(asdict(notice)) if args.json else _escape(notice.message)
         )
-
-    def _is_output_closed(self) -> bool:
-        """Return whether a pipe's reader, such as `head`, has exited.
-
-        Writes do not show it: commands ignore broken pipes.
-        """
-        poller = select.poll()
-        try:
-            poller.register(self.stdout.fileno(), 0)
-        except (OSError, AttributeError):  # not a file
-            return False
-        return any(events & ~select.POLLNVAL for _fd, events in poller.poll(0))
 
 
 def _to_json(line: MemberLine) -> str:

@@ -8,10 +8,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.models.operation import Via
 from clusters.queries.lookup import find_snapshot
 
 
@@ -20,15 +20,16 @@ class Command(PanelCommand):
 
     help = gettext_noop("Pin a snapshot, so that the panel never deletes it.")
     examples = ("1f3a9c2e", "1f3a9c2e --off")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.SNAPSHOT
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
         parser.add_argument("--off", action="store_true", help=_("unpin the snapshot"))
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(args.snapshot)
-        row = actions.pin_snapshot(actor, found, pinned=not args.off)
+        found = find_snapshot(args.snapshot, scope=self.actor.scope)
+        row = actions.pin_snapshot(self.actor, found, pinned=not args.off)
         if args.json:
             self.print_json(asdict(queries.snapshot_row(row.pk)))
         else:

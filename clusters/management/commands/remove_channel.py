@@ -8,10 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 from clusters.queries.notifications.channels import (
     channel_row,
 )
@@ -22,13 +21,14 @@ class Command(PanelCommand):
 
     help = gettext_noop("Remove a notification channel.")
     examples = ("on-call",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         channel = channel_row(args.name)
-        actions.remove_channel(Actor(user=None, via=Via.COMMAND), channel.id)
+        actions.remove_channel(self.actor, channel.id)
         if args.json:
             self.print_json(asdict(channel))
         else:

@@ -8,10 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.prompts import read_confirmation
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -19,6 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Remove a backup destination; its copies are kept.")
     examples = ("offsite --confirm offsite",)
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
@@ -29,9 +29,7 @@ class Command(PanelCommand):
         confirm = read_confirmation(
             self, args, destination.name, _("Type %s to remove it: ")
         )
-        actions.remove_destination(
-            Actor(user=None, via=Via.COMMAND), destination.name, confirm=confirm
-        )
+        actions.remove_destination(self.actor, destination.name, confirm=confirm)
         if args.json:
             self.print_json(asdict(destination))
         else:

@@ -5,10 +5,9 @@ from argparse import Namespace
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -16,8 +15,9 @@ class Command(PanelCommand):
 
     help = gettext_noop("Stop requesting the heartbeat URL.")
     examples = ("",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def run(self, args: Namespace) -> ExitCode:
-        actions.remove_heartbeat(Actor(user=None, via=Via.COMMAND))
+        actions.remove_heartbeat(self.actor)
         channels.print_heartbeat(self, args)
         return ExitCode.DONE

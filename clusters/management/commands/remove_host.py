@@ -7,11 +7,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.hosts import host_json
 from clusters.management.prompts import add_accept
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -19,6 +18,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Remove a host that has no members.")
     examples = ("db1", "db1 --accept host_has_data")
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))
@@ -26,8 +26,7 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         host = queries.host_page(args.name)
-        actor = Actor(user=None, via=Via.COMMAND)
-        actions.remove_host(actor, host.name, accept=args.accept)
+        actions.remove_host(self.actor, host.name, accept=args.accept)
         if args.json:
             self.print_json(host_json(host))
         else:

@@ -6,10 +6,9 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -17,13 +16,12 @@ class Command(PanelCommand):
 
     help = gettext_noop("Replace the signing secret of a webhook.")
     examples = ("on-call",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        saved = actions.replace_channel_secret(
-            Actor(user=None, via=Via.COMMAND), args.name
-        )
+        saved = actions.replace_channel_secret(self.actor, args.name)
         channels.print_saved(self, args, saved)
         return ExitCode.DONE

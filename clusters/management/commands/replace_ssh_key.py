@@ -7,10 +7,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.prompts import add_accept, with_accepted_warnings
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -18,16 +17,16 @@ class Command(PanelCommand):
 
     help = gettext_noop("Replace the panel's SSH key and print the new public key.")
     examples = ("--accept key_in_use",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_accept(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
         key = with_accepted_warnings(
             self,
             args,
-            lambda accept: actions.replace_panel_key(actor, accept=accept),
+            lambda accept: actions.replace_panel_key(self.actor, accept=accept),
             _("Replace it anyway? [y/N] "),
         )
         if args.json:

@@ -7,11 +7,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
 from clusters.management.base import ExitCode
 from clusters.management.operation_control import OperationControlCommand
 from clusters.management.provisioning import ProvisioningCommand
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.lookup import find_operation
 
@@ -32,8 +30,8 @@ class Command(OperationControlCommand, ProvisioningCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         operation = actions.retry_operation(
-            Actor(user=None, via=Via.COMMAND),
-            find_operation(args.operation),
+            self.actor,
+            find_operation(args.operation, scope=self.actor.scope),
             snapshot=not args.no_snapshot,
         )
         return self.report_operation(args, operation)

@@ -7,11 +7,11 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.actions.tls.client_certificates import revoke_certificate
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.certificates import pending_lines, resolve_serial
-from clusters.models.operation import Via
 from clusters.queries.tls.client_certificates import certificate_row
 
 
@@ -21,6 +21,8 @@ class Command(PanelCommand):
     help = gettext_noop("Revoke a client certificate, for new connections.")
     examples = ("shop app",)
     is_managed_only = True
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -30,7 +32,7 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         serial = resolve_serial(args.name, args.certificate)
-        revoke_certificate(Actor(user=None, via=Via.COMMAND), args.name, serial)
+        revoke_certificate(self.actor, args.name, serial)
         row = certificate_row(args.name, serial)
         if args.json:
             self.print_json(asdict(row))

@@ -7,9 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -19,7 +17,7 @@ class Command(PanelCommand):
     examples = ("",)
 
     def run(self, args: Namespace) -> ExitCode:
-        report = actions.rotate_secret_key(Actor(user=None, via=Via.COMMAND))
+        report = actions.rotate_secret_key(self.actor)
         code = ExitCode.FAILED if report.unreadable else ExitCode.DONE
         if args.json:
             self.print_json(asdict(report))

@@ -9,14 +9,14 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.backups.manifest import FILE_DAMAGED, USE_A_COPY
 from clusters.core.errors import ConflictError
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
 from clusters.management.files import copy_file
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.models.operation import Via
 from clusters.queries.lookup import find_snapshot
 
 # A large snapshot may have to be fetched over a slow connection.
@@ -28,23 +28,25 @@ class Command(PanelCommand):
 
     help = gettext_noop("Save the file of a snapshot.")
     examples = ("shop shop.db", "1f3a9c2e /mnt/backup/")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.SNAPSHOT
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
         parser.add_argument("file", type=Path, help=_("file or folder to write to"))
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        snapshot_id = find_snapshot(args.snapshot)
-        if not actions.fetch_snapshot(actor, snapshot_id).is_here:
+        snapshot_id = find_snapshot(args.snapshot, scope=self.actor.scope)
+        if not actions.fetch_snapshot(self.actor, snapshot_id).is_here:
             if not args.json:
                 self.print_line(_("Copying it to the panel's disk first."))
             wait_until(
                 lambda: queries.snapshot_row(snapshot_id).is_here,
                 _FETCH_TIMEOUT_SECONDS,
             )
-        found = actions.open_snapshot(actor, snapshot_id)
-        target = args.file / found.name if args.file.is_dir() else args.file
+        found = actions.open_snapshot(self.actor, snapshot_id)
+        is_folder = self.terminal.inspect(str(args.file)).is_dir
+        target = args.file / found.name if is_folder else args.file
         with found.path.open("rb") as file:
             checksum = hashlib.file_digest(file, "sha256").hexdigest()
         if queries.snapshot_row(snapshot_id).sha256 not in {"", checksum}:

@@ -8,12 +8,12 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.quantities import HOUR
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.durations import NEVER, interval
 from clusters.management.prompts import add_accept
-from clusters.models.operation import Via
 from clusters.queries import ScheduleView
 
 
@@ -22,6 +22,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show or change the snapshot schedule and retention.")
     examples = ("shop", "shop --every 1h --daily 14", "shop --every never")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -39,6 +41,10 @@ class Command(PanelCommand):
             parser.add_argument(f"--{name}", type=int, metavar="N", help=text)
         add_accept(parser)
 
+    def required_access(self, args: Namespace) -> AccessLevel | None:
+        given = (args.every, args.hourly, args.daily, args.weekly)
+        return AccessLevel.VIEW if set(given) == {None} else self.access
+
     def run(self, args: Namespace) -> ExitCode:
         changes: dict[str, int | None] = {
             name: getattr(args, name)
@@ -48,8 +54,7 @@ class Command(PanelCommand):
         if args.every is not None:
             changes["hours"] = None if args.every == NEVER else args.every
         if changes:
-            actor = Actor(user=None, via=Via.COMMAND)
-            actions.change_schedule(actor, args.name, changes, accept=args.accept)
+            actions.change_schedule(self.actor, args.name, changes, accept=args.accept)
         found = queries.snapshot_schedule(args.name)
         if args.json:
             self.print_json(asdict(found))

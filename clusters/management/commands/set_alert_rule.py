@@ -8,10 +8,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.alerts import rule_table
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 from clusters.queries.alerts.rule_rows import alert_rule_row
 
 
@@ -24,6 +23,7 @@ class Command(PanelCommand):
         "slow_peer_link --disable",
         "slow_disk --reset",
     )
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("rule", help=_("name of the rule"))
@@ -61,7 +61,7 @@ class Command(PanelCommand):
         }
         is_switched = args.enable or args.disable or args.reset
         actions.change_alert_rule(
-            Actor(user=None, via=Via.COMMAND),
+            self.actor,
             args.rule,
             enabled=not args.disable if is_switched else None,
             **{name: v for name, v in given.items() if v is not None or args.reset},

@@ -1,20 +1,18 @@
 """Store or remove the panel's etcd credentials from the command line."""
 
-import sys
 from argparse import Namespace
 from dataclasses import asdict
-from getpass import getpass
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.old_names import add_renamed_flag
-from clusters.management.prompts import add_accept
-from clusters.models.operation import Via
+from clusters.management.prompts import add_accept, read_password
 
 
 class Command(PanelCommand):
@@ -23,6 +21,8 @@ class Command(PanelCommand):
     help = gettext_noop("Store the etcd credentials that the panel uses for a cluster.")
     examples = ("shop --user root", "shop --remove")
     is_managed_only = True
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -44,16 +44,15 @@ class Command(PanelCommand):
         add_accept(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
         if args.forget:
-            actions.forget_login(actor, args.name)
+            actions.forget_login(self.actor, args.name)
         else:
             queries.cluster_credentials(args.name)  # fail before the password prompt
             actions.set_login(
-                actor,
+                self.actor,
                 args.name,
                 user=args.user,
-                password=_read_password(args.user),
+                password=read_password(args.user),
                 accept=args.accept,
             )
         found = queries.cluster_credentials(args.name)
@@ -68,9 +67,3 @@ class Command(PanelCommand):
             message = _("Removed the panel's etcd credentials for {name}.")
             self.print_line(message.replace("{name}", args.name))
         return ExitCode.DONE
-
-
-def _read_password(user: str) -> str:
-    if sys.stdin.isatty():
-        return getpass(_("Password of %s: ") % user)
-    return sys.stdin.readline().rstrip("\r\n")

@@ -6,10 +6,9 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -17,12 +16,13 @@ class Command(PanelCommand):
 
     help = gettext_noop("Set the URL that is requested while alerts are evaluated.")
     examples = ("--url-file url.txt",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_url_arguments(parser, required=True)
 
     def run(self, args: Namespace) -> ExitCode:
         url = channels.read_url(args) or ""
-        actions.set_heartbeat(Actor(user=None, via=Via.COMMAND), url)
+        actions.set_heartbeat(self.actor, url)
         channels.print_heartbeat(self, args)
         return ExitCode.DONE

@@ -7,7 +7,9 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.authentication import read_auth
-from clusters.management.authentication import ACTOR, print_auth
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
+from clusters.management.authentication import print_auth
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.authentication import auth_view
 
@@ -17,10 +19,12 @@ class Command(PanelCommand):
 
     help = gettext_noop("List a cluster's etcd users, roles and permissions.")
     examples = ("shop", "shop --json")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
 
     def run(self, args: Namespace) -> ExitCode:
-        print_auth(self, args, auth_view(args.name, read_auth(ACTOR, args.name)))
+        print_auth(self, args, auth_view(args.name, read_auth(self.actor, args.name)))
         return ExitCode.DONE

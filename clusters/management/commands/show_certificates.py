@@ -9,6 +9,8 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.tables import format_table
 from clusters.queries.tls.expiry import CertificateExpiry, certificate_expiry
@@ -20,6 +22,8 @@ class Command(PanelCommand):
     help = gettext_noop("Show when the CAs and member certificates expire.")
     examples = ("shop",)
     is_managed_only = True
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

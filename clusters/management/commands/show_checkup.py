@@ -8,6 +8,8 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.checkup.results import Severity
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.checkup.report import CheckupReport, checkup_report
@@ -18,6 +20,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show the risks of a cluster and how to fix them.")
     examples = ("shop", "shop --check")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

@@ -11,6 +11,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.health.issue import IssueCode
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
@@ -28,6 +30,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show the state of a cluster and its members.")
     examples = ("shop", "shop --json")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))

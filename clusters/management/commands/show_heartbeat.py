@@ -4,6 +4,7 @@ from argparse import Namespace
 
 from django.utils.translation import gettext_noop
 
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 
@@ -13,6 +14,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show the heartbeat URL and its last result.")
     examples = ("",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def run(self, args: Namespace) -> ExitCode:
         channels.print_heartbeat(self, args)

@@ -7,6 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.hosts import print_host
 
@@ -16,6 +17,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show a host with its members and problems.")
     examples = ("db1",)
+    access = AccessLevel.VIEW
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the host"))

@@ -9,6 +9,8 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.queries.backups.restore_commands import RestoreStepView, restore_commands
@@ -22,6 +24,8 @@ class Command(PanelCommand):
 
     help = gettext_noop("Show how to restore an external cluster in place.")
     examples = ("prod --installer kubeadm", "1f3a9c2e --data-dir /srv/etcd")
+    access = AccessLevel.VIEW
+    token_scope = TokenScope.SNAPSHOT
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
@@ -42,7 +46,7 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        snapshot_id = find_snapshot_to_restore(args.snapshot)
+        snapshot_id = find_snapshot_to_restore(args.snapshot, scope=self.actor.scope)
         found = restore_commands(
             snapshot_id,
             installer=args.installer,

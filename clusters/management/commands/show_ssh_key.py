@@ -5,6 +5,7 @@ from argparse import Namespace
 from django.utils.translation import gettext_noop
 
 from clusters import queries
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 
 
@@ -13,6 +14,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Print the public key with which the panel logs in to hosts.")
     examples = ("| ssh admin@db1 'cat >> .ssh/authorized_keys'",)
+    access = AccessLevel.VIEW
 
     def run(self, args: Namespace) -> ExitCode:
         key = queries.panel_public_key()

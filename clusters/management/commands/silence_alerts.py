@@ -8,12 +8,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.alerts import silence_table
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
 from clusters.queries.alerts.silences import silence_row
 
 
@@ -26,6 +25,7 @@ class Command(PanelCommand):
         "--cluster shop --rule slow_disk --duration 1d",
         '--all --start "2030-01-31 22:00" --duration 90m',
     )
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         for flag, metavar, text in (
@@ -45,7 +45,7 @@ class Command(PanelCommand):
             text = say("Give either --all, or any of --rule, --cluster and --host.")
             raise SpecError([Problem(field="all", code="invalid", text=text)])
         created = actions.create_silence(
-            Actor(user=None, via=Via.COMMAND),
+            self.actor,
             rule=args.rule,
             cluster=args.cluster,
             host=args.host,

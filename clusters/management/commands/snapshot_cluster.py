@@ -7,11 +7,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import snapshot_table
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 
 
@@ -20,14 +20,15 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Take a snapshot of a cluster.")
     examples = ("shop --wait",)
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        return self.report_operation(args, actions.take_snapshot(actor, args.name))
+        return self.report_operation(args, actions.take_snapshot(self.actor, args.name))
 
     def print_success(self, progress: OperationProgress) -> None:
         rows, _more = queries.snapshot_list(cluster=progress.cluster, limit=1)

@@ -8,11 +8,10 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management import channels
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
-from clusters.models.operation import Via
 from clusters.queries.notifications.channels import (
     DeliveryRow,
     delivery_log,
@@ -27,14 +26,13 @@ class Command(PanelCommand):
 
     help = gettext_noop("Send a test notification to a channel.")
     examples = ("on-call",)
+    access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         channels.add_channel_argument(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        delivery = actions.send_test_notification(
-            Actor(user=None, via=Via.COMMAND), args.name
-        )
+        delivery = actions.send_test_notification(self.actor, args.name)
 
         def read() -> DeliveryRow:
             log = delivery_log(delivery.channel_id)

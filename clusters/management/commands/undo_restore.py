@@ -7,13 +7,13 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
 from clusters.models.external_rules import require_managed
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 
 
@@ -22,6 +22,8 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Undo a restore in place.")
     examples = ("shop", "shop --confirm shop --wait")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -40,14 +42,13 @@ class Command(OperationStartCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         require_managed(args.name)
-        actor = Actor(user=None, via=Via.COMMAND)
         question = _("Type %s to return to the pre-restore data: ")
         confirm = read_confirmation(self, args, args.name, question)
         operation = with_accepted_warnings(
             self,
             args,
             lambda codes: actions.undo_restore(
-                actor,
+                self.actor,
                 args.name,
                 confirm=confirm,
                 raise_revision=not args.keep_revision,

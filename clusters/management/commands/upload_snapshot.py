@@ -8,13 +8,12 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.data_directory import database_path
 from clusters.management.files import STANDARD_INPUT, read_chunks
 from clusters.management.prompts import with_accepted_warnings
 from clusters.management.snapshots import snapshot_table
-from clusters.models.operation import Via
 
 
 class Command(PanelCommand):
@@ -22,6 +21,7 @@ class Command(PanelCommand):
 
     help = gettext_noop("Upload a snapshot that was made elsewhere.")
     examples = ("etcd-snapshot-1766412000 --name shop", "- --name shop")
+    access = AccessLevel.CHANGE
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -42,9 +42,8 @@ class Command(PanelCommand):
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
         file_name = "" if args.file == STANDARD_INPUT else args.file
-        with actions.upload_snapshot(actor, name=args.name) as upload:
+        with actions.upload_snapshot(self.actor, name=args.name) as upload:
             for chunk in read_chunks(database_path(args.file), field="file"):
                 upload.write(chunk)
             snapshot = with_accepted_warnings(

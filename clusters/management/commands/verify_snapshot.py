@@ -7,11 +7,11 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.lookup import find_snapshot
 
@@ -21,15 +21,16 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Verify a snapshot by a test restore.")
     examples = ("shop --wait", "1f3a9c2e --wait")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.SNAPSHOT
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot(args.snapshot)
-        return self.report_operation(args, actions.verify_snapshot(actor, found))
+        found = find_snapshot(args.snapshot, scope=self.actor.scope)
+        return self.report_operation(args, actions.verify_snapshot(self.actor, found))
 
     def print_success(self, progress: OperationProgress) -> None:
         self.print_line(_("The snapshot of %s can be restored.") % progress.cluster)

@@ -1,9 +1,7 @@
 """etcdctl's connection flags as command-line arguments."""
 
-import sys
 from argparse import SUPPRESS, Namespace
 from collections.abc import Mapping
-from getpass import getpass
 from typing import Any
 
 from django.core.management.base import CommandParser
@@ -15,7 +13,7 @@ from clusters.core.external import etcdctl_flags as flags
 from clusters.core.external.request import MAX_PEM_LENGTH
 from clusters.core.text import say
 from clusters.management.files import read_file_head
-from clusters.management.prompts import add_accept
+from clusters.management.prompts import add_accept, read_password
 
 # Accepted without effect, so that the flags of an etcdctl command work as they are.
 _IGNORED_FLAGS = (
@@ -84,7 +82,7 @@ def read_connection(args: Namespace, environment: Mapping[str, str]) -> dict[str
     given |= {n: _read_pem(given[n], n) for n in flags.FILE_SETTINGS if given.get(n)}
     if given.get("user"):
         user, password = flags.split_login(given["user"], given.get("password", ""))
-        given |= {"user": user, "password": password or _read_password(user)}
+        given |= {"user": user, "password": password or read_password(user)}
     return given
 
 
@@ -101,12 +99,3 @@ def _read_pem(path: str, field: str) -> str:
             most=MAX_PEM_LENGTH,
         )
     raise SpecError([Problem(field=field, code="file_unreadable", text=text)])
-
-
-def _read_password(user: str) -> str:
-    if not sys.stdin.isatty():
-        return sys.stdin.readline().rstrip("\r\n")
-    try:
-        return getpass(_("Password of %s: ") % user)
-    except EOFError:
-        return ""

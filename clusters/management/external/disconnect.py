@@ -5,17 +5,20 @@ from argparse import Namespace
 from django.utils.translation import gettext as _
 
 from clusters import queries
-from clusters.actions import Actor
 from clusters.actions.external.disconnect import disconnect_cluster
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 
 
 class DisconnectCommand(OperationStartCommand):
     """Says that the cluster keeps running, and disconnects it once confirmed."""
+
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def disconnect(self, args: Namespace) -> ExitCode:
         removal = queries.preview_removal(args.name)
@@ -27,7 +30,7 @@ class DisconnectCommand(OperationStartCommand):
             self.print_line(message % removal.name)
         question = _("Type %s to disconnect it: ")
         operation = disconnect_cluster(
-            Actor(user=None, via=Via.COMMAND),
+            self.actor,
             args.name,
             confirm=read_confirmation(self, args, removal.name, question),
             generation=removal.generation,

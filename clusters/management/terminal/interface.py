@@ -1,0 +1,84 @@
+"""The interface through which a command reaches its user's machine."""
+
+from collections.abc import Generator, Iterable, Mapping, Sequence
+from typing import NamedTuple, Protocol
+
+STANDARD_INPUT = "-"
+# In Base64, a chunk fits into one request body.
+CHUNK_BYTES = 1 << 19
+# Where a data directory has its database; Bitnami's volume adds `data`.
+DATABASE_LOCATIONS = ("member/snap/db", "data/member/snap/db", "snap/db", "db")
+
+
+class PathStatus(NamedTuple):
+    """What is at a path. `exists` is also true for a broken symbolic link."""
+
+    exists: bool
+    is_dir: bool
+    is_file: bool
+    is_readable: bool
+    # Another process, such as etcd, holds an exclusive lock on the file.
+    is_locked: bool
+
+
+class Terminal(Protocol):
+    """The machine on which the command was typed. File errors raise OSError.
+
+    A command that runs for a remote client is inside the web process, whose own files,
+    environment and standard input it must never use.
+    """
+
+    is_remote: bool
+
+    def is_interactive(self) -> bool:
+        """Return whether standard input is a terminal."""
+
+    def columns(self) -> int:
+        """Return the width of the terminal."""
+
+    def locale(self) -> str:
+        """Return the shell's locale, such as `zh_CN.UTF-8`, or ""."""
+
+    def etcdctl_variables(self) -> dict[str, str]:
+        """Return the ETCDCTL_* environment variables."""
+
+    def read_line(self) -> str:
+        """Return a line of standard input with its line ending, or "" at the end."""
+
+    def read_password(self, prompt: str) -> str:
+        """Prompt for a line without echo; raise EOFError at the end of input."""
+
+    def inspect(self, path: str) -> PathStatus:
+        """Return what is at a path."""
+
+    def read_file(
+        self, path: str, max_bytes: int | None = None
+    ) -> Generator[bytes, None, None]:
+        """Yield a file or `-` in chunks; without a limit, with a progress bar."""
+
+    def write_file(self, path: str, chunks: Iterable[bytes], size: int) -> None:
+        """Write a file with a progress bar, leaving no partial file on failure."""
+
+    def write_files(
+        self, folder: str, files: Mapping[str, str], *, is_private: bool
+    ) -> None:
+        """Write files, creating the folder if needed; replace none until all exist."""
+
+    def wait(self, seconds: float) -> None:
+        """Pause; raise KeyboardInterrupt if the user interrupts or is gone."""
+
+    def is_output_closed(self) -> bool:
+        """Return whether the reader of standard output, such as `head`, has exited."""
+
+    def run_etcdctl(
+        self,
+        arguments: Sequence[str],
+        *,
+        endpoints: Sequence[str],
+        files: Mapping[str, str],
+    ) -> int:
+        """Run etcdctl and return its exit code; raise OSError if it cannot start.
+
+        `arguments` must be the end of the user's command line. `files` maps `cacert`,
+        `cert` and `key` to PEM text, which is on disk only during the run.
+        """

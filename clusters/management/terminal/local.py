@@ -1,0 +1,157 @@
+"""This process's terminal, used by local commands and by the remote client."""
+
+import fcntl
+import os
+import select
+import shutil
+import sys
+import tempfile
+import threading
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
+from getpass import getpass
+from pathlib import Path
+from typing import IO, Any
+
+from clusters.management.terminal.interface import (
+    CHUNK_BYTES,
+    STANDARD_INPUT,
+    PathStatus,
+)
+from clusters.management.terminal.transfer_bar import with_progress
+
+
+class LocalTerminal:
+    """Implements `Terminal` with this process's streams, files and environment."""
+
+    is_remote = False
+
+    def is_interactive(self) -> bool:
+        return bool(sys.stdin and sys.stdin.isatty())
+
+    def columns(self) -> int:
+        return shutil.get_terminal_size().columns
+
+    def locale(self) -> str:
+        names = ("LC_ALL", "LC_MESSAGES", "LANG")
+        return next(filter(None, map(os.environ.get, names)), "")
+
+    def etcdctl_variables(self) -> dict[str, str]:
+        return {k: v for k, v in os.environ.items() if k.startswith("ETCDCTL_")}
+
+    def read_line(self) -> str:
+        return sys.stdin.readline()
+
+    def read_password(self, prompt: str) -> str:
+        return getpass(prompt)
+
+    def inspect(self, path: str) -> PathStatus:
+        found = Path(path)
+        is_reachable = os.access(found, os.F_OK)
+        is_file = is_reachable and found.is_file()
+        return PathStatus(
+            exists=os.path.lexists(found),
+            is_dir=is_reachable and found.is_dir(),
+            is_file=is_file,
+            is_readable=os.access(found, os.R_OK),
+            # Opening and closing a pipe would end its writer.
+            is_locked=is_file and _is_locked(found),
+        )
+
+    def read_file(
+        self, path: str, max_bytes: int | None = None
+    ) -> Generator[bytes, None, None]:
+        if path == STANDARD_INPUT:
+            # A replaced stdin, such as a StringIO, has no binary buffer.
+            yield from _read(getattr(sys.stdin, "buffer", sys.stdin), max_bytes, 0)
+            return
+        with Path(path).open("rb") as file:
+            yield from _read(file, max_bytes, os.fstat(file.fileno()).st_size)
+
+    def write_file(self, path: str, chunks: Iterable[bytes], size: int) -> None:
+        target = Path(path)
+        with closing(with_progress(chunks, size)) as shown:
+            if target.exists() and not target.is_file():  # a device or a pipe
+                with target.open("wb") as file:
+                    file.writelines(shown)
+                return
+            try:
+                _replace(target.resolve(), shown)
+            except OSError as error:
+                if error.filename:  # not the temporary file's name
+                    raise OSError(error.errno, error.strerror, path) from error
+                raise
+
+    def write_files(
+        self, folder: str, files: Mapping[str, str], *, is_private: bool
+    ) -> None:
+        mode = 0o700 if is_private else 0o777
+        Path(folder).mkdir(mode=mode, parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=folder) as staging:
+            for name, content in files.items():
+                Path(staging, name).touch(mode=0o600 if is_private else 0o666)
+                Path(staging, name).write_text(content, encoding="utf-8")
+            for name in files:
+                Path(staging, name).replace(Path(folder, name))
+
+    def wait(self, seconds: float) -> None:
+        threading.Event().wait(seconds)
+
+    def is_output_closed(self) -> bool:
+        # Writes do not show it: commands ignore broken pipes.
+        poller = select.poll()
+        try:
+            poller.register(sys.stdout.fileno(), 0)
+        except (OSError, AttributeError):  # not a file
+            return False
+        return any(events & ~select.POLLNVAL for _fd, events in poller.poll(0))
+
+    def run_etcdctl(
+        self,
+        arguments: Sequence[str],
+        *,
+        endpoints: Sequence[str],
+        files: Mapping[str, str],
+    ) -> int:
+        from clusters.management.terminal.etcdctl import run_etcdctl
+
+        return run_etcdctl(arguments, endpoints, files)
+
+
+def _read(file: IO[Any], max_bytes: int | None, size: int) -> Iterator[bytes]:
+    if max_bytes is None:
+        return with_progress(_chunks(file, sys.maxsize), size)
+    return _chunks(file, max_bytes)
+
+
+def _chunks(file: IO[Any], remaining: int) -> Iterator[bytes]:
+    while remaining > 0:
+        wanted = min(remaining, CHUNK_BYTES)
+        chunk = file.read(wanted)
+        if chunk:
+            yield chunk.encode() if isinstance(chunk, str) else chunk
+        if len(chunk) < wanted:  # at a terminal, another read would wait again
+            return
+        remaining -= len(chunk)
+
+
+def _replace(target: Path, chunks: Iterable[bytes]) -> None:
+    """Write beside the target, so that a failure keeps an earlier file."""
+    partial = target.with_name(f".etcdpanel-{os.urandom(8).hex()}.part")
+    try:
+        with partial.open("xb") as file:
+            if target.exists():
+                shutil.copymode(target, partial)
+            file.writelines(chunks)
+        partial.replace(target)
+    finally:
+        partial.unlink(missing_ok=True)
+
+
+def _is_locked(path: Path) -> bool:
+    try:
+        with path.open("rb") as file:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as error:  # other errors are reported when the file is read
+        return isinstance(error, BlockingIOError)
+    return False
