@@ -20,7 +20,7 @@ from clusters.models import ApiToken, Cluster, Event, Operation, StepRecord
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.event import LogLine
 from clusters.models.operation import ACTIVE_STATES, OperationKind, Via
-from clusters.models.roles import is_viewer
+from clusters.models.roles import has_viewer_rights, is_viewer
 from clusters.models.step import StepState
 
 
@@ -44,9 +44,7 @@ class Actor:
     @property
     def is_viewer(self) -> bool:
         """Return whether the user is a viewer or the token is read-only."""
-        if self.token is not None and self.token.read_only:
-            return True
-        return self.user is not None and is_viewer(self.user)
+        return has_viewer_rights(self.user, self.token)
 
     @property
     def is_admin(self) -> bool:

@@ -21,7 +21,7 @@ from rest_framework import exceptions
 from rest_framework.request import Request
 
 from clusters.models import ApiToken
-from clusters.models.roles import is_viewer
+from clusters.models.roles import has_viewer_rights
 
 log = logging.getLogger(__name__)
 
@@ -76,7 +76,7 @@ class StreamAccess:
     def _is_operator(self) -> bool:
         users = get_user_model().objects.select_related("restriction")
         user = users.filter(pk=self._user_id).first()
-        return user is not None and not is_viewer(user)
+        return user is not None and not has_viewer_rights(user, self._token)
 
     def _session_is_valid(self) -> bool:
         # Avoid `get_user`: it may rotate the session key, and a stream cannot send the

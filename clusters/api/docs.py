@@ -12,6 +12,7 @@ from rest_framework.renderers import JSONRenderer, TemplateHTMLRenderer
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView
 from clusters.api.schema import get_openapi_schema
 from clusters.core.old_names import OLD_ROUTES
@@ -21,6 +22,7 @@ from clusters.core.old_names import OLD_ROUTES
 class Schema(ApiView):
     """The OpenAPI schema, as JSON or YAML."""
 
+    token_scope = TokenScope.UNRESTRICTED
     renderer_classes = (OpenApiJsonRenderer, JSONRenderer, OpenApiYamlRenderer2)
 
     def get(self, _: Request) -> Response:
@@ -31,6 +33,7 @@ class Schema(ApiView):
 class Docs(ApiView):
     """The API reference as an HTML page."""
 
+    token_scope = TokenScope.UNRESTRICTED
     renderer_classes = (TemplateHTMLRenderer,)
 
     def get(self, _: Request) -> Response:

@@ -13,6 +13,7 @@ from rest_framework.renderers import BaseRenderer, JSONRenderer
 from rest_framework.request import Request
 
 from clusters import queries
+from clusters.actions.token_scope import TokenScope
 from clusters.api.authentication import StreamAccess
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import MAX_INTEGER
@@ -42,6 +43,7 @@ class EventStreamRenderer(BaseRenderer):
 class Events(ApiView):
     """The log of one operation."""
 
+    token_scope = TokenScope.OPERATION
     renderer_classes = (JSONRenderer, EventStreamRenderer)
 
     @extend_schema(

@@ -15,9 +15,9 @@ from clusters.api.errors import CONTENT_TYPE
 from clusters.api.responses.base import ProblemAnswer
 from clusters.core.old_names import OLD_ROUTES
 
-_COMMON_ERRORS = (400, 401, 406, 500, 503)
+_COMMON_ERRORS = (400, 401, 403, 406, 500, 503)
 _PATH_ERRORS = (404,)
-_WRITE_ERRORS = (403, 409, 413, 415, 429)
+_WRITE_ERRORS = (409, 413, 415, 429)
 
 
 class PanelSchema(AutoSchema):

@@ -8,6 +8,8 @@ from django.contrib.auth.models import AbstractBaseUser, AnonymousUser
 from django.db import models
 from django.utils.translation import gettext_lazy as _
 
+from clusters.models.api_token import ApiToken
+
 
 class UserRole(StrEnum):
     """The roles of users. Each includes the rights of the previous ones."""
@@ -46,6 +48,15 @@ def is_viewer(user: AbstractBaseUser | AnonymousUser) -> bool:
     if user.pk is None or getattr(user, "is_superuser", False):
         return False
     return getattr(user, "restriction", None) is not None
+
+
+def has_viewer_rights(
+    user: AbstractBaseUser | AnonymousUser | None, token: ApiToken | None
+) -> bool:
+    """Return whether the user is a viewer or the request's API token is read-only."""
+    if token is not None and token.read_only:
+        return True
+    return user is not None and is_viewer(user)
 
 
 def role_of(user: AbstractBaseUser | AnonymousUser) -> UserRole:

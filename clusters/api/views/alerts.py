@@ -1,6 +1,7 @@
 """API views for alerts, their rules and silences."""
 
 import uuid
+from typing import ClassVar
 
 from django.urls import URLPattern, path, reverse
 from drf_spectacular.utils import extend_schema
@@ -9,6 +10,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.alerts import (
     AlertListQuery,
@@ -28,6 +30,8 @@ from clusters.queries.alerts.silences import silence_list, silence_row
 class Alerts(ApiView):
     """Current or past alerts."""
 
+    token_scope = TokenScope.FILTERED
+
     @extend_schema(
         operation_id="list_alerts",
         summary="List alerts, newest first",
@@ -37,23 +41,29 @@ class Alerts(ApiView):
     def get(self, request: Request) -> Response:
         query = parse_query(request, AlertListQuery)
         before, limit = query.pop("before", ""), query.pop("limit")
-        rows, cursor = alert_list(AlertFilter(**query), before=before, limit=limit)
+        selection = AlertFilter(**query, scope=self.get_actor().scope)
+        rows, cursor = alert_list(selection, before=before, limit=limit)
         return page_response(request, serialize_many(AlertAnswer, rows), before=cursor)
 
 
 class AlertDetail(ApiView):
     """One alert."""
 
+    token_scope = TokenScope.FILTERED
+
     @extend_schema(
         operation_id="show_alert", summary="Show an alert", responses=AlertAnswer
     )
     def get(self, request: Request, alert_id: uuid.UUID) -> Response:
         parse_query(request, NoQuery)
-        return Response(serialize(AlertAnswer, alert_row(alert_id)))
+        alert = alert_row(alert_id, scope=self.get_actor().scope)
+        return Response(serialize(AlertAnswer, alert))
 
 
 class AlertRules(ApiView):
     """All alert rules."""
+
+    token_scope = TokenScope.UNRESTRICTED
 
     @extend_schema(
         operation_id="list_alert_rules",
@@ -68,6 +78,8 @@ class AlertRules(ApiView):
 
 class AlertRuleDetail(ApiView):
     """One alert rule."""
+
+    token_scope: ClassVar = {"GET": TokenScope.UNRESTRICTED}
 
     @extend_schema(
         operation_id="show_alert_rule",
@@ -110,6 +122,8 @@ class ResetAlertRule(ApiView):
 class Silences(ApiView):
     """Current or expired silences."""
 
+    token_scope = TokenScope.FILTERED
+
     @extend_schema(
         operation_id="list_silences",
         summary="List silences, the latest start first",
@@ -117,7 +131,8 @@ class Silences(ApiView):
         responses=page_serializer(SilenceAnswer),
     )
     def get(self, request: Request) -> Response:
-        rows, cursor = silence_list(**parse_query(request, SilenceListQuery))
+        query = parse_query(request, SilenceListQuery)
+        rows, cursor = silence_list(**query, scope=self.get_actor().scope)
         return page_response(
             request, serialize_many(SilenceAnswer, rows), before=cursor
         )
@@ -144,16 +159,21 @@ class Silences(ApiView):
 class SilenceDetail(ApiView):
     """One silence."""
 
+    token_scope = TokenScope.FILTERED
+
     @extend_schema(
         operation_id="show_silence", summary="Show a silence", responses=SilenceAnswer
     )
     def get(self, request: Request, silence_id: uuid.UUID) -> Response:
         parse_query(request, NoQuery)
-        return Response(serialize(SilenceAnswer, silence_row(silence_id)))
+        silence = silence_row(silence_id, scope=self.get_actor().scope)
+        return Response(serialize(SilenceAnswer, silence))
 
 
 class ExpireSilence(ApiView):
     """Ends a silence."""
+
+    token_scope = TokenScope.FILTERED
 
     @extend_schema(
         operation_id="expire_silence",

@@ -1,5 +1,7 @@
 """API views to list, create, show, change and delete clusters."""
 
+from typing import ClassVar
+
 from django.urls import reverse
 from drf_spectacular.utils import (
     OpenApiResponse,
@@ -9,6 +11,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.adoption import AdoptBody
 from clusters.api.requests.base import NoQuery
@@ -46,8 +49,15 @@ from clusters.models.operation import OperationKind
 from clusters.queries import ChangeRequest
 
 
+def _cluster_response(actor: actions.Actor, name: str) -> Response:
+    page = queries.cluster_page(name, scope=actor.scope)
+    return Response(serialize(ClusterAnswer, page))
+
+
 class Clusters(ApiView):
     """All clusters."""
+
+    token_scope: ClassVar = {"GET": TokenScope.FILTERED}
 
     @extend_schema(
         operation_id="list_clusters",
@@ -56,7 +66,8 @@ class Clusters(ApiView):
         responses=page_serializer(ClusterRowAnswer),
     )
     def get(self, request: Request) -> Response:
-        rows, after = queries.cluster_list(**parse_query(request, ClusterListQuery))
+        query = parse_query(request, ClusterListQuery)
+        rows, after = queries.cluster_list(**query, scope=self.get_actor().scope)
         results = serialize_many(ClusterRowAnswer, rows)
         return page_response(request, results, after=after)
 
@@ -98,7 +109,7 @@ class Cluster(ClusterApiView):
     )
     def get(self, request: Request, name: str) -> Response:
         parse_query(request, NoQuery)
-        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))
+        return _cluster_response(self.get_actor(), name)
 
     @extend_schema(
         operation_id="change_cluster",
@@ -130,7 +141,7 @@ class Cluster(ClusterApiView):
             )
         generation = changes.pop("generation", None)
         actions.change_cluster(self.get_actor(), name, changes, generation)
-        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))
+        return _cluster_response(self.get_actor(), name)
 
     @extend_schema(
         operation_id="delete_cluster",
@@ -177,7 +188,7 @@ class Adopt(ManagedClusterApiView):
         body = AdoptBody(data=request.data or {})
         body.is_valid(raise_exception=True)
         actions.adopt_members(self.get_actor(), name, **body.validated_data)
-        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))
+        return _cluster_response(self.get_actor(), name)
 
 
 class AcceptId(ClusterApiView):
@@ -200,4 +211,4 @@ class AcceptId(ClusterApiView):
         body = AcceptIdBody(data=request.data or {})
         body.is_valid(raise_exception=True)
         actions.accept_cluster_id(self.get_actor(), name, **body.validated_data)
-        return Response(serialize(ClusterAnswer, queries.cluster_page(name)))
+        return _cluster_response(self.get_actor(), name)

@@ -11,6 +11,7 @@ from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.actions.backups.destinations import authorize_key_approval
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.destinations import (
@@ -146,6 +147,8 @@ class SyncDestination(ApiView):
 
 class Fetch(ApiView):
     """Copy a snapshot from a destination to the panel's disk."""
+
+    token_scope = TokenScope.SNAPSHOT
 
     @extend_schema(
         operation_id="fetch_snapshot",

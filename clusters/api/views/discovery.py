@@ -40,7 +40,8 @@ class Tokens(ApiView):
         except NotFoundError as error:
             gone = Problem(field="before", code=error.code, text=error.text)
             raise SpecError([gone]) from error
-        rows = visible_tokens(rows, request.user)
+        actor = self.get_actor()
+        rows = visible_tokens(rows, actor.user, actor.token)
         return page_response(request, serialize_many(TokenAnswer, rows), before=before)
 
     @extend_schema(
@@ -81,7 +82,8 @@ class Token(ApiView):
     )
     def get(self, request: Request, token_id: uuid.UUID) -> Response:
         parse_query(request, NoQuery)
-        (found,) = visible_tokens([queries.token_row(token_id)], request.user)
+        actor, row = self.get_actor(), queries.token_row(token_id)
+        (found,) = visible_tokens([row], actor.user, actor.token)
         return Response(serialize(TokenAnswer, found))
 
 

@@ -118,15 +118,17 @@ class NewDiscoveryUrl(ApiView):
 
     def _new(self, request: Request, given: Mapping[str, str]) -> Response:
         user = request.user if request.user.is_authenticated else None
-        if user is not None:
-            authorize(Actor(user=user, via=Via.REST))
+        address = request.META.get("REMOTE_ADDR", "")
+        anonymous = Actor(user=None, via=Via.REST, address=address)
+        actor = anonymous if user is None else self.get_actor()
+        authorize(actor)
         stores = _stores_available_to(user)
         query = NewQuery(data={name: value for name, value in given.items() if value})
         query.is_valid(raise_exception=True)
         if problem := validate_request_host(request):
             raise exceptions.ValidationError({"Host": [translate(problem)]})
         token = actions.new_token(
-            Actor(user=user, via=Via.REST),
+            actor,
             size=query.validated_data["size"],
             store=_validate_store_name(stores, query.validated_data["store"]),
             anonymous=user is None,

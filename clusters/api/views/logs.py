@@ -12,6 +12,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters.actions.logs.reader import LogReader, authorize_logs
+from clusters.actions.token_scope import TokenScope
 from clusters.api import log_stream
 from clusters.api.authentication import StreamAccess
 from clusters.api.base import ApiView, parse_query
@@ -27,6 +28,7 @@ _RETRY_SECONDS = 10
 class Logs(ApiView):
     """The merged logs of a cluster's members."""
 
+    token_scope = TokenScope.CLUSTER
     reads_can_conflict = True
     renderer_classes = (JSONRenderer, EventStreamRenderer)
 

@@ -7,6 +7,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.operations import OperationListQuery, RetryQuery
@@ -25,6 +26,8 @@ from clusters.core.errors import NotFoundError, Problem, SpecError
 class Operations(ApiView):
     """All operations, newest first."""
 
+    token_scope = TokenScope.FILTERED
+
     @extend_schema(
         operation_id="list_operations",
         summary="List operations, newest first",
@@ -39,6 +42,7 @@ class Operations(ApiView):
                 state=query["state"],
                 before=str(query.get("before", "")),
                 limit=query["limit"],
+                scope=self.get_actor().scope,
             )
         except NotFoundError as error:
             gone = Problem(field="before", code=error.code, text=error.text)
@@ -49,6 +53,8 @@ class Operations(ApiView):
 
 class OneOperation(ApiView):
     """One operation and its progress."""
+
+    token_scope = TokenScope.OPERATION
 
     @extend_schema(
         operation_id="show_operation",
@@ -63,6 +69,8 @@ class OneOperation(ApiView):
 
 class Cancel(ApiView):
     """Cancel an operation at its next step."""
+
+    token_scope = TokenScope.OPERATION
 
     @extend_schema(
         operation_id="cancel_operation",
@@ -79,6 +87,8 @@ class Cancel(ApiView):
 
 class Pause(ApiView):
     """Pause an operation before the next member."""
+
+    token_scope = TokenScope.OPERATION
 
     @extend_schema(
         operation_id="pause_operation",
@@ -100,6 +110,8 @@ class Pause(ApiView):
 class Resume(ApiView):
     """Resume a paused operation."""
 
+    token_scope = TokenScope.OPERATION
+
     @extend_schema(
         operation_id="resume_operation",
         summary="Resume a paused operation",
@@ -116,6 +128,8 @@ class Resume(ApiView):
 
 class RollBackMember(ApiView):
     """Roll back the most recently changed member of a paused operation."""
+
+    token_scope = TokenScope.OPERATION
 
     @extend_schema(
         operation_id="roll_back_member",
@@ -135,6 +149,8 @@ class RollBackMember(ApiView):
 class Dismiss(ApiView):
     """Dismiss a failed operation from the overview page."""
 
+    token_scope = TokenScope.OPERATION
+
     @extend_schema(
         operation_id="dismiss_operation",
         summary="Dismiss a failed operation from the home page",
@@ -151,6 +167,8 @@ class Dismiss(ApiView):
 
 class Retry(ApiView):
     """Retry an operation as a new one."""
+
+    token_scope = TokenScope.OPERATION
 
     @extend_schema(
         operation_id="retry_operation",

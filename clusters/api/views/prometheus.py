@@ -8,6 +8,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.prometheus import TargetsQuery
@@ -22,6 +23,7 @@ from clusters.queries.prometheus.targets import TargetFilter, member_targets
 class Metrics(ApiView):
     """The panel's metrics, in the text or OpenMetrics format."""
 
+    token_scope = TokenScope.FILTERED
     # prometheus_client negotiates the format, and falls back to text instead of a 406.
     content_negotiation_class = PlainTextNegotiation
     panel_version = ""
@@ -34,7 +36,7 @@ class Metrics(ApiView):
 
         parse_query(request, NoQuery)
         encode, content_type = choose_encoder(request.headers.get("Accept", ""))
-        body = encode(PanelCollector(self.panel_version))
+        body = encode(PanelCollector(self.panel_version, self.get_actor().scope))
         response = HttpResponse(body, content_type=content_type)
         patch_vary_headers(response, ["Accept"])
         return response
@@ -42,6 +44,8 @@ class Metrics(ApiView):
 
 class Targets(ApiView):
     """The members that Prometheus can scrape."""
+
+    token_scope = TokenScope.FILTERED
 
     @extend_schema(
         operation_id="list_prometheus_targets",
@@ -56,5 +60,5 @@ class Targets(ApiView):
         clusters = ",".join(given.getlist("cluster"))  # it may be repeated
         query = TargetsQuery(data=given.dict() | {"cluster": clusters})
         query.is_valid(raise_exception=True)
-        selection = TargetFilter(**query.validated_data)
+        selection = TargetFilter(**query.validated_data, scope=self.get_actor().scope)
         return Response(serialize_many(TargetGroupAnswer, member_targets(selection)))

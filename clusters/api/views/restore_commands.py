@@ -6,6 +6,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, parse_query
 from clusters.api.requests.restore_commands import RestoreCommandsQuery
 from clusters.api.responses.base import serialize
@@ -16,6 +17,7 @@ from clusters.queries.backups.restore_commands import restore_commands
 class RestoreCommands(ApiView):
     """The shell commands for each member."""
 
+    token_scope = TokenScope.SNAPSHOT
     reads_can_conflict = True
 
     @extend_schema(

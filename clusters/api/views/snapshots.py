@@ -3,6 +3,7 @@
 import asyncio
 import uuid
 from collections.abc import AsyncIterator
+from typing import ClassVar
 
 from django.http import StreamingHttpResponse
 from drf_spectacular.types import OpenApiTypes
@@ -13,6 +14,7 @@ from rest_framework.response import Response
 
 from clusters import actions, queries
 from clusters.actions.backups.snapshots import SnapshotFile
+from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.errors import group_by_field
 from clusters.api.requests.base import NoQuery
@@ -44,6 +46,7 @@ from clusters.api.views.changes import (
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
 from clusters.core.backups.restore_settings import new_cluster_only
 from clusters.core.errors import NotFoundError, Problem, SpecError
+from clusters.models.cluster_scope import ClusterScope
 from clusters.models.external_rules import require_managed
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.restore_preview import preview_restore
@@ -52,13 +55,16 @@ _CHUNK_BYTES = 1 << 18
 _PAGE = page_serializer(SnapshotAnswer)
 
 
-def _snapshot_page(request: Request, cluster_uuid: str) -> Response:
+def _snapshot_page(
+    request: Request, cluster_uuid: str, scope: ClusterScope
+) -> Response:
     query = parse_query(request, SnapshotListQuery)
     try:
         rows, before = queries.snapshot_list(
             cluster_uuid=cluster_uuid,
             before=str(query.get("before", "")),
             limit=query["limit"],
+            scope=scope,
         )
     except NotFoundError as error:
         gone = Problem(field="before", code=error.code, text=error.text)
@@ -76,7 +82,9 @@ class ClusterSnapshots(ClusterApiView):
         responses=_PAGE,
     )
     def get(self, request: Request, name: str) -> Response:
-        return _snapshot_page(request, queries.cluster_uuid(name))
+        return _snapshot_page(
+            request, queries.cluster_uuid(name), self.get_actor().scope
+        )
 
     @extend_schema(
         operation_id="take_snapshot",
@@ -123,6 +131,8 @@ class Schedule(ClusterApiView):
 class Snapshots(ApiView):
     """All snapshots, also of clusters that were deleted."""
 
+    token_scope: ClassVar = {"GET": TokenScope.FILTERED}
+
     @extend_schema(
         operation_id="list_snapshots",
         summary="List all snapshots, newest first",
@@ -130,11 +140,13 @@ class Snapshots(ApiView):
         responses=_PAGE,
     )
     def get(self, request: Request) -> Response:
-        return _snapshot_page(request, "")
+        return _snapshot_page(request, "", self.get_actor().scope)
 
 
 class Snapshot(ApiView):
     """One snapshot."""
+
+    token_scope = TokenScope.SNAPSHOT
 
     @extend_schema(
         operation_id="show_snapshot",
@@ -173,6 +185,8 @@ class Snapshot(ApiView):
 class Verify(ApiView):
     """Verify a snapshot by a test restore."""
 
+    token_scope = TokenScope.SNAPSHOT
+
     @extend_schema(
         operation_id="verify_snapshot",
         summary="Verify a snapshot by a test restore",
@@ -190,6 +204,8 @@ class Verify(ApiView):
 
 class Restore(ApiView):
     """Restore a snapshot, as a new cluster or in place."""
+
+    token_scope = TokenScope.SNAPSHOT
 
     @extend_schema(
         operation_id="restore_snapshot",
@@ -218,6 +234,7 @@ class Restore(ApiView):
             return accepted_response(
                 actions.restore_in_place(actor, snapshot_id, **chosen)
             )
+        require_token_scope(actor, TokenScope.REFUSED)  # it creates a cluster
         chosen = {name: params[name] for name in ("hosts", "accept")}
         if is_dry_run:
             found = preview_restore(
@@ -285,6 +302,7 @@ class Recover(ClusterApiView):
 class Download(ApiView):
     """Download a snapshot file for `etcdutl snapshot restore`."""
 
+    token_scope = TokenScope.SNAPSHOT
     renderer_classes = (*ApiView.renderer_classes, FileRenderer)
     content_negotiation_class = JsonOrFile
 

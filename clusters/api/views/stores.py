@@ -83,7 +83,8 @@ class StoreApiView(ApiView):
 
     def serialize_store(self, name: str) -> dict[str, Any]:
         """Serialize the store, omitting what the user may not see."""
-        found = visible_store(queries.store_page(name), self.request.user)
+        actor = self.get_actor()
+        found = visible_store(queries.store_page(name), actor.user, actor.token)
         return serialize(StoreAnswer, found)
 
 

@@ -2,16 +2,19 @@
 
 import json
 import uuid
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, replace
 from datetime import datetime
+from typing import Any
 
 from django.db.models import Case, Count, Q, QuerySet, When
 
 from clusters.core.alerts.rules import RULES, RuleName, Severity
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
-from clusters.models import Alert
+from clusters.models import Alert, Cluster
 from clusters.models.alert import AlertState
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.queries.alerts.paging import newest_first
 from clusters.queries.texts import translate, translate_stored
 
@@ -64,6 +67,7 @@ class AlertFilter:
     cluster: str = ""
     search: str = ""
     is_silenced: bool | None = None
+    scope: ClusterScope = ALL_CLUSTERS
 
 
 def alert_list(
@@ -71,7 +75,7 @@ def alert_list(
 ) -> tuple[tuple[AlertRow, ...], str | None]:
     """Return one page of alerts, newest first, and the cursor of the next page."""
     page, cursor = newest_first(_select(selection), "started_at", before, limit)
-    return tuple(map(_row, page)), cursor
+    return _visible_rows(page, selection.scope), cursor
 
 
 def alerts_by_urgency(
@@ -85,7 +89,8 @@ def alerts_by_urgency(
         "-started_at",
         "-pk",
     )
-    return tuple(map(_row, rows[offset : None if limit is None else offset + limit]))
+    page = rows[offset : None if limit is None else offset + limit]
+    return _visible_rows(page, selection.scope)
 
 
 def alerts_between(
@@ -108,12 +113,13 @@ def past_alerts(cluster: str, limit: int) -> tuple[AlertRow, ...]:
     return tuple(map(_row, rows.order_by("-started_at", "-pk")[:limit]))
 
 
-def alert_row(alert_id: uuid.UUID) -> AlertRow:
-    alert = Alert.objects.select_related("host").filter(pk=alert_id).first()
+def alert_row(alert_id: uuid.UUID, *, scope: ClusterScope = ALL_CLUSTERS) -> AlertRow:
+    rows = Alert.objects.select_related("host").filter(pk=alert_id)
+    alert = scope.filter(rows, "clusters").first()
     if alert is None:
         text = say("There is no alert {id}.", id=str(alert_id))
         raise NotFoundError(text, code="no_such_alert")
-    return _row(alert)
+    return _visible_rows([alert], scope)[0]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -168,6 +174,14 @@ def _select(selection: AlertFilter) -> QuerySet[Alert]:
         rows = rows.filter(severity=selection.severity)
     if selection.rule:
         rows = rows.filter(rule=selection.rule)
+    if selection.is_silenced is not None:
+        rows = rows.filter(is_silenced=selection.is_silenced)
+    if selection.scope.is_limited:
+        return rows.filter(pk__in=_visible_ids(selection))
+    return _filter_by_name(rows, selection)
+
+
+def _filter_by_name(rows: QuerySet[Alert], selection: AlertFilter) -> QuerySet[Alert]:
     if selection.cluster:
         # SQLite cannot search a JSON list, so search its text for the quoted name.
         rows = rows.filter(cluster_names__icontains=json.dumps(selection.cluster))
@@ -175,9 +189,42 @@ def _select(selection: AlertFilter) -> QuerySet[Alert]:
         rows = rows.filter(
             Q(subject__icontains=search) | Q(cluster_names__icontains=search)
         )
-    if selection.is_silenced is not None:
-        rows = rows.filter(is_silenced=selection.is_silenced)
     return rows
+
+
+def _visible_ids(selection: AlertFilter) -> QuerySet[Cluster, Any]:
+    """Match names among the visible clusters only, so that filters reveal no other."""
+    clusters = selection.scope.filter(Cluster.objects.all(), "pk")
+    if selection.cluster:
+        clusters = clusters.filter(name=selection.cluster)
+    if selection.search:
+        clusters = clusters.filter(name__icontains=selection.search)
+    return clusters.values("alerts")
+
+
+def _visible_rows(alerts: Iterable[Alert], scope: ClusterScope) -> tuple[AlertRow, ...]:
+    rows = tuple(map(_row, alerts))
+    if not scope.is_limited:
+        return rows
+    clusters = scope.filter(Cluster.objects.all(), "pk")
+    names = set(clusters.values_list("name", flat=True))
+    return tuple(_hide_other_clusters(row, names) for row in rows)
+
+
+def _hide_other_clusters(row: AlertRow, visible: Collection[str]) -> AlertRow:
+    """Drop the texts of an alert that several clusters share: they can name them."""
+    own = tuple(name for name in row.clusters if name in visible)
+    if own == row.clusters:
+        return row
+    cause = say("This alert also affects clusters that this API token cannot see.")
+    return replace(
+        row,
+        clusters=own,
+        subject=row.host or ", ".join(own),
+        cause=translate(cause),
+        next_step="",
+        path="/alerts/",
+    )
 
 
 def _row(alert: Alert) -> AlertRow:

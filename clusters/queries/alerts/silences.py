@@ -12,6 +12,7 @@ from django.db.models.functions import Now
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Silence
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.queries.alerts.listing import ALL, CURRENT, PAGE_SIZE, rule_title
 from clusters.queries.alerts.paging import newest_first
 
@@ -46,10 +47,14 @@ class SilenceRow:
 
 
 def silence_list(
-    state: str = CURRENT, *, before: str = "", limit: int = PAGE_SIZE
+    state: str = CURRENT,
+    *,
+    before: str = "",
+    limit: int = PAGE_SIZE,
+    scope: ClusterScope = ALL_CLUSTERS,
 ) -> tuple[tuple[SilenceRow, ...], str | None]:
     """Return one page of silences, the latest start first, and the next cursor."""
-    rows = _with_state()
+    rows = scope.filter(_with_state())
     if state == CURRENT:
         rows = rows.filter(ends_at__gt=Now())
     elif state != ALL:
@@ -58,19 +63,21 @@ def silence_list(
     return tuple(map(_row, page)), cursor
 
 
-def silence_row(silence_id: uuid.UUID) -> SilenceRow:
-    silence = _with_state().filter(pk=silence_id).first()
+def silence_row(
+    silence_id: uuid.UUID, *, scope: ClusterScope = ALL_CLUSTERS
+) -> SilenceRow:
+    silence = scope.filter(_with_state()).filter(pk=silence_id).first()
     if silence is None:
         text = say("There is no silence {id}.", id=str(silence_id))
         raise NotFoundError(text, code="no_such_silence")
     return _row(silence)
 
 
-def find_silence(reference: str) -> uuid.UUID:
+def find_silence(reference: str, *, scope: ClusterScope = ALL_CLUSTERS) -> uuid.UUID:
     """Find a silence by its ID or a prefix of 4 or more characters."""
     prefix, found = reference.strip().lower(), []
     if _ID_PREFIX.fullmatch(prefix):
-        rows = Silence.objects.filter(pk__startswith=prefix)
+        rows = scope.filter(Silence.objects.filter(pk__startswith=prefix))
         found = list(rows.values_list("pk", flat=True)[:2])
     if len(found) == 1:
         return found[0]

@@ -16,6 +16,7 @@ from clusters.core.plan.discovery import get_discovery_target
 from clusters.core.spec import ClusterSpec, HostKind, OldData
 from clusters.core.tls.client_files import etcdctl_command
 from clusters.models import Cluster
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.queries.cluster_rows import (
     ClusterRow,
     active_operations,
@@ -140,7 +141,7 @@ def cluster_members(name: str) -> tuple[MemberRow, ...]:
     return member_rows(cluster, cluster.to_spec(cluster.members.all()))
 
 
-def cluster_page(name: str) -> ClusterPage:
+def cluster_page(name: str, *, scope: ClusterScope = ALL_CLUSTERS) -> ClusterPage:
     cluster = find_cluster(name)
     spec = cluster.to_spec(cluster.members.all())
     members = member_rows(cluster, spec)
@@ -190,7 +191,7 @@ def cluster_page(name: str) -> ClusterPage:
         members=members,
         host_losses=host_losses(spec, members, row["verdict"].state),
         loopback_hosts=_loopback_hosts(cluster, spec),
-        operations=operation_list(cluster_name=name, limit=20)[0],
+        operations=operation_list(cluster_name=name, limit=20, scope=scope)[0],
     )
 
 

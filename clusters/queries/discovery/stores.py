@@ -9,7 +9,14 @@ from django.contrib.auth.models import AbstractBaseUser, AnonymousUser
 from clusters.core.errors import NotFoundError
 from clusters.core.operations.kinds import select_kinds
 from clusters.core.text import say
-from clusters.models import Cluster, DiscoveryToken, Observation, Operation, Store
+from clusters.models import (
+    ApiToken,
+    Cluster,
+    DiscoveryToken,
+    Observation,
+    Operation,
+    Store,
+)
 from clusters.models.discovery_token import TokenState
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.cluster_rows import cluster_row
@@ -80,9 +87,13 @@ def store_page(name: str) -> StorePage:
     )
 
 
-def visible_store(page: StorePage, user: AbstractBaseUser | AnonymousUser) -> StorePage:
+def visible_store(
+    page: StorePage,
+    user: AbstractBaseUser | AnonymousUser | None,
+    api_token: ApiToken | None = None,
+) -> StorePage:
     """Return the page, hiding the addresses of unused tokens from viewers."""
-    return replace(page, tokens=visible_tokens(page.tokens, user))
+    return replace(page, tokens=visible_tokens(page.tokens, user, api_token))
 
 
 def dependent_clusters(name: str) -> tuple[str, ...]:

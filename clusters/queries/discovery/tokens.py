@@ -11,9 +11,9 @@ from django.utils import timezone
 
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
-from clusters.models import DiscoveryToken
+from clusters.models import ApiToken, DiscoveryToken
 from clusters.models.discovery_token import TokenState
-from clusters.models.roles import is_viewer
+from clusters.models.roles import has_viewer_rights
 from clusters.queries.texts import translate_stored
 
 PAGE_SIZE = 50
@@ -89,10 +89,12 @@ def token_row(token_id: uuid.UUID) -> TokenRow:
 
 
 def visible_tokens(
-    rows: Iterable[TokenRow], user: AbstractBaseUser | AnonymousUser
+    rows: Iterable[TokenRow],
+    user: AbstractBaseUser | AnonymousUser | None,
+    api_token: ApiToken | None = None,
 ) -> tuple[TokenRow, ...]:
     """Hide unused tokens' addresses from viewers, as they let members register."""
-    if not is_viewer(user):
+    if not has_viewer_rights(user, api_token):
         return tuple(rows)
     return tuple(
         replace(row, address="") if row.state == TokenState.FRESH else row

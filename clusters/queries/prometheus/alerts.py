@@ -8,15 +8,19 @@ from prometheus_client.core import Metric
 from clusters.core.alerts.rules import RULES
 from clusters.models import Alert
 from clusters.models.alert import AlertState
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.queries.alert_evaluation import last_evaluated_at
 from clusters.queries.notifications.status import channel_statuses
 from clusters.queries.prometheus.gauges import gauge
 
 
-def alert_metrics() -> Iterator[Metric]:
+def alert_metrics(scope: ClusterScope = ALL_CLUSTERS) -> Iterator[Metric]:
     firing = Alert.objects.filter(state=AlertState.FIRING).order_by()
+    firing = scope.filter(firing, "clusters")  # `clusters__name` reuses this join
     counts = {(name.value, rule.severity.value): 0 for name, rule in RULES.items()}
-    by_rule = firing.values_list("rule", "severity").annotate(Count("pk"))
+    by_rule = firing.values_list("rule", "severity").annotate(
+        Count("pk", distinct=True)
+    )
     counts |= {(rule, severity): count for rule, severity, count in by_rule}
     yield gauge(
         "alerts_firing",

@@ -43,6 +43,9 @@ def backup_metrics(clusters: Sequence[Cluster]) -> Iterator[Metric]:
             if hasattr(cluster, "snapshot_schedule")
         ),
     )
+
+
+def destination_metrics() -> Iterator[Metric]:
     yield gauge(
         "destination_failing",
         "Whether a backup destination is failing.",

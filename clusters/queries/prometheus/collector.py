@@ -7,10 +7,11 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from clusters.models import Operation
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.cluster_rows import with_observation
 from clusters.queries.prometheus.alerts import alert_metrics, notification_metrics
-from clusters.queries.prometheus.backups import backup_metrics
+from clusters.queries.prometheus.backups import backup_metrics, destination_metrics
 from clusters.queries.prometheus.certificates import certificate_metrics
 from clusters.queries.prometheus.gauges import gauge
 from clusters.queries.prometheus.health import health_metrics
@@ -22,16 +23,20 @@ from clusters.queries.prometheus.operations import operation_metrics
 class PanelCollector(Collector):
     """Reads stored results only, in a number of queries that does not grow with them.
 
-    It keeps no state, so every web process gives the same answer.
+    It keeps no state, so every web process gives the same answer. A limited `scope`
+    also leaves out hosts, destinations and channels.
     """
 
-    def __init__(self, version: str) -> None:
+    def __init__(self, version: str, scope: ClusterScope = ALL_CLUSTERS) -> None:
         self._version = version
+        self._scope = scope
 
     def collect(self) -> Iterator[Metric]:
+        scope = self._scope
         rows = with_observation(of_members=True).filter(serves="")
-        clusters = list(rows.annotate(now=Now()))
+        clusters = list(scope.filter(rows, "pk").annotate(now=Now()))
         active = Operation.objects.filter(state__in=ACTIVE_STATES).defer("plan")
+        active = scope.filter(active)
         running = {operation.cluster_name: operation for operation in active}
         yield gauge(
             "build_info", "The panel's version.", ["version"], [(self._version, 1)]
@@ -40,7 +45,9 @@ class PanelCollector(Collector):
         yield from member_metrics(clusters)
         yield from backup_metrics(clusters)
         yield from certificate_metrics(clusters)
-        yield from host_metrics()
-        yield from operation_metrics(running)
-        yield from alert_metrics()
-        yield from notification_metrics()
+        yield from operation_metrics(running, scope)
+        yield from alert_metrics(scope)
+        if not scope.is_limited:
+            yield from destination_metrics()
+            yield from host_metrics()
+            yield from notification_metrics()

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from prometheus_client.core import Metric
 
 from clusters.models import Operation
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.operation import ACTIVE_STATES
 from clusters.queries.operations.failures import open_failure_rows
 from clusters.queries.prometheus.gauges import gauge
@@ -13,8 +14,10 @@ from clusters.queries.prometheus.gauges import gauge
 _PAUSED, _FAILED = "paused", "failed"
 
 
-def operation_metrics(running: Mapping[str, Operation]) -> Iterator[Metric]:
-    failures = open_failure_rows().values_list("cluster_name", "kind")
+def operation_metrics(
+    running: Mapping[str, Operation], scope: ClusterScope = ALL_CLUSTERS
+) -> Iterator[Metric]:
+    failures = scope.filter(open_failure_rows()).values_list("cluster_name", "kind")
     rows = {(name, kind, _FAILED) for name, kind in failures} | {
         (name, operation.kind, _PAUSED if operation.paused_at else operation.state)
         for name, operation in running.items()

@@ -11,6 +11,7 @@ from clusters.core.hosts.machines import THIS_MACHINE
 from clusters.core.network.engine_address import is_local_url
 from clusters.core.spec import ANY_ADDRESS
 from clusters.models import Cluster, Host, Member
+from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.machines import machine_keys
 
 _META = "__meta_etcdpanel_"
@@ -28,6 +29,7 @@ class TargetFilter:
     host: str = ""
     scheme: str = ""
     loopback: bool = True
+    scope: ClusterScope = ALL_CLUSTERS
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +86,7 @@ def _candidates(
 ) -> Iterator[_Candidate]:
     members = Prefetch("members", Member.objects.select_related("host"))
     rows = Cluster.objects.filter(serves="").select_related("external__via")
+    rows = selection.scope.filter(rows, "pk")
     if selection.cluster:
         rows = rows.filter(name__in=selection.cluster)
     for cluster in rows.prefetch_related(members):
