@@ -82,6 +82,11 @@ def api_token(user: User | None, key: str) -> ApiTokenRow:
     return _token(token)
 
 
+def token_cluster_choices() -> list[str]:
+    """Return the names of the clusters to which a token can be limited."""
+    return list(Cluster.objects.filter(serves="").values_list("name", flat=True))
+
+
 def _token(token: ApiToken) -> ApiTokenRow:
     return ApiTokenRow(
         key=token.token_key,
