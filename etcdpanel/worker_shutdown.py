@@ -6,11 +6,13 @@ through a page of shared memory.
 """
 
 import mmap
+import os
 import threading
 import time
 from typing import Any
 
 from billiard.process import current_process
+from celery.platforms import EX_FAILURE
 from celery.signals import task_postrun, task_prerun, worker_process_init
 
 from clusters.engine import shutdown
@@ -32,6 +34,17 @@ class Worker(app.Worker):  # type: ignore[misc, name-defined]  # made at run tim
         deadline = time.monotonic() + app.conf.worker_soft_shutdown_timeout
         while any(_shared_state[_SHUTDOWN_FLAG + 1 :]) and time.monotonic() < deadline:
             _NEVER.wait(_POLL_SECONDS)
+
+    def stop(self, in_sighandler: bool = False, exitcode: int | None = None) -> None:  # noqa: FBT001, FBT002 (Celery's signature)
+        """Exit after an unrecoverable error, so that the worker can be restarted.
+
+        Celery's warm shutdown can wait forever for an idle child if the error broke
+        the event loop. The children and the health monitor end with this process.
+        """
+        if exitcode == EX_FAILURE:
+            self.wait_for_soft_shutdown()
+            os._exit(EX_FAILURE)
+        super().stop(in_sighandler, exitcode)
 
 
 def _set_busy(*, busy: bool) -> None:

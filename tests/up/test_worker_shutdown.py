@@ -1,5 +1,6 @@
 """A stopping worker waits for busy children, up to a timeout."""
 
+import sys
 import time
 from types import SimpleNamespace
 
@@ -59,6 +60,18 @@ def test_wait_for_a_stuck_child_ends_at_the_timeout(monkeypatch, worker):
     began = time.monotonic()
     worker.wait_for_soft_shutdown()
     assert time.monotonic() - began >= SHUTDOWN_TIMEOUT
+
+
+def test_unrecoverable_error_exits_without_joining_the_pool(monkeypatch, worker, page):
+    def fail(_worker):
+        raise OSError("the broker's disk is full")
+
+    worker.blueprint = SimpleNamespace(start=fail)
+    monkeypatch.setattr(worker_shutdown.os, "_exit", sys.exit)
+    with pytest.raises(SystemExit) as exited:
+        worker.start()
+    assert exited.value.code == 1
+    assert page[0], "running tasks are asked to stop first"
 
 
 def test_replacement_of_a_killed_child_starts_idle(monkeypatch, page):
