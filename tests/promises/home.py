@@ -78,7 +78,7 @@ def describe_home(driven: PanelClient) -> dict[str, Any]:
     return {
         "clusters": {name: _cluster(driven, name) for name in names},
         "instances": instances(driven.panel),
-        "operations": {each["id"]: _operation(driven, each) for each in operations},
+        "operations": _operations(driven, operations),
         "tokens": {each["address"]: _token(each) for each in tokens},
     }
 
@@ -106,6 +106,18 @@ def _cluster(driven: PanelClient, name: str) -> dict[str, Any]:
     )
     members = {member["name"]: member["id"] for member in page["members"]}
     return {key: page[key] for key in fields} | {"members": members}
+
+
+def _operations(driven: PanelClient, rows: list[dict[str, Any]]) -> dict[str, Any]:
+    """Leave out operations that the panel removes from its history meanwhile."""
+    found = {}
+    for row in rows:
+        try:
+            found[row["id"]] = _operation(driven, row)
+        except AssertionError:
+            if driven.ask("GET", f"/operations/{row['id']}/")[0] != 404:
+                raise
+    return found
 
 
 def _operation(driven: PanelClient, row: dict[str, Any]) -> dict[str, Any]:
