@@ -14,7 +14,7 @@ from clusters import actions
 from clusters.core.errors import SpecError
 from clusters.models.roles import role_of
 from clusters.queries.accounts import ROLES, api_token, api_tokens
-from clusters.web.accounts.forms import TokenForm
+from clusters.web.accounts.token_form import TokenForm
 from clusters.web.responses import INVALID, get_actor, handle_panel_errors
 
 
@@ -36,9 +36,7 @@ def new_token(request: HttpRequest) -> HttpResponse:
         return _render_account(request, form, status=INVALID)
     cleaned = form.cleaned_data
     try:
-        plain = actions.new_api_token(
-            get_actor(request), cleaned["name"], days=cleaned["days"]
-        )
+        plain = actions.new_api_token(get_actor(request), **cleaned)
     except SpecError as error:
         form.add_spec_error(error)
         return _render_account(request, form, status=INVALID)

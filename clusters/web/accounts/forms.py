@@ -1,4 +1,4 @@
-"""Forms for API tokens, users and deletion confirmation."""
+"""Forms for users and deletion confirmation."""
 
 from typing import Any
 
@@ -10,13 +10,6 @@ from clusters.models.roles import UserRole
 from clusters.queries.accounts import ROLES
 from clusters.queries.texts import translate
 
-_PERIODS = [
-    (7, _("7 days")),
-    (30, _("30 days")),
-    (90, _("90 days")),
-    (365, _("1 year")),
-]
-
 
 class ActionForm(forms.Form):
     """A form whose values are validated by an action."""
@@ -26,19 +19,6 @@ class ActionForm(forms.Form):
         for problem in error.problems:
             field = problem.field if problem.field in self.fields else None
             self.add_error(field, translate(problem.text))
-
-
-class TokenForm(ActionForm):
-    """The name and lifetime of a new API token."""
-
-    name = forms.CharField(
-        label=_("Name"),
-        max_length=60,
-        help_text=_("The token's purpose, such as the name of a script."),
-    )
-    days = forms.TypedChoiceField(
-        label=_("Expires after"), choices=_PERIODS, coerce=int, initial=90
-    )
 
 
 class UserForm(ActionForm):
