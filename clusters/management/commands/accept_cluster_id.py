@@ -35,7 +35,9 @@ class Command(PanelCommand):
             self.actor, args.name, cluster_id=args.cluster_id
         )
         if args.json:
-            self.print_json(asdict(queries.cluster_page(accepted.name)))
+            self.print_json(
+                asdict(queries.cluster_page(accepted.name, scope=self.actor.scope))
+            )
         else:
             self.print_line(accepted.etcd_id)
         return ExitCode.DONE

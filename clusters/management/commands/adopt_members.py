@@ -38,7 +38,9 @@ class Command(PanelCommand):
             fingerprint=args.fingerprint or (outdated.fingerprint if outdated else ""),
         )
         if args.json:
-            self.print_json(asdict(queries.cluster_page(args.name)))
+            self.print_json(
+                asdict(queries.cluster_page(args.name, scope=self.actor.scope))
+            )
             return ExitCode.DONE
         for line in outdated.differences if outdated else ():
             self.print_line(line)

@@ -73,7 +73,7 @@ class Command(PanelCommand):
                 returncode=ExitCode.BAD_INPUT,
             )
         actions.change_cluster(self.actor, args.name, changes)
-        page = queries.cluster_page(args.name)
+        page = queries.cluster_page(args.name, scope=self.actor.scope)
         if args.json:
             self.print_json(asdict(page))
             return ExitCode.DONE

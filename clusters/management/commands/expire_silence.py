@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.alerts.silences import find_silence, silence_row
 
@@ -19,12 +20,13 @@ class Command(PanelCommand):
     help = gettext_noop("End a silence now.")
     examples = ("3f2a9c1e",)
     access = AccessLevel.CHANGE
+    token_scope = TokenScope.FILTERED
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("silence", help=_("ID of the silence, or its beginning"))
 
     def run(self, args: Namespace) -> ExitCode:
-        silence_id = find_silence(args.silence)
+        silence_id = find_silence(args.silence, scope=self.actor.scope)
         actions.expire_silence(self.actor, silence_id)
         if args.json:
             self.print_json(asdict(silence_row(silence_id)))

@@ -6,6 +6,7 @@ from dataclasses import asdict
 from django.utils.translation import gettext_noop
 
 from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.alerts import rule_table
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.queries.alerts.rule_rows import alert_rule_list
@@ -17,6 +18,7 @@ class Command(PanelCommand):
     help = gettext_noop("List the alert rules and their settings.")
     examples = ("",)
     access = AccessLevel.VIEW
+    token_scope = TokenScope.UNRESTRICTED
 
     def run(self, args: Namespace) -> ExitCode:
         rules = alert_rule_list()

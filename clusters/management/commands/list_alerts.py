@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.alerts.rule_settings import find_rule
 from clusters.core.alerts.rules import Severity
 from clusters.management.alerts import alert_table, notice_lines, parse_choice
@@ -19,6 +20,7 @@ from clusters.management.base import (
     validate_limit,
 )
 from clusters.models.alert import AlertState
+from clusters.models.cluster_scope import ClusterScope
 from clusters.queries.alerts.listing import (
     ALL,
     CURRENT,
@@ -37,6 +39,7 @@ class Command(PanelCommand):
     help = gettext_noop("List current or past alerts.")
     examples = ("", "--severity critical --json", "--state resolved --cluster shop")
     access = AccessLevel.VIEW
+    token_scope = TokenScope.FILTERED
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -57,7 +60,7 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         validate_limit(args.limit)
-        found = _find_alerts(args, args.limit + 1)
+        found = _find_alerts(args, args.limit + 1, self.actor.scope)
         alerts = found[: args.limit]
         if args.json:
             self.print_json([asdict(alert) for alert in alerts])
@@ -67,18 +70,22 @@ class Command(PanelCommand):
             self.print_line(_("No alerts found."))
         if len(found) > args.limit:
             self.print_error(_("There are more. Raise --limit to see them."))
-        for line in notice_lines(alerting_notices()):
-            self.print_error(line)
+        if not self.actor.is_cluster_limited:  # they name channels
+            for line in notice_lines(alerting_notices()):
+                self.print_error(line)
         return ExitCode.DONE
 
 
-def _find_alerts(args: Namespace, limit: int) -> tuple[AlertRow, ...]:
+def _find_alerts(
+    args: Namespace, limit: int, scope: ClusterScope
+) -> tuple[AlertRow, ...]:
     severity = args.severity and parse_choice("severity", args.severity, Severity)
     selection = AlertFilter(
         state=parse_choice("state", args.state, STATE_FILTERS),
         severity=severity or "",
         rule=find_rule(args.rule).name if args.rule else "",
         cluster=args.cluster,
+        scope=scope,
     )
     if selection.state in {AlertState.RESOLVED, ALL}:
         return alert_list(selection, limit=limit)[0]

@@ -11,6 +11,7 @@ from clusters import queries
 from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit
 from clusters.management.stores import token_table
+from clusters.queries.discovery.tokens import visible_tokens
 
 
 class Command(PanelCommand):
@@ -28,7 +29,8 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         validate_limit(args.limit)
-        tokens, _more = queries.token_list(store=args.store, limit=args.limit)
+        rows, _more = queries.token_list(store=args.store, limit=args.limit)
+        tokens = visible_tokens(rows, self.actor.user, self.actor.token)
         if args.json:
             self.print_json([asdict(token) for token in tokens])
             return ExitCode.DONE

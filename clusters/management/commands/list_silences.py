@@ -8,6 +8,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.alerts import parse_choice, silence_table
 from clusters.management.base import (
     ExitCode,
@@ -26,6 +27,7 @@ class Command(PanelCommand):
     help = gettext_noop("List the silences of alerts.")
     examples = ("", "--state expired")
     access = AccessLevel.VIEW
+    token_scope = TokenScope.FILTERED
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
@@ -36,7 +38,7 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         validate_limit(args.limit)
         state = parse_choice("state", args.state, STATE_FILTERS)
-        silences, more = silence_list(state, limit=args.limit)
+        silences, more = silence_list(state, limit=args.limit, scope=self.actor.scope)
         if args.json:
             self.print_json([asdict(silence) for silence in silences])
         elif silences:

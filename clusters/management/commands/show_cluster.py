@@ -37,7 +37,7 @@ class Command(PanelCommand):
         parser.add_argument("name", help=_("name of the cluster"))
 
     def run(self, args: Namespace) -> ExitCode:
-        page = queries.cluster_page(args.name)
+        page = queries.cluster_page(args.name, scope=self.actor.scope)
         space = queries.database_space(args.name)
         if args.json:
             self.print_json(asdict(page) | {"space": _as_json(space)})

@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop
 
 from clusters import actions
 from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.management.alerts import silence_table
@@ -26,6 +27,7 @@ class Command(PanelCommand):
         '--all --start "2030-01-31 22:00" --duration 90m',
     )
     access = AccessLevel.CHANGE
+    token_scope = TokenScope.FILTERED
 
     def add_arguments(self, parser: CommandParser) -> None:
         for flag, metavar, text in (
