@@ -10,6 +10,7 @@ from django.db.models.functions import Least, Now
 from clusters.actions.alerts.silence_period import parse_period
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
+from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.alerts.rule_settings import find_rule
 from clusters.core.alerts.silences import MAX_COMMENT_LENGTH
 from clusters.core.errors import NotFoundError, Problem, SpecError
@@ -37,6 +38,7 @@ def create_silence(  # noqa: PLR0913 (the fields of a silence)
     An empty name matches all. Give either `ends_at` or `duration`.
     """
     authorize(actor)
+    _require_token_cluster(actor, cluster)
     with transaction.atomic():
         found_rule = _find("rule", find_rule, rule)
         silence = Silence.objects.create(
@@ -59,9 +61,20 @@ def create_silence(  # noqa: PLR0913 (the fields of a silence)
 def expire_silence(actor: Actor, silence_id: uuid.UUID) -> None:
     """End an active or scheduled silence now. Idempotent."""
     authorize(actor)
-    Silence.objects.filter(pk=silence_row(silence_id).id, ends_at__gt=Now()).update(
+    silence = silence_row(silence_id, scope=actor.scope)
+    Silence.objects.filter(pk=silence.id, ends_at__gt=Now()).update(
         starts_at=Least("starts_at", Now()), ends_at=Now()
     )
+
+
+def _require_token_cluster(actor: Actor, cluster: str) -> None:
+    """Let a token that is limited to clusters silence only one of those."""
+    rule = TokenScope.CLUSTER if cluster else TokenScope.REFUSED
+    try:
+        require_token_scope(actor, rule, _one_line(cluster).lower())
+    except NotFoundError as error:
+        problem = Problem(field="cluster", code=error.code, text=error.text)
+        raise SpecError([problem]) from error
 
 
 def _find(field: str, find: Callable[[str], Found], name: str) -> Found | None:

@@ -35,7 +35,7 @@ _FIELD_BY_CODE = {
 
 def authorize_tunnel(actor: Actor) -> None:
     """Raise PanelError unless the actor may choose what an SSH host is used for."""
-    if actor.user is not None and not actor.user.is_superuser:
+    if not actor.is_admin:
         raise PanelError(
             say(
                 "Only an admin can set the SSH host of a cluster, or change the "

@@ -42,6 +42,7 @@ HELPERS = {
     "MAX_FREE_SPACE_DAYS",
     "AccessLevel",
     "SnapshotFile",
+    "TokenScope",
     "Upload",
     "UserRequest",
     "authorize",
@@ -49,6 +50,7 @@ HELPERS = {
     "build_store_cluster_request",
     "get_active_superuser_ids",
     "require_other_superuser",
+    "require_token_scope",
     "set_viewer",
 }
 
