@@ -1,6 +1,7 @@
 """Role matrix: the minimum role for every URL and HTTP method.
 
 URLs come from the URL configuration, so a new one fails here until it has an entry.
+tests/web/test_token_matrix.py applies the same entries to limited API tokens.
 """
 
 import json
@@ -16,7 +17,15 @@ from django.urls import URLResolver, get_resolver
 
 from clusters import actions
 from clusters.core.old_names import OLD_ROUTES
-from clusters.models import Cluster, DiscoveryToken, Operation, Restriction, Store
+from clusters.models import (
+    Cluster,
+    DiscoveryToken,
+    Operation,
+    Restriction,
+    Silence,
+    Snapshot,
+    Store,
+)
 from tests import builders
 from tests.web.test_old_paths import RENAMED_PAGES
 
@@ -417,22 +426,26 @@ def routes(patterns, before=""):
 ROUTES = list(routes(get_resolver().url_patterns))
 
 
+def is_for_programs(path):
+    return path.startswith(("/api/", "/new", "/metrics"))
+
+
 class RoleClient:
     """A user's two clients: a session for pages and a token for the API."""
 
-    def __init__(self, user=None):
+    def __init__(self, user=None, **limits):
         self.browser, self.program = Client(), Client()
         if user:
             self.browser.force_login(user)
-            token = actions.create_token(user.username, "matrix")
+            token = actions.create_token(user.username, "matrix", **limits)
             self.program = Client(headers={"Authorization": f"Bearer {token}"})
 
-    def send(self, method, route, probe):
-        path = re.sub(r"<(?:\w+:)?(\w+)>", lambda found: str(SAMPLES[found[1]]), route)
+    def send(self, method, route, probe, parameters=None):
+        values = SAMPLES | (parameters or {})
+        path = re.sub(r"<(?:\w+:)?(\w+)>", lambda found: str(values[found[1]]), route)
         path = "/" + path.replace("^.*$", "nothing") + probe.query
-        is_for_programs = path.startswith(("/api/", "/new", "/metrics"))
-        client = self.program if is_for_programs else self.browser
-        if method in {"get", "post"} and not is_for_programs:
+        client = self.program if is_for_programs(path) else self.browser
+        if method in {"get", "post"} and not is_for_programs(path):
             return getattr(client, method)(path, probe.body)
         if method == "get":
             return client.get(path)
@@ -497,7 +510,7 @@ def test_viewer_changes_nothing(route, people, docker):
 
 
 def dump_rows():
-    models = (Cluster, Store, Operation, DiscoveryToken, Restriction)
+    models = (Cluster, Store, Operation, DiscoveryToken, Restriction, Silence, Snapshot)
     return [list(model.objects.order_by("pk").values()) for model in models]
 
 
