@@ -1,11 +1,14 @@
 """Turn etcd's authentication on and off, and read and change its users and roles."""
 
+from clusters.actions.audit import audited, record
+from clusters.actions.audit.decorators import Arguments
 from clusters.actions.enqueue import enqueue_credentials_test
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize, require_idle
 from clusters.actions.worker_requests import ask_worker
 from clusters.core.auth.change import AuthChange, ChangeKind, validate_change
+from clusters.core.auth.permissions import Permission
 from clusters.core.auth.state import AuthState
 from clusters.core.error_json import error_from_json
 from clusters.core.errors import BackendError, ConflictError, PanelError, SpecError
@@ -33,6 +36,11 @@ def read_auth(actor: Actor, name: str, *, briefly: bool = False) -> AuthState:
     )
 
 
+def _get_action_name(arguments: Arguments) -> str:
+    return f"etcd_auth.{getattr(arguments['change'], 'kind', 'change')}"
+
+
+@audited(_get_action_name, cluster="name", target="change.name")
 def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
     """Make the change and return the new state.
 
@@ -54,9 +62,33 @@ def change_auth(actor: Actor, name: str, change: AuthChange) -> AuthState:
     if blocking_operation(cluster, change.kind):
         require_idle(name)
     state = _request_from_worker(actor, cluster, change, MAX_WAIT_SECONDS)
+    _record_change(actor, cluster, change)
     if change.kind in {ChangeKind.ENABLE, ChangeKind.DISABLE}:
         refresh_observation(name)  # for the status and the snippets on the next page
     return state
+
+
+def _record_change(actor: Actor, cluster: Cluster, change: AuthChange) -> None:
+    requested = {
+        "sets_password": bool(change.password),
+        "no_password": change.no_password,
+        "grant_roles": change.grant_roles,
+        "revoke_roles": change.revoke_roles,
+        "grant": [_describe_permission(each) for each in change.grant],
+        "revoke": [_describe_permission(each) for each in change.revoke],
+        "create_users": change.create_users,
+    }
+    new = {name: value for name, value in requested.items() if value}
+    action = f"etcd_auth.{change.kind}"
+    record(actor, action, target=change.name, cluster=cluster, new=new)
+
+
+def _describe_permission(permission: Permission) -> dict[str, str]:
+    return {
+        "access": permission.access.value,
+        "key": permission.keys.key.decode(errors="backslashreplace"),
+        "range_end": permission.keys.end.decode(errors="backslashreplace"),
+    }
 
 
 def _request_from_worker(

@@ -2,6 +2,10 @@
 
 from django.db.models.functions import Now
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
 from clusters.core.checkup.rules import RULES
@@ -11,6 +15,7 @@ from clusters.models import CheckupDismissal
 from clusters.queries.checkup.report import checkup_report, no_such_item_error
 
 
+@audited_change("checkup.dismiss", subjects.checkup_item)
 def dismiss_checkup_item(
     actor: Actor, name: str, code: str, fingerprint: str = ""
 ) -> None:
@@ -40,6 +45,7 @@ def dismiss_checkup_item(
     )
 
 
+@audited_change("checkup.restore", subjects.checkup_item)
 def restore_checkup_item(actor: Actor, name: str, code: str) -> None:
     """End the dismissal of an item. Idempotent."""
     authorize(actor)

@@ -3,6 +3,9 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from clusters.actions.audit import (
+    audited,
+)
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor, authorize
 from clusters.core.errors import Problem, SpecError
@@ -11,6 +14,7 @@ from clusters.models import Operation
 from clusters.queries.compose.import_preview import ImportView
 
 
+@audited("cluster.import", cluster="view.request.name")
 def import_cluster(
     actor: Actor, view: ImportView, *, accept: Sequence[str] = (), previewed: str = ""
 ) -> Operation:

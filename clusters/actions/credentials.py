@@ -2,6 +2,12 @@
 
 from collections.abc import Iterator, Sequence
 
+from django.db import transaction
+
+from clusters.actions.audit import (
+    audited,
+    record,
+)
 from clusters.actions.enqueue import enqueue_credentials_test
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
@@ -25,6 +31,7 @@ _MAX_LENGTH = 1000
 _USER_FIELD_CODES = frozenset({"login_too_weak", "login_not_wanted"})
 
 
+@audited("cluster.set_credentials", cluster="name")
 def set_login(
     actor: Actor, name: str, *, user: str, password: str, accept: Sequence[str] = ()
 ) -> None:
@@ -50,13 +57,18 @@ def set_login(
         raise SpecError([warning])
     encrypted = encrypt_login(EtcdLogin(user=user, password=password))
     problem = _test_credentials(cluster, encrypted)
-    if problem is None:
-        return
-    if unaccepted_problems([problem], accept):
+    if problem is not None and unaccepted_problems([problem], accept):
         raise SpecError([problem])
-    Cluster.objects.filter(pk=cluster.pk).update(sealed_login=encrypted)
+    is_tested = problem is None
+    with transaction.atomic():
+        if not is_tested:
+            Cluster.objects.filter(pk=cluster.pk).update(sealed_login=encrypted)
+        # A name that etcd has not accepted may be a password in the wrong field.
+        new = {"tested": is_tested, **({"user": user} if is_tested else {})}
+        record(actor, "cluster.set_credentials", cluster=cluster, new=new)
 
 
+@audited("cluster.remove_credentials", cluster="name")
 def forget_login(actor: Actor, name: str) -> None:
     """Remove the credentials, leaving the panel only unauthenticated access."""
     authorize(actor)
@@ -71,7 +83,10 @@ def forget_login(actor: Actor, name: str) -> None:
             code="needed_by_panel",
             advice=say("Set other etcd credentials, or enable TLS first."),
         )
-    Cluster.objects.filter(pk=cluster.pk).update(sealed_login="")
+    rows = Cluster.objects.filter(pk=cluster.pk).exclude(sealed_login="")
+    with transaction.atomic():
+        if rows.update(sealed_login=""):
+            record(actor, "cluster.remove_credentials", cluster=cluster)
 
 
 def _is_only_copy(cluster: Cluster) -> bool:

@@ -5,6 +5,10 @@ from dataclasses import dataclass, replace
 
 from django.db import IntegrityError, transaction
 
+from clusters.actions.audit import (
+    audited,
+    record,
+)
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.members.changes import (
@@ -41,6 +45,7 @@ class Drain:
     operations: tuple[Operation, ...]
 
 
+@audited("host.drain", target="request.host")
 def drain_host(
     actor: Actor,
     request: DrainRequest,
@@ -72,7 +77,9 @@ def drain_host(
 def _start(
     actor: Actor, request: DrainRequest, plan: DrainPreview, accept: Collection[str]
 ) -> Drain:
-    Host.objects.filter(name=plan.host).update(is_drained=True)
+    if Host.objects.filter(name=plan.host, is_drained=False).update(is_drained=True):
+        old, new = {"is_drained": False}, {"is_drained": True}
+        record(actor, "host.drain", target=plan.host, old=old, new=new)
     operations = [
         *Operation.objects.filter(pk__in=[each.operation for each in plan.running]),
         *(_start_move(actor, request, change, accept) for change in plan.changes),

@@ -5,6 +5,10 @@ from collections.abc import Sequence
 from django.db import transaction
 from django.db.models import F
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.hosts import authorize_host_changes
 from clusters.actions.submission import Actor
 from clusters.models import Cluster, Host
@@ -12,6 +16,7 @@ from clusters.queries.hosts.status import find_host
 from clusters.queries.hosts.usage import find_removal_conflict, get_retained_data
 
 
+@audited_change("host.remove", subjects.host)
 def remove_host(actor: Actor, name: str, *, accept: Sequence[str] = ()) -> None:
     """Remove a host and its credentials, without contacting the machine.
 

@@ -7,6 +7,12 @@ from dataclasses import replace
 from django.db import IntegrityError, transaction
 from django.views.decorators.debug import sensitive_variables
 
+from clusters.actions.audit import (
+    audited,
+    audited_change,
+    record,
+    subjects,
+)
 from clusters.actions.enqueue import enqueue_host_checks
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import Problem, SpecError
@@ -39,6 +45,7 @@ def authorize_host_changes(actor: Actor) -> None:
 
 
 @sensitive_variables()
+@audited_change("host.add", subjects.host)
 def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
     """Save a host with the given HOST_FIELDS, and have a worker check it at once.
 
@@ -68,6 +75,7 @@ def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
 
 
 @sensitive_variables()
+@audited_change("host.change", subjects.host)
 def change_host(
     actor: Actor,
     name: str,
@@ -113,6 +121,7 @@ def check_host(actor: Actor, name: str) -> None:
     transaction.on_commit(enqueue_host_checks)
 
 
+@audited_change("host.accept_engine", subjects.host)
 def accept_engine(actor: Actor, name: str) -> None:
     """Accept the Docker engine or the machine that now answers at the host's address.
 
@@ -124,6 +133,7 @@ def accept_engine(actor: Actor, name: str) -> None:
     transaction.on_commit(enqueue_host_checks)
 
 
+@audited("panel.replace_ssh_key")
 def replace_panel_key(actor: Actor, *, accept: Sequence[str] = ()) -> str:
     """Generate a new SSH key for the panel, and return its public key."""
     authorize_host_changes(actor)
@@ -142,6 +152,7 @@ def replace_panel_key(actor: Actor, *, accept: Sequence[str] = ()) -> str:
         public_key = Installation.ssh_public_key()
         # Workers keep a host's connection and key until the host's row changes.
         hosts.update(encrypted_credentials=encrypt_fields({"panel_key": public_key}))
+        record(actor, "panel.replace_ssh_key", new={"public_key": public_key})
         transaction.on_commit(enqueue_host_checks)
         return public_key
 

@@ -5,6 +5,11 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
+from clusters.actions.audit import (
+    audited,
+    subjects,
+)
+from clusters.actions.audit.context import add_details
 from clusters.actions.backups.restore import retry_restore, verify_snapshot
 from clusters.actions.external.connect import retry_connect
 from clusters.actions.members.changes import (
@@ -35,6 +40,7 @@ from clusters.queries.members.change_requests import ChangeRequest
 from clusters.queries.operations.progress import stopped_at_snapshot
 
 
+@audited("operation.retry", subjects.operation)
 def retry_operation(
     actor: Actor, operation_id: uuid.UUID, *, snapshot: bool = True
 ) -> Operation:
@@ -46,6 +52,7 @@ def retry_operation(
     """
     authorize(actor)
     old = find_operation(operation_id)
+    add_details(kind=old.kind, retries=old.pk)
     if old.cluster is not None:
         require_permitted(old.cluster_name, old.kind)
     if old.state not in {*UNFINISHED_STATES, OperationState.ERRORED}:

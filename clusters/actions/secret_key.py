@@ -8,6 +8,10 @@ from pathlib import Path
 
 from django.conf import settings  # noqa: TID251 (the key is one of Django's own)
 
+from clusters.actions.audit import (
+    audited,
+    record,
+)
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import ConflictError, PanelError
 from clusters.core.text import say
@@ -16,6 +20,7 @@ from clusters.models.encryption import known_keys
 from clusters.models.reencryption import ReencryptionReport, reencrypt_all
 
 
+@audited("panel.rotate_secret_key")
 def rotate_secret_key(actor: Actor) -> ReencryptionReport:
     """Re-encrypt all secrets; a key that is kept in the home is first replaced.
 
@@ -28,8 +33,10 @@ def rotate_secret_key(actor: Actor) -> ReencryptionReport:
     if key_file is None:
         if not older:
             raise _no_new_key_error()
+        record(actor, "panel.rotate_secret_key")
         return reencrypt_all(current, older)
     with translate_os_errors(key_file.parent), _while_stopped():
+        record(actor, "panel.rotate_secret_key")  # first: files have no rollback
         return reencrypt_all(*_replace_key(key_file))
 
 

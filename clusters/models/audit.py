@@ -11,7 +11,7 @@ from clusters.models.operation import Via
 
 
 class Outcome(models.TextChoices):
-    """How a request ended. A request that starts an operation ends when it is queued."""
+    """How a request ended. One that starts an operation ends when that is queued."""
 
     SUCCEEDED = "succeeded", _("succeeded")
     DENIED = "denied", _("denied")  # wrong credentials, or no permission
@@ -35,15 +35,18 @@ class AuditQuerySet(models.QuerySet["AuditEntry"]):
 
     def delete_before(self, cutoff: datetime, *, limit: int) -> int:
         """Delete up to `limit` entries older than `cutoff`, and return their count."""
-        expired = self.filter(at__lt=cutoff).order_by("at").values("pk")[:limit]
-        return models.QuerySet(self.model).filter(pk__in=expired).delete()[0]
+        expired = self.filter(at__lt=cutoff).order_by("at")
+        ids = list(expired.values_list("pk", flat=True)[:limit])
+        if not ids:  # take no write lock
+            return 0
+        return models.QuerySet(self.model).filter(pk__in=ids).delete()[0]
 
 
 class AuditEntry(models.Model):
     """One request. It has no foreign keys, so it outlives its user and its cluster.
 
-    A database trigger refuses UPDATE. SQLite drops the trigger when a migration rebuilds
-    the table, so such a migration must create it again.
+    A database trigger refuses UPDATE. SQLite drops the trigger when a migration
+    rebuilds the table, so such a migration must create it again.
     """
 
     at = models.DateTimeField(_("time"), default=timezone.now)
@@ -80,7 +83,15 @@ class AuditEntry(models.Model):
         ]
 
     def __str__(self) -> str:
-        return f"{self.user_name} {self.action} {self.target}: {self.outcome}"
+        parts = (
+            self.user_name,
+            self.address,
+            self.action,
+            self.cluster_name,
+            self.target,
+            self.outcome,
+        )
+        return " ".join(filter(None, parts))
 
     def save(self, **options: Any) -> None:
         if not self._state.adding:

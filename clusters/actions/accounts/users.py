@@ -9,6 +9,10 @@ from django.db import IntegrityError, transaction
 from django.utils.encoding import force_bytes
 from django.utils.http import urlsafe_base64_encode
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.text import say
@@ -25,6 +29,7 @@ class UserRequest:
     is_active: bool = True
 
 
+@audited_change("user.create", subjects.user)
 def create_user(actor: Actor, request: UserRequest) -> User:
     """Create a user without a password; `password_link` lets them choose one."""
     authorize(actor, AccessLevel.MANAGE_USERS)
@@ -33,6 +38,7 @@ def create_user(actor: Actor, request: UserRequest) -> User:
     return _save_user(user, request)
 
 
+@audited_change("user.change", subjects.user)
 def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
     """Rename a user, change their role, or deactivate them at once.
 
@@ -47,6 +53,7 @@ def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
         return _save_user(user, request)
 
 
+@audited_change("user.delete", subjects.user)
 def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
     """Delete a user and their API tokens; the log of operations keeps the name."""
     authorize(actor, AccessLevel.MANAGE_USERS)
@@ -59,6 +66,7 @@ def delete_user(actor: Actor, user_id: int, *, confirm: str) -> None:
         user.delete()
 
 
+@audited_change("user.issue_password_link", subjects.user, always=True)
 def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
     """Return the user ID and token for a one-time link to set a password.
 

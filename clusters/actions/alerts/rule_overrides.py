@@ -1,10 +1,12 @@
 """Change the settings of a built-in alert rule, or reset them."""
 
+from clusters.actions.audit import audited_change, subjects
 from clusters.actions.submission import Actor, authorize
 from clusters.core.alerts.rule_settings import Setting, find_rule, parse_settings
 from clusters.models import AlertRuleOverride
 
 
+@audited_change("alert_rule.change", subjects.alert_rule)
 def change_alert_rule(
     actor: Actor, name: str, *, enabled: bool | None = None, **settings: Setting
 ) -> None:
@@ -21,6 +23,7 @@ def change_alert_rule(
         AlertRuleOverride.objects.update_or_create(rule=rule.name, defaults=values)
 
 
+@audited_change("alert_rule.reset", subjects.alert_rule)
 def reset_alert_rule(actor: Actor, name: str) -> None:
     """Turn a rule on, with its default settings. Idempotent."""
     authorize(actor)

@@ -8,6 +8,10 @@ from django.db import transaction
 from django.db.models.functions import Least, Now
 
 from clusters.actions.alerts.silence_period import parse_period
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
 from clusters.actions.token_scope import TokenScope, require_token_scope
@@ -22,6 +26,7 @@ from clusters.queries.hosts.status import find_host
 Found = TypeVar("Found")
 
 
+@audited_change("silence.create", subjects.silence)
 def create_silence(  # noqa: PLR0913 (the fields of a silence)
     actor: Actor,
     *,
@@ -58,6 +63,7 @@ def create_silence(  # noqa: PLR0913 (the fields of a silence)
     return silence
 
 
+@audited_change("silence.expire", subjects.silence)
 def expire_silence(actor: Actor, silence_id: uuid.UUID) -> None:
     """End an active or scheduled silence now. Idempotent."""
     authorize(actor)

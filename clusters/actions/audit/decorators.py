@@ -1,15 +1,16 @@
 """Decorators that record the refusals and the changes of an action."""
 
 import inspect
+import uuid
 from collections.abc import Callable, Mapping
-from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import reduce, wraps
 from typing import Any, ParamSpec, TypeVar
 
 from django.db import transaction
 
-from clusters.actions.audit.entries import Settings, record
+from clusters.actions.audit.context import get_current_action, running_action
+from clusters.actions.audit.entries import ClusterArgument, Requester, Settings, record
 from clusters.actions.audit.refusals import record_refusal
 from clusters.core.errors import (
     BackendError,
@@ -28,7 +29,9 @@ R = TypeVar("R")
 # The arguments of a call by parameter name, and after the call its `result`.
 Arguments = Mapping[str, Any]
 
-_UNCONFIRMED_CODES = frozenset({"no_worker_answer", *live_read_errors.CODES})
+_UNCONFIRMED_CODES = frozenset(
+    {"no_worker_answer", "auth_unconfirmed", "token_not_ready", *live_read_errors.CODES}
+)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -36,18 +39,14 @@ class Subject:
     """What an action applies to, with its current settings."""
 
     target: str = ""
-    cluster: Cluster | str | None = None
+    cluster: ClusterArgument = None
+    operation_id: uuid.UUID | None = None
     settings: Settings = field(default_factory=dict)
+    # Encrypted credentials: an entry says only that they were replaced.
+    hidden: Settings = field(default_factory=dict, repr=False)
 
 
 Describe = Callable[[Arguments], Subject]
-
-_current_action: ContextVar[str] = ContextVar("action", default="")
-
-
-def get_current_action() -> str:
-    """Return the name of the outermost audited action in progress, if any."""
-    return _current_action.get()
 
 
 def audited(
@@ -71,19 +70,17 @@ def audited(
     def decorate(function: Callable[P, R]) -> Callable[P, R]:
         @wraps(function)
         def wrapper(*args: P.args, **kwargs: P.kwargs) -> R:
+            if get_current_action() is not None:
+                return function(*args, **kwargs)
             arguments = _bind(function, args, kwargs)
             name = action if isinstance(action, str) else action(arguments)
-            outer = _current_action.get()
-            token = _current_action.set(outer or name)
             try:
-                return function(*args, **kwargs)
+                with running_action(name):
+                    return function(*args, **kwargs)
             except PanelError as error:
-                if not outer:
-                    subject = (describe or describe_by_name)(arguments)
-                    _record_error(arguments, name, subject, error)
+                subject = (describe or describe_by_name)(arguments)
+                _record_error(arguments, name, subject, error)
                 raise
-            finally:
-                _current_action.reset(token)
 
         return wrapper
 
@@ -107,16 +104,7 @@ def audited_change(
                 before = describe(arguments)
                 result = function(*args, **kwargs)
                 after = describe({**arguments, "result": result})
-                old, new = find_changes(before.settings, after.settings)
-                if old or new or always:
-                    record(
-                        arguments["actor"],
-                        action,
-                        target=before.target or after.target,
-                        cluster=before.cluster or after.cluster,
-                        old=old,
-                        new=new,
-                    )
+                record_change(arguments["actor"], action, before, after, always=always)
             return result
 
         return audited(action, describe)(wrapper)
@@ -124,13 +112,38 @@ def audited_change(
     return decorate
 
 
-def find_changes(old: Settings, new: Settings) -> tuple[Settings, Settings]:
-    """Return both settings without those that are equal."""
-    same = {name for name in old.keys() & new.keys() if old[name] == new[name]}
-    return (
-        {name: value for name, value in old.items() if name not in same},
-        {name: value for name, value in new.items() if name not in same},
-    )
+def record_change(
+    actor: Requester,
+    action: str,
+    before: Subject,
+    after: Subject,
+    *,
+    always: bool = False,
+) -> None:
+    """Record the settings that differ, if any do."""
+    old = _subtract(before.settings, after.settings)
+    new = _subtract(after.settings, before.settings)
+    if before.hidden and after.hidden and before.hidden != after.hidden:
+        new["credentials_replaced"] = True
+    if old or new or always:
+        record(
+            actor,
+            action,
+            target=before.target or after.target,
+            cluster=after.cluster or before.cluster,
+            old=old,
+            new=new,
+            operation_id=before.operation_id,
+        )
+
+
+def _subtract(settings: Settings, other: Settings) -> dict[str, Any]:
+    """Return the settings that differ; an empty one equals a missing one."""
+    return {
+        name: value
+        for name, value in settings.items()
+        if (value != other[name] if name in other else value not in ("", None, [], {}))
+    }
 
 
 def _bind(
@@ -145,7 +158,9 @@ def _resolve(arguments: Arguments, path: str) -> str:
     if not path:
         return ""
     parameter, *attributes = path.split(".")
-    value = reduce(getattr, attributes, arguments[parameter])
+    value = reduce(
+        lambda of, name: getattr(of, name, ""), attributes, arguments[parameter]
+    )
     if isinstance(value, bytes):
         return value.decode(errors="backslashreplace")
     return value.name if isinstance(value, Cluster) else str(value or "")

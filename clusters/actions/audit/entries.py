@@ -1,10 +1,14 @@
 """Build and store audit entries."""
 
+import logging
 import os
 import pwd
 import uuid
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+
+from django.db import Error as DatabaseError
+from django.db import transaction
 
 from clusters.core.audit.redaction import redact_settings, redact_text
 from clusters.models import Cluster
@@ -16,7 +20,18 @@ if TYPE_CHECKING:
 
     from clusters.models import ApiToken
 
+log = logging.getLogger(__name__)
+
+
+class ClusterReference(NamedTuple):
+    """A cluster that may be deleted, and whose name another cluster may have now."""
+
+    name: str
+    pk: uuid.UUID | None
+
+
 Settings = Mapping[str, Any]
+ClusterArgument = Cluster | ClusterReference | str | None
 
 
 class Requester(Protocol):
@@ -37,7 +52,7 @@ def record(  # noqa: PLR0913 (the parts of an entry, as keywords)
     action: str,
     *,
     target: str = "",
-    cluster: Cluster | str | None = None,
+    cluster: ClusterArgument = None,
     old: Settings | None = None,
     new: Settings | None = None,
     operation_id: uuid.UUID | None = None,
@@ -52,12 +67,22 @@ def record(  # noqa: PLR0913 (the parts of an entry, as keywords)
     entry.save()
 
 
+def save_if_possible(entry: AuditEntry) -> None:
+    """Save an entry, or write it to the panel's log if the database fails."""
+    try:
+        with transaction.atomic():
+            entry.save()
+    except DatabaseError as error:
+        log.warning("Not recorded in the audit log: %s (%s)", entry, error)
+
+
 def build_entry(
-    actor: Requester, action: str, *, target: str, cluster: Cluster | str | None
+    actor: Requester, action: str, *, target: str, cluster: ClusterArgument
 ) -> AuditEntry:
     """Return an unsaved entry. A name stands for the cluster that has it now."""
-    name = cluster.name if isinstance(cluster, Cluster) else cluster or ""
-    name = redact_text(name, 40)
+    if cluster is None or isinstance(cluster, str):
+        name = redact_text(cluster or "", 40)
+        cluster = ClusterReference(name, _find_id(name))
     return AuditEntry(
         user_name=_get_user_name(actor),
         user_id=actor.user.pk if actor.user else None,
@@ -65,8 +90,8 @@ def build_entry(
         address=redact_text(actor.address, 45),
         via=actor.via,
         action=redact_text(action, 60),
-        cluster_name=name,
-        cluster_id=cluster.pk if isinstance(cluster, Cluster) else _find_id(name),
+        cluster_name=cluster.name,
+        cluster_id=cluster.pk,
         target=redact_text(target),
         outcome=Outcome.SUCCEEDED,
     )

@@ -8,10 +8,13 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 
 from django.db import Error as DatabaseError
-from django.db import transaction
 
-from clusters.actions.audit.entries import Requester, build_entry
-from clusters.models import Cluster
+from clusters.actions.audit.entries import (
+    ClusterArgument,
+    Requester,
+    build_entry,
+    save_if_possible,
+)
 from clusters.models.audit import AuditEntry, Outcome
 
 log = logging.getLogger(__name__)
@@ -56,7 +59,7 @@ def record_refusal(
     code: str,
     *,
     target: str = "",
-    cluster: Cluster | str | None = None,
+    cluster: ClusterArgument = None,
     outcome: Outcome = Outcome.DENIED,
 ) -> None:
     """Record a refusal by its error code; messages can quote what the user typed.
@@ -77,29 +80,32 @@ def record_refusal(
         _store(entry)
 
 
+def record_anonymous(actor: Requester, action: str, *, target: str) -> None:
+    """Record a success that needs no login, within the limits of refusals."""
+    _store(build_entry(actor, action, target=target, cluster=None))
+
+
 def _store(entry: AuditEntry) -> None:
     try:
         # Counted before the transaction, so that a flood takes no write lock.
         remaining = _count_remaining(entry)
-        if remaining <= 0:
-            return
-        if remaining == 1:
-            entry.new = {LIMIT_REACHED: True}
-        with transaction.atomic():
-            entry.save()
     except DatabaseError as error:
-        log.warning("The refusal of %s was not recorded: %s", entry.action, error)
+        log.warning("Not recorded in the audit log: %s (%s)", entry, error)
+        return
+    if remaining == 1:
+        entry.new = {LIMIT_REACHED: True}
+    if remaining > 0:
+        save_if_possible(entry)
 
 
 def _count_remaining(entry: AuditEntry) -> int:
     recent = AuditEntry.objects.filter(
         user_name=entry.user_name, at__gt=entry.at - WINDOW
-    ).exclude(outcome=Outcome.SUCCEEDED)
-    if entry.user_name:
-        return MAX_PER_USER - recent.count()
-    addresses = list(
-        recent.filter(action=entry.action).values_list("address", flat=True)
     )
+    if entry.user_name:
+        return MAX_PER_USER - recent.exclude(outcome=Outcome.SUCCEEDED).count()
+    similar = recent.filter(action=entry.action)
+    addresses = list(similar.values_list("address", flat=True))
     return min(
         MAX_ANONYMOUS - len(addresses), MAX_PER_ADDRESS - addresses.count(entry.address)
     )

@@ -8,6 +8,10 @@ from pathlib import Path
 from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
 from django.db import IntegrityError, transaction
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.backups.bucket_addresses import parse_address
@@ -28,6 +32,7 @@ from clusters.queries.backups.destinations import (
 from clusters.queries.backups.snapshots import get_snapshot
 
 
+@audited_change("destination.add", subjects.destination)
 def add_destination(actor: Actor, request: DestinationRequest) -> Place:
     """Save a destination; a worker at once copies existing snapshots to it."""
     authorize(actor)
@@ -66,6 +71,7 @@ def _reject_snapshot_folder(request: DestinationRequest) -> None:
         raise SpecError([Problem(field="address", code="snapshot_folder", text=text)])
 
 
+@audited_change("destination.change_key", subjects.destination)
 def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Place:
     """Replace the access key of a bucket, e.g. after it has expired."""
     destination = _find_to_change(actor, name)
@@ -88,6 +94,7 @@ def change_key(actor: Actor, name: str, access_key: str, secret_key: str) -> Pla
     return _sync_now(destination)
 
 
+@audited_change("destination.approve", subjects.destination)
 def approve_destination(actor: Actor, name: str, *, approved: bool = True) -> Place:
     """Allow an encrypted destination to store CA keys, or have them deleted there."""
     authorize_key_approval(actor)
@@ -134,6 +141,7 @@ def check_destination(actor: Actor, name: str) -> Place:
     return _sync_now(find_destination(name))
 
 
+@audited_change("destination.remove", subjects.destination)
 def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
     """Remove a destination from the panel, leaving its files in place."""
     destination = _find_to_change(actor, name)
@@ -144,6 +152,7 @@ def remove_destination(actor: Actor, name: str, *, confirm: str) -> None:
     transaction.on_commit(enqueue_snapshot_maintenance)
 
 
+@audited_change("snapshot.fetch", subjects.snapshot)
 def fetch_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Snapshot:
     """Download a snapshot that exists only at a destination."""
     authorize(actor)

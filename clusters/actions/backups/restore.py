@@ -8,6 +8,11 @@ from typing import Any
 
 from django.db import transaction
 
+from clusters.actions.audit import (
+    audited,
+    subjects,
+)
+from clusters.actions.audit.context import add_details
 from clusters.actions.backups.upload_verification import (
     verify_external_snapshot,
     verify_uploaded_snapshot,
@@ -49,6 +54,7 @@ from clusters.queries.backups.undo import (
 )
 
 
+@audited("snapshot.verify", subjects.snapshot)
 def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
     """Test-restore a snapshot and compare it with what its cluster held."""
     authorize(actor)
@@ -66,6 +72,7 @@ def verify_snapshot(actor: Actor, snapshot_id: uuid.UUID | str) -> Operation:
     )
 
 
+@audited("cluster.restore", subjects.snapshot)
 def restore_in_place(
     actor: Actor,
     snapshot_id: uuid.UUID | str,
@@ -108,6 +115,7 @@ def restore_in_place(
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
+@audited("cluster.undo_restore", cluster="name")
 def undo_restore(
     actor: Actor,
     name: str,
@@ -158,6 +166,7 @@ def undo_restore(
     return run_idempotent(actor, OperationKind.RESTORE, request, submit)
 
 
+@audited("cluster.recover", cluster="name")
 def recover_cluster(  # noqa: PLR0913 (a public function; its options are keywords)
     actor: Actor,
     name: str,
@@ -258,6 +267,9 @@ def _start(
     Equal requests therefore have equal hashes.
     """
     cluster: Cluster = find_cluster(request["name"])
+    add_details(
+        **{name: params[name] for name in params.keys() & {"snapshot", "source"}}
+    )
     with transaction.atomic():
         running = get_active_operation(cluster.name)
         operation = start_preempting(actor, kind, cluster, request, running)

@@ -5,6 +5,9 @@ from collections.abc import Sequence
 
 from django.db import transaction
 
+from clusters.actions.audit import (
+    audited,
+)
 from clusters.actions.provisioning.lifecycle import create_cluster
 from clusters.actions.submission import Actor, authorize
 from clusters.core.backups.restore_settings import (
@@ -18,6 +21,7 @@ from clusters.queries.backups.restore_tls import find_external_login
 from clusters.queries.backups.snapshots import get_snapshot
 
 
+@audited("cluster.restore_as_new", cluster="name", target="snapshot_id")
 def restore_as_new(
     actor: Actor,
     snapshot_id: uuid.UUID | str,

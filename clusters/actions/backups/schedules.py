@@ -5,6 +5,10 @@ from collections.abc import Mapping, Sequence
 from django.db import transaction
 from django.utils import timezone
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
@@ -14,6 +18,7 @@ from clusters.models import SnapshotSchedule
 from clusters.queries.backups.schedules import preview_schedule
 
 
+@audited_change("snapshot.change_schedule", subjects.schedule)
 def change_schedule(
     actor: Actor,
     name: str,

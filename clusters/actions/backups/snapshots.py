@@ -11,6 +11,12 @@ from django.conf import settings  # noqa: TID251 (where the files lie that are s
 from django.db import transaction
 from django.db.models.functions import Now
 
+from clusters.actions.audit import (
+    audited,
+    audited_change,
+    record,
+    subjects,
+)
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
 from clusters.actions.operations.preemption import start_preempting
@@ -42,6 +48,7 @@ class SnapshotFile:
     size: int
 
 
+@audited("snapshot.take", cluster="name")
 def take_snapshot(actor: Actor, name: str) -> Operation:
     """Save a snapshot to the panel's disk, preempting an automatic one."""
     authorize(actor)
@@ -61,12 +68,14 @@ def _take(actor: Actor, request: Mapping[str, Any]) -> Operation:
     )
 
 
+@audited_change("snapshot.pin", subjects.snapshot)
 def pin_snapshot(actor: Actor, snapshot_id: uuid.UUID, *, pinned: bool) -> Snapshot:
     """Pin a snapshot to exempt it from retention, or unpin it."""
     authorize(actor)
     return _update_snapshot(snapshot_id, pinned=pinned)
 
 
+@audited_change("snapshot.delete", subjects.snapshot)
 def delete_snapshot(
     actor: Actor, snapshot_id: uuid.UUID, *, accept: Sequence[str] = ()
 ) -> Snapshot:
@@ -87,15 +96,19 @@ def delete_snapshot(
         return _update_snapshot(snapshot_id, deleted_at=Now())
 
 
+@audited("snapshot.adopt_folder")
 def adopt_snapshot_folder(actor: Actor) -> Path:
     """Make this process's snapshot folder the panel's. No file is deleted."""
     authorize(actor)
     root = Path(settings.PANEL_HOME) / FOLDER
-    adopt_folder(root)
+    with transaction.atomic():
+        record(actor, "snapshot.adopt_folder", target=str(root))
+        adopt_folder(root)
     transaction.on_commit(enqueue_snapshot_maintenance)
     return root
 
 
+@audited("snapshot.download", subjects.snapshot)
 def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
     """Return a snapshot's file. Viewers are denied: it holds all cluster data."""
     if actor.user is not None and is_viewer(actor.user):
@@ -124,6 +137,8 @@ def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
                 "The file is in the snapshots folder of the worker's ETCDPANEL_HOME."
             ),
         )
+    cluster = subjects.describe_snapshot(row.pk).cluster
+    record(actor, "snapshot.download", target=row.key, cluster=cluster)
     name = f"{row.cluster_name}-{row.key.rpartition('/')[2]}.db"
     return SnapshotFile(path=path, name=name, size=row.size)
 

@@ -8,7 +8,13 @@ from datetime import UTC, datetime
 from pathlib import Path, PurePath
 
 from django.conf import settings  # noqa: TID251 (where the files lie that come)
+from django.db import transaction
 
+from clusters.actions.audit import (
+    audited,
+    record,
+    subjects,
+)
 from clusters.actions.submission import Actor, authorize
 from clusters.backups.bbolt import DamagedDatabaseError
 from clusters.backups.contents import SnapshotContents, read_contents
@@ -40,8 +46,13 @@ class Upload:
     """An upload in progress. `keep` stores it as a snapshot."""
 
     def __init__(
-        self, folder: SnapshotFolder, incoming: IncomingSnapshot, name: str
+        self,
+        actor: Actor,
+        folder: SnapshotFolder,
+        incoming: IncomingSnapshot,
+        name: str,
     ) -> None:
+        self._actor = actor
         self._folder = folder
         self._incoming = incoming
         self._name = name
@@ -71,10 +82,19 @@ class Upload:
         self._folder.store_upload(manifest, self._incoming.path)
         # A worker may already have indexed the file.
         row = Snapshot.of(manifest.key, manifest)
-        Snapshot.objects.bulk_create([row], ignore_conflicts=True)
+        with transaction.atomic():
+            Snapshot.objects.bulk_create([row], ignore_conflicts=True)
+            record(
+                self._actor,
+                "snapshot.upload",
+                target=row.key,
+                cluster=subjects.describe_snapshot(row.pk).cluster,
+                new={"size": manifest.size, "sha256": manifest.sha256},
+            )
         return Snapshot.objects.get(pk=row.pk)
 
 
+@audited("snapshot.upload", target="name")
 def upload_snapshot(
     actor: Actor, *, name: str = "", size: int = 0
 ) -> AbstractContextManager[Upload]:
@@ -84,11 +104,11 @@ def upload_snapshot(
     """
     authorize(actor)
     _validate_name(name)
-    return _open_upload(name, size)
+    return _open_upload(actor, name, size)
 
 
 @contextmanager
-def _open_upload(name: str, size: int) -> Iterator[Upload]:
+def _open_upload(actor: Actor, name: str, size: int) -> Iterator[Upload]:
     folder = SnapshotFolder(Path(settings.PANEL_HOME) / FOLDER)
     try:
         require_folder(folder.root)
@@ -97,7 +117,7 @@ def _open_upload(name: str, size: int) -> Iterator[Upload]:
     capacity = get_available_bytes("", settings.PANEL_SNAPSHOTS_GB * _GB)
     with folder.uploads.receive(capacity) as incoming:
         incoming.expect(size)
-        yield Upload(folder, incoming, name)
+        yield Upload(actor, folder, incoming, name)
 
 
 def _validate_name(name: str) -> None:

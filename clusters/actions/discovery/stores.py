@@ -4,6 +4,13 @@ from dataclasses import replace
 
 from django.db import IntegrityError, transaction
 
+from clusters.actions.audit import (
+    audited,
+    audited_change,
+    record,
+    subjects,
+)
+from clusters.actions.audit.context import add_details
 from clusters.actions.enqueue import enqueue_store_check
 from clusters.actions.provisioning.lifecycle import create_cluster, delete_cluster
 from clusters.actions.provisioning.store_usage import require_store_unused
@@ -26,6 +33,7 @@ _STORE_FIELD_BY_CLUSTER_FIELD = {
 }
 
 
+@audited("store.create", target="request.name")
 def create_managed_store(actor: Actor, request: StoreRequest) -> Operation:
     """Create a store that the panel runs as a single-member cluster."""
     authorize(actor)
@@ -36,6 +44,7 @@ def create_managed_store(actor: Actor, request: StoreRequest) -> Operation:
         with transaction.atomic():
             # An idempotent replay must not overwrite later changes to the store.
             is_new = not Store.objects.filter(name=request.name).exists()
+            add_details(anonymous=request.anonymous)
             operation = create_cluster(actor, build_store_cluster_request(request))
             if request.anonymous and is_new:
                 Store.objects.filter(name=request.name).update(anonymous=True)
@@ -70,6 +79,7 @@ def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
     )
 
 
+@audited_change("store.add", subjects.store)
 def add_external_store(actor: Actor, request: StoreRequest) -> Store:
     """Register an existing store and enqueue its first health check."""
     authorize(actor)
@@ -100,6 +110,7 @@ def check_store(actor: Actor, name: str) -> Store:
     return store
 
 
+@audited_change("store.change", subjects.store)
 def change_store(actor: Actor, name: str, *, anonymous: bool) -> Store:
     """Allow or forbid anonymous requests to /new for a store's tokens."""
     authorize(actor)
@@ -109,6 +120,7 @@ def change_store(actor: Actor, name: str, *, anonymous: bool) -> Store:
     return store
 
 
+@audited("store.delete", target="name")
 def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
     """Delete a store. A managed store is deleted like a cluster.
 
@@ -124,7 +136,10 @@ def delete_store(actor: Actor, name: str, *, confirm: str) -> Operation | None:
     require_store_unused(name)
     if store.cluster is not None:
         return delete_cluster(actor, name, confirm=confirm)
-    store.delete()
+    with transaction.atomic():
+        old = subjects.store({"name": name}).settings
+        store.delete()
+        record(actor, "store.delete", target=name, old=old)
     return None
 
 

@@ -7,6 +7,13 @@ from functools import partial
 
 from django.db import transaction
 
+from clusters.actions.audit import (
+    audited,
+    audited_change,
+    record,
+    subjects,
+)
+from clusters.actions.audit.refusals import record_anonymous
 from clusters.actions.enqueue import enqueue_token_request
 from clusters.actions.submission import Actor, authorize
 from clusters.core.discovery_config import StoreProtocol
@@ -27,6 +34,7 @@ MAX_WAIT_SECONDS = 2.0
 _POLL_SECONDS = 0.02
 
 
+@audited("discovery_token.create")
 def new_token(
     actor: Actor,
     *,
@@ -58,10 +66,17 @@ def new_token(
             reached_as=reached_as,
             created_by=actor.user,
         )
+        action, target = "discovery_token.create", str(token.pk)[:8]
+        if anonymous:
+            record_anonymous(actor, action, target=target)
+        else:
+            new = {"store": chosen.name, "size": size}
+            record(actor, action, target=target, new=new)
         transaction.on_commit(partial(enqueue_token_request, token.pk))
     return _wait_for_token(token)
 
 
+@audited_change("discovery_token.revoke", subjects.discovery_token)
 def discard_token(actor: Actor, token_id: uuid.UUID) -> DiscoveryToken:
     """Revoke an unused token and delete its keys from the store."""
     authorize(actor)

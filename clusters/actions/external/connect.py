@@ -10,6 +10,9 @@ from django.db import IntegrityError, transaction
 from django.utils.crypto import salted_hmac
 from django.views.decorators.debug import sensitive_variables
 
+from clusters.actions.audit import (
+    audited,
+)
 from clusters.actions.external.examination import (
     authorize_tunnel,
     examine_by_worker,
@@ -61,6 +64,7 @@ def examine_external_cluster(
 
 
 @sensitive_variables()
+@audited("cluster.connect", cluster="request.name")
 def connect_cluster(actor: Actor, request: ConnectRequest) -> Operation:
     """Save the settings and start the operation that examines the cluster.
 

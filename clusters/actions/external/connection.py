@@ -1,11 +1,17 @@
 """Change the endpoints or credentials of an external cluster."""
 
+from dataclasses import replace
 from functools import partial
 
 from django.db import transaction
 from django.db.models import F
 from django.views.decorators.debug import sensitive_variables
 
+from clusters.actions.audit import (
+    audited,
+    record_change,
+    subjects,
+)
 from clusters.actions.enqueue import enqueue_cluster_check
 from clusters.actions.external.examination import (
     authorize_tunnel,
@@ -24,7 +30,7 @@ from clusters.core.errors import Problem, SpecError
 from clusters.core.external.endpoint_errors import OTHER_CLUSTER
 from clusters.core.external.examination import Examination
 from clusters.core.external.request import ConnectionChange
-from clusters.core.external.settings import ConnectionSettings
+from clusters.core.external.settings import SECRET_FIELDS, ConnectionSettings
 from clusters.core.external.validation import change_settings, needs_admin
 from clusters.core.provisioning.validation import unaccepted_problems
 from clusters.core.text import say
@@ -36,6 +42,7 @@ from clusters.queries.external.preview import ConnectionPreview, preview_connect
 
 
 @sensitive_variables()
+@audited("cluster.change_connection", cluster="name")
 def change_connection(
     actor: Actor,
     name: str,
@@ -66,8 +73,21 @@ def change_connection(
         preview.warnings, (*change.accept, *cluster.accepted)
     ):
         raise SpecError(problems)
-    _save(cluster, settings, found)
+    with transaction.atomic():
+        before = subjects.connection({"name": name})
+        _save(cluster, settings, found)
+        after = subjects.connection({"name": name})
+        record_change(
+            actor,
+            "cluster.change_connection",
+            replace(before, hidden=_get_secrets(current)),
+            replace(after, hidden=_get_secrets(settings)),
+        )
     return preview
+
+
+def _get_secrets(settings: ConnectionSettings) -> dict[str, object]:
+    return {name: getattr(settings, name) for name in SECRET_FIELDS}
 
 
 def _find_connected_cluster(name: str) -> Cluster:

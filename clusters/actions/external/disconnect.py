@@ -1,5 +1,6 @@
 """Disconnect an external cluster: the panel forgets it, and it keeps running."""
 
+from clusters.actions.audit import audited
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.preemption import start_preempting
 from clusters.actions.submission import (
@@ -24,6 +25,7 @@ def is_disconnect(actor: Actor, name: str) -> bool:
     return ExternalCluster.objects.filter(cluster__name=name).exists()
 
 
+@audited("cluster.disconnect", cluster="name")
 def disconnect_cluster(
     actor: Actor,
     name: str,

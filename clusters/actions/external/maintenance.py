@@ -2,11 +2,16 @@
 
 from django.db import transaction
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.submission import Actor, authorize
 from clusters.models import ExternalCluster, MaintenanceChange
 from clusters.queries.external.maintenance import find_maintainable
 
 
+@audited_change("cluster.allow_maintenance", subjects.connection)
 def set_maintenance_allowed(actor: Actor, name: str, *, allowed: bool) -> None:
     """Store the permission and who changed it; nothing is run. Idempotent.
 

@@ -6,6 +6,10 @@ from typing import Any
 from django.db import transaction
 from django.db.models import F
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.submission import Actor, authorize
 from clusters.actions.tls.delivery import request_delivery
@@ -26,6 +30,7 @@ def set_repair_paused(
     return change_cluster(actor, name, {"hands_off": hands_off}, generation)
 
 
+@audited_change("cluster.change", subjects.cluster)
 def change_cluster(
     actor: Actor, name: str, changes: Mapping[str, Any], generation: int | None = None
 ) -> Cluster:

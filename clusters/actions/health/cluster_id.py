@@ -2,6 +2,10 @@
 
 from django.db import transaction
 
+from clusters.actions.audit import (
+    audited,
+    record,
+)
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
@@ -12,6 +16,7 @@ from clusters.core.text import Text, say
 from clusters.models import Cluster, Observation
 
 
+@audited("cluster.accept_id", cluster="name")
 def accept_cluster_id(actor: Actor, name: str, *, cluster_id: str = "") -> Cluster:
     """Accept the cluster ID and the data that all members now report.
 
@@ -25,11 +30,13 @@ def accept_cluster_id(actor: Actor, name: str, *, cluster_id: str = "") -> Clust
         observation = (
             Observation.objects.select_for_update().filter(cluster=cluster).first()
         )
-        _accept(cluster, observation or Observation(), cluster_id)
+        _accept(actor, cluster, observation or Observation(), cluster_id)
     return cluster
 
 
-def _accept(cluster: Cluster, observation: Observation, shown: str) -> None:
+def _accept(
+    actor: Actor, cluster: Cluster, observation: Observation, shown: str
+) -> None:
     found, reached = (
         observation.facts.get("found_id", ""),
         RevisionWatermark.from_facts(observation.facts),
@@ -45,6 +52,13 @@ def _accept(cluster: Cluster, observation: Observation, shown: str) -> None:
             advice=say("Reload the cluster, then try again."),
             extra={"found_id": found},
         )
+    record(
+        actor,
+        "cluster.accept_id",
+        cluster=cluster,
+        old={"etcd_id": cluster.etcd_id},
+        new={"etcd_id": wanted, "older_data": bool(reached.fell_to)},
+    )
     if found:
         Cluster.objects.filter(pk=cluster.pk).update(etcd_id=found)
         cluster.etcd_id = found

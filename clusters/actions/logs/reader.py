@@ -12,6 +12,10 @@ from dataclasses import asdict, replace
 
 from django.db import InterfaceError, OperationalError, connection
 
+from clusters.actions.audit import (
+    audited,
+)
+from clusters.actions.audit.reads import record_log_read
 from clusters.actions.logs.batch import LogBatch, LogNotice, MemberLine, describe_gaps
 from clusters.actions.logs.query import encode_cursors, parse_log_query
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
@@ -34,6 +38,7 @@ ROUND_WAIT_SECONDS = 1.5
 DELAYED_SECONDS = 5.0
 
 
+@audited("logs.read", cluster="name")
 def authorize_logs(actor: Actor, name: str) -> None:
     """Raise PanelError for a viewer or an external cluster."""
     authorize(actor, AccessLevel.READ_LOGS)
@@ -51,6 +56,7 @@ class LogReader:
         self._cluster = find_cluster(name)
         self._hosts = self._load_hosts()
         self._query = parse_log_query(params, list(self._hosts))
+        record_log_read(actor, self._cluster, ", ".join(self._query.members))
         given = self._query.cursors
         self._cursors = dict.fromkeys(self._hosts) if given is None else given
         self._live = LiveReader(Installation.mark())

@@ -6,6 +6,10 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import (
     Actor,
@@ -30,6 +34,7 @@ _MEMBER_FIELDS = (
 )
 
 
+@audited_change("cluster.adopt_members", subjects.cluster, always=True)
 def adopt_members(actor: Actor, name: str, *, fingerprint: str = "") -> Cluster:
     """Store the members, volumes, IDs, version and options found at the last check.
 

@@ -6,6 +6,12 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 
+from clusters.actions.audit import (
+    audited,
+)
+from clusters.actions.audit.context import add_details
+from clusters.actions.audit.decorators import Arguments
+from clusters.actions.audit.operations import get_action_name
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import (
     find_cluster,
@@ -37,6 +43,7 @@ from clusters.queries.members.replace import preview_replacement
 _MAX_ATTEMPTS = 3
 
 
+@audited("member.replace", cluster="name", target="member")
 def replace_member(  # noqa: PLR0913 (public signature; the rest are keywords)
     actor: Actor,
     name: str,
@@ -84,6 +91,11 @@ def _replace(
     return operation
 
 
+def _get_action_name(arguments: Arguments) -> str:
+    return get_action_name(getattr(arguments["change_request"], "kind", "change"))
+
+
+@audited(_get_action_name, cluster="name", target="change_request.member")
 def change_members(  # noqa: PLR0913 (public signature; the rest are keywords)
     actor: Actor,
     name: str,
@@ -207,6 +219,9 @@ def start_change(
 ) -> Operation:
     """Start a validated change and save its new members. Call it in a transaction."""
     running = get_active_operation(cluster.name)
+    add_details(member=found.member, joining=[each.name for each in found.newcomers])
+    if version := found.request.get("version"):  # the request may name none
+        add_details(version=version)
     details = [_describe_move(move) for move in found.moves]
     operation = start_preempting(
         actor, OperationKind(found.kind), cluster, request, running, details=details

@@ -10,6 +10,13 @@ from typing import Any, NamedTuple
 from django.db import IntegrityError, transaction
 from django.db.models.functions import Now
 
+from clusters.actions.audit import (
+    audited,
+    audited_change,
+    record_change,
+    subjects,
+)
+from clusters.actions.audit.decorators import Subject
 from clusters.actions.notifications.completion import cancel_pending
 from clusters.actions.notifications.composition import create_test_delivery
 from clusters.actions.submission import AccessLevel, Actor, authorize
@@ -69,6 +76,7 @@ def authorize_notifications(actor: Actor) -> None:
         raise PanelError(text, code=error.code) from error
 
 
+@audited("channel.add", target="request.name")
 def add_channel(actor: Actor, request: ChannelRequest) -> SavedChannel:
     """Save a channel. A worker then sends it the alerts that already fire."""
     authorize_notifications(actor)
@@ -81,9 +89,14 @@ def add_channel(actor: Actor, request: ChannelRequest) -> SavedChannel:
                 code="too_many_channels",
                 advice=say("Remove a channel first."),
             )
-        return _save(Channel(), values)
+        channel = Channel()
+        saved = _save(channel, values)
+        after = subjects.describe_channel(channel)
+        record_change(actor, "channel.add", Subject(), after)
+        return saved
 
 
+@audited("channel.change", subjects.channel)
 def change_channel(
     actor: Actor, reference: Reference, request: ChannelRequest
 ) -> SavedChannel:
@@ -92,7 +105,10 @@ def change_channel(
     find_channel(reference)
     values = _parse(request)
     with _unique_name(), _locked(reference) as channel:
+        before = subjects.describe_channel(channel)
         saved = _save(channel, values)
+        after = subjects.describe_channel(channel)
+        record_change(actor, "channel.change", before, after)
         if "url" in values or not channel.is_enabled:
             cancel_pending(channel)
         if "url" in values:
@@ -101,6 +117,7 @@ def change_channel(
         return saved
 
 
+@audited_change("channel.replace_secret", subjects.channel)
 def replace_channel_secret(actor: Actor, reference: Reference) -> SavedChannel:
     """Generate a new signing secret. Later attempts use only the new one."""
     authorize_notifications(actor)
@@ -117,6 +134,7 @@ def replace_channel_secret(actor: Actor, reference: Reference) -> SavedChannel:
     return SavedChannel(channel.pk, secret)
 
 
+@audited_change("channel.test", subjects.channel, always=True)
 def send_test_notification(actor: Actor, reference: Reference) -> Delivery:
     """Have a worker make one attempt, even if the channel is disabled."""
     authorize_notifications(actor)
@@ -127,6 +145,7 @@ def send_test_notification(actor: Actor, reference: Reference) -> Delivery:
         return waiting.first() or create_test_delivery(channel, database_now(row))
 
 
+@audited_change("channel.remove", subjects.channel)
 def remove_channel(actor: Actor, reference: Reference) -> None:
     """Remove a channel with its outbox and delivery log."""
     authorize_notifications(actor)

@@ -4,6 +4,10 @@ from collections.abc import Callable
 
 from django.db.models.functions import Now
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.notifications.channels import authorize_notifications
 from clusters.actions.submission import Actor
 from clusters.core.notifications.addresses import normalize_url, parse_http_url
@@ -14,6 +18,7 @@ from clusters.queries.notifications.channels import KEY_LOST
 from clusters.queries.notifications.heartbeat import INTERVAL_SECONDS, pause_reason
 
 
+@audited_change("heartbeat.set", subjects.heartbeat)
 def set_heartbeat(actor: Actor, url: str) -> None:
     authorize_notifications(actor)
     address = parse_http_url(normalize_url(url))
@@ -27,6 +32,7 @@ def set_heartbeat(actor: Actor, url: str) -> None:
     Heartbeat.objects.update_or_create(pk=1, defaults=values)
 
 
+@audited_change("heartbeat.remove", subjects.heartbeat)
 def remove_heartbeat(actor: Actor) -> None:
     authorize_notifications(actor)
     Heartbeat.objects.all().delete()

@@ -6,6 +6,12 @@ from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
+from clusters.actions.audit import (
+    audited,
+    record,
+    subjects,
+)
+from clusters.actions.audit.entries import ClusterReference
 from clusters.actions.enqueue import enqueue_operation
 from clusters.actions.submission import Actor, authorize
 from clusters.core.errors import ConflictError, NotFoundError
@@ -22,6 +28,7 @@ UNFINISHED_STATES = (
 )
 
 
+@audited("operation.cancel", subjects.operation)
 def cancel_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Request cancellation at the next step boundary. Idempotent."""
     authorize(actor)
@@ -37,8 +44,7 @@ def request_cancellation(
     """
     with transaction.atomic():
         active = Operation.objects.filter(pk=operation.pk, state__in=ACTIVE_STATES)
-        if removes:
-            active.update(removes=True)
+        is_new_removal = removes and active.filter(removes=False).update(removes=True)
         uncanceled = active.filter(cancel_requested_at=None)
         updated = uncanceled.update(
             cancel_requested_at=Now(),
@@ -52,6 +58,14 @@ def request_cancellation(
             text = say("{who} requested to cancel", who=actor.name)
             line = LogLine(code="cancel_asked", text=text)
             Event.write(operation.pk, operation.last_event, [line])
+        if updated or is_new_removal:
+            record(
+                actor,
+                "cluster.delete" if removes else "operation.cancel",
+                target=operation.kind,
+                cluster=ClusterReference(operation.cluster_name, operation.cluster_id),
+                operation_id=operation.pk,
+            )
     if operation.is_over and not operation.cancel_requested_at:
         raise ConflictError(
             say("The operation has already ended: {state}.", state=operation.state),

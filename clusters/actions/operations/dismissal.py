@@ -2,9 +2,16 @@
 
 import uuid
 
+from django.db import transaction
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
+from clusters.actions.audit import (
+    audited,
+    audited_change,
+    record,
+    subjects,
+)
 from clusters.actions.operations.cancellation import find_operation
 from clusters.actions.submission import Actor, authorize
 from clusters.core.errors import ConflictError
@@ -13,6 +20,7 @@ from clusters.models import Operation
 from clusters.models.operation import FAILED_STATES
 
 
+@audited_change("operation.dismiss", subjects.operation)
 def dismiss_failure(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Dismiss one failed operation. Idempotent."""
     authorize(actor)
@@ -22,13 +30,17 @@ def dismiss_failure(actor: Actor, operation_id: uuid.UUID) -> Operation:
     return operation
 
 
+@audited("operation.dismiss_all")
 def dismiss_failures(actor: Actor, newest: uuid.UUID) -> int:
     """Dismiss all failures up to `newest` and return their count."""
     authorize(actor)
     failures = _undismissed_failures().filter(
         finished_at__lte=_get_failed_operation(newest).finished_at
     )
-    return failures.update(dismissed_at=Now())
+    with transaction.atomic():
+        if count := failures.update(dismissed_at=Now()):
+            record(actor, "operation.dismiss_all", new={"count": count})
+    return count
 
 
 def _get_failed_operation(operation_id: uuid.UUID) -> Operation:

@@ -9,6 +9,10 @@ from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
+from clusters.actions.audit import (
+    audited_change,
+    subjects,
+)
 from clusters.actions.enqueue import enqueue_operation
 from clusters.actions.operations.cancellation import find_operation
 from clusters.actions.submission import Actor, authorize
@@ -21,6 +25,7 @@ from clusters.models.operation import ACTIVE_STATES
 from clusters.models.step import StepState, get_rolling_progress, reset_turn
 
 
+@audited_change("operation.pause", subjects.operation)
 def pause_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Request a pause before the next member. Idempotent."""
     authorize(actor)
@@ -34,6 +39,7 @@ def pause_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     return operation
 
 
+@audited_change("operation.resume", subjects.operation)
 def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     """Resume an operation with a fresh deadline.
 
@@ -54,6 +60,7 @@ def resume_operation(actor: Actor, operation_id: uuid.UUID) -> Operation:
     return operation
 
 
+@audited_change("operation.roll_back_member", subjects.operation)
 def roll_back_member(
     actor: Actor, operation_id: uuid.UUID, *, member: str = ""
 ) -> Operation:

@@ -5,6 +5,11 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 
+from clusters.actions.audit import (
+    audited,
+    subjects,
+)
+from clusters.actions.audit.decorators import Arguments
 from clusters.actions.external.disconnect import disconnect_cluster, is_disconnect
 from clusters.actions.lookup import find_cluster, require_generation
 from clusters.actions.operations.cancellation import request_cancellation
@@ -51,6 +56,7 @@ from clusters.queries.provisioning.supplied_ca import validate_supplied_ca
 _MAX_ATTEMPTS = 3
 
 
+@audited("cluster.create", cluster="request.name")
 def create_cluster(
     actor: Actor, request: ClusterRequest, *, previewed: str = ""
 ) -> Operation:
@@ -102,6 +108,12 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
     return operation
 
 
+def _get_delete_action_name(arguments: Arguments) -> str:
+    is_external = subjects.connection(arguments).settings
+    return "cluster.disconnect" if is_external else "cluster.delete"
+
+
+@audited(_get_delete_action_name, cluster="name")
 def delete_cluster(
     actor: Actor,
     name: str,

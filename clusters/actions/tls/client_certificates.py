@@ -7,6 +7,10 @@ from typing import TYPE_CHECKING
 from django.db import transaction
 from django.utils import timezone
 
+from clusters.actions.audit import (
+    audited,
+    record,
+)
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.submission import Actor, authorize
 from clusters.actions.tls.delivery import request_delivery
@@ -34,6 +38,7 @@ if TYPE_CHECKING:
     from clusters.pki.certificates import KeyPair
 
 
+@audited("certificate.issue", cluster="cluster_name", target="name")
 def issue_certificate(
     actor: Actor,
     cluster_name: str,
@@ -73,6 +78,12 @@ def issue_certificate(
             expires_at=leaf.not_after,
             created_by=actor.name,
         )
+        new = {
+            "serial": row.serial,
+            "expires_at": row.expires_at,
+            "for_gateway": for_gateway,
+        }
+        record(actor, "certificate.issue", target=name, cluster=cluster, new=new)
         return IssuedCertificate(
             **asdict(build_row(row, trusted_by_any(spec))),
             ca=ca_bundle(cluster_name),
@@ -81,6 +92,7 @@ def issue_certificate(
         )
 
 
+@audited("certificate.revoke", cluster="cluster_name", target="serial")
 def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
     """Add a certificate to the members' revocation list, unless it is on it."""
     authorize(actor)
@@ -91,6 +103,10 @@ def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
         unrevoked = ClientCertificate.objects.filter(pk=row.pk, revoked_at=None)
         if unrevoked.update(revoked_at=timezone.now(), revoked_by=actor.name):
             request_delivery(cluster)
+            new = {"serial": row.serial}
+            record(
+                actor, "certificate.revoke", target=row.name, cluster=cluster, new=new
+            )
 
 
 def _find_issuer(cluster: Cluster, generation: int | None) -> CertificateAuthority:

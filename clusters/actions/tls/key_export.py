@@ -4,6 +4,10 @@ from dataclasses import replace
 
 from django.views.decorators.debug import sensitive_variables
 
+from clusters.actions.audit import (
+    audited,
+    record,
+)
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import Actor, authorize
 from clusters.core.errors import ConflictError, Problem, SpecError
@@ -16,6 +20,7 @@ from clusters.queries.hosts.candidates import host_candidates
 
 
 @sensitive_variables()
+@audited("cluster.export_keys", cluster="name", target="format_name")
 def export_keys(actor: Actor, name: str, format_name: str) -> Export:
     """Return one script per host that installs the TLS files for an export format.
 
@@ -37,4 +42,5 @@ def export_keys(actor: Actor, name: str, format_name: str) -> Export:
         )
         for host in spec.hosts
     }
+    record(actor, "cluster.export_keys", target=format_name, cluster=name)
     return replace(exported, media="text/x-shellscript", files=tuple(scripts.items()))

@@ -3,6 +3,7 @@
 Callers leave secrets out. These rules catch those that users put in unexpected places.
 """
 
+import math
 import re
 from collections.abc import Mapping
 from typing import Any
@@ -64,10 +65,9 @@ def _is_secret(name: str, value: object) -> bool:
 
 
 def _redact(value: object, depth: int) -> Any:
-    if value is None or isinstance(value, bool | int):
+    is_finite = isinstance(value, float) and math.isfinite(value)  # JSON has no NaN
+    if value is None or is_finite or isinstance(value, bool | int):
         return value
-    if isinstance(value, float):  # JSON has no NaN or infinity
-        return value if abs(value) < float("inf") else str(value)
     if isinstance(value, bytes) or depth > _MAX_DEPTH:
         return REDACTED
     if isinstance(value, Mapping):

@@ -1,0 +1,37 @@
+"""The audited action that is in progress. One that calls another names the entry."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from typing import Any
+
+
+@dataclass(frozen=True, slots=True)
+class CurrentAction:
+    """An action's name, and what it adds to the entry of its operation."""
+
+    name: str
+    details: dict[str, Any] = field(default_factory=dict)
+
+
+_current: ContextVar[CurrentAction | None] = ContextVar("action", default=None)
+
+
+def get_current_action() -> CurrentAction | None:
+    return _current.get()
+
+
+@contextmanager
+def running_action(name: str) -> Iterator[None]:
+    token = _current.set(CurrentAction(name))
+    try:
+        yield
+    finally:
+        _current.reset(token)
+
+
+def add_details(**details: Any) -> None:
+    """Add values that are not in the request of the operation about to start."""
+    if current := _current.get():
+        current.details.update(details)

@@ -1,0 +1,73 @@
+"""Record the request that starts an operation."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from clusters.actions.audit.context import CurrentAction, get_current_action
+from clusters.actions.audit.entries import ClusterReference, Requester, record
+from clusters.models import Operation
+from clusters.models.operation import OperationKind
+
+_ACTIONS: Mapping[str, str] = {
+    OperationKind.ADD: "member.add",
+    OperationKind.REMOVE: "member.remove",
+    OperationKind.REPLACE: "member.replace",
+    OperationKind.MOVE: "member.move",
+    OperationKind.LEAD: "member.move_leader",
+    OperationKind.STOP: "member.stop",
+    OperationKind.START: "member.start",
+    OperationKind.RESTART: "member.restart",
+    OperationKind.ALIGN: "cluster.sync_members",
+    OperationKind.CONFIGURE: "cluster.change_options",
+}
+# The entry's own fields, plans, certificates, and the digest of credentials
+_OMITTED = frozenset(
+    {"name", "member", "spec", "ca_certificate", "credentials", "preferred_ports"}
+)
+
+
+def get_action_name(kind: str) -> str:
+    return _ACTIONS.get(kind, f"cluster.{kind}")
+
+
+def record_operation(actor: Requester, operation: Operation) -> None:
+    """Record the requested settings, beside the cluster's current ones."""
+    action = get_current_action() or CurrentAction(get_action_name(operation.kind))
+    request = {**operation.request, **action.details}
+    new = _flatten({k: v for k, v in request.items() if k not in _OMITTED and v})
+    if operation.kind != OperationKind.CREATE and "raise_revision" in request:
+        new["raise_revision"] = request["raise_revision"]  # false is not its default
+    record(
+        actor,
+        action.name,
+        target=request.get("member") or request.get("snapshot") or "",
+        cluster=ClusterReference(operation.cluster_name, operation.cluster_id),
+        old=_get_current_settings(operation, new),
+        new=new,
+        operation_id=operation.pk,
+    )
+
+
+def _flatten(request: Mapping[str, Any]) -> dict[str, Any]:
+    """Give each etcd option and container setting its own name."""
+    flat = dict(request)
+    flat |= flat.pop("container", {})
+    discovery = {k: v for k, v in flat.pop("discovery", {}).items() if v}
+    groups = {"options": flat.pop("options", {}), "discovery": discovery}
+    for group, values in groups.items():
+        flat |= {f"{group}.{name}": value for name, value in values.items()}
+    return flat
+
+
+def _get_current_settings(
+    operation: Operation, new: Mapping[str, Any]
+) -> dict[str, Any]:
+    cluster = operation.cluster
+    if cluster is None or operation.kind == OperationKind.CREATE:
+        return {}
+    names = ("size", "version", "image", "memory", "cpus", "labels")
+    current = {name: getattr(cluster, name) for name in names}
+    current |= {f"options.{name}": value for name, value in cluster.options.items()}
+    if operation.kind == OperationKind.DELETE:
+        return {name: value for name, value in current.items() if value}
+    return {name: current[name] for name in new if name in current}
