@@ -2,21 +2,27 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import Any
 
 from django.db import InterfaceError, OperationalError, connection
 
 from clusters.core.errors import Unavailable
+from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.logs.request import READ_LOG
 from clusters.core.text import say
 from clusters.engine import routing
+from clusters.engine.keyspace.requests import prepare_key_request
 from clusters.engine.logs.member_log import prepare_log_read
 from clusters.engine.worker_identity import worker_absent_error
 from clusters.live_reads.server import Call, LiveReadServer
 from clusters.models import Installation
 
 # Each function may use the database; the call that it returns must not.
-KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {READ_LOG: prepare_log_read}
+KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {
+    READ_LOG: prepare_log_read,
+    **{kind: partial(prepare_key_request, kind) for kind in KeyRequest},
+}
 
 
 class WorkerReads:

@@ -93,6 +93,12 @@ class AuthInterceptor(
         self._channel = channel
         self._key = (endpoint, login)
 
+    @property
+    def metadata(self) -> tuple[tuple[str, str], ...]:
+        """Return the token for a bidirectional stream, if a unary call needed one."""
+        token = _tokens.get(self._key) if self.is_open else None
+        return (("token", token),) if token else ()
+
     def intercept_unary_unary(
         self, continuation: Any, details: Any, request: Any
     ) -> Any:

@@ -25,11 +25,16 @@ _PING_SECONDS = 1.0
 
 @dataclass(kw_only=True, slots=True)
 class Read:
-    """One request. Once `is_done`, it has a `result` or an `error`."""
+    """One request. Once `is_done`, it has a `result` or an `error`.
+
+    `is_sent` means that a worker may have run it. It never runs twice.
+    """
 
     kind: str
     host: str
     params: Mapping[str, Any]
+    uses_host: bool = True
+    is_sent: bool = False
     started_at: float = field(default_factory=time.monotonic)
     is_done: bool = False
     result: Any = None
@@ -62,9 +67,15 @@ class LiveReader:
         self._attempts: dict[int, _Attempt] = {}
         self._numbers = itertools.count()
 
-    def start(self, kind: str, host: str, params: Mapping[str, Any]) -> Read:
-        """Ask a worker that can use `host`, or any worker if `host` is empty."""
-        read = Read(kind=kind, host=host, params=params)
+    def start(
+        self, kind: str, host: str, params: Mapping[str, Any], *, uses_host: bool = True
+    ) -> Read:
+        """Ask a worker that can use `host`, or any worker if `host` is empty.
+
+        Without `uses_host`, the host only selects the worker, and the limit of reads
+        per host does not apply.
+        """
+        read = Read(kind=kind, host=host, params=params, uses_host=uses_host)
         deadline = read.started_at + FIND_SECONDS
         self._attempts[next(self._numbers)] = _Attempt(
             read=read, find_deadline=deadline
@@ -107,8 +118,9 @@ class LiveReader:
             self._finish(number, attempt.timeout_error)
             return
         attempt.due = time.monotonic() + _FIND_RETRY_SECONDS
+        read = attempt.read
         attempt.undecided_workers = connection.send_to_workers(
-            MessageType.FIND, id=number, host=attempt.read.host
+            MessageType.FIND, id=number, host=read.host, uses_host=read.uses_host
         )
         if not attempt.undecided_workers:
             self._finish(number, errors.no_worker_error())
@@ -129,6 +141,7 @@ class LiveReader:
                 self._assign(connection, attempt, message)
             case MessageType.BUSY if not attempt.worker or message["was_assigned"]:
                 attempt.worker, attempt.timeout_error = "", errors.busy_error()
+                attempt.read.is_sent = False
                 attempt.due = time.monotonic() + _BUSY_RETRY_SECONDS
             case MessageType.DECLINE if not attempt.worker:
                 self._note_decline(number, error_from_json(message["error"]))
@@ -146,7 +159,9 @@ class LiveReader:
         read, now = attempt.read, time.monotonic()
         attempt.worker = offer["sender"]
         attempt.due, attempt.result_deadline = now + _PING_SECONDS, now + RESULT_SECONDS
-        request = {"name": read.kind, "host": read.host, "params": read.params}
+        host = read.host if read.uses_host else ""
+        request = {"name": read.kind, "host": host, "params": read.params}
+        read.is_sent = True
         connection.send(attempt.worker, MessageType.READ, id=offer["id"], **request)
 
     def _note_decline(self, number: int, error: PanelError) -> None:

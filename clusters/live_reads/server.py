@@ -83,7 +83,7 @@ class LiveReadServer:
         except Exception as error:  # noqa: BLE001 (the reader is told)
             reply(MessageType.DECLINE, error=_serialize(error))
             return
-        if self._is_busy(message["host"]):
+        if self._is_busy(message["host"] if message.get("uses_host", True) else ""):
             reply(MessageType.BUSY, was_assigned=False)
         else:
             reply(MessageType.OFFER)

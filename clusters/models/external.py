@@ -32,6 +32,7 @@ class ExternalCluster(models.Model):
     )
     server_name = models.CharField(_("server name"), max_length=253, blank=True)
     allows_maintenance = models.BooleanField(_("maintenance allowed"), default=False)
+    allows_key_writes = models.BooleanField(_("writing keys allowed"), default=False)
     # core.external.members.ExternalMember entries
     listed_members = models.JSONField(default=list, editable=False)
 

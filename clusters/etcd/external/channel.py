@@ -43,6 +43,10 @@ class EndpointClient:
         return etcdrpc.KVStub(self.auth_channel)
 
     @cached_property
+    def leasestub(self) -> Any:
+        return etcdrpc.LeaseStub(self.auth_channel)
+
+    @cached_property
     def clusterstub(self) -> Any:
         return etcdrpc.ClusterStub(self.auth_channel)
 

@@ -1,0 +1,67 @@
+"""Send requests for a cluster's keys to a worker, as live reads."""
+
+from typing import Self, TypeVar
+
+from clusters.actions.lookup import cluster_not_found_error, find_cluster
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.core.keyspace.errors import unconfirmed_error
+from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
+from clusters.core.names import is_dns_label
+from clusters.live_reads import errors
+from clusters.live_reads.reader import FIND_SECONDS, RESULT_SECONDS, LiveReader
+from clusters.models import Cluster, Installation
+
+ResultT = TypeVar("ResultT")
+
+_NO_OUTCOME_CODES = (*errors.CODES, "live_read_failed")
+
+
+def find_authorized(actor: Actor, name: str, level: AccessLevel) -> Cluster:
+    authorize(actor, level, cluster=name)
+    if not is_dns_label(name):
+        raise cluster_not_found_error(name)
+    return find_cluster(name)
+
+
+class KeyspaceClient:
+    """The requests for one cluster, over one broker connection. Close it after use."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster_id = str(cluster.pk)
+        # Only some workers can reach the members of a process host.
+        self._host = cluster.members.values_list("host__name", flat=True).first() or ""
+        self._reader = LiveReader(Installation.mark())
+
+    def request(
+        self, kind: KeyRequest, result: type[ResultT], **arguments: bytes | str | int
+    ) -> ResultT:
+        """Wait for the result. A write is never repeated."""
+        params = {name: to_wire(value) for name, value in arguments.items()}
+        params["cluster"] = self._cluster_id
+        read = self._reader.start(kind, self._host, params, uses_host=False)
+        self._reader.wait(2 * (FIND_SECONDS + RESULT_SECONDS))
+        error = read.error if read.is_done else errors.no_worker_error()
+        if error is None:
+            return from_wire(result, read.result)
+        if kind.is_write and read.is_sent and error.code in _NO_OUTCOME_CODES:
+            raise unconfirmed_error() from error
+        raise error
+
+    def close(self) -> None:
+        self._reader.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def request_once(
+    cluster: Cluster,
+    kind: KeyRequest,
+    result: type[ResultT],
+    **arguments: bytes | str | int,
+) -> ResultT:
+    with KeyspaceClient(cluster) as client:
+        return client.request(kind, result, **arguments)

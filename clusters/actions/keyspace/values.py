@@ -1,0 +1,71 @@
+"""Read values. Each read needs the Operator role and is audited."""
+
+from django.views.decorators.debug import sensitive_variables
+
+from clusters.actions.audit import audited, record
+from clusters.actions.keyspace.client import (
+    KeyspaceClient,
+    find_authorized,
+    request_once,
+)
+from clusters.actions.submission import AccessLevel, Actor
+from clusters.core.keyspace.diff import diff_values
+from clusters.core.keyspace.parameters import check_number, parse_key
+from clusters.core.keyspace.results import KeyDiff, KeyHistory, KeyValue
+from clusters.core.keyspace.wire import KeyRequest
+
+
+@sensitive_variables()
+@audited("key.read", cluster="name", target="key")
+def read_value(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyValue:
+    """Return the key at a revision, or at the current one for 0.
+
+    `core.keyspace.formats.format_value` prepares the value for display.
+    """
+    cluster = find_authorized(actor, name, AccessLevel.READ_VALUES)
+    found = request_once(
+        cluster,
+        KeyRequest.VALUE,
+        KeyValue,
+        key=parse_key(key),
+        revision=check_number(revision, "revision"),
+    )
+    details = {"revision": found.mod_revision}
+    record(actor, "key.read", cluster=cluster, target=found.key, new=details)
+    return found
+
+
+@sensitive_variables()
+@audited("key.history", cluster="name", target="key")
+def read_history(actor: Actor, name: str, key: str, *, revision: int = 0) -> KeyHistory:
+    """Return the versions up to a revision, each with the start of its value."""
+    cluster = find_authorized(actor, name, AccessLevel.READ_VALUES)
+    found = request_once(
+        cluster,
+        KeyRequest.HISTORY,
+        KeyHistory,
+        key=parse_key(key),
+        revision=check_number(revision, "revision"),
+    )
+    details = {"versions": len(found.versions)}
+    record(actor, "key.history", cluster=cluster, target=found.key, new=details)
+    return found
+
+
+@sensitive_variables()
+@audited("key.diff", cluster="name", target="key")
+def diff_revisions(
+    actor: Actor, name: str, key: str, *, old: int, new: int = 0, value_format: str = ""
+) -> KeyDiff:
+    """Compare the key at the revisions `old` and `new`; 0 is the current one."""
+    cluster = find_authorized(actor, name, AccessLevel.READ_VALUES)
+    parsed = parse_key(key)
+    revisions = check_number(old, "old", low=1), check_number(new, "new")
+    with KeyspaceClient(cluster) as client:
+        before, after = (
+            client.request(KeyRequest.VALUE, KeyValue, key=parsed, revision=revision)
+            for revision in revisions
+        )
+    details = {"revisions": [before.mod_revision, after.mod_revision]}
+    record(actor, "key.diff", cluster=cluster, target=after.key, new=details)
+    return diff_values(before, after, value_format)

@@ -1,0 +1,43 @@
+"""Validate the parameters of requests for keys. No message repeats a value."""
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.keyspace.encoding import key_from_text
+from clusters.core.keyspace.limits import MAX_KEY_BYTES, MAX_REVISION, MAX_VALUE_BYTES
+from clusters.core.text import Text, say
+
+
+def parse_prefix(text: str, field: str = "prefix") -> bytes:
+    prefix = key_from_text(text)
+    if len(prefix) > MAX_KEY_BYTES:
+        message = say("Use at most {count} bytes.", count=MAX_KEY_BYTES)
+        raise field_error(field, "key_too_long", message)
+    return prefix
+
+
+def parse_key(text: str) -> bytes:
+    if not text:
+        raise field_error("key", "key_empty", say("A key cannot be empty."))
+    return parse_prefix(text, "key")
+
+
+def check_value(value: bytes) -> None:
+    if len(value) > MAX_VALUE_BYTES:
+        text = say(
+            "The value has {size} bytes; the panel writes at most {count}.",
+            size=len(value),
+            count=MAX_VALUE_BYTES,
+        )
+        raise field_error("value", "value_too_large", text)
+
+
+def check_number(
+    number: int, field: str, *, low: int = 0, high: int = MAX_REVISION
+) -> int:
+    if not low <= number <= high:
+        text = say("Use a number from {low} to {high}.", low=low, high=high)
+        raise field_error(field, "out_of_range", text)
+    return number
+
+
+def field_error(field: str, code: str, text: Text) -> SpecError:
+    return SpecError([Problem(field=field, code=code, text=text)])

@@ -1,0 +1,79 @@
+"""Connect to the keys of a managed or an external cluster."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING
+
+from clusters.core.errors import ConflictError
+from clusters.core.etcd.access import Credentials, MemberAccess
+from clusters.core.health import lost_keys
+from clusters.core.spec import HostKind, Role
+from clusters.core.text import say
+from clusters.engine import wiring
+from clusters.models import CertificateAuthority, Cluster, Member
+from clusters.models.authorities import are_keys_lost
+
+if TYPE_CHECKING:
+    from clusters.etcd.keyspace.session import KeySession
+
+GetAccess = Callable[[], MemberAccess]
+
+
+def prepare_session(cluster: Cluster) -> Callable[[bytes], "KeySession"]:
+    """Read the database now, and return a function that connects without it.
+
+    The function takes a key or prefix that the session will use; see `open_session`.
+    """
+    members = _managed(cluster) if cluster.is_managed else _external(cluster)
+    return partial(_connect, members, int(cluster.etcd_id or "0", 16))
+
+
+def _connect(members: list[GetAccess], cluster_id: int, key: bytes) -> "KeySession":
+    from clusters.etcd.keyspace.session import open_session
+
+    return open_session(members, cluster_id, key)
+
+
+def _managed(cluster: Cluster) -> list[GetAccess]:
+    """Return the voters, those first that served at the last health check."""
+    if cluster.host_kind == HostKind.MEMORY:
+        text = say("The simulated cluster {name} has no keys.", name=cluster.name)
+        raise ConflictError(text, code="cluster_has_no_keys")
+    members = list(cluster.members.select_related("host", "observation"))
+    spec = cluster.to_spec(members)
+    authorities: tuple[CertificateAuthority, ...] = ()
+    if spec.has_certificates:
+        if are_keys_lost(cluster):
+            raise ConflictError(
+                lost_keys.CAUSE, code=lost_keys.CODE, advice=lost_keys.ADVICE
+            )
+        authorities = tuple(CertificateAuthority.objects.filter(cluster=cluster))
+    connection = wiring.connection_for(
+        spec,
+        {member.host.name: member.host for member in members},
+        Credentials(login=cluster.login),
+        authorities=authorities,
+    )
+    voters = [member for member in members if member.role == Role.VOTER]
+    voters.sort(key=_was_serving, reverse=True)
+    return [partial(connection.access, member.name) for member in voters]
+
+
+def _was_serving(member: Member) -> bool:
+    is_observed = hasattr(member, "observation")
+    return is_observed and bool(member.observation.facts.get("serves"))
+
+
+def _external(cluster: Cluster) -> list[GetAccess]:
+    """Return the endpoints, those first at which a voter has answered."""
+    if not cluster.etcd_id:
+        raise ConflictError(
+            say("The cluster ID of {name} is not known yet.", name=cluster.name),
+            code="cluster_id_unknown",
+            advice=say("Wait for the next health check, then try again."),
+        )
+    settings = cluster.external.to_settings()
+    access_at = wiring.external_access(settings)
+    voters = {m.endpoint for m in cluster.external.members if not m.is_learner}
+    urls = sorted(settings.endpoints, key=lambda url: url not in voters)
+    return [partial(access_at, url) for url in urls]

@@ -1,0 +1,71 @@
+"""Answer the live reads of keys. A write is one call that compares first."""
+
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+from clusters.core.errors import BackendError, ConflictError, NotFoundError, Unavailable
+from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
+from clusters.core.text import say
+from clusters.engine.keyspace.access import prepare_session
+from clusters.models import Cluster
+from clusters.models.key_rules import require_keys_writable
+
+if TYPE_CHECKING:
+    from clusters.etcd.keyspace.session import KeySession
+
+_BYTES_PARAMETERS = ("key", "prefix", "separator", "value")
+
+
+def prepare_key_request(
+    kind: KeyRequest, params: Mapping[str, Any]
+) -> Callable[[], Any]:
+    """Return the call; `params` are `cluster` and the arguments of its function."""
+    cluster = Cluster.objects.filter(pk=params["cluster"]).first()
+    if cluster is None:
+        raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
+    if kind.is_write:
+        require_keys_writable(cluster)
+    with _refusals_as_conflicts():
+        connect = prepare_session(cluster)
+    arguments = {
+        name: from_wire(bytes, value) if name in _BYTES_PARAMETERS else value
+        for name, value in params.items()
+        if name != "cluster"
+    }
+
+    def call() -> Any:
+        key = arguments.get("key", arguments.get("prefix", b""))
+        with _refusals_as_conflicts(), connect(key) as session:
+            return to_wire(_run(kind, session, arguments))
+
+    return call
+
+
+@contextmanager
+def _refusals_as_conflicts() -> Iterator[None]:
+    """Report that the cluster's state rules the request out, not the user's rights."""
+    try:
+        yield
+    except Unavailable:
+        raise
+    except BackendError as error:
+        raise ConflictError(error.text, code=error.code, advice=error.advice) from error
+
+
+def _run(kind: KeyRequest, session: "KeySession", arguments: dict[str, Any]) -> object:
+    from clusters.etcd.keyspace import leases, space, tree, values, watch, writes
+
+    functions: Mapping[KeyRequest, Callable[..., object]] = {
+        KeyRequest.LIST: tree.list_keys,
+        KeyRequest.VALUE: values.read_value,
+        KeyRequest.HISTORY: values.read_history,
+        KeyRequest.LEASES: leases.list_leases,
+        KeyRequest.SPACE: space.measure_space,
+        KeyRequest.COUNT: writes.count_prefix,
+        KeyRequest.WATCH: watch.watch_keys,
+        KeyRequest.PUT: writes.put_key,
+        KeyRequest.DELETE: writes.delete_key,
+        KeyRequest.DELETE_PREFIX: writes.delete_prefix,
+    }
+    return functions[kind](session, **arguments)

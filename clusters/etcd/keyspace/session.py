@@ -1,0 +1,149 @@
+"""A connection to one member of a cluster that has a quorum, for calls on keys.
+
+This module loads gRPC, so import it where a call is made.
+"""
+
+import time
+from collections.abc import Callable, Iterable
+from typing import Any, Self
+
+from clusters.core.errors import BackendError, Unavailable
+from clusters.core.etcd.access import MemberAccess
+from clusters.core.keyspace import errors
+from clusters.core.keyspace.encoding import NUL
+from clusters.core.text import quote, say
+from clusters.etcd.auth_errors import translate_auth_error
+from clusters.etcd.compat import etcdrpc, grpc
+from clusters.etcd.external.channel import EndpointClient
+from clusters.etcd.external.identity import OtherClusterError, is_user_denied
+from clusters.etcd.external.verification import open_verified
+
+CALL_SECONDS = 10.0
+# No further member is tried after this time.
+_CONNECT_SECONDS = 10.0
+# Without a leader, a member then fails a call at once instead of letting it time out.
+_REQUIRE_LEADER = (("hasleader", "true"),)
+_NO_LEADER = "no leader"
+_NO_RESULT_CODES = frozenset({"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"})
+_ERRORS: dict[str, Callable[[], BackendError]] = {
+    _NO_LEADER: errors.no_quorum_error,
+    "has been compacted": errors.compacted_error,
+    "future revision": errors.future_revision_error,
+    "database space exceeded": errors.quota_error,
+    "request is too large": errors.request_too_large_error,
+    # The first is the server's message, the second the client's.
+    "grpc: received message larger than max": errors.request_too_large_error,
+    "Received message larger than max": errors.response_too_large_error,
+}
+
+
+class KeySession:
+    """Calls to one member, which raise BackendError. Close it after use.
+
+    `revision` is the cluster's revision when the session was opened.
+    """
+
+    def __init__(self, client: EndpointClient, access: MemberAccess) -> None:
+        self._client = client
+        self._login = access.credentials.login
+        self.revision = 0
+
+    def range(self, key: bytes, range_end: bytes = b"", **options: Any) -> Any:
+        """Make a linearizable read; `options` are fields of etcd's RangeRequest."""
+        request = etcdrpc.RangeRequest(key=key, range_end=range_end, **options)
+        return self._call(self._client.kvstub.Range, request)
+
+    def txn(self, request: Any) -> Any:
+        """Send a TxnRequest once; `write_unconfirmed` if its outcome is unknown."""
+        try:
+            return self._call(self._client.kvstub.Txn, request)
+        except Unavailable as error:
+            if error.code == errors.NO_QUORUM:  # rejected before it was proposed
+                raise
+            raise errors.unconfirmed_error() from error
+
+    def lease_ids(self) -> list[int]:
+        call = self._client.leasestub.LeaseLeases
+        return [x.ID for x in self._call(call, etcdrpc.LeaseLeasesRequest()).leases]
+
+    def lease(self, lease_id: int, *, with_keys: bool = False) -> Any:
+        """Return etcd's response, whose `TTL` is -1 if the lease does not exist."""
+        request = etcdrpc.LeaseTimeToLiveRequest(ID=lease_id, keys=with_keys)
+        return self._call(self._client.leasestub.LeaseTimeToLive, request)
+
+    def watch(self, requests: Iterable[Any], seconds: float) -> Any:
+        """Open a watch stream, whose errors the caller passes to `translate`."""
+        interceptor = self._client.auth_interceptor
+        metadata = (*_REQUIRE_LEADER, *(interceptor.metadata if interceptor else ()))
+        stub = etcdrpc.WatchStub(self._client.channel)
+        return stub.Watch(requests, timeout=seconds, metadata=metadata)
+
+    def translate(self, message: str, status: str = "") -> BackendError:
+        """Return the error for etcd's message and the name of its gRPC status."""
+        for known, build in _ERRORS.items():
+            if known in message:
+                return build()
+        if is_user_denied(message):
+            return errors.permission_error()
+        if auth_error := translate_auth_error(message, self._login):
+            return auth_error
+        if status in _NO_RESULT_CODES or "timed out" in message:
+            return errors.unavailable_error(quote(message or status))
+        return errors.refused_error(message or status)
+
+    def close(self) -> None:
+        self._client.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _call(self, method: Any, request: Any) -> Any:
+        try:
+            return method(request, timeout=CALL_SECONDS, metadata=_REQUIRE_LEADER)
+        except grpc.RpcError as error:
+            message = str(error.details() or "")
+            raise self.translate(message, error.code().name) from error
+        except OtherClusterError as error:
+            raise errors.unavailable_error(say("another cluster answers")) from error
+
+
+def open_session(
+    members: Iterable[Callable[[], MemberAccess]], cluster_id: int, key: bytes = NUL
+) -> KeySession:
+    """Connect to the first member that belongs to the cluster and can read `key`.
+
+    A `cluster_id` of 0 accepts any cluster. Pass a key that the calls will use, since
+    the panel's etcd user may have access to some keys only.
+    """
+    deadline = time.monotonic() + _CONNECT_SECONDS
+    failures: list[BackendError] = []
+    for get_access in members:
+        try:
+            return _open(get_access(), cluster_id, key or NUL)
+        except BackendError as error:
+            failures.append(error)
+        if time.monotonic() > deadline:
+            break
+    # What a member answered says more than that another did not answer.
+    for failure in failures:
+        if failure.code == errors.NO_QUORUM or not isinstance(failure, Unavailable):
+            raise failure
+    if failures and failures[0].code == errors.CLUSTER_UNAVAILABLE:
+        raise failures[0]
+    reason = failures[0].text if failures else say("it has no voting member")
+    raise errors.unavailable_error(reason)
+
+
+def _open(access: MemberAccess, cluster_id: int, key: bytes) -> KeySession:
+    client = open_verified(access, cluster_id, 0)
+    assert client is not None  # noqa: S101 (a member ID of 0 accepts any member)
+    session = KeySession(client, access)
+    try:
+        session.revision = session.range(key, count_only=True).header.revision
+    except BaseException:
+        session.close()
+        raise
+    return session

@@ -1,0 +1,159 @@
+"""List the keys and folders directly under a prefix, without reading the folders.
+
+etcd visits every key of a range to count it, whatever the limit. After a folder, a
+large range is therefore narrowed to the names that begin like the last two, and widened
+again when it is exhausted.
+"""
+
+import time
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from clusters.core.errors import BackendError
+from clusters.core.keyspace import errors
+from clusters.core.keyspace.cursor import PageCursor
+from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_end
+from clusters.core.keyspace.leases import lease_to_text
+from clusters.core.keyspace.results import KeyEntry, KeyPage
+from clusters.etcd.keyspace.session import KeySession
+
+# A page ends early after this time.
+PAGE_SECONDS = 5.0
+# Counting fewer keys takes about as long as the extra calls of a narrowed range.
+NARROW_ABOVE_KEYS = 20_000
+
+
+class Child(NamedTuple):
+    """A key with etcd's KeyValue, or the prefix of a folder with None."""
+
+    key: bytes
+    kv: Any
+
+    @property
+    def end(self) -> bytes:
+        """Return the first key after this child, or NUL if there can be none."""
+        return prefix_end(self.key) if self.kv is None else self.key + NUL
+
+
+class Tree:
+    """The children of one prefix at one revision.
+
+    `total` is the number of keys from the start of the last `walk` on.
+    """
+
+    def __init__(
+        self, session: KeySession, prefix: bytes, separator: bytes, revision: int
+    ) -> None:
+        self._session, self._revision = session, revision
+        self._prefix, self._separator = prefix, separator
+        self.total = 0
+
+    def walk(self, start: bytes, limit: int) -> Iterator[Child]:
+        """Yield up to `limit` children from the key `start` on."""
+        scope, previous = self._prefix, self._prefix
+        is_first, step = True, 1
+        while limit > 0:
+            response = self._session.range(
+                start or NUL,
+                prefix_end(scope),
+                limit=limit,
+                keys_only=True,
+                revision=self._revision,
+            )
+            if is_first:
+                self.total, is_first = response.count, False
+            children = list(self._group(response.kvs))
+            yield from children
+            limit -= len(children)
+            if response.more:
+                start, step = children[-1].end, 1
+                before = children[-2].key if len(children) > 1 else previous
+                scope = self._narrow(scope, before, children[-1], response.count)
+            elif scope != self._prefix:
+                start = prefix_end(scope)
+                scope = scope[: max(len(scope) - step, len(self._prefix))]
+                step *= 2
+            else:
+                return
+            previous = children[-1].key if children else previous
+            if start == NUL or not start.startswith(self._prefix):
+                return
+            scope = _common_prefix(scope, start)
+
+    def name_of(self, child: Child) -> str:
+        """Return the part of the key after the last separator of the prefix."""
+        parent = self._prefix.rpartition(self._separator) if self._separator else ()
+        return key_to_text(child.key[len(b"".join(parent[:2])) :])
+
+    def _group(self, kvs: Any) -> Iterator[Child]:
+        folder = b""
+        for kv in kvs:
+            key = kv.key
+            if folder and key.startswith(folder):
+                continue
+            index = key.find(self._separator, len(self._prefix))
+            if index < 0 or not self._separator:
+                yield Child(key, kv)
+            else:
+                folder = key[: index + len(self._separator)]
+                yield Child(folder, None)
+
+    def _narrow(self, scope: bytes, before: bytes, last: Child, count: int) -> bytes:
+        if count <= NARROW_ABOVE_KEYS or before == self._prefix:
+            return scope
+        return _common_prefix(before, last.key)
+
+
+def _common_prefix(first: bytes, second: bytes) -> bytes:
+    pairs = enumerate(zip(first, second, strict=False))
+    return first[: next((i for i, (a, b) in pairs if a != b), len(second))]
+
+
+def list_keys(
+    session: KeySession, prefix: bytes, separator: bytes, limit: int, cursor: str
+) -> KeyPage:
+    """Return a page, at the revision of the first page unless that is gone."""
+    position = PageCursor.parse(cursor, prefix)
+    try:
+        return _read_page(session, prefix, separator, limit, position)
+    except BackendError as error:
+        if error.code not in {errors.REVISION_COMPACTED, errors.FUTURE_REVISION}:
+            raise
+    return _read_page(session, prefix, separator, limit, position._replace(revision=0))
+
+
+def _read_page(
+    session: KeySession, prefix: bytes, separator: bytes, limit: int, at: PageCursor
+) -> KeyPage:
+    revision = at.revision or session.revision
+    tree = Tree(session, prefix, separator, revision)
+    deadline = time.monotonic() + PAGE_SECONDS
+    children: list[Child] = []
+    following = None
+    for child in tree.walk(at.start, limit + 1):
+        if len(children) == limit or (children and time.monotonic() > deadline):
+            following = child
+            break
+        children.append(child)
+    total = at.total or tree.total
+    return KeyPage(
+        prefix=key_to_text(prefix),
+        revision=revision,
+        total=total,
+        entries=tuple(_to_entry(child, tree.name_of(child)) for child in children),
+        cursor=PageCursor(revision, total, following.key).encode() if following else "",
+    )
+
+
+def _to_entry(child: Child, name: str) -> KeyEntry:
+    key, kv = key_to_text(child.key), child.kv
+    if kv is None:
+        return KeyEntry(key=key, name=name, is_folder=True)
+    return KeyEntry(
+        key=key,
+        name=name,
+        create_revision=kv.create_revision,
+        mod_revision=kv.mod_revision,
+        version=kv.version,
+        lease=lease_to_text(kv.lease),
+    )

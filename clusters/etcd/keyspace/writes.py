@@ -1,0 +1,89 @@
+"""Change keys by compare-and-swap, so that a repeated request changes nothing."""
+
+from typing import Any
+
+from clusters.core.keyspace import errors
+from clusters.core.keyspace.encoding import key_to_text, prefix_range
+from clusters.core.keyspace.results import PrefixCount, WriteResult
+from clusters.etcd.compat import etcdrpc
+from clusters.etcd.keyspace.session import KeySession
+
+_SAMPLE_KEYS = 10
+
+
+def put_key(
+    session: KeySession, key: bytes, value: bytes, mod_revision: int
+) -> WriteResult:
+    """Write the value if the key has this `mod_revision`, and keep its lease."""
+    put = etcdrpc.PutRequest(key=key, value=value, ignore_lease=bool(mod_revision))
+    return _swap(session, key, mod_revision, etcdrpc.RequestOp(request_put=put), value)
+
+
+def delete_key(session: KeySession, key: bytes, mod_revision: int) -> WriteResult:
+    delete = etcdrpc.RequestOp(request_delete_range=etcdrpc.DeleteRangeRequest(key=key))
+    return _swap(session, key, mod_revision, delete, None)
+
+
+def count_prefix(session: KeySession, prefix: bytes) -> PrefixCount:
+    response = session.range(*prefix_range(prefix), limit=_SAMPLE_KEYS, keys_only=True)
+    return PrefixCount(
+        prefix=key_to_text(prefix),
+        count=response.count,
+        revision=response.header.revision,
+        keys=tuple(key_to_text(kv.key) for kv in response.kvs),
+    )
+
+
+def delete_prefix(
+    session: KeySession, prefix: bytes, count: int, revision: int
+) -> WriteResult:
+    """Delete the keys if there are `count`, and none was written after `revision`.
+
+    etcd cannot compare a count, so only the second condition is atomic. It ensures that
+    no uncounted key or value is deleted.
+    """
+    key, end = prefix_range(prefix)
+    current = session.range(key, end, count_only=True)
+    if current.count != count or current.header.revision < revision:
+        raise errors.prefix_changed_error()
+    is_unchanged = etcdrpc.Compare(
+        key=key,
+        range_end=end,
+        target=etcdrpc.Compare.MOD,
+        result=etcdrpc.Compare.LESS,
+        mod_revision=revision + 1,
+    )
+    delete = etcdrpc.DeleteRangeRequest(key=key, range_end=end)
+    response = session.txn(
+        etcdrpc.TxnRequest(
+            compare=[is_unchanged],
+            success=[etcdrpc.RequestOp(request_delete_range=delete)],
+        )
+    )
+    if not response.succeeded:
+        raise errors.prefix_changed_error()
+    deleted = response.responses[0].response_delete_range.deleted
+    return WriteResult(revision=response.header.revision, count=deleted)
+
+
+def _swap(
+    session: KeySession, key: bytes, expected: int, change: Any, value: bytes | None
+) -> WriteResult:
+    is_unchanged = etcdrpc.Compare(
+        key=key,
+        target=etcdrpc.Compare.MOD,
+        result=etcdrpc.Compare.EQUAL,
+        mod_revision=expected,
+    )
+    read = etcdrpc.RequestOp(request_range=etcdrpc.RangeRequest(key=key))
+    response = session.txn(
+        etcdrpc.TxnRequest(compare=[is_unchanged], success=[change], failure=[read])
+    )
+    if response.succeeded:
+        return WriteResult(revision=response.header.revision, count=1)
+    kvs = response.responses[0].response_range.kvs
+    if not kvs:
+        raise errors.key_changed_error(key, expected, 0)
+    raise errors.key_changed_error(
+        key, expected, kvs[0].mod_revision, has_same_value=kvs[0].value == value
+    )
