@@ -11,6 +11,7 @@ from typing import Any
 from django.contrib.auth.models import User
 from django.db import IntegrityError, transaction
 
+from clusters.actions.audit.operations import record_operation
 from clusters.actions.enqueue import enqueue_operation
 from clusters.actions.lookup import cluster_not_found_error, require_current_definition
 from clusters.core.errors import ConflictError, IdempotencyError, PanelError
@@ -255,6 +256,7 @@ def start_operation(
                 keep=bool(request.get("keep_on_failure")),
             )
             Event.first(operation, _build_requested_line(actor, operation), *details)
+            record_operation(actor, operation)
             if actor.token is not None and actor.is_cluster_limited:
                 actor.token.operations.add(operation)
     except IntegrityError as error:

@@ -4,7 +4,9 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from django.contrib.auth import get_user_model
+from django.db import transaction
 
+from clusters.actions.audit import audited, record
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.core.names import is_dns_label
@@ -49,6 +51,7 @@ def create_token(
     return str(plain)
 
 
+@audited("api_token.create", target="name")
 def new_api_token(
     actor: Actor,
     name: str,
@@ -65,11 +68,17 @@ def new_api_token(
     actor_name = actor.user.get_username() if actor.user else ""
     is_own = username in {"", actor_name}
     authorize(actor, AccessLevel.MANAGE_TOKENS if is_own else AccessLevel.MANAGE_USERS)
-    return create_token(
-        username or actor_name, name, days=days, read_only=read_only, clusters=clusters
-    )
+    owner = username or actor_name
+    with transaction.atomic():
+        plain = create_token(
+            owner, name, days=days, read_only=read_only, clusters=clusters
+        )
+        limits = {"days": days, "read_only": read_only, "clusters": clusters}
+        record(actor, "api_token.create", target=name, new={"user": owner, **limits})
+    return plain
 
 
+@audited("api_token.revoke")
 def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
     """Revoke one of the actor's tokens; a superuser may revoke any."""
     authorize(actor, AccessLevel.MANAGE_TOKENS)
@@ -79,7 +88,10 @@ def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
     token: ApiToken | None = tokens.first()
     if token is None:
         raise NotFoundError(say("There is no such token."), code="no_such_token")
-    tokens.delete()
+    with transaction.atomic():
+        tokens.delete()
+        old = {"user": token.user.get_username()}
+        record(actor, "api_token.revoke", target=token.name, old=old)
     return token
 
 
