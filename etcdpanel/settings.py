@@ -49,6 +49,9 @@ PANEL_METRICS_INTERVAL = env.integer(
 PANEL_SNAPSHOTS_GB = env.integer(
     "ETCDPANEL_SNAPSHOTS_GB", default=20, least=1, maximum=1_000_000
 )
+PANEL_AUDIT_DAYS = env.integer(
+    "ETCDPANEL_AUDIT_DAYS", default=365, least=1, maximum=36_500
+)
 PANEL_MEMORY_SOCKET = ""  # the fake backend's; only tests set it
 
 # Allowed hosts and proxies
@@ -121,6 +124,7 @@ MIDDLEWARE = [
     "django.contrib.auth.middleware.LoginRequiredMiddleware",
     "django.contrib.messages.middleware.MessageMiddleware",
     "django.middleware.clickjacking.XFrameOptionsMiddleware",
+    "clusters.web.audit.middleware.AuditMiddleware",
     "etcdpanel.throttling.PasswordAttempts",
     "axes.middleware.AxesMiddleware",
 ]
