@@ -17,6 +17,7 @@ from clusters.actions.accounts.users import (
     require_other_superuser,
     set_viewer,
 )
+from clusters.admin.audit import AuditedAdmin
 from clusters.core.errors import ConflictError
 from clusters.models.roles import is_viewer, role_of
 from clusters.queries.accounts import ROLES
@@ -70,14 +71,14 @@ admin.site.unregister(Group)
 
 
 @admin.register(Group)
-class PanelGroupAdmin(GroupAdmin):
+class PanelGroupAdmin(AuditedAdmin, GroupAdmin):
     """Django's group admin with plain select widgets."""
 
     filter_horizontal = ()
 
 
 @admin.register(User)
-class PanelUserAdmin(UserAdmin):
+class PanelUserAdmin(AuditedAdmin, UserAdmin):
     """Django's user admin with the panel's role added."""
 
     form = UserForm
