@@ -52,6 +52,9 @@ HELPERS = {
     "require_other_superuser",
     "require_token_scope",
     "set_viewer",
+    # The audit log, for what never reaches an action
+    *("record", "record_change", "record_refusal", "defer_refusals", "describe_user"),
+    *("record_failed_login", "record_logout", "Subject", "export_audit_log"),
 }
 
 
