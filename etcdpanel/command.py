@@ -1,4 +1,4 @@
-"""Entry point of `etcdpanel`: the launcher, the panel's commands and Django's.
+"""Entry point of `etcdpanel`: the launcher, the remote client and local commands.
 
 Django is loaded only when needed, because `etcdpanel run` lives as long as the panel.
 """
@@ -33,6 +33,10 @@ def main() -> int:
     ):
         sys.stdout.write(output)
         return 0
+    from etcdpanel.remote.dispatch import run_remotely
+
+    if (code := run_remotely(name, args)) is not None:
+        return code
     from etcdpanel.management_utility import execute
 
     return execute([name, *args])

@@ -1,7 +1,6 @@
 """Django's command-line utility, with hyphenated names and suggestions."""
 
 import sys
-from difflib import get_close_matches
 from typing import NoReturn
 
 from django.core.exceptions import ImproperlyConfigured
@@ -9,10 +8,8 @@ from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
 
 from clusters.core.old_names import OLD_COMMANDS
-from etcdpanel.installation import LAUNCHER_COMMANDS
+from etcdpanel.suggestions import report_unknown_command
 from etcdpanel.up.console import print_error
-
-MAX_SUGGESTIONS = 5
 
 
 class PanelManagementUtility(ManagementUtility):
@@ -30,23 +27,8 @@ class PanelManagementUtility(ManagementUtility):
         return "\n".join(line for line in lines if line.strip() not in OLD_COMMANDS)
 
     def exit_unknown_command(self, command: str) -> NoReturn:
-        current = get_commands().keys() - OLD_COMMANDS.keys()
-        names = [*LAUNCHER_COMMANDS, *(name.replace("_", "-") for name in current)]
-        print_error(f"Unknown command: {command}")
-        if found := suggest_commands(command.replace("_", "-"), sorted(names)):
-            print_error(f"Did you mean {' or '.join(found)}?")
-        print_error(f"All commands: {self.prog_name} help")
+        report_unknown_command(self.prog_name, command, get_commands())
         sys.exit(1)
-
-
-def suggest_commands(command: str, names: list[str]) -> list[str]:
-    """Return the commands that contain the word, or else the closest name.
-
-    Those that begin with it come first: `snapshot` suggests `snapshot-cluster`.
-    """
-    containing = [name for name in names if command in name.split("-")]
-    containing.sort(key=lambda name: not name.startswith(command))
-    return containing[:MAX_SUGGESTIONS] or get_close_matches(command, names, n=1)
 
 
 def execute(argv: list[str]) -> int:

@@ -94,6 +94,8 @@ class PanelCommand(BaseCommand):
 
     # Whom the command acts for.
     actor = Actor(user=None, via=Via.COMMAND)
+    # The access that a remote user must keep for as long as the command runs
+    granted_access = AccessLevel.VIEW
 
     @property
     def terminal(self) -> Terminal:
@@ -112,6 +114,7 @@ class PanelCommand(BaseCommand):
         if self.actor.is_cluster_limited:
             require_token_scope(self.actor, self.token_scope, self._find_target(args))
         authorize(self.actor, level)
+        self.granted_access = level
 
     def _find_target(self, args: Namespace) -> str:
         if self.token_scope == TokenScope.OPERATION:
@@ -138,7 +141,7 @@ class PanelCommand(BaseCommand):
         """Build the parser, letting etcd's `--version` override Django's."""
         kwargs.setdefault("conflict_handler", "resolve")
         kwargs.setdefault("formatter_class", ExampleHelpFormatter)
-        with translation.override(_language()):
+        with translation.override(shell_language()):
             self.help = _(self.help)
             parser = super().create_parser(prog_name, subcommand, **kwargs)
             parser.add_argument(
@@ -168,7 +171,7 @@ class PanelCommand(BaseCommand):
         return " ".join([program or "manage.py", command, *arguments])
 
     def execute(self, *args: Any, **options: Any) -> str | None:
-        with translation.override(_language()):
+        with translation.override(shell_language()):
             return super().execute(*args, **options)
 
     def handle(self, *_args: Any, **options: Any) -> None:
@@ -261,7 +264,7 @@ def validate_limit(limit: int) -> None:
         raise SpecError([Problem(field="limit", code="limit_invalid", text=text)])
 
 
-def _language() -> str:
+def shell_language() -> str:
     """Return the language of the shell's locale, or English."""
     named = current_terminal().locale()
     try:

@@ -15,7 +15,7 @@ from clusters.core.request import DiscoveryRequest
 from clusters.core.text import say
 from clusters.management import host_checks, operation_start, progress
 from clusters.management.arguments import parse_cluster_request
-from clusters.management.base import _language
+from clusters.management.base import shell_language
 from clusters.models import Cluster, Host, Member, Operation
 from tests import builders
 from tests.management.conftest import FakeTerminal
@@ -374,7 +374,7 @@ def test_database_error_is_reported_with_advice(create, monkeypatch):
 def test_language_follows_the_shell_locale(monkeypatch, shell, language):
     for name, value in shell.items():
         monkeypatch.setenv(name, value)
-    assert _language() == language
+    assert shell_language() == language
 
 
 def test_json_output_is_always_valid_json(create):

@@ -1,4 +1,4 @@
 """The user's side of a command: input, files, environment and waiting.
 
-Only `remote` uses Django, because the remote client imports the other modules.
+The remote client imports this package, so it uses only the standard library.
 """

@@ -3,6 +3,8 @@
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
+# Of the events and inputs that pass between the panel and a remote client
+PROTOCOL = 1
 STANDARD_INPUT = "-"
 # In Base64, a chunk fits into one request body.
 CHUNK_BYTES = 1 << 19
@@ -81,4 +83,7 @@ class Terminal(Protocol):
 
         `arguments` must be the end of the user's command line. `files` maps `cacert`,
         `cert` and `key` to PEM text, which is on disk only during the run.
+
+        This must be the command's last step: for a remote client it returns 0 at once,
+        and the client runs etcdctl after the command has ended.
         """

@@ -1,0 +1,151 @@
+"""API views that run a command for the remote command line. They need a token."""
+
+import uuid
+from dataclasses import replace
+from typing import Any
+
+from django.http import StreamingHttpResponse
+from django.urls import URLPattern, path
+from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import OpenApiResponse, extend_schema
+from rest_framework import exceptions, status
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from clusters.actions.audit import record_refusal
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
+from clusters.api import command_stream
+from clusters.api.authentication import BearerAuthentication
+from clusters.api.base import ApiView
+from clusters.api.errors import CONTENT_TYPE
+from clusters.api.events import STREAM_HEADERS
+from clusters.api.requests.commands import CommandInputBody, RunCommandBody
+from clusters.api.responses.base import ProblemAnswer
+from clusters.api.responses.commands import CommandLineAnswer
+from clusters.api.throttles import ChangeThrottle, CheckThrottle
+from clusters.core.errors import ConflictError, NotFoundError, PanelError
+from clusters.core.text import say
+from clusters.management.remote.catalog import load_remote_command
+from clusters.management.remote.run import CommandRun
+from clusters.management.remote.terminal import TerminalSettings
+from clusters.management.terminal.interface import PROTOCOL
+from clusters.models.operation import Via
+
+JSON_LINES = "application/x-ndjson"
+_RETRY_SECONDS = 10
+_READS = (AccessLevel.VIEW, AccessLevel.READ_LOGS, AccessLevel.READ_VALUES)
+
+
+class _TokenView(ApiView):
+    """Each command checks the token's role and clusters itself."""
+
+    authentication_classes = (BearerAuthentication,)  # type: ignore[assignment]
+    token_scope = TokenScope.FILTERED
+
+    def get_throttles(self) -> list[Any]:
+        """Return none: the method does not show whether a command changes anything."""
+        return []
+
+
+class Commands(_TokenView):
+    """The commands of `etcdpanel`."""
+
+    @extend_schema(
+        operation_id="read_command_line",
+        summary="Check a token for the command line",
+        responses=CommandLineAnswer,
+    )
+    def get(self, _request: Request) -> Response:
+        return Response({"protocol": PROTOCOL, "user": self.get_actor().name})
+
+    @extend_schema(
+        operation_id="run_command",
+        summary="Run a command of the command line",
+        description=(
+            "For `etcdpanel --url`; other programs should use the other routes. The "
+            "command needs the same role as its route. The response has one JSON "
+            "object per line, whose `event` is `start` (with the run's `id`), "
+            "`stdout` or `stderr` (with `text`), `ping`, `request` (for input or a "
+            "file), `chunk`, `end_of_file`, and last `exit` (with `code`). A single "
+            "`busy` means that too many commands are running."
+        ),
+        request=RunCommandBody,
+        responses={
+            (200, JSON_LINES): OpenApiResponse(OpenApiTypes.STR, "The events."),
+            (404, CONTENT_TYPE): ProblemAnswer,
+        },
+    )
+    def post(self, request: Request) -> StreamingHttpResponse:
+        _require_protocol(request.data)
+        body = RunCommandBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        given = body.validated_data
+        name, arguments = given["command"], given["arguments"]
+        actor = replace(self.get_actor(), via=Via.COMMAND)
+        try:
+            command = load_remote_command(name)
+        except PanelError as error:
+            record_refusal(actor, "command.run", error.code, target=name)
+            raise
+        if command.access not in _READS:
+            throttle = CheckThrottle() if "--dry-run" in arguments else ChangeThrottle()
+            if not throttle.allow_request(request, self):
+                raise exceptions.Throttled(wait=throttle.wait())
+        if not command_stream.has_capacity(actor):
+            raise exceptions.Throttled(wait=_RETRY_SECONDS)
+        settings = TerminalSettings(**given.get("terminal", {}))
+        run = CommandRun(command, actor, [given["program"], name, *arguments], settings)
+        return StreamingHttpResponse(
+            command_stream.stream_run(run),
+            content_type=JSON_LINES,
+            headers=STREAM_HEADERS,
+        )
+
+
+class CommandInput(_TokenView):
+    """The input of a running command."""
+
+    @extend_schema(
+        operation_id="send_command_input",
+        summary="Answer or interrupt a running command",
+        description="Needs the token that started the command.",
+        request=CommandInputBody,
+        responses={204: None},
+    )
+    def post(self, request: Request, run_id: uuid.UUID) -> Response:
+        run = command_stream.RUNS.get(run_id)
+        if run is None or run.actor.token != request.auth:
+            raise NotFoundError(say("This command is not running."), code="no_such_run")
+        body = CommandInputBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        given = body.validated_data
+        if given["input"] == "reply":
+            run.channel.reply(given["id"], given["value"], given["error"])
+        elif given["input"] == "interrupt":
+            run.channel.interrupt()
+        else:
+            run.channel.is_output_closed = True
+        return Response(status=status.HTTP_204_NO_CONTENT)
+
+
+def _require_protocol(body: object) -> None:
+    """Check the version first, because a newer client may send unknown fields."""
+    protocol = body.get("protocol") if isinstance(body, dict) else None
+    if isinstance(protocol, int) and protocol > PROTOCOL:
+        raise ConflictError(
+            say("This client is too new for the panel."),
+            code="client_too_new",
+            advice=say("Upgrade the panel, or install its version of etcdpanel."),
+        )
+
+
+def routes() -> list[URLPattern]:
+    return [
+        path("commands/", Commands.as_view(), name="commands"),
+        path(
+            "commands/<uuid:run_id>/input/",
+            CommandInput.as_view(),
+            name="command_input",
+        ),
+    ]

@@ -1,0 +1,1 @@
+"""Run a command in the web process for a remote client."""

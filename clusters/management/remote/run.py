@@ -1,0 +1,124 @@
+"""One run of a command for a remote client."""
+
+import logging
+import time
+import uuid
+from collections.abc import Sequence
+from dataclasses import replace
+
+from django.core.management.base import OutputWrapper
+from django.core.management.color import color_style, no_style
+from django.db import connections
+from django.db.models import Q
+from django.utils import timezone, translation
+from django.utils.translation import gettext as _
+
+from clusters.actions.submission import Actor, authorize
+from clusters.core.errors import PanelError
+from clusters.management.base import ExitCode, PanelCommand, shell_language
+from clusters.management.remote.channel import Channel
+from clusters.management.remote.terminal import (
+    InvalidReplyError,
+    RemoteOutput,
+    RemoteTerminal,
+    TerminalSettings,
+)
+from clusters.management.terminal.current import use_terminal
+from clusters.models import ApiToken
+
+log = logging.getLogger(__name__)
+
+ACCESS_CHECK_SECONDS = 1.0
+
+
+class CommandRun:
+    """Runs a command as a token's actor, and sends its output to `channel`."""
+
+    def __init__(
+        self,
+        command: PanelCommand,
+        actor: Actor,
+        argv: Sequence[str],
+        settings: TerminalSettings,
+    ) -> None:
+        self.id = uuid.uuid4()
+        self.actor = actor
+        self.channel = Channel()
+        self._command = command
+        self._argv = list(argv)
+        self._settings = settings
+        self._checked_at = time.monotonic()
+
+    def execute(self) -> None:
+        """Run the command in this thread. The last event is `exit`."""
+        terminal = RemoteTerminal(self.channel, self._settings, self._check_access)
+        self.channel.send("start", id=str(self.id))
+        try:
+            with use_terminal(terminal), translation.override(shell_language()):
+                self.channel.send("exit", code=int(self._run_command()))
+        finally:
+            self.channel.close()
+            connections.close_all()
+
+    def _run_command(self) -> int:
+        try:
+            self._connect_command()
+            self._command.run_from_argv(self._argv)
+        except SystemExit as ended:
+            return int(ended.code or 0)
+        except KeyboardInterrupt:
+            return ExitCode.INTERRUPTED
+        except InvalidReplyError:
+            self._print_error(_("The client sent an invalid reply."))
+            return ExitCode.FAILED
+        except Exception:
+            log.exception("Request %s failed", self.id.hex)
+            self._print_error(_("Internal error in the panel."))
+            self._print_error(_("Search the panel's log for %s.") % self.id.hex)
+            return ExitCode.FAILED
+        return ExitCode.DONE
+
+    def _connect_command(self) -> None:
+        command, settings = self._command, self._settings
+        command.actor = self.actor
+        command.stdout = OutputWrapper(
+            RemoteOutput(self.channel, "stdout", is_tty=settings.stdout_tty)  # type: ignore[arg-type]
+        )
+        command.stderr = OutputWrapper(
+            RemoteOutput(self.channel, "stderr", is_tty=settings.stderr_tty)  # type: ignore[arg-type]
+        )
+        command.style = (
+            color_style(force_color=True) if settings.stdout_tty else no_style()
+        )
+        command.stderr.style_func = command.style.ERROR
+
+    def _print_error(self, line: str) -> None:
+        self.channel.send("stderr", text=f"{line}\n")
+
+    def _check_access(self) -> None:
+        """End the run if the token was revoked, or its user lost the needed role."""
+        if time.monotonic() - self._checked_at < ACCESS_CHECK_SECONDS:
+            return
+        self._checked_at = time.monotonic()
+        if not self._has_access():
+            self._print_error(
+                _(
+                    "The API token no longer allows this command. An operation that it "
+                    "has started continues."
+                )
+            )
+            self.channel.send("exit", code=int(ExitCode.FAILED))
+            self.channel.close()
+
+    def _has_access(self) -> bool:
+        unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
+        tokens = ApiToken.objects.select_related("user__restriction").filter(unexpired)
+        token = tokens.filter(pk=getattr(self.actor.token, "pk", None)).first()
+        if token is None:
+            return False
+        try:
+            actor = replace(self.actor, user=token.user, token=token)
+            authorize(actor, self._command.granted_access)
+        except PanelError:
+            return False
+        return True

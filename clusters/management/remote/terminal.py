@@ -1,0 +1,166 @@
+"""The terminal of a remote client: each use is a request that the client answers."""
+
+import base64
+import binascii
+import io
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from clusters.management.remote.channel import Channel
+from clusters.management.terminal.interface import CHUNK_BYTES, PathStatus
+
+_Value = TypeVar("_Value")
+
+
+class InvalidReplyError(Exception):
+    """The client's reply does not fit the request."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class TerminalSettings:
+    """What the client says about its terminal when it starts a command."""
+
+    stdin_tty: bool = False
+    stdout_tty: bool = False
+    stderr_tty: bool = False
+    columns: int = 80
+    locale: str = ""
+
+
+class RemoteOutput(io.TextIOBase):
+    """The client's standard output or standard error."""
+
+    def __init__(self, channel: Channel, name: str, *, is_tty: bool) -> None:
+        self._channel = channel
+        self._name = name
+        self._is_tty = is_tty
+
+    def write(self, text: str, /) -> int:
+        for start in range(0, len(text), CHUNK_BYTES):
+            self._channel.send(self._name, text=text[start : start + CHUNK_BYTES])
+        return len(text)
+
+    def isatty(self) -> bool:
+        return self._is_tty
+
+
+class RemoteTerminal:
+    """Implements `Terminal` over a channel.
+
+    `check_access` closes the channel if the token has lost its rights.
+    """
+
+    is_remote = True
+
+    def __init__(
+        self,
+        channel: Channel,
+        settings: TerminalSettings,
+        check_access: Callable[[], None],
+    ) -> None:
+        self._channel = channel
+        self._settings = settings
+        self._check_access = check_access
+
+    def is_interactive(self) -> bool:
+        return self._settings.stdin_tty
+
+    def columns(self) -> int:
+        return self._settings.columns
+
+    def locale(self) -> str:
+        return self._settings.locale
+
+    def etcdctl_variables(self) -> dict[str, str]:
+        found = self._call(dict, "etcdctl_variables")
+        return {name: _expect(str, value) for name, value in found.items()}
+
+    def read_line(self) -> str:
+        return self._call(str, "read_line")
+
+    def read_password(self, prompt: str) -> str:
+        return self._call(str, "read_password", prompt=prompt)
+
+    def inspect(self, path: str) -> PathStatus:
+        found = self._call(dict, "inspect", path=path)
+        return PathStatus(*(bool(found.get(name)) for name in PathStatus._fields))
+
+    def read_file(
+        self, path: str, max_bytes: int | None = None
+    ) -> Generator[bytes, None, None]:
+        self._call(object, "open_file", path=path, max_bytes=max_bytes)
+        received = 0
+        while encoded := self._call(str, "read_chunk"):
+            try:
+                chunk = base64.b64decode(encoded, validate=True)
+            except (binascii.Error, ValueError) as error:
+                raise InvalidReplyError from error
+            received += len(chunk)
+            if max_bytes is not None and received > max_bytes:
+                raise InvalidReplyError
+            yield chunk
+
+    def write_file(self, path: str, chunks: Iterable[bytes], size: int) -> None:
+        self._channel.request("write_file", path=path, size=size)
+        is_complete = False
+        try:
+            for chunk in chunks:
+                self.wait(0)
+                if self._channel.has_reply:  # an error
+                    break
+                self._channel.send("chunk", data=base64.b64encode(chunk).decode())
+            else:
+                is_complete = True
+        finally:
+            self._channel.send("end_of_file", complete=is_complete)
+        self._receive(object)
+
+    def write_files(
+        self, folder: str, files: Mapping[str, str], *, is_private: bool
+    ) -> None:
+        self._call(
+            object, "write_files", folder=folder, files=dict(files), private=is_private
+        )
+
+    def wait(self, seconds: float) -> None:
+        self._channel.pause(seconds)
+        self._check_access()
+        self._channel.pause(0)
+
+    def is_output_closed(self) -> bool:
+        self.wait(0)
+        return self._channel.is_output_closed
+
+    def run_etcdctl(
+        self,
+        arguments: Sequence[str],
+        *,
+        endpoints: Sequence[str],
+        files: Mapping[str, str],
+    ) -> int:
+        self._call(
+            object,
+            "run_etcdctl",
+            arguments=list(arguments),
+            endpoints=list(endpoints),
+            files=dict(files),
+        )
+        return 0
+
+    def _call(self, kind: type[_Value], method: str, **arguments: Any) -> _Value:
+        self._channel.request(method, **arguments)
+        return self._receive(kind)
+
+    def _receive(self, kind: type[_Value]) -> _Value:
+        reply = self._channel.await_reply()
+        self.wait(0)  # a prompt may have been open for minutes
+        if reply["error"]:
+            raise OSError(reply["error"])
+        return _expect(kind, reply["value"])
+
+
+def _expect(kind: type[_Value], value: object) -> _Value:
+    if not isinstance(value, kind):
+        raise InvalidReplyError
+    return value

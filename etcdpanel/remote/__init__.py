@@ -1,0 +1,1 @@
+"""The client of the remote command line. It must start quickly and loads no Django."""

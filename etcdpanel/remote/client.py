@@ -1,0 +1,170 @@
+"""Run one command on a remote panel, showing its output and answering its requests."""
+
+import base64
+import json
+import signal
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from http.client import HTTPException, HTTPResponse
+from typing import Any
+from urllib.parse import quote
+
+from clusters.management.terminal.interface import PROTOCOL
+from clusters.management.terminal.local import LocalTerminal
+from etcdpanel.remote.connection import Connection
+from etcdpanel.remote.errors import INTERRUPTED, ClientError
+from etcdpanel.remote.permissions import Permissions
+from etcdpanel.remote.requests import RequestHandler
+
+MAX_EVENT_BYTES = 16 << 20
+MAX_COLUMNS = 10_000
+Event = dict[str, Any]
+
+
+class RemoteCommand:
+    """One command line. The first Ctrl-C goes to the panel, the second disconnects."""
+
+    def __init__(
+        self, connection: Connection, command: str, arguments: Sequence[str]
+    ) -> None:
+        self._connection = connection
+        self._command = command
+        self._arguments = list(arguments)
+        self._terminal = LocalTerminal()
+        self._handler = RequestHandler(
+            Permissions(command, arguments), self._receive_file
+        )
+        self._events: Iterator[Event] = iter(())
+        self._run_id = ""
+        self._is_answering = False
+        self._is_interrupted = False
+        self._is_output_closed = False
+
+    def run(self, program: str) -> int:
+        """Return the command's exit code."""
+        with self._connection.request("POST", body=self._describe(program)) as response:
+            if response.headers.get_content_type() != "application/x-ndjson":
+                raise self._connection.no_panel_error(response.status)
+            self._events = self._read_events(response)
+            previous = signal.getsignal(signal.SIGINT)
+            if previous != signal.SIG_IGN:  # as it is in a script's background job
+                signal.signal(signal.SIGINT, self._on_interrupt)
+            try:
+                code = self._follow()
+            except (LookupError, TypeError, ValueError) as error:
+                raise self._connection.no_panel_error(response.status) from error
+            finally:
+                signal.signal(signal.SIGINT, previous)
+                self._handler.close_file()
+        if code or self._handler.etcdctl is None:
+            return code
+        try:
+            return INTERRUPTED if self._is_interrupted else self._handler.etcdctl()
+        except OSError as error:
+            detail = f"Cannot run etcdctl: {error}"
+            raise ClientError(detail, code="etcdctl_missing") from error
+
+    def _describe(self, program: str) -> dict[str, Any]:
+        return {
+            "protocol": PROTOCOL,
+            "program": program,
+            "command": self._command,
+            "arguments": self._arguments,
+            "terminal": {
+                "stdin_tty": self._terminal.is_interactive(),
+                "stdout_tty": sys.stdout.isatty(),
+                "stderr_tty": sys.stderr.isatty(),
+                "columns": min(self._terminal.columns(), MAX_COLUMNS),
+                "locale": self._terminal.locale(),
+            },
+        }
+
+    def _read_events(self, response: HTTPResponse) -> Iterator[Event]:
+        """Yield events for as long as they are asked for; `exit` is the last one."""
+        while True:
+            try:
+                line = response.readline(MAX_EVENT_BYTES)
+            except (OSError, HTTPException) as error:
+                raise self._connection.lost_error() from error
+            if not line.endswith(b"\n"):
+                raise self._connection.lost_error()
+            yield json.loads(line)
+
+    def _follow(self) -> int:
+        for event in self._events:
+            match event["event"]:
+                case "start":
+                    self._run_id = quote(event["id"], safe="")
+                case "request":
+                    self._answer(event)
+                case "exit":
+                    return int(event["code"])
+                case "busy":
+                    raise ClientError(
+                        "The panel is running too many commands.",
+                        "Try again in a moment.",
+                        code="throttled",
+                    )
+                case _:
+                    self._show(event)
+        return INTERRUPTED  # Ctrl-C arrived while a file was being received
+
+    def _show(self, event: Event) -> None:
+        """Print output. Other events, such as those of a newer panel, are ignored."""
+        if event["event"] in {"stdout", "stderr"}:
+            self._handler.close_file()
+            stream = sys.stdout if event["event"] == "stdout" else sys.stderr
+            stream.write(event["text"])
+            stream.flush()
+        if not self._is_output_closed and self._terminal.is_output_closed():
+            self._is_output_closed = True
+            self._notify("output_closed")
+
+    def _answer(self, request: Event) -> None:
+        reply: dict[str, Any] = {"input": "reply", "id": request["id"]}
+        try:
+            self._is_answering = True
+            reply["value"] = self._handler.answer(
+                request["method"], request["arguments"]
+            )
+        except OSError as error:
+            reply["error"] = str(error)[:1000].encode(errors="replace").decode()
+        except KeyboardInterrupt:
+            self._interrupt()
+            return
+        finally:
+            self._is_answering = False
+        try:
+            self._send(reply)
+        except ClientError as error:
+            if error.code != "no_such_run" or not self._is_interrupted:
+                raise
+
+    def _receive_file(self) -> Iterator[bytes]:
+        for event in self._events:
+            if event["event"] == "chunk":
+                yield base64.b64decode(event["data"])
+            elif event["event"] == "end_of_file" and event["complete"]:
+                return
+            elif event["event"] in {"end_of_file", "exit"}:
+                break
+            else:
+                self._show(event)
+        raise ClientError("The panel ended the transfer.", code="transfer_ended")
+
+    def _on_interrupt(self, *_: object) -> None:
+        if self._is_answering or self._is_interrupted or not self._run_id:
+            raise KeyboardInterrupt
+        self._interrupt()
+
+    def _interrupt(self) -> None:
+        self._is_interrupted = True
+        self._notify("interrupt")
+
+    def _notify(self, change: str) -> None:
+        with suppress(ClientError):  # the stream shows that the command has ended
+            self._send({"input": change})
+
+    def _send(self, body: dict[str, Any]) -> None:
+        self._connection.request("POST", f"{self._run_id}/input/", body).close()

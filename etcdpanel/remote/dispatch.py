@@ -1,0 +1,68 @@
+"""Run a command line on a remote panel if the options or a saved login say so."""
+
+import json
+
+from etcdpanel import __version__
+from etcdpanel.installation import LOGIN_COMMANDS
+from etcdpanel.remote.errors import INTERRUPTED, ClientError
+from etcdpanel.remote.selection import (
+    COMMANDS_DIR,
+    is_panel_command,
+    select_target,
+    split_url_option,
+)
+from etcdpanel.up.console import print_error, say
+
+
+def run_remotely(program: str, args: list[str]) -> int | None:
+    """Return the exit code, or None if the command is to run on this machine."""
+    url, rest = split_url_option(args)
+    if rest[:1] == ["help"] and rest[1:] and not rest[1].startswith("-"):
+        rest = [rest[1], "--help"]
+    command, *arguments = rest or ["help"]
+    try:
+        return _run(program, url, command, arguments)
+    except KeyboardInterrupt:
+        return INTERRUPTED
+    except ClientError as error:
+        if error.code == "no_such_command" and not is_panel_command(command):
+            _report_unknown(program, command)
+        else:
+            _report(error, as_json="--json" in arguments)
+        return error.exit_code
+
+
+def _run(
+    program: str, url: str | None, command: str, arguments: list[str]
+) -> int | None:
+    if command in LOGIN_COMMANDS:
+        from etcdpanel.remote.login import login, logout
+
+        run = login if command == "login" else logout
+        return run(program, arguments if url is None else [url, *arguments])
+    target = select_target(url, command)
+    if target is None:
+        return None
+    from etcdpanel.remote.client import RemoteCommand
+    from etcdpanel.remote.connection import Connection
+
+    return RemoteCommand(Connection(target), command, arguments).run(program)
+
+
+def _report(error: ClientError, *, as_json: bool) -> None:
+    advice = error.advice
+    if error.code == "no_such_command":
+        advice = f"The panel is older than this client ({__version__}). Upgrade it."
+    if as_json:
+        body = {"code": error.code, "detail": error.detail, "advice": advice}
+        say(json.dumps({**body, "errors": {}}, indent=2))
+        return
+    for line in filter(None, (error.detail, advice)):
+        print_error(line)
+
+
+def _report_unknown(program: str, command: str) -> None:
+    from etcdpanel.suggestions import report_unknown_command
+
+    names = [path.stem for path in COMMANDS_DIR.glob("[!_]*.py")]
+    report_unknown_command(program, command, names)

@@ -1,0 +1,94 @@
+"""What the panel may ask of this machine: only what the user's command line names."""
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+
+from clusters.management.terminal.interface import DATABASE_LOCATIONS, STANDARD_INPUT
+
+_OUTPUT_OPTIONS = ("--to", "--output")
+_FILE_VARIABLES = ("CACERT", "CERT", "KEY", "CA_FILE", "CERT_FILE", "KEY_FILE")
+
+
+class Permissions:
+    """Each `require_` method raises PermissionError unless the request is allowed."""
+
+    def __init__(self, command: str, arguments: Sequence[str]) -> None:
+        self._command = command.replace("_", "-")
+        self._arguments = list(arguments)
+        # `--to=x` becomes `--to`, `x`.
+        self._words = [
+            word
+            for argument in arguments
+            for word in (argument.split("=", 1) if argument[:2] == "--" else [argument])
+        ]
+        self._values = [word for word in self._words if word and word[:2] != "--"]
+
+    def require_variables(self) -> None:
+        _require("the ETCDCTL_ variables", allowed=self._command == "connect-cluster")
+
+    def require_read(self, path: str) -> None:
+        _require(path, allowed=path == STANDARD_INPUT or Path(path) in self._inputs())
+
+    def require_inspect(self, path: str) -> None:
+        known = {*self._inputs(), *self._outputs()}
+        _require(path, allowed=Path(path) in known or Path(path).parent in known)
+
+    def require_write(self, path: str) -> None:
+        """Allow a named file, or a snapshot in a named folder."""
+        target, outputs = Path(path), set(self._outputs())
+        is_snapshot = target.suffix == ".db" and _is_plain_name(target.name)
+        _require(
+            path,
+            allowed=target in outputs or (is_snapshot and target.parent in outputs),
+        )
+
+    def require_write_into(self, folder: str, names: Iterable[str]) -> None:
+        _require(folder, allowed=Path(folder) in set(self._outputs()))
+        for name in names:
+            _require(name, allowed=_is_plain_name(name))
+
+    def require_etcdctl(self, arguments: Sequence[str]) -> None:
+        """Allow only the user's own arguments, since some of them run programs."""
+        start = len(self._arguments) - len(arguments)
+        is_typed = start >= 0 and self._arguments[start:] == list(arguments)
+        _require("etcdctl", allowed=self._command == "etcdctl" and is_typed)
+
+    def _inputs(self) -> set[Path]:
+        named = set(map(Path, self._values))
+        if self._command == "import-cluster":
+            return named | {path.parent / ".env" for path in named}
+        if self._command == "upload-snapshot":
+            return named | {p / inner for p in named for inner in DATABASE_LOCATIONS}
+        if self._command == "connect-cluster":
+            variables = (os.environ.get(f"ETCDCTL_{name}") for name in _FILE_VARIABLES)
+            return named | {Path(value) for value in variables if value}
+        return named
+
+    def _outputs(self) -> Iterator[Path]:
+        for option, value in zip(self._words, self._words[1:], strict=False):
+            is_option = option.startswith("--") and option != "--"
+            if is_option and any(full.startswith(option) for full in _OUTPUT_OPTIONS):
+                yield Path(value)
+        if self._command == "save-snapshot":
+            yield from map(Path, self._values[1:])
+        elif self._command == "export-prometheus":
+            yield Path("prometheus")
+        elif self._command == "issue-certificate":
+            yield from (
+                Path(f"{cluster}-{client.strip()}".replace(":", "-"))
+                for cluster in self._values
+                for client in self._values
+            )
+
+
+def _is_plain_name(name: str) -> bool:
+    """Exclude paths, and hidden files such as a shell's startup file."""
+    return bool(name) and "/" not in name and not name.startswith(".")
+
+
+def _require(subject: str, *, allowed: bool) -> None:
+    if not allowed:
+        raise PermissionError(
+            f"the panel asked for {subject!a}, which the command line does not name"
+        )
