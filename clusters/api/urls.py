@@ -17,6 +17,7 @@ from clusters.api.views import (
     checkup,
     cluster_metrics,
     clusters,
+    commands,
     credentials,
     destinations,
     discovery,
@@ -50,6 +51,7 @@ _ROUTES = [
     *authentication.routes(),
     *checkup.routes(),
     *channels.routes(),
+    *commands.routes(),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
     path(
         "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"

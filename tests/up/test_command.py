@@ -12,7 +12,7 @@ from django.core.management import get_commands
 from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel import __version__, help_page
 from etcdpanel.home import ROOT
-from etcdpanel.management_utility import suggest_commands
+from etcdpanel.suggestions import suggest_commands
 from tests.offline import OFFLINE
 
 PANEL_COMMANDS = {name for name, app in get_commands().items() if app == "clusters"}
