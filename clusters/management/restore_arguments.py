@@ -51,11 +51,6 @@ def add_settings_arguments(parser: CommandParser) -> None:
         action="store_true",
         help=_("create new CAs even if a destination has the old ones"),
     )
-    group.add_argument(
-        "--dry-run",
-        action="store_true",
-        help=_("show the new cluster and its CAs, and create nothing"),
-    )
 
 
 def parse_restore_settings(args: Namespace) -> RestoreSettings:

@@ -9,17 +9,18 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode
+from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import add_keep_revision
 from clusters.management.tables import format_table
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress, RecoveryView
+from clusters.queries.backups.dry_runs import recovery_steps
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.recovery_preview import SurvivorView
-from clusters.queries.texts import translate
 
 
 class Command(OperationStartCommand):
@@ -27,6 +28,8 @@ class Command(OperationStartCommand):
 
     help = gettext_noop("Recover a cluster that has permanently lost its quorum.")
     examples = ("shop --dry-run", "shop --wait", "shop --hosts rack2 --wait")
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.CLUSTER
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the cluster"))
@@ -50,14 +53,13 @@ class Command(OperationStartCommand):
         parser.add_argument(
             "--dry-run",
             action="store_true",
-            help=_("print the plan and change nothing"),
+            help=_("show the plan and what would be lost, and change nothing"),
         )
         add_keep_revision(parser)
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
         refuse_external_recovery(args.name)
-        actor = Actor(user=None, via=Via.COMMAND)
         hosts = [name for part in args.hosts for name in part.split(",") if name]
         found = queries.preview_recovery(args.name, hosts)
         if args.dry_run:
@@ -70,7 +72,7 @@ class Command(OperationStartCommand):
             self,
             args,
             lambda codes: actions.recover_cluster(
-                actor,
+                self.actor,
                 args.name,
                 confirm=confirm,
                 accept=codes,
@@ -83,17 +85,17 @@ class Command(OperationStartCommand):
         return self.report_operation(args, operation)
 
     def _print_dry_run(self, args: Namespace, found: RecoveryView) -> ExitCode:
+        steps = recovery_steps(found)
         if args.json:
-            self.print_json(_as_json(found))
+            self.print_json(_as_json(found) | {"steps": list(map(asdict, steps))})
         else:
             headings = (_("MEMBER"), _("HOST"), _("DATA"), _("ENDPOINT"))
             for line in format_table([headings, *map(_member_row, found.members)]):
                 self.print_line(line)
             self._print_preview(found)
-            for problem in found.problems:
-                self.print_line(f"{problem.code}: {translate(problem.text)}")
-        is_rejected = any(not problem.can_accept for problem in found.problems)
-        return ExitCode.BAD_INPUT if is_rejected else ExitCode.DONE
+            for line in plan_lines(steps, found.problems):
+                self.print_line(line)
+        return dry_run_exit_code(found.problems)
 
     def _print_preview(self, found: RecoveryView) -> None:
         """Print the members that move to another host, and the writes at risk."""
@@ -142,9 +144,5 @@ def _member_row(member: SurvivorView) -> tuple[str, ...]:
 
 def _as_json(found: RecoveryView) -> dict[str, Any]:
     """Serialize the preview without its internal fields."""
-    problems = [
-        {"code": p.code, "message": translate(p.text), "can_accept": p.can_accept}
-        for p in found.problems
-    ]
-    data = {**asdict(found), "problems": problems}
+    data = {**asdict(found), "problems": problems_json(found.problems)}
     return {k: value for k, value in data.items() if k not in {"request", "places"}}

@@ -9,11 +9,13 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions, queries
-from clusters.actions import Actor
-from clusters.core.backups.restore_settings import RestoreSettings, new_cluster_only
-from clusters.core.errors import SpecError
+from clusters.actions.backups.restore_dry_run import preview_restore_in_place
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope, require_token_scope
+from clusters.core.backups.restore_settings import RestoreSettings
 from clusters.core.request import ClusterRequest
 from clusters.management.base import ExitCode
+from clusters.management.dry_runs import dry_run_exit_code, plan_lines, problems_json
 from clusters.management.operation_start import OperationStartCommand
 from clusters.management.prompts import read_confirmation, with_accepted_warnings
 from clusters.management.restore_arguments import (
@@ -22,7 +24,6 @@ from clusters.management.restore_arguments import (
     parse_restore_settings,
 )
 from clusters.management.snapshots import add_snapshot_argument
-from clusters.models.operation import Via
 from clusters.queries import OperationProgress
 from clusters.queries.backups.external import manual_restore_error
 from clusters.queries.backups.restore_preview import RestorePreview, preview_restore
@@ -36,7 +37,13 @@ class Command(OperationStartCommand):
     """Requires either --as or --in-place, so that neither happens by mistake."""
 
     help = gettext_noop("Restore a snapshot, as a new cluster or in place.")
-    examples = ("shop --as shop2 --wait", "1f3a9c2e --in-place --wait")
+    examples = (
+        "shop --as shop2 --wait",
+        "shop --in-place --dry-run",
+        "1f3a9c2e --in-place --wait",
+    )
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.SNAPSHOT
 
     def add_arguments(self, parser: CommandParser) -> None:
         add_snapshot_argument(parser)
@@ -73,20 +80,29 @@ class Command(OperationStartCommand):
             metavar="NAME",
             help=_("the cluster's name, for a restore in place"),
         )
+        parser.add_argument(
+            "--dry-run",
+            action="store_true",
+            help=_("show the plan and what would be lost, and change nothing"),
+        )
         add_keep_revision(parser)
         add_settings_arguments(parser)
         super().add_arguments(parser)
 
+    def authorize(self, args: Namespace) -> None:
+        super().authorize(args)
+        if not args.in_place:  # it creates a cluster
+            require_token_scope(self.actor, TokenScope.REFUSED)
+
     def run(self, args: Namespace) -> ExitCode:
-        actor = Actor(user=None, via=Via.COMMAND)
-        found = find_snapshot_to_restore(args.snapshot)
+        found = find_snapshot_to_restore(args.snapshot, scope=self.actor.scope)
         settings = parse_restore_settings(args)
-        if args.new_name:
+        if not args.in_place:
             settings = replace(settings, raise_revision=not args.keep_revision)
-            return self._restore_as_new(args, actor, found, settings)
+            return self._restore_as_new(args, found, settings)
         settings.refuse_in_place()
         if args.dry_run:
-            raise SpecError([new_cluster_only("dry-run")])
+            return self._preview_in_place(args, found)
         question = _("Type %s to restore it to this snapshot: ")
         row = queries.snapshot_row(found)
         if row.is_external:
@@ -96,7 +112,7 @@ class Command(OperationStartCommand):
             self,
             args,
             lambda codes: actions.restore_in_place(
-                actor,
+                self.actor,
                 found,
                 confirm=confirm,
                 raise_revision=not args.keep_revision,
@@ -109,7 +125,6 @@ class Command(OperationStartCommand):
     def _restore_as_new(
         self,
         args: Namespace,
-        actor: Actor,
         found: UUID | str,
         settings: RestoreSettings,
     ) -> ExitCode:
@@ -121,7 +136,7 @@ class Command(OperationStartCommand):
             self,
             args,
             lambda codes: actions.restore_as_new(
-                actor,
+                self.actor,
                 found,
                 args.new_name,
                 hosts=args.host,
@@ -134,6 +149,18 @@ class Command(OperationStartCommand):
             tls = tls_of_request(get_snapshot(found), request)
             self.print_line(translate(tls.reason))
         return self.report_operation(args, operation)
+
+    def _preview_in_place(self, args: Namespace, found: UUID) -> ExitCode:
+        preview = preview_restore_in_place(self.actor, found, accept=args.accept)
+        if args.json:
+            problems = problems_json(preview.problems)
+            self.print_json(asdict(preview) | {"problems": problems})
+        else:
+            template = _("%(name)s would be restored to snapshot %(snapshot)s.")
+            self.print_line(template % asdict(preview))
+            for line in (preview.lost, *plan_lines(preview.steps, preview.problems)):
+                self.print_line(line)
+        return dry_run_exit_code(preview.problems)
 
     def _print_preview(self, args: Namespace, preview: RestorePreview) -> None:
         if args.json:

@@ -1,0 +1,111 @@
+"""The steps of a restore in place or a recovery, and the writes that it would lose."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from clusters.core.errors import Problem
+from clusters.core.health.watermark import RevisionWatermark
+from clusters.core.operations.kinds import OPERATIONS
+from clusters.core.plan.restore import PRE_RESTORE_DATA_DAYS
+from clusters.core.text import say
+from clusters.core.tls_state import TlsMode
+from clusters.models import Cluster, Snapshot
+from clusters.models.operation import OperationKind
+from clusters.queries.backups.recovery_preview import RecoveryView
+from clusters.queries.backups.restore_preview import RestorePreview
+from clusters.queries.backups.restore_validation import (
+    in_place_problems,
+    unreachable_host_problems,
+)
+from clusters.queries.backups.undo import save_pre_restore_request
+from clusters.queries.cluster_rows import find_cluster, observed_facts
+from clusters.queries.members.replace import assumed_state
+from clusters.queries.provisioning.previews import PlannedStep, planned_step
+from clusters.queries.texts import translate
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class InPlacePreview(RestorePreview):
+    """The cluster that a restore in place would change, as of its last health check.
+
+    `lost_revisions` is None if the cluster's revision is unknown or has gone back.
+    `steps` is empty if one of the `problems` cannot be accepted.
+    """
+
+    snapshot: str
+    revision: int
+    lost_revisions: int | None
+    lost: str
+    steps: tuple[PlannedStep, ...]
+    problems: tuple[Problem, ...]
+
+
+def in_place_preview(cluster: Cluster, row: Snapshot) -> InPlacePreview:
+    """Describe the restore of one of the cluster's own snapshots."""
+    spec = cluster.to_spec()
+    problems = (*in_place_problems(cluster, row), *unreachable_host_problems(cluster))
+    is_planned = all(problem.can_accept for problem in problems)
+    request = {"snapshot": row.key}
+    reached = RevisionWatermark.from_facts(observed_facts(cluster))
+    is_comparable = reached.revision >= row.revision and not reached.went_back
+    lost_revisions = reached.revision - row.revision if is_comparable else None
+    has_tls = spec.tls.mode != TlsMode.OFF
+    tls_note = say("The CAs and client certificates stay the same.")
+    return InPlacePreview(
+        name=spec.name,
+        size=spec.size,
+        version=spec.version,
+        hosts=spec.hosts,
+        cas="same" if has_tls else "none",
+        tls_note=translate(tls_note) if has_tls else "",
+        snapshot=str(row.pk),
+        revision=row.revision,
+        lost_revisions=lost_revisions,
+        lost=_describe_loss(row, lost_revisions),
+        steps=_plan(cluster, OperationKind.RESTORE, request) if is_planned else (),
+        problems=problems,
+    )
+
+
+def recovery_steps(found: RecoveryView) -> tuple[PlannedStep, ...]:
+    """Return the steps of a recovery; none if it would be refused."""
+    if not all(problem.can_accept for problem in found.problems):
+        return ()
+    return _plan(find_cluster(found.cluster), OperationKind.RECOVER, found.request)
+
+
+def _plan(
+    cluster: Cluster, kind: OperationKind, request: Mapping[str, Any]
+) -> tuple[PlannedStep, ...]:
+    """Plan as if every member that stays on its host were running.
+
+    The worker plans again after it has inspected the hosts.
+    """
+    spec, rules = cluster.to_spec(), OPERATIONS[kind]
+    target = rules.target(spec, {**save_pre_restore_request(cluster), **request})
+    new_hosts = set(target.hosts) - set(spec.hosts)
+    observed = assumed_state(target, spec.members, new_hosts=new_hosts)
+    return tuple(map(planned_step, rules.planner(target, observed)))
+
+
+def _describe_loss(row: Snapshot, lost_revisions: int | None) -> str:
+    sentences = [
+        say(
+            "All writes after {when} UTC (revision {revision}) would be lost.",
+            when=f"{row.taken_at:%Y-%m-%d %H:%M:%S}",
+            revision=row.revision,
+        ),
+        say("Their number is unknown.")
+        if lost_revisions is None
+        else say(
+            "Revisions since then, at the last health check: {count}.",
+            count=lost_revisions,
+        ),
+        say(
+            "The current data is saved first, so the restore can be undone for {days} "
+            "days.",
+            days=PRE_RESTORE_DATA_DAYS,
+        ),
+    ]
+    return " ".join(map(translate, sentences))

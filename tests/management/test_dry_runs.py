@@ -1,0 +1,80 @@
+"""Dry runs of a restore in place and of a recovery, as commands and in REST."""
+
+import pytest
+from django.contrib.auth.models import User
+
+from clusters import actions
+from clusters.engine import sweep
+from clusters.models import Operation, Snapshot
+from tests.api.conftest import ApiClient
+from tests.engine.backups.test_restore import lose_members, write_keys
+
+IN_PLACE = ("restore_cluster", "a", "--in-place")
+
+
+@pytest.fixture
+def read_only_api(db):
+    User.objects.create_user("ann")
+    return ApiClient(actions.create_token("ann", "test", read_only=True))
+
+
+@pytest.fixture(autouse=True)
+def _snapshot_and_later_writes(create, worker, manage, world, settings, tmp_path):
+    settings.PANEL_HOME = tmp_path / "home"
+    assert create("--wait").code == 0
+    assert manage("snapshot_cluster", "a", "--wait").code == 0
+    write_keys(world, "a", 5)
+    sweep.check_clusters()
+
+
+def steps_of(kind):
+    steps = Operation.objects.get(kind=kind).steps.order_by("seq")
+    return list(steps.values("kind", "target"))
+
+
+def planned(answer):
+    return [{"kind": s["kind"], "target": s["target"]} for s in answer["steps"]]
+
+
+def test_a_restore_runs_the_steps_of_its_dry_run(manage, read_only_api):
+    shown = manage(*IN_PLACE, "--dry-run")
+    plan = manage(*IN_PLACE, "--dry-run", "--json").json()
+    path = f"/snapshots/{Snapshot.objects.get().pk}/restore/?dry_run=true"
+    answer = read_only_api.post(path, {"in_place": True}).json()
+
+    assert (shown.code, shown.err) == (0, "")
+    assert "at the last health check: 5." in shown.out
+    assert ". Restore the data of etcd1\n" in shown.out
+    assert (answer["lost_revisions"], answer["errors"]) == (5, {})
+    assert answer["steps"] == plan["steps"]
+    assert not Operation.objects.filter(kind="restore").exists()
+    assert manage(*IN_PLACE, "--confirm", "a", "--wait").code == 0
+    assert planned(plan) == steps_of("restore")
+
+
+def test_a_dry_run_reports_what_would_refuse_the_restore(manage):
+    row = Snapshot.objects.get()
+    Snapshot.objects.update(manifest=row.manifest | {"size": 1 << 40})
+    warned = manage(*IN_PLACE, "--dry-run")
+    assert (warned.code, "exceeds_quota: " in warned.out) == (0, True)
+    accepted = manage(*IN_PLACE, "--dry-run", "--accept", "exceeds_quota")
+    assert "exceeds_quota" not in accepted.out
+
+    Snapshot.objects.update(manifest=row.manifest | {"etcd_version": "3.99.0"})
+    refused = manage(*IN_PLACE, "--dry-run", "--json")
+    assert (refused.code, refused.json()["steps"]) == (2, [])
+    assert refused.json()["problems"][0]["code"] == "snapshot_newer"
+
+
+def test_a_recovery_runs_the_steps_of_its_dry_run(manage, world, read_only_api):
+    lose_members(world, "etcd1", "etcd2")
+
+    plan = manage("recover_cluster", "a", "--dry-run", "--json").json()
+    answer = read_only_api.post("/clusters/a/recover/?dry_run=true").json()
+
+    assert answer["steps"] == plan["steps"]
+    assert manage("recover_cluster", "a", "--confirm", "a", "--wait").code == 0
+    # Members whose instance is already gone need no step that removes it.
+    assert [step for step in planned(plan) if step["kind"] != "remove_member"] == [
+        step for step in steps_of("recover") if step["kind"] != "remove_member"
+    ]
