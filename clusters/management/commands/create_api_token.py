@@ -1,13 +1,18 @@
 """Create an API token from the command line."""
 
 from argparse import Namespace
+from dataclasses import asdict
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
+from clusters.actions.accounts import token_listing
 from clusters.actions.accounts.api_tokens import MAX_DAYS
+from clusters.actions.submission import AccessLevel
+from clusters.core.errors import Problem, SpecError
+from clusters.core.text import say
 from clusters.management import durations
 from clusters.management.base import ExitCode, PanelCommand
 
@@ -16,11 +21,14 @@ class Command(PanelCommand):
     """Prints the token and nothing else; it is shown only once."""
 
     help = gettext_noop("Create an API token for a user and print it.")
-    examples = ("--user admin --name ci",)
+    examples = ("--user admin --name ci", "--name grafana --read-only --cluster shop")
+    access = AccessLevel.MANAGE_TOKENS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
-            "--user", required=True, help=_("an active user, who will own the token")
+            "--user",
+            default="",
+            help=_("an active user, who will own the token (default, if remote: you)"),
         )
         parser.add_argument("--name", required=True, help=_("what the token is for"))
         parser.register("type", int, durations.days)  # also takes `2w`
@@ -31,11 +39,31 @@ class Command(PanelCommand):
             metavar="D",
             help=_("days until it expires (default and maximum: 365)"),
         )
+        parser.add_argument(
+            "--read-only", action="store_true", help=_("give it a viewer's rights")
+        )
+        parser.add_argument(
+            "--cluster",
+            action="append",
+            metavar="NAME",
+            help=_("limit it to this cluster (repeatable)"),
+        )
 
     def run(self, args: Namespace) -> ExitCode:
-        token = actions.create_token(args.user, args.name, days=args.days)
+        if not args.user and self.actor.user is None:
+            text = say("Name the token's owner with --user.")
+            raise SpecError([Problem(field="user", code="required", text=text)])
+        token = actions.new_api_token(
+            self.actor,
+            args.name,
+            days=args.days,
+            username=args.user,
+            read_only=args.read_only,
+            clusters=args.cluster,
+        )
         if args.json:
-            self.print_json({"token": token, "user": args.user, "name": args.name})
+            details = token_listing.find_api_token(self.actor, token)
+            self.print_json({"token": token, **asdict(details)})
         else:
             self.print_line(token)
         return ExitCode.DONE

@@ -3,18 +3,14 @@
 from argparse import Namespace
 
 from django.core.management.base import CommandParser
-from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters import actions
-from clusters.actions import Actor
-from clusters.actions.accounts.users import UserRequest
-from clusters.core.errors import Problem, SpecError
-from clusters.core.old_names import OLD_ROLES
-from clusters.core.text import say
+from clusters.actions.accounts import named_users
+from clusters.actions.submission import AccessLevel
+from clusters.management.accounts import (
+    add_user_argument,
+)
 from clusters.management.base import ExitCode, PanelCommand
-from clusters.models.operation import Via
-from clusters.queries.accounts import user_named
 
 
 class Command(PanelCommand):
@@ -22,20 +18,18 @@ class Command(PanelCommand):
 
     help = gettext_noop("Change the role of a user.")
     examples = ("ann viewer",)
+    access = AccessLevel.MANAGE_USERS
 
     def add_arguments(self, parser: CommandParser) -> None:
-        parser.add_argument("user", help=_("user name"))
-        parser.add_argument("role", metavar="role", help=", ".join(OLD_ROLES.values()))
+        add_user_argument(parser)
+        # argparse's `choices` would list the old names.
+        roles = ", ".join(named_users.ROLE_NAMES)
+        parser.add_argument("role", metavar="role", help=roles)
 
     def run(self, args: Namespace) -> ExitCode:
-        stored = {current: old for old, current in OLD_ROLES.items()}
-        role = stored.get(args.role, args.role)
-        if role not in OLD_ROLES:  # argparse's `choices` would list the old names
-            text = say("Choose one of: {names}.", names=", ".join(stored))
-            raise SpecError([Problem(field="role", code="invalid_choice", text=text)])
-        user = user_named(args.user)
-        user_request = UserRequest(name=user.name, role=role, is_active=user.is_active)
-        actions.change_user(Actor(user=None, via=Via.COMMAND), user.id, user_request)
+        role = named_users.parse_role(args.role)
+        change = named_users.UserChange(role=role)
+        user = named_users.update_user(self.actor, args.user, change)
         if args.json:
             self.print_json({"user": user.name, "role": role})
         else:

@@ -1,0 +1,63 @@
+"""Arguments and tables of the commands for users and API tokens."""
+
+from collections.abc import Iterable
+from datetime import datetime
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+
+from clusters.actions import Actor
+from clusters.actions.accounts.named_users import create_password_path
+from clusters.management.tables import format_table
+from clusters.queries.account_details import TokenDetails, UserDetails
+from clusters.queries.notifications.wording import absolute_link
+
+
+def add_user_argument(parser: CommandParser) -> None:
+    parser.add_argument("user", help=_("user name"))
+
+
+def create_password_link(actor: Actor, name: str) -> str:
+    return absolute_link(create_password_path(actor, name))
+
+
+def user_table(users: Iterable[UserDetails]) -> list[str]:
+    headings = (_("NAME"), _("ROLE"), _("STATE"), _("LAST LOGIN (UTC)"), _("TOKENS"))
+    return format_table([headings, *map(_user_row, users)])
+
+
+def token_table(tokens: Iterable[TokenDetails]) -> list[str]:
+    headings = (
+        *(_("KEY"), _("USER"), _("NAME")),
+        *(_("EXPIRES (UTC)"), _("LAST USED (UTC)"), _("LIMITS")),
+    )
+    return format_table([headings, *map(_token_row, tokens)])
+
+
+def _user_row(user: UserDetails) -> tuple[str, ...]:
+    state = _("active") if user.has_password else _("active, no password")
+    return (
+        user.name,
+        user.role,
+        state if user.is_active else _("deactivated"),
+        _format_time(user.last_login),
+        str(user.token_count),
+    )
+
+
+def _token_row(token: TokenDetails) -> tuple[str, ...]:
+    limits = [_("read-only")] if token.read_only else []
+    if token.clusters is not None:
+        limits.append(", ".join(token.clusters) or _("only deleted clusters"))
+    return (
+        token.key,
+        token.user,
+        "".join(filter(str.isprintable, token.name)),  # any user chooses this text
+        _("expired") if token.is_expired else _format_time(token.expires_at),
+        _format_time(token.last_used),
+        "; ".join(limits) or "-",
+    )
+
+
+def _format_time(time: datetime | None) -> str:
+    return f"{time:%Y-%m-%d %H:%M}" if time else "-"

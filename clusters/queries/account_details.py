@@ -1,0 +1,77 @@
+"""Users and API tokens as the REST API and the commands show them."""
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from django.db.models import QuerySet
+from django.utils import timezone
+
+from clusters.core.old_names import OLD_ROLES
+from clusters.models import ApiToken, Cluster
+from clusters.queries.accounts import UserRow
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UserDetails:
+    """One user. `role` is viewer, operator or admin."""
+
+    name: str
+    role: str
+    is_active: bool
+    has_password: bool
+    last_login: datetime | None
+    created_at: datetime
+    token_count: int
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class TokenDetails:
+    """One API token. `key` is its beginning; the rest is not stored.
+
+    `clusters` names those of its clusters that still exist; None means all clusters.
+    """
+
+    key: str
+    name: str
+    user: str
+    read_only: bool
+    clusters: tuple[str, ...] | None
+    created_at: datetime
+    expires_at: datetime | None
+    last_used: datetime | None
+    is_expired: bool
+
+
+def user_details(row: UserRow) -> UserDetails:
+    return UserDetails(
+        name=row.name,
+        role=OLD_ROLES[row.role],
+        is_active=row.is_active,
+        has_password=row.has_password,
+        last_login=row.last_login,
+        created_at=row.created_at,
+        token_count=row.token_count,
+    )
+
+
+def token_details(rows: QuerySet[ApiToken]) -> tuple[TokenDetails, ...]:
+    """Describe the tokens, in the order of their keys."""
+    clusters = Cluster.objects.order_by("name").values_list("pk", "name")
+    names = {str(pk): name for pk, name in clusters}
+    now = timezone.now()
+    return tuple(
+        TokenDetails(
+            key=token.token_key,
+            name=token.name,
+            user=token.user.get_username(),
+            read_only=token.read_only,
+            clusters=None
+            if token.cluster_uuids is None
+            else tuple(name for pk, name in names.items() if pk in token.cluster_uuids),
+            created_at=token.created,
+            expires_at=token.expiry,
+            last_used=token.last_used,
+            is_expired=token.expiry is not None and token.expiry < now,
+        )
+        for token in rows.select_related("user").order_by("token_key")
+    )
