@@ -1,0 +1,54 @@
+"""`show_operation`: the steps, the log and the result."""
+
+from clusters.core.text import say
+from clusters.models import Event, Operation
+from clusters.models.event import LogLine
+from clusters.queries.operations.progress import EVENT_PAGE
+
+
+def test_following_prints_what_is_shown_afterwards(manage, create, late_worker):
+    create()
+
+    followed = manage("show_operation", "a", "--follow")
+
+    assert (followed.code, followed.err) == (0, "")
+    data = manage("show_operation", "a", "--json").json()
+    shown = manage("show_operation", data["operation"][:8])
+    assert {step["state"] for step in data["steps"]} == {"succeeded"}
+    for output in (followed.out, shown.out):
+        assert all(line["message"] in output for line in data["log"])
+        assert "\nStart etcd1 " in output
+        assert "State: succeeded" in output
+
+
+def test_a_failure_sets_the_exit_code_only_when_following(
+    manage, create, worker, world
+):
+    world.add_volume("a-etcd1-data")
+    create("--wait")
+
+    shown = manage("show_operation", "a")
+
+    assert shown.code == 0
+    assert f"Error code: {Operation.objects.get().code}" in shown.out
+    assert manage("show_operation", "a", "--follow").code == 1
+
+
+def test_following_ends_at_the_timeout(manage, create):
+    create()
+
+    done = manage("show_operation", "a", "--follow", "--timeout", "0.01", "--json")
+
+    assert (done.code, done.json()["state"]) == (4, "queued")
+
+
+def test_a_log_longer_than_one_page_is_complete(manage, create):
+    create()
+    operation = Operation.objects.get()
+    lines = [LogLine(code="note", text=say("{n}", n=n)) for n in range(EVENT_PAGE)]
+    last = operation.last_event + len(lines)
+    Event.write(operation.pk, last, lines)
+
+    log = manage("show_operation", "a", "--json").json()["log"]
+
+    assert [line["number"] for line in log] == list(range(1, last + 1))
