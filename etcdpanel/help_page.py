@@ -28,12 +28,19 @@ PANEL_COMMANDS = {
     "stop": _("Stop the panel. Members keep running."),
     "demo-clean": _("Delete the cluster of the demo, then stop the panel."),
 }
+# They run without Django, whether the panel is local or remote.
+STANDALONE_COMMANDS = {
+    "completion": _("Print the completion script for bash, zsh or fish."),
+    "etcdctl": _("Run etcdctl with a cluster's endpoints and certificates."),
+}
 USER_COMMANDS = {
     "createsuperuser": _("Add a user with the Admin role."),
     "changepassword": _("Set a user's password."),
 }
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
+    _("Command line"): {"login", "logout", "whoami", "completion"},
+    _("Keys"): {"keys", "etcdctl", "access"},
     _("Alerts"): {
         *("alert", "alerts", "silence", "silences"),
         *("channel", "channels", "deliveries", "heartbeat"),
@@ -42,7 +49,7 @@ SUBJECTS = {
         *("tls", "ca", "certificate", "certificates", "server", "secret"),
         *("auth", "etcd", "permission"),
     },
-    _("Users"): {"api", "role"},
+    _("Users"): {"api", "role", "user", "users", "password", "audit"},
     _("Discovery"): {"discovery", "store", "stores"},
     _("Backups"): {
         *("snapshot", "snapshots", "destination", "destinations", "restore", "recover")
@@ -61,8 +68,8 @@ SUBJECTS = {
     },
 }
 SUBJECT_ORDER = (
-    *(_("Panel"), "Clusters", "Members", "Maintenance", "Backups", "Alerts"),
-    *("Security", "Hosts and operations", "Discovery", "Users"),
+    *(_("Panel"), "Command line", "Clusters", "Keys", "Members", "Maintenance"),
+    *("Backups", "Alerts", "Security", "Hosts and operations", "Discovery", "Users"),
 )
 
 
@@ -93,7 +100,7 @@ def group_by_subject() -> dict[str, dict[str, str]]:
     """Map each subject to its commands' names and summaries."""
     found: dict[str, dict[str, str]] = {subject: {} for subject in SUBJECT_ORDER}
     found["Panel"] = PANEL_COMMANDS
-    for name, summary in iter_panel_commands():
+    for name, summary in (*STANDALONE_COMMANDS.items(), *iter_panel_commands()):
         found.setdefault(get_subject(name), {})[name] = summary
     found["Users"] |= USER_COMMANDS
     return found
