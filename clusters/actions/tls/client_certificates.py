@@ -109,6 +109,11 @@ def revoke_certificate(actor: Actor, cluster_name: str, serial: str) -> None:
             )
 
 
+def find_signer(cluster: Cluster) -> "KeyPair":
+    """Return the client CA that all members trust; ConflictError if it cannot sign."""
+    return _signer(_find_issuer(cluster, issuing_generation(cluster.to_spec())))
+
+
 def _find_issuer(cluster: Cluster, generation: int | None) -> CertificateAuthority:
     authority = cluster.authorities.filter(generation=generation or 0).first()
     if authority is None:
