@@ -168,6 +168,12 @@ def prometheus_dir() -> Path:
     return require(found, "no Prometheus", _install_command("prometheus")).parent
 
 
+def glewlwyd_dir() -> Path:
+    """Return the unpacked OpenID Connect provider; tests/oidc.py starts it."""
+    found = _testbed_file("glewlwyd/.built")
+    return require(found, "no OpenID Connect provider", _install_command("oidc")).parent
+
+
 def kube_apiserver() -> Path:
     """Return the kube-apiserver binary, which the test starts itself."""
     found = max(
