@@ -7,7 +7,15 @@ from datetime import timedelta
 
 from django.utils.translation import gettext_lazy as _
 
-from etcdpanel import allowed_hosts, database, env, home, installation, logs
+from etcdpanel import (
+    allowed_hosts,
+    database,
+    env,
+    home,
+    installation,
+    logs,
+    oidc_settings,
+)
 from etcdpanel.celery import app as celery_app  # so that `.delay` finds its app
 from etcdpanel.celery_settings import *  # noqa: F403  # as Django wants them: all here
 
@@ -107,6 +115,11 @@ INSTALLED_APPS = [
     "drf_spectacular",
     "knox",
     "axes",
+    # Only their models. Neither allauth's URLs nor its provider apps are installed:
+    # those import requests, PyJWT and fido2.
+    "allauth.account",
+    "allauth.socialaccount",
+    "allauth.mfa",
     "csp",
     "clusters",
 ]
@@ -125,6 +138,8 @@ MIDDLEWARE = [
     "django.contrib.messages.middleware.MessageMiddleware",
     "django.middleware.clickjacking.XFrameOptionsMiddleware",
     "clusters.web.audit.middleware.AuditMiddleware",
+    "allauth.account.middleware.AccountMiddleware",
+    "clusters.web.accounts.middleware.RequireSecondFactor",
     "etcdpanel.throttling.PasswordAttempts",
     "axes.middleware.AxesMiddleware",
 ]
@@ -182,6 +197,7 @@ DATABASES = {
 AUTHENTICATION_BACKENDS = [
     "etcdpanel.throttling.Backend",
     "clusters.admin.permissions.ViewerBackend",
+    "clusters.web.accounts.backends.OidcOnlyBackend",
     "django.contrib.auth.backends.ModelBackend",
 ]
 # By user name and address together: nobody can lock a user out from elsewhere.
@@ -194,7 +210,8 @@ AXES_CLIENT_IP_CALLABLE = "etcdpanel.throttling.client_address"
 AXES_LOCKOUT_CALLABLE = "etcdpanel.throttling.locked_out"
 # Axes stores the posted form, without "password" and these.
 AXES_SENSITIVE_PARAMETERS = [
-    *("old_password", "new_password1", "new_password2", "csrfmiddlewaretoken")
+    *("old_password", "new_password1", "new_password2", "csrfmiddlewaretoken"),
+    *("code", "setup"),
 ]
 AXES_DISABLE_ACCESS_LOG = True  # a row for each successful login, never deleted
 AXES_ENABLE_ADMIN = False
@@ -213,6 +230,18 @@ SESSION_COOKIE_SECURE = CSRF_COOKIE_SECURE = LANGUAGE_COOKIE_SECURE = HTTPS
 SESSION_COOKIE_NAME = "__Host-sessionid" if HTTPS else "sessionid"
 CSRF_COOKIE_NAME = "__Host-csrftoken" if HTTPS else "csrftoken"
 LANGUAGE_COOKIE_SAMESITE = "Lax"
+
+# Single sign-on and second factor
+
+PANEL_OIDC = oidc_settings.from_environment()
+SOCIALACCOUNT_REQUESTS_TIMEOUT = 3  # seconds, to connect and between two reads
+PANEL_REQUIRE_SECOND_FACTOR = env.choice(
+    "ETCDPANEL_REQUIRE_SECOND_FACTOR", default="off", choices=("off", "admins", "all")
+)
+MFA_ADAPTER = "clusters.models.second_factor.MfaAdapter"
+MFA_TOTP_ISSUER = "etcdpanel"
+MFA_TOTP_TOLERANCE = 1  # also the previous and the next code, for clocks that drift
+MFA_RECOVERY_CODE_DIGITS = 12
 
 # Headers
 

@@ -20,7 +20,8 @@ from django.urls import reverse
 
 log = logging.getLogger("etcdpanel.login")
 
-_LOGINS = ("login", "admin:login")
+# These views call `authenticate` themselves.
+_LOGINS = ("login", "admin:login", "second_factor_set_up")
 _PASSWORD_CHANGES = ("password_change", "admin:password_change")
 _UNKNOWN_ADDRESS = "::"
 

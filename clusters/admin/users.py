@@ -3,12 +3,16 @@
 from collections.abc import Iterable
 from typing import Any
 
+from allauth.account import admin as account_admin
+from allauth.mfa import admin as mfa_admin
+from allauth.socialaccount import admin as social_admin
 from django import forms
 from django.contrib import admin
 from django.contrib.auth.admin import GroupAdmin, UserAdmin
 from django.contrib.auth.forms import AdminUserCreationForm, UserChangeForm
 from django.contrib.auth.models import Group, User
-from django.http import HttpRequest
+from django.core.exceptions import PermissionDenied
+from django.http import HttpRequest, HttpResponse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_lazy as _
 
@@ -21,6 +25,7 @@ from clusters.admin.audit import AuditedAdmin
 from clusters.core.errors import ConflictError
 from clusters.models.roles import is_viewer, role_of
 from clusters.queries.accounts import ROLES
+from clusters.queries.login_methods import is_oidc_user
 from clusters.queries.texts import translate
 
 
@@ -68,6 +73,13 @@ class UserForm(UserChangeForm):
 
 admin.site.unregister(User)
 admin.site.unregister(Group)
+# Their pages would show secrets, remove second factors and link identities to any user.
+admin.site.unregister(
+    [
+        *(account_admin.EmailAddress, mfa_admin.Authenticator),
+        *(social_admin.SocialAccount, social_admin.SocialApp, social_admin.SocialToken),
+    ]
+)
 
 
 @admin.register(Group)
@@ -95,6 +107,24 @@ class PanelUserAdmin(AuditedAdmin, UserAdmin):
             (title, {**shown, "fields": tuple(_with_role(shown["fields"]))})
             for title, shown in super().get_fieldsets(request, obj)
         ]
+
+    def get_readonly_fields(self, request: HttpRequest, obj: User | None = None) -> Any:
+        """Leave the access of an OpenID Connect account to its groups."""
+        fields = tuple(super().get_readonly_fields(request, obj))
+        if obj is None or not is_oidc_user(obj.pk):
+            return fields
+        return (*fields, "is_active", "only_looks", "is_staff", "is_superuser")
+
+    def user_change_password(
+        self,
+        request: HttpRequest,
+        id: str,  # noqa: A002 (Django's signature)
+        form_url: str = "",
+    ) -> HttpResponse:
+        user = self.get_object(request, id)
+        if user is not None and is_oidc_user(user.pk):
+            raise PermissionDenied
+        return super().user_change_password(request, id, form_url)
 
     def save_model(
         self,

@@ -1,9 +1,12 @@
-"""The user's own account page: password, language, theme and API tokens."""
+"""The user's own account page: login methods, API tokens, language and theme."""
+
+from typing import Any, cast
 
 from django.contrib import messages
-from django.contrib.auth.views import PasswordResetConfirmView
+from django.contrib.auth.models import User
+from django.contrib.auth.views import PasswordChangeView, PasswordResetConfirmView
 from django.contrib.messages.views import SuccessMessageMixin
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.shortcuts import redirect, render
 from django.urls import reverse_lazy
 from django.utils.translation import gettext as _
@@ -11,11 +14,13 @@ from django.utils.translation import gettext_lazy
 from django.views.decorators.http import require_http_methods, require_safe
 
 from clusters import actions
-from clusters.core.errors import SpecError
+from clusters.actions.accounts.local_accounts import require_local_account
+from clusters.core.errors import ConflictError, SpecError
 from clusters.models.roles import role_of
 from clusters.queries.accounts import ROLES, api_token, api_tokens
+from clusters.queries.login_methods import is_oidc_user, login_methods
 from clusters.web.accounts.token_form import TokenForm
-from clusters.web.responses import INVALID, get_actor, handle_panel_errors
+from clusters.web.responses import INVALID, get_actor, handle_panel_errors, render_error
 
 
 @require_safe
@@ -69,6 +74,23 @@ class SetPassword(SuccessMessageMixin, PasswordResetConfirmView):
     success_url = reverse_lazy("login")
     success_message = gettext_lazy("The password is set. Log in with it.")
 
+    def get_user(self, uidb64: str) -> User | None:
+        user = super().get_user(uidb64)
+        return None if user is None or is_oidc_user(user.pk) else user
+
+
+class ChangePassword(PasswordChangeView):
+    """Django's page, which accounts of OpenID Connect do not have."""
+
+    def dispatch(
+        self, request: HttpRequest, *args: Any, **kwargs: Any
+    ) -> HttpResponseBase:
+        try:
+            require_local_account(cast(User, request.user))
+        except ConflictError as error:
+            return render_error(request, error)
+        return super().dispatch(request, *args, **kwargs)
+
 
 def _render_account(
     request: HttpRequest,
@@ -82,6 +104,7 @@ def _render_account(
         "role": role,
         "role_sentence": description,
         "tokens": api_tokens(request.user.pk),
+        "methods": login_methods(cast(User, request.user).pk),
         "form": form,
         "fresh": fresh,
     }

@@ -16,6 +16,11 @@ from clusters.actions.accounts.users import UserRequest
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import ConflictError, SpecError
 from clusters.queries.accounts import api_tokens, user_list, user_row
+from clusters.queries.login_methods import (
+    login_methods,
+    oidc_user_ids,
+    second_factor_user_ids,
+)
 from clusters.web.accounts.forms import ConfirmForm, UserForm
 from clusters.web.responses import (
     INVALID,
@@ -31,7 +36,12 @@ from clusters.web.responses import (
 def users(request: HttpRequest) -> HttpResponse:
     """List all users with their roles."""
     authorize(get_actor(request), AccessLevel.MANAGE_USERS)
-    return render(request, "users/list.html", {"users": user_list()})
+    context = {
+        "users": user_list(),
+        "oidc_users": oidc_user_ids(),
+        "second_factor_users": second_factor_user_ids(),
+    }
+    return render(request, "users/list.html", context)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -75,6 +85,7 @@ def user(request: HttpRequest, user_id: int) -> HttpResponse:
         "found": found,
         "form": form,
         "conflict": conflict,
+        "methods": login_methods(user_id),
         "tokens": api_tokens(user_id),
     }
     status = INVALID if form.errors else status

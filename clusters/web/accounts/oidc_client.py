@@ -1,0 +1,147 @@
+"""The authorization code flow with PKCE, run by django-allauth's provider classes.
+
+Imported at the first login with OpenID Connect, because it loads requests and PyJWT.
+"""
+
+import secrets
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+import requests
+from allauth.socialaccount.internal import statekit
+from allauth.socialaccount.models import SocialApp
+from allauth.socialaccount.providers.oauth2.client import OAuth2Error
+from allauth.socialaccount.providers.openid_connect.provider import (
+    OpenIDConnectProvider,
+)
+from allauth.socialaccount.providers.openid_connect.views import (
+    OpenIDConnectOAuth2Adapter,
+)
+from django.core.exceptions import ImproperlyConfigured
+from django.http import HttpRequest
+from django.urls import reverse
+
+from clusters.core.oidc import Identity, OidcSettings, is_secure_url, read_identity
+from clusters.queries.login_methods import get_public_url
+from clusters.web.accounts import oidc_errors as errors
+
+_ENDPOINTS = ("authorization_endpoint", "token_endpoint", "userinfo_endpoint")
+# allauth reads the provider's JSON without checking its structure.
+_INVALID_RESPONSE = (
+    *(OAuth2Error, requests.RequestException, ImproperlyConfigured),
+    *(AttributeError, KeyError, TypeError, ValueError),
+)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class CompletedFlow:
+    """Who logged in at the provider, and the page that they first asked for."""
+
+    identity: Identity
+    next_url: str
+
+
+def begin_flow(request: HttpRequest, oidc: OidcSettings, next_url: str) -> str:
+    """Store the flow's state in the session, and return the provider's login URL."""
+    nonce = secrets.token_urlsafe()
+    with _translate_errors(oidc):
+        response = _Provider(request, oidc).redirect(
+            request, "login", next_url, data=nonce, auth_params={"nonce": nonce}
+        )
+    return str(response.url)
+
+
+def complete_flow(request: HttpRequest, oidc: OidcSettings) -> CompletedFlow:
+    """Exchange the code of a callback for the user's claims."""
+    provider = _Provider(request, oidc)
+    state = statekit.unstash_state(
+        request, provider_id=provider.sub_id, state_id=request.GET.get("state", "")
+    )
+    if state is None:
+        raise errors.expired_error(get_public_url())
+    if "error" in request.GET or "code" not in request.GET:
+        raise errors.refused_error(oidc, request.GET.get("error", ""))
+    with _translate_errors(oidc):
+        claims = _fetch_claims(request, provider, state)
+        identity = read_identity(claims, oidc.groups_claim)
+    return CompletedFlow(identity=identity, next_url=state["next"])
+
+
+class _Provider(OpenIDConnectProvider):  # type: ignore[misc]  # allauth is untyped
+    """The one provider, from the panel's settings instead of allauth's registry."""
+
+    def __init__(self, request: HttpRequest, oidc: OidcSettings) -> None:
+        app = SocialApp(
+            provider=self.id,
+            provider_id=oidc.issuer,
+            name=oidc.name,
+            client_id=oidc.client_id,
+            secret=oidc.client_secret,
+            settings={
+                "server_url": oidc.issuer,
+                "scope": oidc.scopes,
+                "oauth_pkce_enabled": True,
+            },
+        )
+        super().__init__(request, app=app)
+
+    def get_oauth2_adapter(self, request: HttpRequest) -> "_Adapter":
+        return _Adapter(request, self)
+
+
+class _Adapter(OpenIDConnectOAuth2Adapter):  # type: ignore[misc]  # allauth is untyped
+    """Checks the discovery document, and never takes a URL from the Host header."""
+
+    def __init__(self, request: HttpRequest, provider: _Provider) -> None:
+        super().__init__(request, provider.sub_id)
+        self._provider = provider
+
+    def get_provider(self) -> _Provider:
+        return self._provider
+
+    def get_callback_url(self, *_: object) -> str:
+        return get_public_url() + reverse("oidc_callback")
+
+    @cached_property
+    def openid_config(self) -> dict[str, Any]:
+        config: dict[str, Any] = super().openid_config
+        if config["issuer"].rstrip("/") != self.provider_id:
+            raise OAuth2Error(f"The provider's issuer is {config['issuer']}")
+        for name in _ENDPOINTS:
+            if not is_secure_url(config[name]):
+                raise OAuth2Error(f"The provider's {name} does not use https")
+        return config
+
+
+def _fetch_claims(
+    request: HttpRequest, provider: _Provider, state: dict[str, Any]
+) -> dict[str, object]:
+    adapter, app = provider.get_oauth2_adapter(request), provider.app
+    client = adapter.get_client(request, app)
+    tokens = adapter.get_access_token_data(
+        request, app, client, pkce_code_verifier=state["pkce_code_verifier"]
+    )
+    # This verifies the ID token's issuer, audience and expiry.
+    login = adapter.complete_login(
+        request, app, adapter.parse_token(tokens), response=tokens
+    )
+    data = login.account.extra_data
+    id_token, userinfo = data["id_token"], data["userinfo"]
+    if id_token.get("nonce") != state["data"]:
+        raise OAuth2Error("The ID token has another login's nonce")
+    if id_token["sub"] != userinfo["sub"]:
+        raise OAuth2Error("The ID token and the UserInfo response name different users")
+    return {**id_token, **userinfo}
+
+
+@contextmanager
+def _translate_errors(oidc: OidcSettings) -> Iterator[None]:
+    try:
+        yield
+    except (requests.ConnectionError, requests.Timeout) as error:
+        raise errors.unreachable_error(oidc) from error
+    except _INVALID_RESPONSE as error:
+        raise errors.invalid_response_error(oidc) from error

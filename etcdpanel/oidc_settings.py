@@ -1,0 +1,40 @@
+"""Read and validate the settings of the OpenID Connect provider."""
+
+from clusters.core.oidc import OidcSettings, is_secure_url
+from etcdpanel import env
+
+MAX_ISSUER_LENGTH = 200  # the column that stores it with each identity
+
+
+def from_environment() -> OidcSettings | None:
+    """Return the provider's settings, or None if single sign-on is off."""
+    issuer = env.address("ETCDPANEL_OIDC_ISSUER", default="")
+    if not issuer:
+        return None
+    if not is_secure_url(issuer) or len(issuer) > MAX_ISSUER_LENGTH:
+        env.raise_invalid(
+            "ETCDPANEL_OIDC_ISSUER must begin with https://, except on loopback, and "
+            f"have at most {MAX_ISSUER_LENGTH} characters, not {issuer!r}"
+        )
+    scopes = env.text("ETCDPANEL_OIDC_SCOPES", default="openid profile email")
+    settings = OidcSettings(
+        issuer=issuer.removesuffix("/.well-known/openid-configuration"),
+        client_id=env.text("ETCDPANEL_OIDC_CLIENT_ID"),
+        client_secret=env.secret("ETCDPANEL_OIDC_CLIENT_SECRET"),
+        name=env.text("ETCDPANEL_OIDC_NAME", default="OpenID Connect"),
+        scopes=tuple(dict.fromkeys(["openid", *scopes.replace(",", " ").split()])),
+        groups_claim=env.text("ETCDPANEL_OIDC_GROUPS_CLAIM", default="groups"),
+        admin_groups=frozenset(env.names("ETCDPANEL_OIDC_ADMIN_GROUPS")),
+        operator_groups=frozenset(env.names("ETCDPANEL_OIDC_OPERATOR_GROUPS")),
+        viewer_groups=frozenset(env.names("ETCDPANEL_OIDC_VIEWER_GROUPS")),
+    )
+    if not settings.client_id:
+        env.raise_invalid(
+            "ETCDPANEL_OIDC_CLIENT_ID must be set together with ETCDPANEL_OIDC_ISSUER"
+        )
+    if not settings.mapped_groups:
+        env.raise_invalid(
+            "ETCDPANEL_OIDC_ADMIN_GROUPS, ETCDPANEL_OIDC_OPERATOR_GROUPS or "
+            "ETCDPANEL_OIDC_VIEWER_GROUPS must name a group, or nobody has access"
+        )
+    return settings
