@@ -7,6 +7,7 @@ Sources: https://github.com/etcd-io/etcd, `server/storage/schema` for the bucket
 import json
 import mmap
 import re
+from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
@@ -135,7 +136,19 @@ def _scan_history(database: Database, bucket: int) -> tuple[int, int]:
 
 
 def _record_revisions(database: Database, bucket: int, counter: LiveKeyCounter) -> int:
-    """Record every revision in the counter and return the last one.
+    """Record every revision in the counter and return the last one."""
+    last = b""
+    for revision, key, is_live, start, end in iter_revisions(database, bucket):
+        last = revision
+        if start < end:
+            counter.record(key, is_live=is_live)
+    return int.from_bytes(last[:8])
+
+
+def iter_revisions(
+    database: Database, bucket: int
+) -> Iterator[tuple[bytes, bytes, bool, int, int]]:
+    """Yield each revision, its key, whether it is a put, and its KeyValue's offsets.
 
     Revisions must increase, which also rules out cycles between pages.
     """
@@ -150,12 +163,13 @@ def _record_revisions(database: Database, bucket: int, counter: LiveKeyCounter) 
                 raise DamagedDatabaseError
             previous = revision
             if value == end:  # written by --bump-revision: a revision without a key
+                yield revision, b"", False, value, end
                 continue
             key, key_end = _read_length_prefixed(data, value + 1)
             if data[value] != _KEY_FIELD or key_end > end:
                 raise DamagedDatabaseError
-            counter.record(data[key:key_end], is_live=len(revision) == _REVISION_BYTES)
-    return int.from_bytes(previous[:8])
+            is_put = len(revision) == _REVISION_BYTES
+            yield revision, data[key:key_end], is_put, value, end
 
 
 def _read_length_prefixed(data: mmap.mmap, at: int) -> tuple[int, int]:

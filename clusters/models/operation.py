@@ -76,6 +76,7 @@ class OperationKind(models.TextChoices):
     PROVE = "prove", _("verify a snapshot")
     RESTORE = "restore", _("restore")
     RECOVER = "recover", _("recover")
+    RESTORE_KEYS = "restore_keys", _("restore keys")
     CONNECT = "connect", _("connect")
     DISCONNECT = "disconnect", _("disconnect")
 

@@ -50,6 +50,7 @@ from clusters.core.plan.restore import (
     with_revision_choice,
     with_snapshot,
 )
+from clusters.core.plan.restore_keys import plan_key_restore
 from clusters.core.plan.restore_rollback import (
     plan_restore_rollback,
     restore_rollback_target,
@@ -93,6 +94,8 @@ class ExternalUse(Enum):
     NEVER = auto()
     # It writes through the client port, so the user must have allowed maintenance.
     MAINTENANCE = auto()
+    # It writes keys, which the user must have allowed.
+    KEY_WRITES = auto()
     # It changes nothing in the cluster.
     ALWAYS = auto()
 
@@ -565,6 +568,16 @@ OPERATIONS: dict[str, OperationRules] = {
         success=say("The cluster serves the restored data."),
         has_data=True,
         rollback=_RESTORE_ROLLBACK,
+    ),
+    "restore_keys": OperationRules(
+        planner=plan_key_restore,
+        target=with_snapshot,
+        deadline_minutes=55,
+        permission=ClusterPermission.CHANGE,
+        title=lambda name: say("Restore keys of {name}", name=name),
+        watch_label=say("Watch the keys being restored"),
+        pauses_health_checks=False,
+        on_external=ExternalUse.KEY_WRITES,
     ),
     "recover": OperationRules(
         planner=plan_recovery,

@@ -77,6 +77,7 @@ class StepKind(StrEnum):
     TAKE_OFFLINE_SNAPSHOT = "rescue_data"
     RESTORE_DATA = "restore_data"
     COMMIT_DATA = "keep_data"
+    RESTORE_KEYS = "restore_keys"
     EXAMINE_CLUSTER = "examine_cluster"
 
 

@@ -89,6 +89,7 @@ PREREQUISITES: dict[StepKind, tuple[_Rule, ...]] = {
     StepKind.TAKE_SNAPSHOT: (),
     StepKind.COPY_FIRST: (),
     StepKind.VERIFY_SNAPSHOT: (),
+    StepKind.RESTORE_KEYS: (),
     StepKind.COMMIT_DATA: (),
     StepKind.PREPARE_RESTORE: (*_CHECKED, _PULLED),
     StepKind.SAVE_PREVIOUS_DATA: (),

@@ -24,6 +24,7 @@ STEP_TIMEOUTS: dict[StepKind, timedelta] = {
     StepKind.SAVE_PREVIOUS_DATA: timedelta(minutes=60),
     StepKind.SAVE_RUNNING_DATA: timedelta(minutes=60),
     StepKind.TAKE_OFFLINE_SNAPSHOT: timedelta(minutes=60),
+    StepKind.RESTORE_KEYS: timedelta(minutes=60),
     StepKind.RESTORE_DATA: timedelta(minutes=60),
 }
 # The wait for registrations times out first: it knows which members are missing.

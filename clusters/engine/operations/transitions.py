@@ -245,6 +245,7 @@ def _build_end_entry(
         reason = (
             describe_result(row.kind, row.request)
             or row.rules.success
+            or _describe_key_restore(row)
             or summarize_repair(row)
         )
         changes = {"explanation": reason.as_json()}
@@ -270,6 +271,11 @@ def _build_end_entry(
     return JournalEntry(
         line=line, changes={"state": state, **ended, **changes}, body=close
     )
+
+
+def _describe_key_restore(row: Operation) -> Text:
+    steps = row.steps.filter(kind=StepKind.RESTORE_KEYS)
+    return Text.from_json(steps.values_list("message", flat=True).first())
 
 
 def _build_pause_entry(row: Operation, problem: Failed | None) -> JournalEntry:

@@ -47,7 +47,7 @@ class PrepareRestore(StepHandler):
 
     def evaluate(self, job: Job, observed: object) -> Outcome | None:
         if not observed:
-            return _await_download(job)
+            return await_download(job)
         if CANNOT_RAISE in job.scratch:
             text = say(
                 "This etcdutl cannot raise the revision. Restart all clients of the "
@@ -109,7 +109,7 @@ class RestoreData(StepHandler):
             return name_conflict_failure(VOLUME, observed.volume)
         if observed.is_complete:
             return Done(message=say("volume {name}", name=job.volume))
-        return _await_download(job) if observed.snapshot is None else None
+        return await_download(job) if observed.snapshot is None else None
 
     def apply(self, job: Job, observed: RestoreTarget) -> None:
         if observed.snapshot is None:
@@ -136,7 +136,7 @@ class VerifySnapshot(StepHandler):
 
     def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
         if observed is None:
-            return _await_download(job)
+            return await_download(job)
         is_tested = observed.proof.get("operation") == job.operation
         return verification_outcome(observed) if is_tested else None
 
@@ -191,7 +191,7 @@ def _build_restore_request(
     )
 
 
-def _await_download(job: Job) -> Outcome:
+def await_download(job: Job) -> Outcome:
     """Wait for the snapshot's download from a destination; fail if none has it."""
     reason = job.backends.catalog.request_download(job.spec.snapshot)
     if reason is None and get_source_snapshot(job) is not None:

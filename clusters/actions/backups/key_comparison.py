@@ -1,0 +1,130 @@
+"""Compare a snapshot with a running cluster, through a worker."""
+
+import uuid
+from collections import Counter
+from contextlib import closing
+from dataclasses import asdict, replace
+from typing import Any
+
+from clusters.actions.audit import audited, record
+from clusters.actions.enqueue import enqueue_snapshot_maintenance
+from clusters.actions.lookup import find_cluster
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.token_scope import TokenScope, require_token_scope
+from clusters.core.backups.key_comparison import (
+    COMPARE_KEYS,
+    COMPARE_VALUES,
+    SNAPSHOT_DOWNLOADING,
+    ComparedKey,
+    ComparedValues,
+    Comparison,
+    ComparisonPart,
+    ComparisonQuery,
+    KeyCounts,
+    ValueDiff,
+)
+from clusters.core.backups.key_validation import query_problems
+from clusters.core.backups.value_diff import build_value_diff
+from clusters.core.errors import SpecError
+from clusters.core.keyspace.encoding import NUL, key_from_text
+from clusters.core.keyspace.wire import from_wire, to_wire
+from clusters.live_reads.errors import no_worker_error
+from clusters.live_reads.reader import FIND_SECONDS, RESULT_SECONDS, LiveReader
+from clusters.models import Cluster, Installation, Snapshot
+from clusters.queries.backups.snapshots import get_snapshot
+
+SnapshotId = uuid.UUID | str
+
+
+@audited("snapshot.compare", cluster="name", target="snapshot_id")
+def compare_snapshot(
+    actor: Actor, name: str, snapshot_id: SnapshotId, query: ComparisonQuery
+) -> Comparison:
+    """Return one page of the keys that differ; the first page also counts them.
+
+    Raises ConflictError while the snapshot is being copied from a destination.
+    """
+    cluster, row = find_subjects(actor, AccessLevel.READ_VALUES, name, snapshot_id)
+    if problems := list(query_problems(query)):
+        raise SpecError(problems)
+    comparison = _compare(cluster, row, query)
+    details = {"prefix": query.prefix, "revision": comparison.revision}
+    record(actor, "snapshot.compare", cluster=cluster, target=str(row.pk), new=details)
+    return comparison
+
+
+@audited("snapshot.read_value", cluster="name", target="key")
+def diff_snapshot_key(
+    actor: Actor, name: str, snapshot_id: SnapshotId, key: str, revision: int = 0
+) -> ValueDiff:
+    """Return how one key's value in the snapshot differs from that in the cluster."""
+    cluster, row = find_subjects(actor, AccessLevel.READ_VALUES, name, snapshot_id)
+    query = ComparisonQuery(keys=(key,), revision=revision)
+    if problems := list(query_problems(query)):
+        raise SpecError(problems)
+    values = from_wire(ComparedValues, _ask_worker(COMPARE_VALUES, cluster, row, query))
+    details = {"snapshot": str(row.pk), "revision": values.revision}
+    record(actor, "snapshot.read_value", cluster=cluster, target=key, new=details)
+    return build_value_diff(values)
+
+
+def find_subjects(
+    actor: Actor, level: AccessLevel, name: str, snapshot_id: SnapshotId
+) -> tuple[Cluster, Snapshot]:
+    """Return the cluster and the snapshot, if the actor may use both."""
+    authorize(actor, level, cluster=name)
+    cluster, row = find_cluster(name), get_snapshot(snapshot_id)
+    require_token_scope(actor, TokenScope.SNAPSHOT, row.pk)
+    return cluster, row
+
+
+def _compare(cluster: Cluster, row: Snapshot, query: ComparisonQuery) -> Comparison:
+    """Join the worker's parts, which all read the revision of the first."""
+    start: bytes | None = key_from_text(query.after) + NUL if query.after else b""
+    counts: Counter[str] = Counter()
+    keys: list[ComparedKey] = []
+    while True:
+        # One more key than the page holds shows whether another page follows.
+        wanted = replace(query, limit=query.limit + 1 - len(keys))
+        answer = _ask_worker(COMPARE_KEYS, cluster, row, wanted, start)
+        part = from_wire(ComparisonPart, answer)
+        counts.update(asdict(part.counts))
+        keys += part.keys
+        query, start = replace(query, revision=part.revision), part.resume_at
+        if start is None:
+            break
+    counts["added"] = part.live_count - counts["changed"] - counts["unchanged"]
+    page = tuple(keys[: query.limit])
+    return Comparison(
+        revision=part.revision,
+        cluster_id=part.cluster_id,
+        counts=None if query.after else KeyCounts(**counts),
+        keys=page,
+        next=page[-1].key if len(keys) > len(page) else None,
+    )
+
+
+def _ask_worker(
+    kind: str,
+    cluster: Cluster,
+    row: Snapshot,
+    query: ComparisonQuery,
+    start: bytes | None = b"",
+) -> Any:
+    params = {
+        "cluster": str(cluster.pk),
+        "snapshot": row.key,
+        "query": to_wire(query),
+        "start": to_wire(start),
+    }
+    # Only some workers can reach the members of a process host.
+    host = cluster.members.values_list("host__name", flat=True).first() or ""
+    with closing(LiveReader(Installation.mark())) as reader:
+        read = reader.start(kind, host, params, uses_host=False)
+        reader.wait(FIND_SECONDS + RESULT_SECONDS)
+    error = read.error if read.is_done else no_worker_error()
+    if error is None:
+        return read.result
+    if error.code == SNAPSHOT_DOWNLOADING and not row.wanted_here:
+        enqueue_snapshot_maintenance()
+    raise error

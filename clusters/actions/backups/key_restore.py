@@ -1,0 +1,139 @@
+"""Restore single keys from a snapshot while the cluster serves."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from clusters.actions.audit import audited
+from clusters.actions.backups.key_comparison import (
+    SnapshotId,
+    compare_snapshot,
+    find_subjects,
+)
+from clusters.actions.operations.preemption import start_preempting
+from clusters.actions.submission import (
+    AccessLevel,
+    Actor,
+    get_active_operation,
+    run_idempotent,
+)
+from clusters.core.backups.key_comparison import (
+    PAGE_SIZE,
+    RESTORABLE,
+    ComparedKey,
+    ComparisonQuery,
+    KeyCounts,
+    KeyState,
+)
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.backups.key_validation import (
+    other_cluster_warning,
+    revision_problems,
+    selection_problems,
+)
+from clusters.core.errors import Problem, SpecError
+from clusters.core.keyspace.encoding import key_from_text, key_to_text
+from clusters.core.provisioning.validation import unaccepted_problems
+from clusters.core.text import say
+from clusters.models import Operation
+from clusters.models.external_rules import require_permitted
+from clusters.models.operation import OperationKind
+
+_CLUSTER_ID = re.compile(r"[0-9a-f]{0,16}")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KeyRestorePreview:
+    """What a restore would do. `keys` are the first of the selected keys."""
+
+    revision: int
+    cluster_id: str
+    restored: int
+    lease_expired: int
+    keys: tuple[ComparedKey, ...]
+
+
+@audited("snapshot.compare", cluster="name", target="snapshot_id")
+def preview_key_restore(
+    actor: Actor,
+    name: str,
+    snapshot_id: SnapshotId,
+    selection: KeySelection,
+    revision: int = 0,
+) -> KeyRestorePreview:
+    """Compare the selected keys; raise SpecError if the snapshot lacks a chosen one."""
+    find_subjects(actor, AccessLevel.READ_VALUES, name, snapshot_id)
+    if problems := list(selection_problems(selection)):
+        raise SpecError(problems)
+    states = RESTORABLE if selection.changed else (KeyState.MISSING,)
+    query = ComparisonQuery(
+        prefix=selection.prefix,
+        keys=selection.keys,
+        states=(*RESTORABLE, KeyState.UNCHANGED) if selection.keys else states,
+        limit=len(selection.keys) or PAGE_SIZE,
+        revision=revision,
+    )
+    found = compare_snapshot(actor, name, snapshot_id, query)
+    _require_in_snapshot(selection.keys, found.keys)
+    counts, changed = found.counts or KeyCounts(), selection.includes_changed
+    selected = counts.count_restorable(changed=changed, without_lease=True)
+    restored = counts.count_restorable(
+        changed=changed, without_lease=selection.without_lease
+    )
+    return KeyRestorePreview(
+        revision=found.revision,
+        cluster_id=found.cluster_id,
+        restored=restored,
+        lease_expired=selected - restored,
+        keys=tuple(key for key in found.keys if key.state in RESTORABLE),
+    )
+
+
+@audited("cluster.restore_keys", cluster="name", target="snapshot_id")
+def restore_keys(  # noqa: PLR0913 (a public function; its options are keywords)
+    actor: Actor,
+    name: str,
+    snapshot_id: SnapshotId,
+    selection: KeySelection,
+    *,
+    revision: int,
+    cluster_id: str = "",
+    accept: Sequence[str] = (),
+) -> Operation:
+    """Write the selected keys, except those that were written after `revision`.
+
+    `revision` and `cluster_id` come from a comparison. The ID changes when the whole
+    cluster is restored, after which the same revision may hold other data.
+    """
+    cluster, row = find_subjects(actor, AccessLevel.CHANGE, name, snapshot_id)
+    kind = OperationKind.RESTORE_KEYS
+    require_permitted(name, kind)
+    problems = [*selection_problems(selection), *revision_problems(revision, minimum=1)]
+    if not _CLUSTER_ID.fullmatch(cluster_id):
+        text = say("Give the cluster ID that the comparison reported.")
+        problems.append(Problem(field="cluster_id", code="invalid", text=text))
+    if row.cluster_uuid != str(cluster.pk):
+        problems.append(other_cluster_warning(name))
+    if errors := unaccepted_problems(problems, accept):
+        raise SpecError(errors)
+    request = {
+        "name": name,
+        "snapshot": row.key,
+        "selection": selection.as_json(),
+        "revision": revision,
+        "cluster_id": cluster_id,
+    }
+
+    def submit() -> Operation:
+        running = get_active_operation(name)
+        return start_preempting(actor, kind, cluster, request, running)
+
+    return run_idempotent(actor, kind, request, submit)
+
+
+def _require_in_snapshot(chosen: Sequence[str], found: Sequence[ComparedKey]) -> None:
+    known = {each.key for each in found}
+    for key in (key_to_text(key_from_text(text)) for text in chosen):
+        if key not in known:
+            text = say("The snapshot has no key {key}.", key=key)
+            raise SpecError([Problem(field="keys", code="no_such_key", text=text)])

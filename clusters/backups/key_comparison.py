@@ -1,0 +1,117 @@
+"""Compare a snapshot with a running cluster, for a few seconds at a time."""
+
+import time
+from collections import Counter
+
+from clusters.backups.key_pairs import KeyPair, KeyScope, iter_windows
+from clusters.backups.snapshot_keys import SnapshotKeys
+from clusters.core.backups.key_comparison import (
+    RESTORABLE,
+    ComparedKey,
+    ComparedValues,
+    ComparisonPart,
+    ComparisonQuery,
+    KeyCounts,
+    KeyState,
+)
+from clusters.core.errors import NotFoundError
+from clusters.core.keyspace.encoding import NUL, key_to_text, prefix_range
+from clusters.core.text import say
+from clusters.etcd.revision_keys import RevisionKeys
+
+
+class PartialComparison:
+    """Lists up to `query.limit` keys, and counts all if the query has no cursor."""
+
+    def __init__(
+        self, snapshot: SnapshotKeys, live: RevisionKeys, query: ComparisonQuery
+    ) -> None:
+        self._snapshot, self._live, self._query = snapshot, live, query
+        self._scope = KeyScope.parse(query.prefix, query.keys)
+        self._counts: Counter[str] = Counter()
+        self._keys: list[ComparedKey] = []
+
+    def run(self, start: bytes, deadline: float) -> ComparisonPart:
+        """Compare from `start` until done, or until the monotonic `deadline`."""
+        for _step in self._snapshot.index():
+            if time.monotonic() > deadline:
+                return self._result(start)
+        windows = iter_windows(
+            self._snapshot, self._live, self._scope, start, self._wants_added
+        )
+        for window in windows:
+            for pair in window.pairs:
+                self._add(pair)
+            if self._query.after and not self._has_room():
+                break
+            if time.monotonic() > deadline:
+                return self._result(window.end)
+        return self._result(None)
+
+    def _has_room(self) -> bool:
+        return len(self._keys) < self._query.limit
+
+    def _wants_added(self) -> bool:
+        return KeyState.ADDED in self._query.states and self._has_room()
+
+    def _add(self, pair: KeyPair) -> None:
+        if pair.stored is None and pair.live is None:
+            return
+        state = pair.state
+        if state != KeyState.ADDED:
+            self._counts[state] += 1
+        if _has_expired_lease(pair, state, self._live):
+            self._counts[f"{state}_lease_expired"] += 1
+        if state in self._query.states and self._has_room():
+            self._keys.append(_describe(pair, self._live))
+
+    def _result(self, resume_at: bytes | None) -> ComparisonPart:
+        needs_count = resume_at is None and not self._query.after
+        return ComparisonPart(
+            revision=self._live.revision,
+            cluster_id=self._live.cluster_id,
+            counts=KeyCounts(**self._counts),
+            live_count=self._count_live() if needs_count else 0,
+            keys=tuple(self._keys),
+            resume_at=resume_at,
+        )
+
+    def _count_live(self) -> int:
+        if self._scope.keys:
+            return sum(self._live.count(key, key + NUL) for key in self._scope.keys)
+        return self._live.count(*prefix_range(self._scope.prefix))
+
+
+def compare_values(
+    snapshot: SnapshotKeys, live: RevisionKeys, key: bytes
+) -> ComparedValues:
+    """Return both values of a key; raise NotFoundError if it exists nowhere."""
+    for _step in snapshot.index():
+        pass
+    (window,) = iter_windows(snapshot, live, KeyScope(key, (key,)), key)
+    (pair,) = window.pairs
+    if pair.stored is None and pair.live is None:
+        text = say("Neither the snapshot nor the cluster has this key.")
+        raise NotFoundError(text, code="no_such_key")
+    return ComparedValues(
+        revision=live.revision,
+        cluster_id=live.cluster_id,
+        key=_describe(pair, live),
+        snapshot_value=None if pair.stored is None else pair.stored.value,
+        live_value=None if pair.live is None else pair.live.value,
+    )
+
+
+def _describe(pair: KeyPair, live: RevisionKeys) -> ComparedKey:
+    return ComparedKey(
+        key=key_to_text(pair.key),
+        state=pair.state.value,
+        snapshot_size=None if pair.stored is None else len(pair.stored.value),
+        live_size=None if pair.live is None else len(pair.live.value),
+        lease_expired=_has_expired_lease(pair, pair.state, live),
+    )
+
+
+def _has_expired_lease(pair: KeyPair, state: KeyState, live: RevisionKeys) -> bool:
+    lease = pair.stored.lease if state in RESTORABLE else 0
+    return bool(lease) and not live.has_lease(lease)

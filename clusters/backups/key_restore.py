@@ -1,0 +1,96 @@
+"""Write a snapshot's keys to a running cluster, each by compare-and-swap."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+
+from clusters.backups.key_pairs import KeyPair
+from clusters.core.backups.key_comparison import KeyState
+from clusters.core.backups.key_restore import KeyOutcome, KeySelection
+from clusters.etcd.revision_keys import ConditionalPut, PutResult, RevisionKeys
+
+# etcd's defaults allow 128 operations and 1.5 MiB. A batch that a cluster with lower
+# limits refuses is halved.
+MAX_BATCH_KEYS = 128
+MAX_BATCH_BYTES = 512 * 1024
+
+Outcomes = Iterator[tuple[bytes, KeyOutcome]]
+
+
+class KeyWriter:
+    """Restores the selected keys among pairs. `guard` runs before each transaction.
+
+    A key is written only if its `mod_revision` is still that of the comparison, so
+    repeating a write changes nothing.
+    """
+
+    def __init__(
+        self, live: RevisionKeys, selection: KeySelection, guard: Callable[[], None]
+    ) -> None:
+        self._live, self._selection, self._guard = live, selection, guard
+
+    def restore(self, pairs: Iterable[KeyPair]) -> Outcomes:
+        """Yield the outcome of each selected key."""
+        puts = []
+        for pair in pairs:
+            if pair.stored is None and self._selection.keys:
+                yield pair.key, KeyOutcome.NOT_IN_SNAPSHOT
+            elif not self._is_selected(pair.state):
+                continue
+            elif put := self._build_put(pair):
+                puts.append(put)
+            else:
+                yield pair.key, KeyOutcome.LEASE_EXPIRED
+        for batch in _split_into_batches(puts):
+            yield from self._write(batch)
+
+    def _is_selected(self, state: KeyState) -> bool:
+        if state == KeyState.CHANGED:
+            return self._selection.includes_changed
+        return state == KeyState.MISSING
+
+    def _build_put(self, pair: KeyPair) -> ConditionalPut | None:
+        """Return None if the key is skipped because its lease has expired."""
+        lease = pair.stored.lease
+        if lease and not self._live.has_lease(lease):
+            if not self._selection.without_lease:
+                return None
+            lease = 0
+        mod_revision = 0 if pair.live is None else pair.live.mod_revision
+        return ConditionalPut(pair.key, pair.stored.value, lease, mod_revision)
+
+    def _write(self, batch: Sequence[ConditionalPut]) -> Outcomes:
+        self._guard()
+        result = self._live.put_all(batch)
+        if result == PutResult.WRITTEN:
+            yield from ((put.key, KeyOutcome.RESTORED) for put in batch)
+        elif len(batch) > 1:
+            yield from self._write(batch[: len(batch) // 2])
+            yield from self._write(batch[len(batch) // 2 :])
+        elif result == PutResult.NO_LEASE and self._selection.without_lease:
+            yield from self._write([batch[0]._replace(lease=0)])
+        else:
+            yield batch[0].key, self._explain(batch[0], result)
+
+    def _explain(self, put: ConditionalPut, result: PutResult) -> KeyOutcome:
+        if result == PutResult.NO_LEASE:
+            return KeyOutcome.LEASE_EXPIRED
+        if result == PutResult.TOO_LARGE:
+            return KeyOutcome.TOO_LARGE
+        # The other writer may be an earlier attempt at this restore.
+        is_restored = self._live.read_current_value(put.key) == put.value
+        return KeyOutcome.RESTORED if is_restored else KeyOutcome.WRITTEN_SINCE
+
+
+def _split_into_batches(
+    puts: Iterable[ConditionalPut],
+) -> Iterator[list[ConditionalPut]]:
+    batch: list[ConditionalPut] = []
+    total = 0
+    for put in puts:
+        size = 2 * len(put.key) + len(put.value)
+        if batch and (len(batch) == MAX_BATCH_KEYS or total + size > MAX_BATCH_BYTES):
+            yield batch
+            batch, total = [], 0
+        batch.append(put)
+        total += size
+    if batch:
+        yield batch

@@ -1,0 +1,138 @@
+"""The result of comparing a snapshot's keys with those of a running cluster."""
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+
+# The kinds of live read.
+COMPARE_KEYS = "compare_snapshot_keys"
+COMPARE_VALUES = "compare_snapshot_values"
+
+SNAPSHOT_DOWNLOADING = "snapshot_downloading"
+PAGE_SIZE = 50
+MAX_PAGE_SIZE = 200
+# The names of keys that are chosen one by one are stored with the operation.
+MAX_CHOSEN_KEYS = 500
+MAX_CHOSEN_BYTES = 256 * 1024
+
+
+class KeyState(StrEnum):
+    """How a key in the cluster differs from the snapshot. Only values are compared."""
+
+    MISSING = "missing"
+    CHANGED = "changed"
+    ADDED = "added"
+    UNCHANGED = "unchanged"
+
+
+RESTORABLE = (KeyState.MISSING, KeyState.CHANGED)
+DIFFERENCES = (*RESTORABLE, KeyState.ADDED)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ComparedKey:
+    """One key, in its text form. A size is None where the key does not exist.
+
+    `lease_expired` means that the key is missing or changed, and that the cluster no
+    longer has the lease to which it is attached in the snapshot.
+    """
+
+    key: str
+    state: str
+    snapshot_size: int | None
+    live_size: int | None
+    lease_expired: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class KeyCounts:
+    """The number of keys in each state, and of those with an expired lease."""
+
+    missing: int = 0
+    changed: int = 0
+    added: int = 0
+    unchanged: int = 0
+    missing_lease_expired: int = 0
+    changed_lease_expired: int = 0
+
+    @property
+    def lease_expired(self) -> int:
+        return self.missing_lease_expired + self.changed_lease_expired
+
+    def count_restorable(self, *, changed: bool, without_lease: bool) -> int:
+        """Return how many keys a restore with these options would write."""
+        total = self.missing + changed * self.changed
+        expired = self.missing_lease_expired + changed * self.changed_lease_expired
+        return total if without_lease else total - expired
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Comparison:
+    """One page of a comparison with the cluster `cluster_id` at `revision`.
+
+    `counts` cover all pages, and only the first page has them. `next` is the last key
+    of this page if more follow.
+    """
+
+    revision: int
+    cluster_id: str
+    counts: KeyCounts | None
+    keys: tuple[ComparedKey, ...]
+    next: str | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ComparedValues:
+    """Both values of one key. A value is None where the key does not exist."""
+
+    revision: int
+    cluster_id: str
+    key: ComparedKey
+    snapshot_value: bytes | None = field(repr=False)
+    live_value: bytes | None = field(repr=False)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ComparisonQuery:
+    """What to compare and list. Keys are in their text form.
+
+    `keys` replace `prefix` if given. `states` and `after` select the listed keys.
+    Without a `revision`, the cluster's current one is used.
+    """
+
+    prefix: str = ""
+    keys: tuple[str, ...] = ()
+    states: tuple[str, ...] = DIFFERENCES
+    after: str = ""
+    limit: int = PAGE_SIZE
+    revision: int = 0
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ComparisonPart:
+    """The result of a few seconds of comparing, which continues at `resume_at`.
+
+    `counts` leave out added keys, which are the rest of `live_count`. Only the part
+    that ends the comparison has that number.
+    """
+
+    revision: int
+    cluster_id: str
+    counts: KeyCounts
+    live_count: int
+    keys: tuple[ComparedKey, ...]
+    resume_at: bytes | None
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ValueDiff:
+    """What restoring one key would change: a diff from the cluster to the snapshot.
+
+    A key that exists on one side only has all its lines added or removed.
+    """
+
+    revision: int
+    cluster_id: str
+    key: ComparedKey
+    format: str
+    lines: tuple[str, ...] = field(repr=False)
+    is_truncated: bool

@@ -1,0 +1,11 @@
+"""The plan that restores single keys while the cluster serves."""
+
+from clusters.core.observed import ObservedCluster
+from clusters.core.plan import Plan, Step, StepKind
+from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+
+
+def plan_key_restore(spec: ClusterSpec, _observed: ObservedCluster) -> Plan:
+    cause = say("the keys differ from the snapshot")
+    return (Step(kind=StepKind.RESTORE_KEYS, target=spec.name, cause=cause),)

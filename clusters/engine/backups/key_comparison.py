@@ -1,0 +1,74 @@
+"""The live reads that compare a snapshot with a running cluster."""
+
+import time
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+from clusters.backups.key_comparison import PartialComparison, compare_values
+from clusters.backups.key_pairs import KeyScope
+from clusters.backups.snapshot_key_cache import SnapshotKeyCache
+from clusters.core.backups.key_comparison import (
+    COMPARE_KEYS,
+    SNAPSHOT_DOWNLOADING,
+    ComparisonQuery,
+)
+from clusters.core.backups.manifest import USE_A_COPY
+from clusters.core.errors import ConflictError, NotFoundError
+from clusters.core.keyspace.wire import from_wire, to_wire
+from clusters.core.text import say
+from clusters.engine import wiring
+from clusters.engine.keyspace.access import prepare_session
+from clusters.engine.keyspace.requests import refusals_as_conflicts
+from clusters.etcd.revision_keys import RevisionKeys
+from clusters.models import Cluster, Place
+
+# A comparison takes as many reads as it needs, so that none runs into the time limit.
+PART_SECONDS = 5.0
+
+_indexes = SnapshotKeyCache()
+
+
+def prepare_comparison(kind: str, params: Mapping[str, Any]) -> Callable[[], Any]:
+    cluster = Cluster.objects.filter(pk=params["cluster"]).first()
+    if cluster is None:
+        raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
+    with refusals_as_conflicts():
+        connect = prepare_session(cluster)
+        path, sha256 = _find_file(params["snapshot"])
+    query = from_wire(ComparisonQuery, params["query"])
+    scope = KeyScope.parse(query.prefix, query.keys)
+
+    def read() -> Any:
+        with (
+            refusals_as_conflicts(),
+            connect(scope.first) as session,
+            _indexes.open(path, sha256, scope.prefix) as snapshot,
+        ):
+            live = RevisionKeys(session, scope.first, query.revision)
+            if kind != COMPARE_KEYS:
+                return to_wire(compare_values(snapshot, live, scope.first))
+            comparison = PartialComparison(snapshot, live, query)
+            start = from_wire(bytes, params["start"])
+            return to_wire(comparison.run(start, time.monotonic() + PART_SECONDS))
+
+    return read
+
+
+def _find_file(key: str) -> tuple[Path, str]:
+    """Return the snapshot's file and its SHA-256, or request its download."""
+    catalog = wiring.get_snapshot_catalog()
+    status = None if catalog.folder.manifest(key) else catalog.request_download(key)
+    if manifest := catalog.folder.manifest(key):
+        return catalog.folder.data(key), manifest.sha256
+    if status is None:
+        raise ConflictError(
+            say("The snapshot's file is missing or incomplete."),
+            code="snapshot_missing",
+            advice=USE_A_COPY,
+        )
+    if not Place.objects.filter(copies__snapshot__key=key, code="").exists():
+        advice = say("Fix the destination, then compare again.")
+        raise ConflictError(status, code="snapshot_away", advice=advice)
+    advice = say("Try again in a moment.")
+    raise ConflictError(status, code=SNAPSHOT_DOWNLOADING, advice=advice)

@@ -1,0 +1,123 @@
+"""The step that restores single keys from a snapshot while the cluster serves."""
+
+import json
+import threading
+import time
+from collections.abc import Mapping
+from contextlib import closing
+from typing import Any
+
+from clusters.backups.key_pairs import KeyScope, Window, iter_windows
+from clusters.backups.key_restore import KeyWriter
+from clusters.backups.snapshot_keys import SnapshotKeys
+from clusters.core.backups.key_restore import KeySelection, RestoreProgress
+from clusters.core.backups.manifest import Manifest
+from clusters.core.errors import BackendError, PanelError, Unavailable
+from clusters.core.outcome import Done, NotYet, Outcome
+from clusters.core.text import say
+from clusters.engine import shutdown
+from clusters.engine.job import Job
+from clusters.engine.keyspace.access import prepare_session
+from clusters.engine.steps.base import StepHandler
+from clusters.engine.steps.restore import await_download
+from clusters.etcd.revision_keys import RevisionKeys
+from clusters.models import Cluster, StepRecord
+
+# Long enough for an election. Waiting longer would keep a repair from starting.
+MAX_OUTAGE_SECONDS = 30.0
+_RETRY_SECONDS = 0.5
+_PROGRESS, _FINISHED = "progress", "finished"
+
+
+class RestoreKeys(StepHandler):
+    """Write the selected keys, continuing from the step's stored progress."""
+
+    def observe(self, job: Job) -> Manifest | None:
+        return job.backends.catalog.folder.manifest(job.spec.snapshot)
+
+    def evaluate(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        return await_download(job) if observed is None else None
+
+    def apply(self, job: Job, observed: Manifest | None) -> None:
+        if observed is None:
+            return
+        steps = StepRecord.objects.filter(operation=job.operation, kind=job.step.kind)
+        request, stored = steps.values_list("operation__request", "progress").get()
+        restore = _KeyRestore(job, request, stored)
+        try:
+            if restore.run(observed):
+                job.scratch[_FINISHED] = "yes"
+        except PanelError as error:
+            text = say(
+                "{first} {second}", first=error.text, second=restore.progress.describe()
+            )
+            raise BackendError(text, code=error.code, advice=error.advice) from error
+        job.scratch[_PROGRESS] = json.dumps(restore.progress.as_json())
+
+    def verify(self, job: Job, observed: Manifest | None) -> Outcome | None:
+        progress = RestoreProgress.from_json(json.loads(job.scratch[_PROGRESS]))
+        if _FINISHED in job.scratch:
+            return Done(message=progress.describe(), result=progress.counts)
+        return NotYet(why=progress.describe(), retry_in=0, progress=progress.as_json())
+
+
+class _KeyRestore:
+    """One attempt at the step."""
+
+    def __init__(
+        self, job: Job, request: Mapping[str, Any], stored: Mapping[str, Any]
+    ) -> None:
+        self._job, self._request = job, request
+        self._selection = KeySelection.from_json(request["selection"])
+        self._scope = KeyScope.parse(self._selection.prefix, self._selection.keys)
+        self._advanced_at = 0.0
+        self.progress = RestoreProgress.from_json(stored)
+
+    def run(self, manifest: Manifest) -> bool:
+        """Return True once all keys are done, and False if asked to stop."""
+        path = self._job.backends.catalog.folder.data(manifest.key)
+        with closing(SnapshotKeys(path, manifest.sha256, self._scope.prefix)) as keys:
+            if any(self._must_stop() for _step in keys.index()):
+                return False
+            self._advanced_at = time.monotonic()
+            while not self._must_stop():
+                try:
+                    return self._write(keys)
+                except Unavailable:
+                    if time.monotonic() - self._advanced_at > MAX_OUTAGE_SECONDS:
+                        raise
+                    threading.Event().wait(_RETRY_SECONDS)
+        return False
+
+    def _write(self, keys: SnapshotKeys) -> bool:
+        job, request = self._job, self._request
+        connect = prepare_session(Cluster.objects.get(name=job.spec.name))
+        with connect(self._scope.first) as session:
+            live = RevisionKeys(
+                session, self._scope.first, request["revision"], request["cluster_id"]
+            )
+            writer = KeyWriter(live, self._selection, job.guard)
+            start = self.progress.resume_at
+            for window in iter_windows(keys, live, self._scope, start):
+                self._restore_window(writer, window)
+                job.progress(self.progress.as_json())
+                self._advanced_at = time.monotonic()
+                if self._must_stop():
+                    return False
+        return True
+
+    def _restore_window(self, writer: KeyWriter, window: Window) -> None:
+        """Count a window only once: after an outage, it is written again."""
+        before, outcomes = self.progress, []
+        try:
+            for outcome in writer.restore(window.pairs):
+                outcomes.append(outcome)  # noqa: PERF402 (kept after an error)
+        except Unavailable:
+            raise
+        except PanelError:  # the failure's message has the final counts
+            self.progress = before.advance(outcomes, before.resume_at)
+            raise
+        self.progress = before.advance(outcomes, window.end)
+
+    def _must_stop(self) -> bool:
+        return self._job.stop() or shutdown.is_stop_requested()

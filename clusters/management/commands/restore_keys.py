@@ -1,0 +1,129 @@
+"""Restore single keys from a snapshot from the command line."""
+
+from argparse import Namespace
+from dataclasses import asdict
+from functools import partial
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from clusters.actions.backups.key_restore import (
+    KeyRestorePreview,
+    preview_key_restore,
+    restore_keys,
+)
+from clusters.actions.submission import AccessLevel
+from clusters.actions.token_scope import TokenScope
+from clusters.core.backups.key_restore import KeySelection
+from clusters.management.base import ExitCode
+from clusters.management.operation_start import OperationStartCommand
+from clusters.management.prompts import add_accept, with_accepted_warnings
+from clusters.management.snapshot_keys import (
+    add_subject_arguments,
+    after_download,
+    find_subjects,
+    key_table,
+)
+from clusters.queries import OperationProgress
+
+
+class Command(OperationStartCommand):
+    """Compares the selected keys, then writes them while the cluster serves."""
+
+    help = gettext_noop("Restore single keys from a snapshot, without downtime.")
+    examples = (
+        "shop --prefix /config/ --dry-run",
+        "shop --prefix /config/ --changed --wait",
+        "1f3a9c2e --key /config/limits --wait",
+    )
+    access = AccessLevel.CHANGE
+    token_scope = TokenScope.SNAPSHOT
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        add_subject_arguments(parser)
+        scope = parser.add_mutually_exclusive_group(required=True)
+        scope.add_argument(
+            "--prefix", help=_("restore the missing keys with this prefix ('' for all)")
+        )
+        scope.add_argument(
+            "--key",
+            action="append",
+            help=_("restore this key, whether missing or changed (repeatable)"),
+        )
+        parser.add_argument(
+            "--changed",
+            action="store_true",
+            help=_("with --prefix, also overwrite the keys whose value has changed"),
+        )
+        parser.add_argument(
+            "--without-lease",
+            action="store_true",
+            help=_("restore keys whose lease has expired as permanent keys"),
+        )
+        parser.add_argument(
+            "--revision",
+            type=int,
+            default=0,
+            metavar="N",
+            help=_("skip keys written after this revision (default: the current one)"),
+        )
+        parser.add_argument(
+            "--dry-run",
+            action="store_true",
+            help=_("list the keys and change nothing"),
+        )
+        add_accept(parser)
+        super().add_arguments(parser)
+
+    def required_access(self, args: Namespace) -> AccessLevel | None:
+        return AccessLevel.READ_VALUES if args.dry_run else self.access
+
+    def run(self, args: Namespace) -> ExitCode:
+        name, snapshot_id = find_subjects(self, args)
+        selection = KeySelection(
+            prefix=args.prefix or "",
+            keys=tuple(args.key or ()),
+            changed=args.changed,
+            without_lease=args.without_lease,
+        )
+        subjects = (self.actor, name, snapshot_id, selection)
+        preview = after_download(
+            self, partial(preview_key_restore, *subjects, args.revision)
+        )
+        if args.dry_run:
+            self._print_preview(args, preview)
+            return ExitCode.DONE
+        operation = with_accepted_warnings(
+            self,
+            args,
+            lambda codes: restore_keys(
+                *subjects,
+                revision=preview.revision,
+                cluster_id=preview.cluster_id,
+                accept=codes,
+            ),
+            _("Do it anyway? [y/N] "),
+        )
+        return self.report_operation(args, operation)
+
+    def print_success(self, progress: OperationProgress) -> None:
+        self.print_line(progress.explanation)
+
+    def _print_preview(self, args: Namespace, preview: KeyRestorePreview) -> None:
+        if args.json:
+            self.print_json(asdict(preview))
+            return
+        for line in key_table(preview.keys):
+            self.print_line(line)
+        if more := preview.restored + preview.lease_expired - len(preview.keys):
+            self.print_line(_("Not listed: %s") % more)
+        self.print_line(_("Keys to restore: %s") % preview.restored)
+        if preview.lease_expired:
+            template = _(
+                "Keys to skip because their lease has expired: %s. Use "
+                "--without-lease to restore them."
+            )
+            self.print_line(template % preview.lease_expired)
+        template = _("To skip keys that are written from now on, add: --revision %s")
+        self.print_line(template % preview.revision)

@@ -1,0 +1,76 @@
+"""What the commands that compare and restore single keys share."""
+
+import uuid
+from argparse import Namespace
+from collections.abc import Callable, Sequence
+from typing import TypeVar
+
+from django.core.management.base import CommandParser
+from django.utils.translation import gettext as _
+
+from clusters.core.backups.key_comparison import SNAPSHOT_DOWNLOADING, ComparedKey
+from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
+from clusters.core.text import say
+from clusters.management.base import PanelCommand
+from clusters.management.snapshots import add_snapshot_argument
+from clusters.management.tables import format_table
+from clusters.queries.backups.restore_validation import snapshot_cluster
+from clusters.queries.backups.snapshots import get_snapshot
+from clusters.queries.lookup import find_snapshot
+from clusters.queries.texts import translate
+
+Result = TypeVar("Result")
+
+_DOWNLOAD_POLL_SECONDS = 2
+
+
+def add_subject_arguments(parser: CommandParser) -> None:
+    add_snapshot_argument(parser)
+    parser.add_argument(
+        "--cluster",
+        metavar="NAME",
+        help=_("the running cluster (default: the one of the snapshot)"),
+    )
+
+
+def find_subjects(command: PanelCommand, args: Namespace) -> tuple[str, uuid.UUID]:
+    """Return the cluster's name and the snapshot's ID."""
+    snapshot_id = find_snapshot(args.snapshot, scope=command.actor.scope)
+    try:
+        name = args.cluster or snapshot_cluster(get_snapshot(snapshot_id)).name
+    except NotFoundError as error:
+        text = say("{why} Choose a cluster with --cluster.", why=error.text)
+        problem = Problem(field="cluster", code=error.code, text=text)
+        raise SpecError([problem]) from error
+    return name, snapshot_id
+
+
+def after_download(command: PanelCommand, compare: Callable[[], Result]) -> Result:
+    """Repeat a comparison while its snapshot is being copied from a destination."""
+    is_announced = False
+    while True:
+        try:
+            return compare()
+        except ConflictError as error:
+            if error.code != SNAPSHOT_DOWNLOADING:
+                raise
+            if not is_announced:
+                command.print_error(translate(error.text))
+                is_announced = True
+        command.terminal.wait(_DOWNLOAD_POLL_SECONDS)
+
+
+def key_table(keys: Sequence[ComparedKey]) -> list[str]:
+    if not keys:
+        return []
+    headings = (_("STATE"), _("SNAPSHOT"), _("CLUSTER"), _("KEY"))
+    return format_table([headings, *map(_key_row, keys)])
+
+
+def _key_row(key: ComparedKey) -> tuple[str, ...]:
+    sizes = (key.snapshot_size, key.live_size)
+    return (
+        _("%s, lease expired") % key.state if key.lease_expired else key.state,
+        *("-" if size is None else f"{size} B" for size in sizes),
+        key.key,
+    )
