@@ -31,6 +31,7 @@ from clusters.api.views import (
     operations,
     prometheus,
     restore_commands,
+    snapshot_keys,
     snapshot_upload,
     snapshots,
     stores,
@@ -117,6 +118,21 @@ _ROUTES = [
         "external-clusters/",
         external_connection.ExternalClusters.as_view(),
         name="external_clusters",
+    ),
+    path(
+        "clusters/<str:name>/snapshots/<uuid:snapshot_id>/comparison/",
+        snapshot_keys.Comparison.as_view(),
+        name="compare_snapshot",
+    ),
+    path(
+        "clusters/<str:name>/snapshots/<uuid:snapshot_id>/diff/",
+        snapshot_keys.Diff.as_view(),
+        name="diff_snapshot_key",
+    ),
+    path(
+        "clusters/<str:name>/snapshots/<uuid:snapshot_id>/restore-keys/",
+        snapshot_keys.RestoreKeys.as_view(),
+        name="restore_keys",
     ),
     path("snapshots/", snapshot_upload.Snapshots.as_view(), name="snapshots"),
     path(

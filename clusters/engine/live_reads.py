@@ -7,11 +7,13 @@ from typing import Any
 
 from django.db import InterfaceError, OperationalError, connection
 
+from clusters.core.backups.key_comparison import COMPARE_KEYS, COMPARE_VALUES
 from clusters.core.errors import Unavailable
 from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.logs.request import READ_LOG
 from clusters.core.text import say
 from clusters.engine import routing
+from clusters.engine.backups.key_comparison import prepare_comparison
 from clusters.engine.keyspace.requests import prepare_key_request
 from clusters.engine.logs.member_log import prepare_log_read
 from clusters.engine.worker_identity import worker_absent_error
@@ -22,6 +24,8 @@ from clusters.models import Installation
 KINDS: Mapping[str, Callable[[Mapping[str, Any]], Call]] = {
     READ_LOG: prepare_log_read,
     **{kind: partial(prepare_key_request, kind) for kind in KeyRequest},
+    COMPARE_KEYS: partial(prepare_comparison, COMPARE_KEYS),
+    COMPARE_VALUES: partial(prepare_comparison, COMPARE_VALUES),
 }
 
 

@@ -5,6 +5,7 @@ read the database on every call, because maintenance can be withdrawn at any tim
 """
 
 from clusters.core.external.refusals import find_refusal
+from clusters.core.keyspace.errors import writes_not_allowed_error
 from clusters.core.names import is_dns_label
 from clusters.core.operations.kinds import OPERATIONS, ExternalUse
 from clusters.models.external import ExternalCluster
@@ -24,6 +25,8 @@ def _require(name: str, use: ExternalUse) -> None:
     if use == ExternalUse.ALWAYS or not is_dns_label(name):
         return
     rows = ExternalCluster.objects.filter(cluster__name=name)
+    if use == ExternalUse.KEY_WRITES and rows.filter(allows_key_writes=False).exists():
+        raise writes_not_allowed_error(name)
     for is_allowed in rows.values_list("allows_maintenance", flat=True):
         if refusal := find_refusal(name, use, allows_maintenance=is_allowed):
             raise refusal

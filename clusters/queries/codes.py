@@ -36,6 +36,7 @@ _CODES = frozenset(
         gettext_noop("snapshot"),
         gettext_noop("prove"),
         gettext_noop("restore"),
+        gettext_noop("restore_keys"),
         gettext_noop("recover"),
         gettext_noop("connect"),
         gettext_noop("disconnect"),

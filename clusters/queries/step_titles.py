@@ -37,6 +37,7 @@ STEP_TITLES: Mapping[str, str | Promise] = {
     StepKind.VERIFY_WRITES: _("Check that {name} accepts writes"),
     StepKind.TAKE_SNAPSHOT: _("Take a snapshot of {name}"),
     StepKind.COPY_FIRST: _("Take a snapshot of {name} first"),
+    StepKind.RESTORE_KEYS: _("Restore keys of {name}"),
     StepKind.VERIFY_SNAPSHOT: _("Verify a snapshot of {name}"),
     StepKind.PREPARE_RESTORE: _("Prepare the restore of {name}"),
     StepKind.SAVE_PREVIOUS_DATA: _(

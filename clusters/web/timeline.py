@@ -45,6 +45,7 @@ _PHASES: Mapping[str, str | Promise] = {
     StepKind.CLEAR_ALARMS: gettext_lazy("Final steps"),
     StepKind.TAKE_SNAPSHOT: gettext_lazy("Members"),
     StepKind.VERIFY_SNAPSHOT: gettext_lazy("Members"),
+    StepKind.RESTORE_KEYS: gettext_lazy("Members"),
     StepKind.COMMIT_DATA: gettext_lazy("Final steps"),
     StepKind.COMMIT_OPTIONS: gettext_lazy("Final steps"),
     StepKind.PREPARE_DOWNGRADE: gettext_lazy("Checks"),

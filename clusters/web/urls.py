@@ -12,6 +12,7 @@ from clusters.web.backups import (
     recovery,
     restore,
     restore_commands,
+    restore_keys,
     schedules,
     snapshots,
     upload,
@@ -149,6 +150,19 @@ urlpatterns = [
         "clusters/<slug:name>/snapshots/schedule/",
         schedules.schedule,
         name="snapshot_schedule",
+    ),
+    path(  # takes ?prefix= and ?snapshot=
+        "clusters/<slug:name>/restore-keys/", restore_keys.compare, name="restore_keys"
+    ),
+    path(
+        "clusters/<slug:name>/restore-keys/diff/",
+        restore_keys.diff,
+        name="restore_keys_diff",
+    ),
+    path(
+        "snapshots/<uuid:snapshot_id>/restore-keys/",
+        restore_keys.choose_cluster,
+        name="snapshot_restore_keys",
     ),
     path("snapshots/", snapshots.snapshot_list, name="snapshots"),
     path("snapshots/upload/", upload.upload, name="snapshot_upload"),

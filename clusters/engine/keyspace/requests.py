@@ -26,7 +26,7 @@ def prepare_key_request(
         raise NotFoundError(say("There is no such cluster."), code="no_such_cluster")
     if kind.is_write:
         require_keys_writable(cluster)
-    with _refusals_as_conflicts():
+    with refusals_as_conflicts():
         connect = prepare_session(cluster)
     arguments = {
         name: from_wire(bytes, value) if name in _BYTES_PARAMETERS else value
@@ -36,14 +36,14 @@ def prepare_key_request(
 
     def call() -> Any:
         key = arguments.get("key", arguments.get("prefix", b""))
-        with _refusals_as_conflicts(), connect(key) as session:
+        with refusals_as_conflicts(), connect(key) as session:
             return to_wire(_run(kind, session, arguments))
 
     return call
 
 
 @contextmanager
-def _refusals_as_conflicts() -> Iterator[None]:
+def refusals_as_conflicts() -> Iterator[None]:
     """Report that the cluster's state rules the request out, not the user's rights."""
     try:
         yield

@@ -19,6 +19,7 @@ _HARMLESS_KINDS = (
     OperationKind.REPAIR,
     OperationKind.CLEAN_UP,
     OperationKind.CLEAR_ALARMS,
+    OperationKind.RESTORE_KEYS,
 )
 DISRUPTIVE_KINDS = tuple(kind for kind in OPERATIONS if kind not in _HARMLESS_KINDS)
 # For any outage during an operation, such as an election.
