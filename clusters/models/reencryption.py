@@ -3,9 +3,10 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from cryptography.fernet import InvalidToken
+from allauth.mfa.models import Authenticator
+from cryptography.fernet import InvalidToken, MultiFernet
 from django.apps import apps
-from django.db import models
+from django.db import models, transaction
 
 from clusters.models.encryption import build_fernet
 
@@ -52,7 +53,33 @@ def reencrypt_all(key: str, old_keys: Sequence[str]) -> ReencryptionReport:
             report.reencrypted += same.update(**{column: rotated})
         else:
             report.unchanged += 1
+    for pk in list(Authenticator.objects.values_list("pk", flat=True)):
+        _reencrypt_authenticator(pk, current, known, report)
     return report
+
+
+@transaction.atomic
+def _reencrypt_authenticator(
+    pk: int, current: MultiFernet, known: MultiFernet, report: ReencryptionReport
+) -> None:
+    """Re-encrypt the secret of a second factor, which allauth keeps inside JSON."""
+    row = Authenticator.objects.select_for_update().filter(pk=pk).first()
+    if row is None:
+        return
+    name = "secret" if row.type == Authenticator.Type.TOTP else "seed"
+    value = row.data[name].encode()
+    try:
+        row.data[name] = known.rotate(value).decode()
+    except InvalidToken:
+        report.unreadable.append(f"second factor {row.user} ({row.type})")
+        return
+    try:
+        current.decrypt(value)
+    except InvalidToken:
+        row.save(update_fields=["data"])
+        report.reencrypted += 1
+    else:
+        report.unchanged += 1
 
 
 def _encrypted_values() -> Iterator[tuple[models.Model, str, str]]:

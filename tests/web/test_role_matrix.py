@@ -98,6 +98,13 @@ MATRIX = {
     "theme/": {"post": ANONYMOUS},
     # Own account
     "accounts/login/": {"get": ANONYMOUS, "post": ANONYMOUS},
+    "accounts/login/code/": {"get": ANONYMOUS, "post": ANONYMOUS},
+    "accounts/oidc/login/": {"post": ANONYMOUS},
+    "accounts/oidc/callback/": {"get": ANONYMOUS},
+    "accounts/second-factor/": {"get": VIEWER, "post": VIEWER},
+    "accounts/second-factor/remove/": {"get": VIEWER, "post": VIEWER},
+    "accounts/second-factor/recovery-codes/": {"get": VIEWER, "post": VIEWER},
+    "accounts/second-factor/reset/<int:user_id>/": USERS,
     "accounts/logout/": {"post": VIEWER},
     "accounts/password/": {"get": VIEWER, "post": VIEWER},
     "accounts/password/done/": READ,

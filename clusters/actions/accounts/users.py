@@ -9,6 +9,10 @@ from django.db import IntegrityError, transaction
 from django.utils.encoding import force_bytes
 from django.utils.http import urlsafe_base64_encode
 
+from clusters.actions.accounts.local_accounts import (
+    require_local_account,
+    require_mapped_access,
+)
 from clusters.actions.audit import (
     audited_change,
     subjects,
@@ -18,6 +22,7 @@ from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecErro
 from clusters.core.text import say
 from clusters.models import Restriction
 from clusters.models.roles import UserRole, role_of
+from clusters.queries.login_methods import oidc_user_ids
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -47,6 +52,7 @@ def change_user(actor: Actor, user_id: int, request: UserRequest) -> User:
     authorize(actor, AccessLevel.MANAGE_USERS)
     with transaction.atomic():
         user = _find_user(user_id)
+        require_mapped_access(user, request.role, is_active=request.is_active)
         stays_superuser = request.is_active and request.role == UserRole.SUPERUSER
         if not stays_superuser:
             require_other_superuser(user)
@@ -74,6 +80,7 @@ def password_link(actor: Actor, user_id: int) -> tuple[str, str]:
     """
     authorize(actor, AccessLevel.MANAGE_USERS)
     user = _find_user(user_id)
+    require_local_account(user)
     uid = urlsafe_base64_encode(force_bytes(user.pk))
     return uid, default_token_generator.make_token(user)
 
@@ -93,8 +100,10 @@ def require_other_superuser(user: User) -> None:
 
 
 def get_active_superuser_ids() -> set[int]:
-    """Return the IDs of active superusers who have a password."""
-    superusers = User.objects.filter(is_superuser=True, is_active=True)
+    """Return the IDs of active superusers who can log in with a password."""
+    superusers = User.objects.filter(is_superuser=True, is_active=True).exclude(
+        pk__in=oidc_user_ids()
+    )
     return {user.pk for user in superusers if user.has_usable_password()}
 
 
