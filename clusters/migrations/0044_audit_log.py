@@ -65,7 +65,7 @@ class Migration(migrations.Migration):
                 'verbose_name_plural': 'audit entries',
                 'ordering': ['-at', '-id'],
                 'default_permissions': (),
-                'indexes': [models.Index(fields=['at', 'id'], name='audit_by_time'), models.Index(fields=['user_name', 'at', 'id'], name='audit_by_user'), models.Index(fields=['cluster_name', 'at', 'id'], name='audit_by_cluster'), models.Index(fields=['action', 'at', 'id'], name='audit_by_action'), models.Index(fields=['outcome', 'at', 'id'], name='audit_by_outcome'), models.Index(fields=['via', 'at', 'id'], name='audit_by_interface')],
+                'indexes': [models.Index(fields=['at', 'id'], name='audit_by_time'), models.Index(fields=['user_name', 'at', 'id'], name='audit_by_user'), models.Index(fields=['cluster_name', 'at', 'id'], name='audit_by_cluster'), models.Index(fields=['user_id', 'at', 'id'], name='audit_by_user_id'), models.Index(fields=['cluster_id', 'at', 'id'], name='audit_by_cluster_id'), models.Index(fields=['action', 'at', 'id'], name='audit_by_action'), models.Index(fields=['outcome', 'at', 'id'], name='audit_by_outcome'), models.Index(fields=['via', 'at', 'id'], name='audit_by_interface')],
             },
         ),
         migrations.RunPython(create_trigger, drop_trigger),

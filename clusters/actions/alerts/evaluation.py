@@ -12,6 +12,7 @@ from django.db.models import F
 from django.db.models.functions import Now
 
 from clusters.actions.alerts.evaluation_changes import AlertChanges, load_active_alerts
+from clusters.actions.audit.retention import delete_expired_entries
 from clusters.core.alerts.clock import Clock
 from clusters.core.alerts.conditions import Findings
 from clusters.models import Alert, AlertEvaluation, Cluster, Silence
@@ -79,6 +80,7 @@ def evaluate_alerts() -> bool:
                 changes.save()
     if is_full:
         _delete_expired(now)
+        delete_expired_entries(now)
     return is_full
 
 

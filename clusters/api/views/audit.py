@@ -1,0 +1,93 @@
+"""API views for the audit log."""
+
+from collections.abc import AsyncIterator, Iterator
+
+from asgiref.sync import sync_to_async
+from django.http import StreamingHttpResponse
+from django.urls import URLPattern, path
+from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import OpenApiResponse, extend_schema
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from clusters.actions.audit.export import MEDIA_TYPES, export_audit_log
+from clusters.actions.token_scope import TokenScope
+from clusters.api.base import ApiView, page_response, parse_query
+from clusters.api.requests.audit import AuditExportQuery, AuditListQuery
+from clusters.api.responses.audit import AuditEntryAnswer
+from clusters.api.responses.base import serialize_many
+from clusters.api.schema import page_serializer
+from clusters.api.views.import_export import FileRenderer, JsonOrFile
+from clusters.queries.audit.entries import audit_list
+from clusters.queries.audit.filters import parse_filter
+
+_ACCESS = (
+    "Admins get all entries, operators those about clusters and their own, and viewers "
+    "their own."
+)
+
+
+class AuditLog(ApiView):
+    """The entries that the user may read."""
+
+    token_scope = TokenScope.FILTERED
+
+    @extend_schema(
+        operation_id="list_audit_entries",
+        summary="List the audit log, newest first",
+        description=_ACCESS,
+        parameters=[AuditListQuery],
+        responses=page_serializer(AuditEntryAnswer),
+    )
+    def get(self, request: Request) -> Response:
+        query = parse_query(request, AuditListQuery)
+        rows, cursor = audit_list(
+            self.get_actor(),
+            parse_filter(query),
+            before=query.get("before", ""),
+            limit=query["limit"],
+        )
+        results = serialize_many(AuditEntryAnswer, rows)
+        return page_response(request, results, before=cursor)
+
+
+class AuditExport(ApiView):
+    """All matching entries as one file."""
+
+    token_scope = TokenScope.FILTERED
+    renderer_classes = (*ApiView.renderer_classes, FileRenderer)
+    content_negotiation_class = JsonOrFile
+
+    @extend_schema(
+        operation_id="export_audit_log",
+        summary="Download the audit log as CSV or JSON Lines",
+        description=_ACCESS,
+        parameters=[AuditExportQuery],
+        responses={
+            (200, media_type): OpenApiResponse(OpenApiTypes.STR, "Newest entry first.")
+            for media_type in MEDIA_TYPES.values()
+        },
+    )
+    def get(self, request: Request) -> StreamingHttpResponse:
+        query = parse_query(request, AuditExportQuery)
+        name = query["format"]
+        chunks = export_audit_log(self.get_actor(), parse_filter(query), name)
+        return StreamingHttpResponse(
+            _stream(chunks),
+            content_type=f"{MEDIA_TYPES[name]}; charset=utf-8",
+            headers={"Content-Disposition": f'attachment; filename="audit.{name}"'},
+        )
+
+
+async def _stream(chunks: Iterator[str]) -> AsyncIterator[str]:
+    """Yield chunks asynchronously; Django would buffer a sync iterator in full."""
+    read = sync_to_async(lambda: next(chunks, None))
+    while (chunk := await read()) is not None:
+        yield chunk
+
+
+def routes() -> list[URLPattern]:
+    return [
+        path("audit/", AuditLog.as_view(), name="audit"),
+        path("audit/export/", AuditExport.as_view(), name="audit_export"),
+    ]

@@ -1,0 +1,103 @@
+"""Parse the audit log's filters, which are the same in every interface."""
+
+import uuid
+from collections.abc import Collection, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import UTC, date, datetime, time
+
+from django.db.models import Q
+
+from clusters.core.errors import Problem, SpecError
+from clusters.core.text import say
+from clusters.models.audit import Outcome
+from clusters.models.operation import Via
+
+FILTER_NAMES = ("user", "cluster", "action", "outcome", "interface", "since", "until")
+MAX_FILTER_LENGTH = 150
+# The public names of the interfaces
+INTERFACES = {
+    "web": Via.FORM,
+    "admin": Via.ADMIN,
+    "rest": Via.REST,
+    "command": Via.COMMAND,
+}
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class AuditFilter:
+    """Which entries to list. An empty field matches all; both times are inclusive.
+
+    `cluster` is a UUID, or a name, which also matches deleted clusters that had it.
+    `action` is a full name, or only the subject before its dot.
+    """
+
+    user: str = ""
+    cluster: str = ""
+    action: str = ""
+    outcome: str = ""
+    interface: str = ""
+    since: datetime | None = None
+    until: datetime | None = None
+
+    def as_condition(self) -> Q:
+        is_subject = self.action and "." not in self.action
+        lookups = {
+            "user_name": self.user,
+            "action": "" if is_subject else self.action,
+            "action__startswith": f"{self.action}." if is_subject else "",
+            "outcome": self.outcome,
+            "via": INTERFACES.get(self.interface),
+            "at__gte": self.since,
+            "at__lte": self.until,
+            "cluster_id" if _is_uuid(self.cluster) else "cluster_name": self.cluster,
+        }
+        return Q(**{name: value for name, value in lookups.items() if value})
+
+
+def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:
+    """Return the filter that the values describe; raise SpecError if one is invalid."""
+    given = {name: _parse_text(name, values.get(name) or "") for name in FILTER_NAMES}
+    return AuditFilter(
+        user=given["user"],
+        cluster=given["cluster"],
+        action=given["action"],
+        outcome=parse_choice("outcome", given["outcome"], Outcome.values),
+        interface=parse_choice("interface", given["interface"], INTERFACES),
+        since=_parse_time("since", given["since"], time.min),
+        until=_parse_time("until", given["until"], time.max),
+    )
+
+
+def parse_choice(field: str, value: str, choices: Collection[str]) -> str:
+    if value and value not in choices:
+        text = say("Choose one of: {choices}.", choices=", ".join(choices))
+        raise SpecError([Problem(field=field, code="invalid_choice", text=text)])
+    return value
+
+
+def _parse_text(field: str, value: str) -> str:
+    if len(value) > MAX_FILTER_LENGTH or not value.isprintable():
+        text = say("Use at most {most} printable characters.", most=MAX_FILTER_LENGTH)
+        raise SpecError([Problem(field=field, code="invalid", text=text)])
+    return value.strip()
+
+
+def _parse_time(field: str, value: str, time_of_day: time) -> datetime | None:
+    """Parse an ISO 8601 date or time, in UTC unless it names an offset."""
+    if not value:
+        return None
+    with suppress(ValueError):
+        return datetime.combine(date.fromisoformat(value), time_of_day, UTC)
+    with suppress(ValueError, OverflowError):
+        moment = datetime.fromisoformat(value)
+        return moment.replace(tzinfo=moment.tzinfo or UTC).astimezone(UTC)
+    text = say("Use a date such as 2030-01-31, or a time such as 2030-01-31T12:00Z.")
+    raise SpecError([Problem(field=field, code="invalid", text=text)])
+
+
+def _is_uuid(value: str) -> bool:
+    try:
+        return str(uuid.UUID(value)) == value.lower()
+    except ValueError:
+        return False
