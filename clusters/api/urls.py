@@ -9,6 +9,7 @@ from clusters.api.docs import Docs, Schema
 from clusters.api.events import Events
 from clusters.api.views import (
     alerts,
+    audit,
     authentication,
     certificate_expiry,
     certificates,
@@ -49,6 +50,7 @@ _ROUTES = [
     path("clusters/<str:name>/", clusters.Cluster.as_view(), name="cluster"),
     *members.action_routes(CLUSTER_ACTIONS),
     *alerts.routes(),
+    *audit.routes(),
     *authentication.routes(),
     *checkup.routes(),
     *channels.routes(),

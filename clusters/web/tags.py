@@ -24,9 +24,13 @@ from clusters.queries.step_titles import format_step
 from clusters.queries.texts import translate
 from clusters.web import labels
 from clusters.web.accounts.preferences import THEMES, get_theme
+from clusters.web.audit.pages import cluster_card
 from clusters.web.member_steps import PlanRow, plan_rows
 
 register = template.Library()
+register.inclusion_tag("audit/_card.html", takes_context=True, name="audit_card")(
+    cluster_card
+)
 
 _MINUTE, _HOUR, _DAY = 60, 3600, 86400
 # Navigation entries by the first segment of a page's path.
@@ -35,7 +39,7 @@ _NAV_SECTIONS = {
     **dict.fromkeys(("hosts", "add-host"), "hosts"),
     **dict.fromkeys(("snapshots", "destinations", "places"), "backups"),
     "alerts": "alerts",
-    "operations": "activity",
+    **dict.fromkeys(("operations", "audit"), "activity"),
     **dict.fromkeys(("users", "stores", "tokens", "channels"), "settings"),
 }
 

@@ -6,6 +6,7 @@ from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
 from clusters.web import exports, operations
 from clusters.web.accounts import account, preferences, users
 from clusters.web.alerts import urls as alerts
+from clusters.web.audit.pages import audit_log
 from clusters.web.auth import views as auth
 from clusters.web.backups import (
     destinations,
@@ -208,6 +209,7 @@ urlpatterns = [
     path("tokens/", tokens.token_list, name="tokens"),
     path("tokens/<uuid:token_id>/revoke/", tokens.revoke, name="token_burn"),
     *alerts.routes(),
+    path("audit/", audit_log, name="audit_log"),
     path("operations/", operations.operation_list, name="operations"),
     path("operations/dismiss/", operations.dismiss_all, name="failures_dismiss"),
     path("operations/<uuid:operation_id>/", operations.operation, name="operation"),

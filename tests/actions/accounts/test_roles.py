@@ -54,7 +54,13 @@ HELPERS = {
     "set_viewer",
     # The audit log, for what never reaches an action
     *("record", "record_change", "record_refusal", "defer_refusals", "describe_user"),
-    *("record_failed_login", "record_logout", "Subject", "export_audit_log"),
+    *(
+        "record_failed_login",
+        "record_logout",
+        "Subject",
+        "export_audit_log",
+        "MEDIA_TYPES",
+    ),
 }
 
 
