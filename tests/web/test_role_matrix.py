@@ -202,6 +202,7 @@ MATRIX = {
     "hosts/<slug:name>/undrain/": {"post": ADMIN},
     "hosts/<slug:name>/accept-engine/": POST,
     "hosts/<slug:name>/drain/": {"get": VIEWER, "post": ADMIN},
+    **dict.fromkeys(("audit/", "api/v1/audit/", "api/v1/audit/export/"), READ),
     "operations/": READ,
     "operations/<uuid:operation_id>/": READ,
     **{

@@ -57,6 +57,7 @@ REACH = {
     "api/v1/alert-rules/*": {"get": FILTERED, "patch": REFUSED, "post": REFUSED},
     "api/v1/silences/": {"get": FILTERED, "post": CHECKED},
     "api/v1/silences/<uuid:silence_id>/": TARGET,
+    "api/v1/audit/*": FILTERED,
     "api/v1/checks/*": REFUSED,
     "api/v1/channels/*": REFUSED,
     "api/v1/heartbeat/*": REFUSED,
