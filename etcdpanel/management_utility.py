@@ -19,6 +19,10 @@ class PanelManagementUtility(ManagementUtility):
         name = subcommand.replace("-", "_")
         if self.settings_exception is None and name not in get_commands():
             self.exit_unknown_command(subcommand)
+        if self.settings_exception is None and name in USER_COMMANDS:
+            from clusters.management.user_commands import record_saved_users
+
+            record_saved_users()
         return super().fetch_command(name)
 
     def main_help_text(self, commands_only: bool = False) -> str:  # noqa: FBT001, FBT002
