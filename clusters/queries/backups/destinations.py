@@ -93,7 +93,10 @@ def deletion_warnings(snapshot_id: uuid.UUID) -> tuple[Problem, ...]:
 
 
 def find_destination(name: str) -> Place:
-    destination = Place.objects.filter(name=name[:100]).first()
+    # PostgreSQL cannot search for NUL.
+    destination = (
+        None if "\0" in name else Place.objects.filter(name=name[:100]).first()
+    )
     if destination is None:
         text = say("There is no backup destination named {name}.", name=name[:60])
         raise NotFoundError(text, code="no_such_place")

@@ -96,8 +96,10 @@ def preview_replacement(name: str, member: str, host: str = "") -> Replacement:
         member = resolve_member_name(cluster.to_spec(), member)
     row = (
         Member.objects.select_related("cluster", "host")
-        .filter(cluster__name=name, name=member)
+        .filter(cluster=cluster, name=member)
         .first()
+        if cluster
+        else None
     )
     if row is None:
         raise NotFoundError(

@@ -1,0 +1,87 @@
+"""Hostile text in the path or query of any GET is refused or finds nothing."""
+
+import re
+from urllib.parse import quote, urlencode
+
+import pytest
+from django.db import connection
+from django.test import Client
+
+from clusters.api.schema import get_openapi_schema
+from tests.limited_tokens import OWN, store_cluster
+from tests.web.test_role_matrix import MATRIX, SAMPLES, is_for_programs
+
+HOSTILE = (
+    "a\0b",
+    "a\r\nb: c",
+    "' OR 1=1 --",
+    "$(id);`id`",
+    "--help",
+    "\u202e\u0430",
+    "x" * 10_000,
+)
+# The query parameters of pages, which have no schema
+PAGE_FILTERS = ("search", "q", "cluster", "state", "store", "before", "after", "name")
+_PARAMETER = re.compile(r"<(?:(\w+):)?(\w+)>")
+
+
+@pytest.fixture
+def client(db, django_user_model):
+    """An admin's client. Any query with NUL fails, as it would on PostgreSQL."""
+
+    def refuse_nul(execute, sql, params, many, context):
+        assert not any("\0" in each for each in params or () if isinstance(each, str))
+        return execute(sql, params, many, context)
+
+    client = Client(raise_request_exception=False)
+    client.force_login(django_user_model.objects.create_superuser("root"))
+    with connection.execute_wrapper(refuse_nul):
+        yield client
+
+
+def fill(route, **values):
+    values = SAMPLES | values
+    return "/" + _PARAMETER.sub(lambda found: quote(str(values[found[2]])), route)
+
+
+def server_errors(client, urls):
+    """Return the URLs that fail. A 503 only means that no worker runs."""
+    return " ".join(url[:120] for url in urls if client.get(url).status_code == 500)
+
+
+def test_no_path_parameter_causes_a_server_error(client):
+    urls = [
+        fill(route, **{name: text})
+        for route, methods in MATRIX.items()
+        for kind, name in _PARAMETER.findall(route)
+        if "get" in methods and kind in {"", "str", "path"}
+        for text in HOSTILE
+    ]
+    assert len(urls) > 100
+    assert server_errors(client, urls) == ""
+
+
+def test_no_filter_of_an_api_list_causes_a_server_error(client):
+    store_cluster(OWN, 20_000)
+    urls = [
+        f"{path}?{urlencode({parameter['name']: text})}"
+        for path, methods in get_openapi_schema()["paths"].items()
+        if "{" not in path
+        for parameter in methods.get("get", {}).get("parameters", ())
+        if parameter["in"] == "query" and parameter["schema"].get("type") == "string"
+        for text in HOSTILE
+    ]
+    assert len(urls) > 100
+    assert server_errors(client, urls) == ""
+
+
+def test_no_filter_of_a_page_causes_a_server_error(client):
+    store_cluster(OWN, 20_000)
+    urls = [
+        f"/{route}?{urlencode({name: HOSTILE[0]})}"
+        for route, methods in MATRIX.items()
+        if "get" in methods and "<" not in route and not is_for_programs(f"/{route}")
+        if not route.startswith("account")
+        for name in PAGE_FILTERS
+    ]
+    assert server_errors(client, urls) == ""
