@@ -46,6 +46,15 @@ def test_save_by_cluster_name_uses_the_newest_snapshot(manage, home, tmp_path):
     assert done.err.startswith("file: Cannot write")
 
 
+def test_a_cluster_name_from_a_manifest_cannot_leave_the_folder(manage, home, tmp_path):
+    row = store_snapshot(home)
+    Snapshot.objects.update(cluster_name='../"x')
+    folder = tmp_path / "saved"
+    folder.mkdir()
+    manage("save_snapshot", str(row.pk), str(folder))
+    assert [file.name[:6] for file in folder.iterdir()] == ["____x-"]
+
+
 def test_snapshot_is_pinned_and_deleted_by_id_only(manage, home):
     row = store_snapshot(home)
     identity = str(row.pk)[:8]

@@ -1,5 +1,6 @@
 """Take, pin, delete and download snapshots."""
 
+import re
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -139,7 +140,9 @@ def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
         )
     cluster = subjects.describe_snapshot(row.pk).cluster
     record(actor, "snapshot.download", target=row.key, cluster=cluster)
-    name = f"{row.cluster_name}-{row.key.rpartition('/')[2]}.db"
+    # A destination's manifest may give any text as the cluster's name, such as a path.
+    prefix = re.sub(r"[^A-Za-z0-9-]", "_", row.cluster_name)
+    name = f"{prefix}-{row.key.rpartition('/')[2]}.db"
     return SnapshotFile(path=path, name=name, size=row.size)
 
 
