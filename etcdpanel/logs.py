@@ -1,9 +1,27 @@
 """Logging configuration: stderr, which the launcher, Docker or systemd captures."""
 
+import logging
+import re
 from typing import Any
 
 # These would log four lines per sweep, every five seconds.
 NOISY_LOGGERS = ("celery.beat", "celery.app.trace", "celery.worker.strategy")
+# Control characters, line separators and the overrides of text direction
+_UNSAFE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+
+
+class EscapingFormatter(logging.Formatter):
+    """Keeps users' and members' text from forging an entry or controlling a terminal.
+
+    Only the first line of an entry starts in the first column.
+    """
+
+    def format(self, record: logging.LogRecord) -> str:
+        return _UNSAFE.sub(_escape, super().format(record))
+
+
+def _escape(found: re.Match[str]) -> str:
+    return "\n  " if found[0] == "\n" else found[0].encode("unicode_escape").decode()
 
 
 def build_config(level: str) -> dict[str, Any]:
@@ -12,7 +30,7 @@ def build_config(level: str) -> dict[str, Any]:
     return {
         "version": 1,
         "disable_existing_loggers": False,
-        "formatters": {"line": {"format": line}},
+        "formatters": {"line": {"()": EscapingFormatter, "fmt": line}},
         "handlers": {
             "stderr": {"class": "logging.StreamHandler", "formatter": "line"},
         },
