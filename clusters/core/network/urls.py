@@ -7,7 +7,7 @@ reach another host than the one that was checked.
 
 import re
 from dataclasses import dataclass
-from ipaddress import IPv4Address, IPv4Network, ip_address
+from ipaddress import IPv4Address, IPv4Network, IPv6Network, ip_address
 
 from clusters.core.text import Text, quote, say
 
@@ -26,6 +26,8 @@ _PORT = re.compile(r"[1-9][0-9]{0,4}")
 _PATH = re.compile(r"(/[A-Za-z0-9._~-]+)*/?")
 _PUNYCODE = "xn--"
 
+# A NAT64 gateway connects to the IPv4 address in the last 32 bits (RFC 6052).
+_NAT64 = IPv6Network("64:ff9b::/96")
 _BLOCKED_NETWORKS = (
     (IPv4Network("0.0.0.0/8"), say("it is the unspecified address")),
     (
@@ -70,7 +72,7 @@ def address_problem(address: str) -> Text | None:
     """Return why the panel may not connect to the IP address, or None."""
     ip = ip_address(address)
     if not isinstance(ip, IPv4Address):
-        mapped = ip.ipv4_mapped
+        mapped = IPv4Address(ip.packed[-4:]) if ip in _NAT64 else ip.ipv4_mapped
         if mapped is not None:
             return address_problem(str(mapped))
         if ip.is_link_local or ip.is_multicast or ip.is_unspecified:

@@ -220,6 +220,11 @@ def test_forbidden_resolved_addresses(address):
     assert address_problem(address) is not None
 
 
+def test_a_nat64_address_is_judged_by_its_ipv4_address():
+    assert address_problem("64:ff9b::169.254.1.1") is not None
+    assert address_problem("64:ff9b::192.0.2.1") is None
+
+
 @pytest.mark.parametrize(
     "address", ["127.0.0.1", "10.0.0.1", "::1", "fd00::1", "::ffff:10.0.0.1", "8.8.8.8"]
 )
