@@ -8,6 +8,7 @@ from django.core.management import ManagementUtility, get_commands
 from django.core.management.base import BaseCommand
 
 from clusters.core.old_names import OLD_COMMANDS
+from etcdpanel.help_page import USER_COMMANDS
 from etcdpanel.suggestions import report_unknown_command
 from etcdpanel.up.console import print_error
 
