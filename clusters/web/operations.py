@@ -9,6 +9,7 @@ from django.views.decorators.http import require_POST, require_safe
 
 from clusters import actions, queries
 from clusters.models.operation import OperationState
+from clusters.queries.audit.entries import operation_entries
 from clusters.queries.operations.progress import EventLine
 from clusters.web.parameters import (
     choice_param,
@@ -63,6 +64,7 @@ def operation(request: HttpRequest, operation_id: UUID) -> HttpResponse:
         context["lines"] = _read_log(operation_id, after)
         return render(request, "operations/_progress.html", context)
     context["lines"] = _read_log(operation_id)
+    context["audit_entries"] = operation_entries(get_actor(request), operation_id)
     return render(request, "operations/detail.html", context)
 
 
