@@ -33,4 +33,4 @@ def test_the_list_marks_a_token_whose_clusters_were_deleted(visitor, docker):
     shop = builders.cluster_row("shop")
     actions.create_token("ann", "ci", clusters=["shop"])
     shop.delete()
-    assert "its clusters were deleted" in visitor.get("/account/").text
+    assert "clusters deleted" in visitor.get("/account/").text
