@@ -20,7 +20,11 @@ def find_authorized(actor: Actor, name: str, level: AccessLevel) -> Cluster:
     authorize(actor, level, cluster=name)
     if not is_dns_label(name):
         raise cluster_not_found_error(name)
-    return find_cluster(name)
+    cluster = find_cluster(name)
+    if cluster.serves and level == AccessLevel.VIEW:
+        # The keys of a discovery store contain tokens, which viewers may not see.
+        authorize(actor, AccessLevel.READ_VALUES)
+    return cluster
 
 
 class KeyspaceClient:

@@ -1,12 +1,20 @@
 """Follow the changes under a prefix. The watcher holds the position, not the worker."""
 
+import threading
+import time
+
 from clusters.actions.audit import audited, record
 from clusters.actions.keyspace.client import KeyspaceClient, find_authorized
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.keyspace.encoding import key_to_text
+from clusters.core.keyspace.limits import MAX_WATCH_EVENTS
 from clusters.core.keyspace.parameters import check_number, parse_prefix
 from clusters.core.keyspace.results import WatchBatch
 from clusters.core.keyspace.wire import KeyRequest
+
+# The least time from one poll to the next, unless changes are waiting.
+POLL_SECONDS = 0.25
+RETRY_SECONDS = 2.0
 
 
 class KeyWatcher:
@@ -18,9 +26,13 @@ class KeyWatcher:
         self._client, self._prefix = client, prefix
         self.revision = revision
         self.with_values = with_values
+        self._next_poll = 0.0
 
     def poll(self) -> WatchBatch:
         """Wait about two seconds for changes. After a PanelError, poll again."""
+        threading.Event().wait(self._next_poll - time.monotonic())
+        began = time.monotonic()
+        self._next_poll = began + RETRY_SECONDS
         batch = self._client.request(
             KeyRequest.WATCH,
             WatchBatch,
@@ -29,6 +41,8 @@ class KeyWatcher:
             with_values=self.with_values,
         )
         self.revision = batch.revision
+        is_behind = len(batch.events) == MAX_WATCH_EVENTS
+        self._next_poll = began if is_behind else began + POLL_SECONDS
         return batch
 
     def close(self) -> None:

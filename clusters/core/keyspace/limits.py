@@ -8,6 +8,8 @@ MAX_KEYS_PER_LEASE = 20
 MAX_KEY_BYTES = 4096
 # Above etcd's default request limit of 1.5 MiB.
 MAX_VALUE_BYTES = 2 * 1024**2
+# A request with such a value, which JSON or a form escapes.
+MAX_VALUE_BODY_BYTES = 8 * 1024**2
 # How much of a value a history or a watch shows.
 PREVIEW_BYTES = 1024
 MAX_WATCH_EVENTS = 500

@@ -1,0 +1,160 @@
+"""Query parameters and bodies of the requests for keys."""
+
+import base64
+from typing import Any
+
+from django.utils.translation import gettext
+from rest_framework import serializers
+
+from clusters.api.fields import (
+    StrictBooleanField,
+    StrictCharField,
+    StrictIntegerField,
+    StrictSerializer,
+)
+from clusters.core.keyspace import limits
+from clusters.core.keyspace.formats import ValueFormat
+
+# An escaped byte takes four characters.
+_MAX_KEY_LENGTH = 4 * limits.MAX_KEY_BYTES
+_ESCAPES = r"Write any byte as `\xNN`, and a backslash as `\\`."
+_FORMATS = [each.value for each in ValueFormat]
+
+
+def _text(help_text: str, default: str = "") -> StrictCharField:
+    return StrictCharField(
+        default=default,
+        allow_blank=True,
+        max_length=_MAX_KEY_LENGTH,
+        help_text=help_text,
+    )
+
+
+def _revision(help_text: str, **options: int) -> serializers.IntegerField:
+    bounds: dict[str, Any] = {"min_value": 0, "max_value": limits.MAX_REVISION}
+    return serializers.IntegerField(help_text=help_text, **bounds | options)
+
+
+class KeyPrefixQuery(StrictSerializer):
+    """The keys with a prefix."""
+
+    prefix = _text(f"Default: all keys. {_ESCAPES}")
+
+
+class KeyTreeQuery(KeyPrefixQuery):
+    """The keys and folders under a prefix."""
+
+    separator = _text("What ends the name of a folder. Empty: no folders.", "/")
+
+
+class KeysQuery(KeyTreeQuery):
+    """A page of keys and folders."""
+
+    limit = serializers.IntegerField(
+        default=limits.PAGE_SIZE,
+        min_value=1,
+        max_value=limits.MAX_PAGE_SIZE,
+        help_text="Maximum number of results per page.",
+    )
+    cursor = _text("The position of the page, as in `next`.")
+
+
+class DeletePrefixQuery(StrictSerializer):
+    """The keys to delete, as they were counted."""
+
+    prefix = StrictCharField(
+        allow_blank=True, max_length=_MAX_KEY_LENGTH, help_text=_ESCAPES
+    )
+    count = serializers.IntegerField(min_value=0, help_text="From `keys/count/`.")
+    revision = _revision("From `keys/count/`.", min_value=1)
+    confirm = _text("For the empty prefix: the name of the cluster.")
+
+
+class KeyQuery(StrictSerializer):
+    """One key."""
+
+    key = StrictCharField(max_length=_MAX_KEY_LENGTH, help_text=_ESCAPES)
+
+
+class KeyRevisionQuery(KeyQuery):
+    """One key at a revision."""
+
+    revision = _revision("Default: the current revision.", default=0)
+
+
+class KeyValueQuery(KeyRevisionQuery):
+    """A value, and how to show it."""
+
+    view = serializers.ChoiceField(
+        _FORMATS, required=False, help_text="Adds `formatted`, the value for display."
+    )
+
+
+class KeyDiffQuery(KeyQuery):
+    """Two revisions of a key."""
+
+    old = _revision("The earlier revision.", min_value=1)
+    new = _revision("The later revision. Default: the current one.", default=0)
+    view = serializers.ChoiceField(
+        _FORMATS, required=False, help_text="Default: the most suitable format."
+    )
+
+
+class DeleteKeyQuery(KeyQuery):
+    """The key to delete, as it was read."""
+
+    mod_revision = _revision("The key's `mod_revision`.", min_value=1)
+
+
+class KeyLeasesQuery(StrictSerializer):
+    """A page of leases."""
+
+    cursor = _text("The ID of the first lease, as in `next`.")
+
+
+class KeyWatchQuery(KeyPrefixQuery):
+    """The changes to follow."""
+
+    revision = _revision("Only changes after this revision. Default: now.", default=0)
+    values = serializers.BooleanField(
+        default=False, help_text="Include the start of each value."
+    )
+
+
+class KeyValueBody(StrictSerializer):
+    """A new value. Give either `value` or `value_base64`."""
+
+    value = StrictCharField(
+        required=False,
+        allow_blank=True,
+        max_length=None,
+        help_text="The value as text.",
+    )
+    value_base64 = StrictCharField(
+        required=False, allow_blank=True, max_length=None, help_text="Any value."
+    )
+    mod_revision = StrictIntegerField(
+        min_value=0,
+        max_value=limits.MAX_REVISION,
+        help_text="The key's `mod_revision` when you read it, or 0 to create the key.",
+    )
+
+    def validate_value_base64(self, text: str) -> bytes:
+        try:
+            return base64.b64decode(text, validate=True)
+        except ValueError as error:
+            message = gettext("This is not base64.")
+            raise serializers.ValidationError(message) from error
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        if ("value" in attrs) == ("value_base64" in attrs):
+            message = gettext("Give either value or value_base64.")
+            raise serializers.ValidationError({"value": [message]})
+        value = attrs["value"].encode() if "value" in attrs else attrs["value_base64"]
+        return {"value": value, "mod_revision": attrs["mod_revision"]}
+
+
+class KeyWritesBody(StrictSerializer):
+    """The new permission."""
+
+    allowed = StrictBooleanField(help_text="Whether the panel may write keys.")

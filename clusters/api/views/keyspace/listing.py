@@ -1,0 +1,88 @@
+"""API views for the keys with a prefix, their space, and leases."""
+
+from drf_spectacular.utils import extend_schema
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from clusters.actions.keyspace import listing
+from clusters.actions.keyspace.writes import delete_prefix
+from clusters.api.base import parse_query
+from clusters.api.requests import keyspace as queries
+from clusters.api.responses import keyspace as answers
+from clusters.api.views.keyspace.base import KeysApiView, next_url, respond
+
+
+class Keys(KeysApiView):
+    """The keys with a prefix."""
+
+    @extend_schema(
+        operation_id="list_keys",
+        summary="List the keys and folders under a prefix",
+        description="All pages show the revision of the first, unless it is compacted.",
+        parameters=[queries.KeysQuery],
+        responses=answers.KeyPageAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        query = parse_query(request, queries.KeysQuery)
+        page = listing.list_keys(self.get_actor(), name, **query)
+        following = next_url(request, "cursor", page.cursor)
+        return respond(answers.KeyPageAnswer, page, next=following)
+
+    @extend_schema(
+        operation_id="delete_prefix",
+        summary="Delete all keys with a prefix",
+        description="Count them first. If they have changed since, nothing is deleted.",
+        parameters=[queries.DeletePrefixQuery],
+        responses={200: answers.KeyWriteAnswer},
+    )
+    def delete(self, request: Request, name: str) -> Response:
+        query = parse_query(request, queries.DeletePrefixQuery)
+        result = delete_prefix(self.get_actor(), name, **query)
+        return respond(answers.KeyWriteAnswer, result)
+
+
+class KeyCount(KeysApiView):
+    """The number of keys with a prefix."""
+
+    @extend_schema(
+        operation_id="count_keys",
+        summary="Count the keys with a prefix",
+        parameters=[queries.KeyPrefixQuery],
+        responses=answers.PrefixCountAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        query = parse_query(request, queries.KeyPrefixQuery)
+        counted = listing.count_prefix(self.get_actor(), name, **query)
+        return respond(answers.PrefixCountAnswer, counted)
+
+
+class KeyLeases(KeysApiView):
+    """The leases of a cluster."""
+
+    @extend_schema(
+        operation_id="list_leases",
+        summary="List the leases of a cluster, with their keys",
+        parameters=[queries.KeyLeasesQuery],
+        responses=answers.KeyLeasePageAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        query = parse_query(request, queries.KeyLeasesQuery)
+        page = listing.list_leases(self.get_actor(), name, **query)
+        following = next_url(request, "cursor", page.cursor)
+        return respond(answers.KeyLeasePageAnswer, page, next=following)
+
+
+class KeySpace(KeysApiView):
+    """The space of the keys with a prefix."""
+
+    @extend_schema(
+        operation_id="measure_keys",
+        summary="Show which folders and keys under a prefix take the most space",
+        description="The size of a large folder is estimated from its first keys.",
+        parameters=[queries.KeyTreeQuery],
+        responses=answers.KeySpaceAnswer,
+    )
+    def get(self, request: Request, name: str) -> Response:
+        query = parse_query(request, queries.KeyTreeQuery)
+        usage = listing.measure_space(self.get_actor(), name, **query)
+        return respond(answers.KeySpaceAnswer, usage)

@@ -1,0 +1,130 @@
+"""Benchmark: a page of keys in a large cluster, versus the Range calls that it needs.
+
+The reference makes one keys-only Range with limit 1 per listed folder and one limited
+Range for the listed keys, on an open connection. BENCH_KEYS sets the number of keys.
+"""
+
+import os
+import time
+from collections.abc import Callable
+from typing import Any
+
+import psutil
+
+from clusters.core.keyspace.encoding import prefix_end
+from clusters.core.keyspace.limits import PAGE_SIZE
+from clusters.etcd.compat import etcdrpc, open_client
+from tests import dependencies
+from tests.bench import pairs
+from tests.bench.outcome import Outcome, of_ratios
+from tests.bench.panel import running, scratch
+from tests.bench.rest import TIMEOUT, PanelApi
+from tests.external_etcd import running_etcd
+from tests.up.panels import Panel
+
+KEYS = int(os.environ.get("BENCH_KEYS") or 1_000_000)
+ALLOWANCE_SECONDS, FACTOR = 0.05, 2
+MAX_GROWTH_MIB = 20
+_KEYS_PER_FOLDER = KEYS // PAGE_SIZE
+_KEYS_PER_TXN = 5000
+_FLAGS = (f"--max-txn-ops={_KEYS_PER_TXN}", "--unsafe-no-fsync")
+
+
+def measure(count: int) -> list[Outcome]:
+    """List the same keys as 100 folders, and by another separator as a flat prefix."""
+    binaries = dependencies.etcd_dir("3")
+    with (
+        scratch("keys") as folder,
+        running_etcd(folder / "etcd", 1, binaries.name, flags=_FLAGS) as etcd,
+        running(ETCDPANEL_ETCD_DIRS=str(binaries)) as (panel, api),
+    ):
+        api.usable_host("local")
+        # Connected while empty, so that its first snapshot does not slow the pages.
+        api.timed("/external-clusters/", {"name": "big", **etcd.body})
+        client = open_client("127.0.0.1", int(etcd.urls[0].rpartition(":")[2]), TIMEOUT)
+        api.rest.get("/clusters/big/keys/")
+        _fill(client)
+        before = _resident_mib(panel)
+        outcomes = [
+            _compare("flat", count, api, ":", lambda: _list_flat(client)),
+            _compare("folders", count, api, "/", lambda: _list_folders(client)),
+        ]
+        after = _resident_mib(panel)
+        client.close()
+    growth = max(after[pid] - before[pid] for pid in before.keys() & after.keys())
+    memory = Outcome(
+        figure="pages of keys, memory growth",
+        target=MAX_GROWTH_MIB,
+        unit="MiB",
+        median=growth,
+        least=growth,
+        most=growth,
+        count=1,
+        notes=[
+            "of the panel's process that grew most since a page of an empty cluster"
+        ],
+    )
+    return [*outcomes, memory]
+
+
+def _fill(client: Any) -> None:
+    for first in range(0, KEYS, _KEYS_PER_TXN):
+        puts = [
+            etcdrpc.RequestOp(request_put={"key": _key(number), "value": b"v" * 32})
+            for number in range(first, min(first + _KEYS_PER_TXN, KEYS))
+        ]
+        client.kvstub.Txn(etcdrpc.TxnRequest(success=puts), timeout=TIMEOUT)
+
+
+def _key(number: int) -> bytes:
+    return b"/big/folder-%03d/key-%07d" % (number // _KEYS_PER_FOLDER, number)
+
+
+def _compare(
+    layout: str, count: int, api: PanelApi, separator: str, script: Callable[[], None]
+) -> Outcome:
+    def by_panel(_: int) -> pairs.Timed:
+        began = time.monotonic()
+        page = api.rest.get(f"/clusters/big/keys/?prefix=/big/&separator={separator}")
+        took = time.monotonic() - began
+        assert page["total"] == KEYS
+        assert len(page["results"]) == PAGE_SIZE
+        return took, {}
+
+    def by_script(_: int) -> pairs.Timed:
+        began = time.monotonic()
+        script()
+        took = time.monotonic() - began
+        return ALLOWANCE_SECONDS + FACTOR * took, {"script": took}
+
+    ratios = pairs.ratios_of(pairs.measure_pairs(count, by_panel, by_script))
+    script_seconds = ratios["parts"]["script (reference)"]
+    notes = [
+        f"{KEYS:,} keys; reference: 50 ms + 2 × {script_seconds:.3f} s of a script"
+    ]
+    return of_ratios(f"page of keys, {layout}", 1.0, ratios, notes)
+
+
+def _range(client: Any, start: bytes, limit: int) -> Any:
+    request = etcdrpc.RangeRequest(
+        key=start, range_end=prefix_end(b"/big/"), limit=limit, keys_only=True
+    )
+    return client.kvstub.Range(request, timeout=TIMEOUT).kvs
+
+
+def _list_flat(client: Any) -> None:
+    assert len(_range(client, b"/big/", PAGE_SIZE)) == PAGE_SIZE
+
+
+def _list_folders(client: Any) -> None:
+    start = b"/big/"
+    for _ in range(PAGE_SIZE):
+        (first,) = _range(client, start, 1)
+        start = prefix_end(first.key.rpartition(b"/")[0] + b"/")
+
+
+def _resident_mib(panel: Panel) -> dict[int, float]:
+    assert panel.process is not None
+    processes = psutil.Process(panel.process.pid).children(recursive=True)
+    found = (process.as_dict(["pid", "memory_info"]) for process in processes)
+    return {each["pid"]: each["memory_info"].rss / 1024**2 for each in found}
