@@ -9,6 +9,7 @@ import django
 from django.urls import reverse
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
+from clusters.core.keyspace.limits import MAX_VALUE_BODY_BYTES
 from etcdpanel import settings
 from etcdpanel.asgi_handler import SyncASGIHandler
 from etcdpanel.body_limit import BodyLimitMiddleware
@@ -31,7 +32,8 @@ wait_for_gate()
 # Django's types are looser than uvicorn's for the same protocol.
 django_application: Any = SyncASGIHandler()
 max_body_bytes = settings.DATA_UPLOAD_MAX_MEMORY_SIZE
-bounded: Any = BodyLimitMiddleware(django_application, max_body_bytes)
+value_limits = {"/clusters/[^/]+/keys/(value|new|edit)/": MAX_VALUE_BODY_BYTES}
+bounded: Any = BodyLimitMiddleware(django_application, max_body_bytes, value_limits)
 upload_paths = (reverse("api:snapshots"), reverse("snapshot_upload"))
 streamed: Any = StreamedBodyMiddleware(
     django_application, bounded, upload_paths, max_body_bytes

@@ -4,7 +4,8 @@ Django would otherwise write the entire body to a file before authenticating the
 """
 
 import json
-from collections.abc import Awaitable, Callable
+import re
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any
 
 Message = dict[str, Any]
@@ -17,7 +18,6 @@ TOO_LARGE_PROBLEM = {
     "title": "Request Entity Too Large",
     "status": 413,
     "code": "body_too_large",
-    "detail": "The request body is larger than 1 MiB.",
     "advice": "",
     "errors": {},
     "request_id": "",
@@ -29,11 +29,17 @@ class BodyTooLargeError(Exception):
 
 
 class BodyLimitMiddleware:
-    """Passes a request on as long as its body stays within the limit."""
+    """Passes a request on as long as its body stays within the limit.
 
-    def __init__(self, app: App, limit: int) -> None:
+    `exceptions` has other limits, by a pattern for the end of the path.
+    """
+
+    def __init__(
+        self, app: App, limit: int, exceptions: Mapping[str, int] | None = None
+    ) -> None:
         self.app = app
         self.limit = limit
+        self.exceptions = exceptions or {}
 
     async def __call__(
         self, scope: dict[str, Any], receive: Receive, send: Send
@@ -41,22 +47,29 @@ class BodyLimitMiddleware:
         if scope["type"] != "http":
             await self.app(scope, receive, send)
             return
-        if _content_length(scope) > self.limit:
-            await _send_too_large(scope, send)
+        limit = self._limit_of(scope["path"])
+        if _content_length(scope) > limit:
+            await _send_too_large(scope, send, limit)
             return
         try:
-            await self.app(scope, self._limit_receive(receive), send)
+            await self.app(scope, self._limit_receive(receive, limit), send)
         except BodyTooLargeError:
-            await _send_too_large(scope, send)
+            await _send_too_large(scope, send, limit)
 
-    def _limit_receive(self, receive: Receive) -> Receive:
+    def _limit_of(self, path: str) -> int:
+        for pattern, limit in self.exceptions.items():
+            if re.search(rf"{pattern}\Z", path):
+                return limit
+        return self.limit
+
+    def _limit_receive(self, receive: Receive, limit: int) -> Receive:
         received = 0
 
         async def counted() -> Message:
             nonlocal received
             message = await receive()
             received += len(message.get("body", b""))
-            if received > self.limit:
+            if received > limit:
                 raise BodyTooLargeError
             return message
 
@@ -69,16 +82,17 @@ def _content_length(scope: dict[str, Any]) -> int:
     return max((int(each) for each in lengths), default=0)
 
 
-async def _send_too_large(scope: dict[str, Any], send: Send) -> None:
+async def _send_too_large(scope: dict[str, Any], send: Send, limit: int) -> None:
     """Send a 413 as problem+json, or as text for browsers, which would download it."""
+    detail = f"The request body is larger than {limit // 1024**2} MiB."
     content, content_type = (
-        json.dumps(TOO_LARGE_PROBLEM).encode(),
+        json.dumps({**TOO_LARGE_PROBLEM, "detail": detail}).encode(),
         b"application/problem+json",
     )
     if any(
         name == b"accept" and b"text/html" in value for name, value in scope["headers"]
     ):
-        content, content_type = str(TOO_LARGE_PROBLEM["detail"]).encode(), b"text/plain"
+        content, content_type = detail.encode(), b"text/plain"
     headers = [
         (b"content-type", content_type),
         (b"content-length", str(len(content)).encode()),

@@ -40,7 +40,7 @@ USER_COMMANDS = {
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
     _("Command line"): {"login", "logout", "whoami", "completion"},
-    _("Keys"): {"keys", "etcdctl", "access"},
+    _("Keys"): {"keys", "writes", "etcdctl", "access"},
     _("Alerts"): {
         *("alert", "alerts", "silence", "silences"),
         *("channel", "channels", "deliveries", "heartbeat"),

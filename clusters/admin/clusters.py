@@ -116,6 +116,7 @@ _EXTERNAL_FIELDS = (
     "endpoints",
     "connections",
     "maintenance",
+    "key_writes",
     "created_by",
     "created_at",
 )
@@ -189,6 +190,10 @@ class ClusterAdmin(ActionModelAdmin):
     @admin.display(description=_("maintenance allowed"), boolean=True)
     def maintenance(self, cluster: Cluster) -> bool:
         return cluster.external.allows_maintenance
+
+    @admin.display(description=_("writing keys allowed"), boolean=True)
+    def key_writes(self, cluster: Cluster) -> bool:
+        return cluster.external.allows_key_writes
 
     @admin.display(description="TLS")
     def connections(self, cluster: Cluster) -> str:

@@ -22,6 +22,7 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.errors import Problem as FieldProblem
+from clusters.core.keyspace import errors as keyspace_errors
 from clusters.live_reads import errors as live_read_errors
 from clusters.queries.texts import translate
 
@@ -31,6 +32,13 @@ MAX_NAME_LENGTH = 100
 MAX_FIELDS = 50
 # Disk-full messages from SQLite, and the OS message that PostgreSQL passes on.
 _DISK_FULL = ("disk is full", "disk I/O error", "No space left on device")
+_UNAVAILABLE_CODES = (
+    "token_not_ready",
+    "database_unavailable",
+    "live_read_failed",
+    *live_read_errors.CODES,
+    *keyspace_errors.UNAVAILABLE_CODES,
+)
 _NON_FIELD_KEYS = ("", api_settings.NON_FIELD_ERRORS_KEY)
 
 Errors = dict[str, list[dict[str, Any]]]
@@ -160,7 +168,7 @@ def _key_reused(error: IdempotencyError) -> ProblemDetails:
 
 def _panel_error(error: PanelError) -> ProblemDetails:
     match error.code:
-        case code if code == "token_not_ready" or code in live_read_errors.CODES:
+        case code if code in _UNAVAILABLE_CODES:
             retry_after = {"Retry-After": str(RETRY_SECONDS)}
             return replace(_from_panel_error(503, error), headers=retry_after)
         case "login_needed":

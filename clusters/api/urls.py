@@ -26,6 +26,7 @@ from clusters.api.views import (
     external_connection,
     hosts,
     import_export,
+    keyspace,
     logs,
     maintenance,
     members,
@@ -54,6 +55,7 @@ _ROUTES = [
     *authentication.routes(),
     *checkup.routes(),
     *channels.routes(),
+    *keyspace.routes(),
     *commands.routes(),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
     path(

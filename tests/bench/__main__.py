@@ -19,6 +19,7 @@ from tests.bench.figures import (
     docker,
     health,
     idle,
+    keys,
     machines,
     metrics,
     pages,
@@ -60,6 +61,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "alerts": alerts.measure,
     "health": health.measure,
     "metrics": metrics.measure,
+    "keys": keys.measure,
     "pages": pages.measure,
     "idle": idle.measure,
 }

@@ -49,6 +49,7 @@ def test_command_list_is_complete():
         "adopt_members",
         "adopt_snapshot_folder",
         "align_cluster",
+        "allow_key_writes",
         "allow_maintenance",
         "approve_destination",
         "cancel_operation",

@@ -337,6 +337,31 @@ MATRIX = {
     },
     "api/v1/clusters/<str:name>/space/": READ,
     "api/v1/clusters/<str:name>/metrics/": READ,
+    "api/v1/clusters/<str:name>/keys/": {
+        "get": VIEWER,
+        "delete": Probe(OPERATOR, query="?prefix=a&count=1&revision=1"),
+    },
+    "api/v1/clusters/<str:name>/keys/count/": READ,
+    "api/v1/clusters/<str:name>/keys/leases/": READ,
+    "api/v1/clusters/<str:name>/keys/space/": READ,
+    "api/v1/clusters/<str:name>/keys/value/": {
+        "get": Probe(OPERATOR, query="?key=a"),
+        "put": Probe(OPERATOR, {"value": "x", "mod_revision": 0}, "?key=a"),
+        "delete": Probe(OPERATOR, query="?key=a&mod_revision=1"),
+    },
+    "api/v1/clusters/<str:name>/keys/history/": {
+        "get": Probe(OPERATOR, query="?key=a")
+    },
+    "api/v1/clusters/<str:name>/keys/diff/": {
+        "get": Probe(OPERATOR, query="?key=a&old=1")
+    },
+    "api/v1/clusters/<str:name>/keys/watch/": {
+        "get": Probe(OPERATOR, query="?values=true")
+    },
+    "api/v1/clusters/<str:name>/keys/writes/": {
+        "get": VIEWER,
+        "put": Probe(OPERATOR, {"allowed": True}),
+    },
     "api/v1/clusters/<str:name>/logs/": {"get": OPERATOR},
     "api/v1/clusters/<str:name>/snapshots/": {"get": VIEWER, "post": OPERATOR},
     "api/v1/clusters/<str:name>/snapshots/schedule/": {
