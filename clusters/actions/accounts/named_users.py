@@ -70,7 +70,7 @@ def remove_user(actor: Actor, name: str, *, confirm: str) -> None:
     users.delete_user(actor, _find_user(actor, name).id, confirm=confirm)
 
 
-@audited("user.password_link", target="name")
+@audited("user.issue_password_link", target="name")
 def create_password_path(actor: Actor, name: str) -> str:
     """Return the path of a one-time page on which the user sets a password."""
     row = _find_user(actor, name)

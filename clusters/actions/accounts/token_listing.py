@@ -40,7 +40,7 @@ def get_identity(actor: Actor) -> Identity:
     )
 
 
-@audited("token.list", target="user")
+@audited("api_token.list", target="user")
 def list_api_tokens(actor: Actor, user: str = "") -> tuple[TokenDetails, ...]:
     """Return the actor's tokens. An admin gets those of all users, or of `user`."""
     rows = _visible_tokens(actor)
