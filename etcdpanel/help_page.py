@@ -33,6 +33,10 @@ STANDALONE_COMMANDS = {
     "completion": _("Print the completion script for bash, zsh or fish."),
     "etcdctl": _("Run etcdctl with a cluster's endpoints and certificates."),
 }
+LOGIN_COMMANDS = {
+    "login": _("Save the address of a remote panel and an API token."),
+    "logout": _("Remove a saved login."),
+}
 USER_COMMANDS = {
     "createsuperuser": _("Add a user with the Admin role."),
     "changepassword": _("Set a user's password."),
@@ -40,7 +44,11 @@ USER_COMMANDS = {
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
     _("Command line"): {"login", "logout", "whoami", "completion"},
+<<<<<<< Updated upstream
     _("Keys"): {"keys", "writes", "etcdctl", "access"},
+=======
+    _("Keys"): {"keys", "prefix", "leases", "etcdctl", "access"},
+>>>>>>> Stashed changes
     _("Alerts"): {
         *("alert", "alerts", "silence", "silences"),
         *("channel", "channels", "deliveries", "heartbeat"),
@@ -81,6 +89,7 @@ def render_help(program: str) -> str:
         "",
         f"  {program} {translate(_('COMMAND [OPTIONS]'))}",
         f"  {program} {translate(_('COMMAND --help'))}",
+        f"  {program} --url URL {translate(_('COMMAND [OPTIONS]'))}",
     ]
     for subject, commands in group_by_subject().items():
         lines += ["", translate(subject)]
@@ -100,16 +109,18 @@ def group_by_subject() -> dict[str, dict[str, str]]:
     """Map each subject to its commands' names and summaries."""
     found: dict[str, dict[str, str]] = {subject: {} for subject in SUBJECT_ORDER}
     found["Panel"] = PANEL_COMMANDS
-    for name, summary in (*STANDALONE_COMMANDS.items(), *iter_panel_commands()):
+    without_django = LOGIN_COMMANDS | STANDALONE_COMMANDS
+    for name, summary in (*without_django.items(), *iter_panel_commands()):
         found.setdefault(get_subject(name), {})[name] = summary
     found["Users"] |= USER_COMMANDS
     return found
 
 
 def get_subject(name: str) -> str:
-    message = set(name.split("-"))
-    known = (subject for subject, own in SUBJECTS.items() if own & message)
-    return next(known, _("Other commands"))
+    words = set(name.split("-"))
+    known = (subject for subject, own in SUBJECTS.items() if own & words)
+    # Only now, because of `show-ssh-key` and `rotate-secret-key`
+    return next(known, "Keys" if "key" in words else _("Other commands"))
 
 
 def iter_panel_commands() -> Iterator[tuple[str, str]]:

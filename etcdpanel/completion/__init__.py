@@ -1,0 +1,1 @@
+"""Shell completion. A key press loads neither Django nor the application."""

@@ -1,0 +1,102 @@
+"""Print the arguments of every command as JSON, read from the commands' parsers.
+
+This needs Django, so `command_table` runs it in a subprocess and caches the result.
+"""
+
+import json
+import re
+import sys
+from argparse import SUPPRESS, Action, ArgumentParser
+from collections.abc import Iterator
+
+import django
+from django.core.management import get_commands, load_command_class
+
+from clusters.core.old_names import OLD_COMMANDS
+from etcdpanel import help_page
+from etcdpanel.completion.command_table import Argument, CommandEntry
+from etcdpanel.remote.login import build_login_parser, build_logout_parser
+from etcdpanel.standalone_parsers import build_completion_parser, build_etcdctl_parser
+from etcdpanel.up.__main__ import build_parser
+
+_PATH_NAMES = {"FILE", "FOLDER", "PATH"}
+_WORD = r"[a-z][a-z0-9_-]*"
+_WORD_LIST = re.compile(rf"(?:^|: )({_WORD}(?:(?:, | or ){_WORD})+)(?:[.;]|$)")
+_LABEL = re.compile(rf"(?:^|\. )({_WORD}): ")
+
+
+def describe_commands() -> dict[str, CommandEntry]:
+    """Describe the commands of the help page; old names have no summary."""
+    summaries = {
+        name: summary
+        for commands in help_page.group_by_subject().values()
+        for name, summary in commands.items()
+    }
+    old_names = [name.replace("_", "-") for name in OLD_COMMANDS]
+    parsers = {
+        **_find_subparsers(build_parser()),
+        "login": build_login_parser("etcdpanel"),
+        "logout": build_logout_parser("etcdpanel"),
+        "completion": build_completion_parser(),
+        "etcdctl": build_etcdctl_parser(),
+    }
+    for name, app in get_commands().items():
+        hyphenated = name.replace("_", "-")
+        if hyphenated in summaries or hyphenated in old_names:
+            command = load_command_class(app, name)
+            parsers.setdefault(hyphenated, command.create_parser("etcdpanel", name))
+    return {
+        name: CommandEntry(
+            summary=summaries.get(name, ""),
+            arguments=list(_describe_arguments(parsers[name]))
+            if name in parsers
+            else [],
+        )
+        for name in (*summaries, *old_names)
+    }
+
+
+def _find_subparsers(parser: ArgumentParser) -> dict[str, ArgumentParser]:
+    choices = (action.choices for action in parser._actions)  # noqa: SLF001
+    return next(found for found in choices if isinstance(found, dict))
+
+
+def _describe_arguments(parser: ArgumentParser) -> Iterator[Argument]:
+    for action in parser._actions:  # noqa: SLF001 (argparse has no public accessor)
+        if action.help == SUPPRESS:
+            continue
+        text = (action.help or "") % vars(action)
+        takes_value = action.nargs != 0
+        yield Argument(
+            flags=list(action.option_strings),
+            help=" ".join(text.split()),
+            takes_value=takes_value,
+            repeats=action.nargs in {"*", "+"},
+            choices=_find_choices(action, text) if takes_value else [],
+            is_cluster=_names_cluster(action, text),
+            is_path=str(action.metavar or action.dest).upper() in _PATH_NAMES,
+        )
+
+
+def _find_choices(action: Action, text: str) -> list[str]:
+    """Return the declared choices, or else those that the help lists.
+
+    Most commands leave choices to the validation that they share with the REST API.
+    """
+    if action.choices:
+        return [str(choice) for choice in action.choices]
+    if listed := _WORD_LIST.search(re.sub(r" \([^)]*\)", "", text)):
+        return re.split(", | or ", listed[1])
+    labels: list[str] = _LABEL.findall(text)
+    return labels if len(labels) > 1 else []
+
+
+def _names_cluster(action: Action, text: str) -> bool:
+    if action.option_strings:
+        return "--cluster" in action.option_strings
+    return text.startswith("name of the cluster") or "or cluster name" in text
+
+
+if __name__ == "__main__":
+    django.setup()
+    json.dump(describe_commands(), sys.stdout)

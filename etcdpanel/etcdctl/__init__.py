@@ -1,0 +1,1 @@
+"""`etcdpanel etcdctl`: run etcdctl on this machine, connected to a cluster."""

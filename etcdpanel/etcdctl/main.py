@@ -1,0 +1,96 @@
+"""Get a cluster's endpoints and certificates, then replace this process with etcdctl.
+
+The panel never sees etcdctl's arguments, which may hold values and passwords.
+"""
+
+import json
+import os
+import signal
+import sys
+from collections.abc import Mapping, Sequence
+from itertools import takewhile
+from typing import Any
+
+from etcdpanel.etcdctl.files import create_process_files
+from etcdpanel.etcdctl.program import find_etcdctl
+from etcdpanel.help_page import get_translator
+from etcdpanel.standalone_parsers import build_etcdctl_parser
+from etcdpanel.subcommands import capture_command
+
+# As a shell reports a program that it cannot run or find
+CANNOT_RUN, NOT_FOUND = 126, 127
+INTERRUPTED = 130
+_OPTIONS_WITH_VALUE = ("--as", "--minutes", "--url")
+
+
+def main(args: Sequence[str], url: str | None = None) -> int:
+    """Return an exit code only if etcdctl could not be started."""
+    own, arguments = split_arguments(args)
+    options = build_etcdctl_parser().parse_args(own)
+    request = ["export-client-access"]
+    request += [f"--as={options.etcd_user}"] if options.etcd_user is not None else []
+    request += [f"--minutes={options.minutes}"] if options.minutes is not None else []
+    request += ["--no-certificate"] if "cert" in find_flags(arguments) else []
+    url = url if options.url is None else options.url
+    try:
+        answer = capture_command([*request, options.name], url)
+    except KeyboardInterrupt:
+        return INTERRUPTED
+    if answer.returncode:
+        return answer.returncode
+    return _execute(json.loads(answer.stdout), arguments)
+
+
+def split_arguments(args: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
+    """Split after the cluster's name. argparse would drop a `--` from the rest."""
+    position = 0
+    while position < len(args) and args[position].startswith("-"):
+        position += 2 if args[position] in _OPTIONS_WITH_VALUE else 1
+    return args[: position + 1], args[position + 1 :]
+
+
+def find_flags(arguments: Sequence[str]) -> set[str]:
+    """Return the names of the long flags that the user gives etcdctl."""
+    words = takewhile(lambda word: word != "--", arguments)
+    return {word[2:].partition("=")[0] for word in words if word.startswith("--")}
+
+
+def _execute(access: Mapping[str, Any], arguments: Sequence[str]) -> int:
+    _ = get_translator()
+    program = find_etcdctl(access["version"])
+    if program is None:
+        sys.stderr.write(
+            _("Cannot find etcdctl. Install it in a folder on PATH.") + "\n"
+        )
+        return NOT_FOUND
+    given, client = find_flags(arguments), access["client"] or {}
+    contents = {
+        "cacert": access["ca"],
+        "cert": client.get("certificate"),
+        "key": client.get("key"),
+    }
+    files = {k: text for k, text in contents.items() if text and k not in given}
+    flags = {name: str(path) for name, path in create_process_files(files).items()}
+    notes = [client.get("note")] if "user" not in given else []
+    if not given & {"endpoints", "discovery-srv"}:
+        flags["endpoints"] = ",".join(access["endpoints"])
+        notes.append(access["note"])
+    if sys.stderr.isatty():
+        sys.stderr.writelines(f"etcdpanel: {note}\n" for note in notes if note)
+    sys.stderr.flush()
+    # Python ignores these, and etcdctl would inherit that.
+    for number in (signal.SIGPIPE, signal.SIGXFSZ):
+        signal.signal(number, signal.SIG_DFL)
+    filled = [f"--{name}={value}" for name, value in flags.items()]
+    try:
+        os.execve(program, [program, *filled, *arguments], _environment(flags))  # noqa: S606
+    except OSError as error:
+        sys.stderr.write(f"{program}: {error.strerror}\n")
+        return CANNOT_RUN
+
+
+def _environment(flags: Mapping[str, str]) -> dict[str, str]:
+    """Drop the variables that the flags replace: etcdctl refuses to have both."""
+    names = [*flags, "discovery_srv"] if "endpoints" in flags else flags
+    replaced = {f"ETCDCTL_{name.upper()}" for name in names}
+    return {name: text for name, text in os.environ.items() if name not in replaced}

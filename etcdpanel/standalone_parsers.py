@@ -1,0 +1,57 @@
+"""The parsers of the commands that run without Django."""
+
+from argparse import REMAINDER, ArgumentParser, RawDescriptionHelpFormatter
+
+from etcdpanel.completion.scripts import SCRIPTS
+from etcdpanel.help_page import STANDALONE_COMMANDS, get_translator
+
+_ETCDCTL_EXAMPLES = """\
+Examples:
+  etcdpanel etcdctl shop put hello world
+  etcdpanel etcdctl --as app shop get /app/ --prefix
+"""
+_COMPLETION_EXAMPLES = """\
+Examples:
+  etcdpanel completion bash >> ~/.bashrc
+  etcdpanel completion zsh >> ~/.zshrc
+  etcdpanel completion fish > ~/.config/fish/completions/etcdpanel.fish
+"""
+
+
+def build_etcdctl_parser() -> ArgumentParser:
+    _ = get_translator()
+    parser = _new_parser("etcdctl", _ETCDCTL_EXAMPLES)
+    parser.add_argument(
+        "--as",
+        dest="etcd_user",
+        metavar="USER",
+        help=_("etcd user that the certificate names (default: panel-YOURNAME)"),
+    )
+    parser.add_argument(
+        "--minutes",
+        type=int,
+        metavar="N",
+        help=_("lifetime of the certificate (default 10, at most 60)"),
+    )
+    parser.add_argument("--url", help=_("address of a remote panel"))
+    parser.add_argument("name", help=_("name of the cluster"))
+    parser.add_argument(
+        "arguments", nargs=REMAINDER, help=_("passed to etcdctl unchanged")
+    ).required = False
+    return parser
+
+
+def build_completion_parser() -> ArgumentParser:
+    parser = _new_parser("completion", _COMPLETION_EXAMPLES)
+    parser.add_argument("shell", choices=list(SCRIPTS), help=", ".join(SCRIPTS))
+    return parser
+
+
+def _new_parser(name: str, examples: str) -> ArgumentParser:
+    return ArgumentParser(
+        prog=f"etcdpanel {name}",
+        description=get_translator()(STANDALONE_COMMANDS[name]),
+        epilog=examples,
+        formatter_class=RawDescriptionHelpFormatter,
+        allow_abbrev=False,
+    )
