@@ -25,6 +25,10 @@ def main() -> int:
         from etcdpanel.up.__main__ import main as launch
 
         return launch(args)
+    from etcdpanel.standalone import run_standalone
+
+    if (code := run_standalone(args)) is not None:
+        return code
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     name = "manage.py" if Path(program).name == "manage.py" else "etcdpanel"
     # Shell completion is left to Django, which knows all commands.

@@ -19,7 +19,7 @@ from etcdpanel.remote.target import (
 from etcdpanel.up.console import say
 
 
-def login(program: str, arguments: list[str]) -> int:
+def build_login_parser(program: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog=f"{program} login",
         description="Save an API token for a remote panel. The token is read from "
@@ -35,7 +35,11 @@ def login(program: str, arguments: list[str]) -> int:
         action="store_true",
         help="send the token to another machine without encryption",
     )
-    args = parser.parse_args(arguments)
+    return parser
+
+
+def login(program: str, arguments: list[str]) -> int:
+    args = build_login_parser(program).parse_args(arguments)
     logins = load_logins()
     if args.url is None:
         return _show_logins(program, list(logins.targets.values()))
@@ -62,13 +66,17 @@ def login(program: str, arguments: list[str]) -> int:
     return 0
 
 
-def logout(program: str, arguments: list[str]) -> int:
+def build_logout_parser(program: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog=f"{program} logout",
         description="Remove a saved login. Its token stays valid until it is revoked.",
     )
     parser.add_argument("url", nargs="?", help="default: the latest login")
-    args = parser.parse_args(arguments)
+    return parser
+
+
+def logout(program: str, arguments: list[str]) -> int:
+    args = build_logout_parser(program).parse_args(arguments)
     logins = load_logins()
     target = logins.targets.get(normalize_url(args.url)) if args.url else logins.latest
     if target is None:
