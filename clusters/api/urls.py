@@ -8,6 +8,7 @@ from django.urls import URLPattern, path, re_path
 from clusters.api.docs import Docs, Schema
 from clusters.api.events import Events
 from clusters.api.views import (
+    accounts,
     alerts,
     audit,
     authentication,
@@ -50,6 +51,7 @@ _ROUTES = [
     path("clusters/import/", import_export.Import.as_view(), name="import"),
     path("clusters/<str:name>/", clusters.Cluster.as_view(), name="cluster"),
     *members.action_routes(CLUSTER_ACTIONS),
+    *accounts.routes(),
     *alerts.routes(),
     *audit.routes(),
     *authentication.routes(),

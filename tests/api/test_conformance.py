@@ -94,6 +94,7 @@ def known(create, monkeypatch):
         "user": "app",
         "role": "app",
         "serial": "1f",
+        "key": "pnl_0123456789a",
         "channel": str(store_channel().pk),
         "code": "no_offsite_backup",
         "rule": "slow_disk",

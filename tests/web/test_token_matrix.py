@@ -58,6 +58,9 @@ REACH = {
     "api/v1/silences/": {"get": FILTERED, "post": CHECKED},
     "api/v1/silences/<uuid:silence_id>/": TARGET,
     "api/v1/audit/*": FILTERED,
+    "api/v1/me/": FILTERED,
+    "api/v1/users/*": REFUSED,
+    "api/v1/api-tokens/*": REFUSED,
     "api/v1/checks/*": REFUSED,
     "api/v1/channels/*": REFUSED,
     "api/v1/heartbeat/*": REFUSED,
@@ -74,7 +77,7 @@ REACH = {
     "api/v1/^.*$": CHECKED,
 }
 # A viewer may manage their own tokens, but a read-only token may not.
-TOKEN_ROUTES = ()
+TOKEN_ROUTES = ("api/v1/api-tokens/", "api/v1/api-tokens/<str:key>/")
 
 CURRENT_ROUTES = {
     rest_route(old): rest_route(new.path) for old, new in OLD_ROUTES.items()
