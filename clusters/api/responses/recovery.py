@@ -9,6 +9,7 @@ from rest_framework.serializers import (
 )
 
 from clusters.api.responses.base import Answer, FoundAnswer
+from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.api.responses.snapshots import SnapshotAnswer
 
 
@@ -53,6 +54,7 @@ class RecoveryAnswer(Answer):
 class RecoveryDryRunAnswer(RecoveryAnswer):
     """The plan and its validation errors."""
 
+    steps = PlannedStepAnswer(many=True, help_text="Empty if it would be refused.")
     errors = DictField(  # type: ignore[assignment]
         child=FoundAnswer(many=True),
         help_text="The errors that the real request would return.",

@@ -9,7 +9,8 @@ from rest_framework.serializers import (
     ListField,
 )
 
-from clusters.api.responses.base import Answer
+from clusters.api.responses.base import Answer, FoundAnswer
+from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.core.backups.manifest import SnapshotReason
 
 
@@ -95,7 +96,7 @@ class PlaceAnswer(Answer):
 
 
 class RestorePreviewAnswer(Answer):
-    """The cluster that a restore would create."""
+    """The cluster that a restore would create or change. Optional fields: in place."""
 
     name = CharField()
     size = IntegerField()
@@ -106,6 +107,22 @@ class RestorePreviewAnswer(Answer):
         "ones. `none`: no TLS."
     )
     tls_note = CharField(help_text="The reason, and the effect on clients.")
+    revision = IntegerField(required=False, help_text="The snapshot's revision.")
+    lost_revisions = IntegerField(
+        required=False,
+        allow_null=True,
+        help_text="Revisions since the snapshot, at the last health check. Null if "
+        "unknown, and for a new cluster.",
+    )
+    lost = CharField(required=False, help_text="The writes that would be lost.")
+    steps = PlannedStepAnswer(
+        many=True, required=False, help_text="Empty if it would be refused."
+    )
+    errors = DictField(  # type: ignore[assignment]
+        child=FoundAnswer(many=True),
+        required=False,
+        help_text="The errors that the real request would return.",
+    )
 
 
 class ScheduleAnswer(Answer):

@@ -13,6 +13,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
+from clusters.actions.backups.restore_dry_run import preview_restore_in_place
 from clusters.actions.backups.snapshots import SnapshotFile
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.api.base import ApiView, page_response, parse_query
@@ -29,6 +30,7 @@ from clusters.api.requests.snapshots import (
     UndoBody,
 )
 from clusters.api.responses.base import serialize, serialize_many
+from clusters.api.responses.plans import PlannedStepAnswer
 from clusters.api.responses.recovery import RecoveryAnswer, RecoveryDryRunAnswer
 from clusters.api.responses.snapshots import (
     RestorePreviewAnswer,
@@ -44,10 +46,10 @@ from clusters.api.views.changes import (
     idempotency_key,
 )
 from clusters.api.views.import_export import FileRenderer, JsonOrFile
-from clusters.core.backups.restore_settings import new_cluster_only
 from clusters.core.errors import NotFoundError, Problem, SpecError
 from clusters.models.cluster_scope import ClusterScope
 from clusters.models.external_rules import require_managed
+from clusters.queries.backups.dry_runs import recovery_steps
 from clusters.queries.backups.external import refuse_external_recovery
 from clusters.queries.backups.restore_preview import preview_restore
 
@@ -228,7 +230,13 @@ class Restore(ApiView):
         settings = body.new_cluster_settings()
         if params["in_place"]:
             if is_dry_run:
-                raise SpecError([new_cluster_only("dry_run")])
+                plan = preview_restore_in_place(
+                    actor, snapshot_id, accept=params["accept"]
+                )
+                errors = group_by_field(plan.problems)
+                return Response(
+                    {**serialize(RestorePreviewAnswer, plan), "errors": errors}
+                )
             names = ("confirm", "raise_revision", "accept")
             chosen = {name: params[name] for name in names}
             return accepted_response(
@@ -292,7 +300,10 @@ class Recover(ClusterApiView):
         if is_dry_run:
             found = queries.preview_recovery(name, body.validated_data.get("hosts", ()))
             errors = group_by_field(found.problems)
-            return Response({**serialize(RecoveryAnswer, found), "errors": errors})
+            steps = serialize_many(PlannedStepAnswer, recovery_steps(found))
+            return Response(
+                {**serialize(RecoveryAnswer, found), "steps": steps, "errors": errors}
+            )
         actor = self.get_actor(idempotency_key(request))
         return accepted_response(
             actions.recover_cluster(actor, name, **body.validated_data)
