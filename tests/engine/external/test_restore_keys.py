@@ -1,0 +1,303 @@
+"""Comparing a snapshot with real etcd, and restoring single keys."""
+
+import os
+import random
+from dataclasses import asdict, replace
+
+import pytest
+from django.core import serializers
+
+from clusters import actions
+from clusters.actions.backups.key_comparison import diff_snapshot_key
+from clusters.actions.backups.key_restore import preview_key_restore
+from clusters.backups import key_restore as writing
+from clusters.backups import snapshot_keys
+from clusters.core.backups.destinations import (
+    DestinationAddress,
+    DestinationRequest,
+    DestinationSecrets,
+)
+from clusters.core.backups.key_comparison import KeyState
+from clusters.core.backups.key_restore import KeySelection
+from clusters.core.errors import ConflictError, SpecError, Unavailable
+from clusters.core.text import say
+from clusters.engine import shutdown, wiring
+from clusters.engine.backups import key_comparison
+from clusters.engine.operations import dispatch
+from clusters.etcd.revision_keys import RevisionKeys
+from clusters.models import AuditEntry, Event, Operation, Place, StepRecord
+from tests.engine.backups.test_destination_sync import sync_destinations
+from tests.engine.conftest import ACTOR
+from tests.engine.external import key_restore
+from tests.external_etcd import running_etcd
+
+broker, etcd = key_restore.broker, key_restore.etcd
+connect, keys = key_restore.connect, key_restore.keys
+
+
+def states(keys, comparison):
+    return {k.key.removeprefix(keys.prefix): k.state for k in comparison.keys}
+
+
+def numbered(count):
+    return {f"{number:04}": b"%d" % number for number in range(count)}
+
+
+def after_each_write(monkeypatch, callback):
+    put_all = RevisionKeys.put_all
+
+    def put_and_call(self, puts):
+        result = put_all(self, puts)
+        callback()
+        return result
+
+    monkeypatch.setattr(RevisionKeys, "put_all", put_and_call)
+
+
+@pytest.mark.guarantee
+def test_restore_uses_last_revisions_and_leaves_other_keys_alone(keys, caplog):
+    keys.put({"gone": b"1", "again": b"1", "edited": b"1", "same": b"1"})
+    keys.delete("gone", "again")
+    keys.put({"again": b"planted-old", "edited": b"2", b"\xff\0": b"", "<b>": b"1"})
+    keys.client.put(keys.prefix[:-1] + "0", "outside")
+    keys.take_snapshot()
+    keys.delete("again", b"\xff\0", "<b>")
+    keys.put({"edited": b"planted-new", "new": b"1", "same": b"1"})
+    keys.client.delete(keys.prefix[:-1] + "0")
+    before = keys.stored()
+
+    assert states(keys, keys.compare()) == {
+        **dict.fromkeys(("again", r"\xff\x00", "<b>"), "missing"),
+        "edited": "changed",
+        "new": "added",
+    }
+    diff = diff_snapshot_key(ACTOR, "prod", keys.snapshot.pk, keys.prefix + "edited")
+    assert diff.lines[1:] == ("-planted-new", "+2")
+    assert keys.restore(keys=(keys.prefix + r"\xff\x00",)).state == "succeeded"
+    assert keys.stored().keys() - before.keys() == {"\xff\0"}
+    assert keys.restore().explanation == "Restored 2 keys."
+    assert keys.stored()["edited"] == before["edited"]
+    assert keys.restore(changed=True).explanation == "Restored 1 key."
+
+    after = keys.stored()
+    assert (after["again"].value, after["edited"].value) == (b"planted-old", b"2")
+    assert (after["new"], after["same"]) == (before["new"], before["same"])
+    assert "gone" not in after
+    assert keys.client.get(keys.prefix[:-1] + "0")[0] is None
+    models = (Operation, StepRecord, Event, AuditEntry)
+    rows = "".join(serializers.serialize("json", m.objects.all()) for m in models)
+    assert "planted" not in rows + caplog.text
+    assert {"snapshot.compare", "snapshot.read_value", "cluster.restore_keys"} <= set(
+        AuditEntry.objects.values_list("action", flat=True)
+    )
+
+
+def test_pages_and_counts_match_a_model_however_the_work_is_split(keys, monkeypatch):
+    rng = random.Random(1)
+    old = {name: b"old" for name in numbered(300) if rng.random() < 0.6}
+    new = {n: rng.choice([b"old", b"new"]) for n in numbered(340) if rng.random() < 0.6}
+    keys.put(old)
+    keys.take_snapshot()
+    keys.delete_all()
+    keys.put(new)
+    monkeypatch.setattr(key_comparison, "PART_SECONDS", 0)
+    monkeypatch.setattr(snapshot_keys, "_MAX_BATCH_KEYS", 40)
+    expected = dict.fromkeys(new, "added") | dict.fromkeys(old, "missing")
+    expected |= {
+        n: "unchanged" if old[n] == new[n] else "changed" for n in old.keys() & new
+    }
+
+    for wanted in (tuple(KeyState), ("added",), ("missing",)):
+        page = keys.compare(states=wanted, limit=60)
+        for state in KeyState:
+            assert asdict(page.counts)[state] == list(expected.values()).count(state)
+        found = list(states(keys, page).items())
+        keys.put({"later": b"1"})
+        while page.next:
+            page = keys.compare(
+                states=wanted, limit=60, after=page.next, revision=page.revision
+            )
+            found += states(keys, page).items()
+        keys.delete("later")
+        assert found == sorted(each for each in expected.items() if each[1] in wanted)
+    assert keys.compare(prefix="").counts.missing >= list(expected.values()).count(
+        "missing"
+    )
+
+
+@pytest.mark.guarantee
+def test_writes_after_the_comparison_are_kept_and_reported(keys, monkeypatch):
+    keys.put(numbered(200))
+    keys.take_snapshot()
+    keys.delete_all()
+    keys.put({"0001": b"changed", "0002": b"changed", "0003": b"3", "0004": b"4"})
+    compared = keys.compare()
+    keys.put({"0000": b"later", "0001": b"later", "0003": b"later"})
+    keys.delete("0002", "0004")
+    after_each_write(monkeypatch, lambda: keys.put({"0199": b"later"}))
+
+    done = keys.restore(compared, changed=True)
+
+    expected = numbered(200) | dict.fromkeys(("0000", "0001", "0003", "0199"), b"later")
+    del expected["0002"], expected["0004"]
+    assert keys.values() == expected
+    skipped = ", ".join(keys.prefix + name for name in ("0000", "0001", "0002", "0199"))
+    assert done.explanation == (
+        f"Restored 194 keys. Skipped 4 keys (written after the comparison): {skipped}."
+    )
+
+
+@pytest.mark.guarantee
+@pytest.mark.parametrize("fault", ["lost answer", "stopped worker"])
+def test_interrupted_restore_writes_each_key_once(keys, monkeypatch, fault):
+    keys.put(numbered(300))
+    keys.take_snapshot()
+    keys.delete_all()
+    operation = keys.request_restore()
+    monkeypatch.setattr(snapshot_keys, "_MAX_BATCH_KEYS", 50)
+    writes = []
+
+    def interrupt():
+        writes.append(True)
+        if len(writes) == 2 and fault == "lost answer":
+            raise Unavailable(say("No answer."), code="write_unconfirmed")
+
+    after_each_write(monkeypatch, interrupt)
+    if fault == "stopped worker":
+        with monkeypatch.context() as patch:
+            patch.setattr(shutdown, "is_stop_requested", lambda: len(writes) >= 2)
+            dispatch.advance_operation(operation.pk)
+        assert len(keys.values()) == 100
+    assert keys.finish(operation).explanation == "Restored 300 keys."
+    assert keys.values() == numbered(300)
+    assert {kv.version for kv in keys.stored().values()} == {1}
+
+
+@pytest.mark.guarantee
+def test_outdated_comparison_changes_nothing(keys):
+    keys.put({"a": b"1"})
+    keys.take_snapshot()
+    keys.delete("a")
+    compared = keys.compare()
+    restored_since = keys.restore(replace(compared, cluster_id="1"))
+    keys.put({"b": b"1"})
+    keys.client.compact(compared.revision + 1)
+    for done in (restored_since, keys.restore(compared)):
+        assert (done.state, done.error_code) == ("failed", "comparison_outdated")
+    assert keys.values() == {"b": b"1"}
+
+
+def test_keys_keep_a_lease_that_exists_and_are_skipped_if_it_expired(keys):
+    kept, expired = keys.client.lease(3600), keys.client.lease(3600)
+    keys.put({"kept": b"1"}, kept.id)
+    keys.put({"lock": b"1"}, expired.id)
+    keys.take_snapshot()
+    expired.revoke()
+    keys.delete("kept")
+    selection = KeySelection(prefix=keys.prefix)
+    preview = preview_key_restore(ACTOR, "prod", keys.snapshot.pk, selection)
+    assert (preview.restored, preview.lease_expired) == (1, 1)
+    assert f"(lease expired): {keys.prefix}lock." in keys.restore().explanation
+    assert keys.values() == {"kept": b"1"}
+    assert keys.restore(without_lease=True).explanation == "Restored 1 key."
+    leases = {name: kv.lease for name, kv in keys.stored().items()}
+    assert leases == {"kept": kept.id, "lock": 0}
+
+
+@pytest.mark.guarantee
+def test_damaged_snapshot_is_neither_compared_nor_restored(keys):
+    keys.put({"a": b"intact-value"})
+    keys.take_snapshot()
+    keys.delete("a")
+    compared = keys.compare()
+    key_comparison._indexes.clear()
+    path = wiring.get_snapshot_catalog().folder.data(keys.snapshot.key)
+    path.write_bytes(path.read_bytes().replace(b"intact-value", b"broken-value"))
+    for _attempt in range(2):
+        with pytest.raises(ConflictError) as raised:
+            keys.compare()
+        assert raised.value.code == "snapshot_damaged"
+    assert keys.restore(compared).error_code == "snapshot_damaged"
+    assert keys.values() == {}
+
+
+@pytest.mark.guarantee
+def test_external_cluster_is_written_only_while_that_is_allowed(keys, monkeypatch):
+    keys.put(numbered(200))
+    keys.take_snapshot()
+    keys.delete_all()
+    after_each_write(monkeypatch, lambda: keys.allow_writes(is_allowed=False))
+    done = keys.restore()
+    assert done.error_code == "key_writes_not_allowed"
+    assert len(keys.values()) == writing.MAX_BATCH_KEYS
+    assert done.explanation.endswith("Restored 128 keys.")
+    assert keys.compare().counts.missing == 72
+    with pytest.raises(ConflictError) as raised:
+        keys.request_restore()
+    assert raised.value.code == "key_writes_not_allowed"
+
+
+def test_encrypted_snapshot_at_a_destination_is_downloaded(keys, tmp_path_factory):
+    where = DestinationAddress(address=str(tmp_path_factory.mktemp("nas")))
+    secrets = DestinationSecrets(passphrase="a long passphrase")
+    actions.add_destination(
+        ACTOR, DestinationRequest(name="nas", where=where, secrets=secrets)
+    )
+    keys.put({"a": b"1"})
+    keys.take_snapshot()
+    sync_destinations()
+    catalog = wiring.get_snapshot_catalog()
+    catalog.folder.remove(keys.snapshot.key)
+    catalog.index()
+    keys.delete("a")
+    for failure, code in (("x", "snapshot_away"), ("", "snapshot_downloading")):
+        Place.objects.update(code=failure)
+        with pytest.raises(ConflictError) as raised:
+            keys.compare()
+        assert raised.value.code == code
+    sync_destinations()
+    assert keys.restore().explanation == "Restored 1 key."
+
+
+def test_large_values_in_a_cluster_with_lower_limits(keys, connect, tmp_path):
+    """The snapshot comes from another cluster, with etcd's default limits."""
+    large = {"large1": os.urandom(1_500_000), "large2": os.urandom(1_500_000)}
+    keys.put(large)
+    keys.put(numbered(20) | {"medium": bytes(400_000)})
+    keys.take_snapshot()
+    keys.delete_all()
+    assert keys.restore().explanation == "Restored 23 keys."
+    assert large.items() <= keys.values().items()
+    keys.delete_all()
+
+    keys.cluster.delete()
+    flags = ["--max-txn-ops=4", "--max-request-bytes=500000"]
+    with (
+        running_etcd(tmp_path / "etcd", line="3.4", flags=flags) as other,
+        connect(other) as target,
+    ):
+        target.prefix, target.snapshot = keys.prefix, keys.snapshot
+        with pytest.raises(SpecError) as raised:
+            target.restore()
+        assert (
+            "Skipped 2 keys (larger than"
+            in target.restore(accept=[raised.value.code]).explanation
+        )
+        assert target.values() == numbered(20) | {"medium": bytes(400_000)}
+
+
+def test_full_quota_with_tls_and_a_password(connect, tmp_path):
+    flags = ["--quota-backend-bytes=1000000"]
+    with running_etcd(tmp_path / "etcd", line="3.5", tls=True, flags=flags) as etcd:
+        etcd.enable_auth()
+        with connect(etcd) as keys:
+            for name in "ab":
+                etcd.etcdctl("put", keys.prefix + name, "x" * 100_000)
+            keys.take_snapshot()
+            etcd.etcdctl("del", keys.prefix, "--prefix")
+            assert keys.restore(keys=(keys.prefix + "a",)).state == "succeeded"
+            while not etcd._run("put", "filler", "x" * 100_000).returncode:
+                pass
+            done = keys.restore()
+            assert (done.state, done.error_code) == ("failed", "quota_exceeded")
+            assert states(keys, keys.compare()) == {"b": "missing"}

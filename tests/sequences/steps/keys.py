@@ -1,0 +1,83 @@
+"""Steps that edit, delete and restore keys through the panel."""
+
+from typing import Any
+from urllib.parse import urlencode
+
+from clusters.etcd.compat import etcdrpc
+from tests.sequences.etcd import call, prefix_range
+from tests.sequences.failures import GuaranteeError, SequenceError
+from tests.sequences.notation import Step
+from tests.sequences.steps.backups import snapshot
+from tests.sequences.world import World
+
+
+def edit_key(world: World, _: str) -> None:
+    """Create and edit a key; an edit that is based on the old value must fail."""
+    prefix = _prefix(world)
+    created = _put(world, f"{prefix}a", "1", 0)
+    _put(world, f"{prefix}a", "2", created)
+    body = {"value": "3", "mod_revision": created}
+    status, _answer = world.rest.ask("PUT", _value_path(world, f"{prefix}a"), body)
+    if status != 409:
+        raise GuaranteeError(1, f"an outdated edit was answered with {status}")
+    _require_values(world, prefix, {"a": "2"})
+
+
+def delete_prefix(world: World, _: str) -> None:
+    prefix = _prefix(world)
+    for name in ("a/1", "a/2", "b"):
+        _put(world, prefix + name, "1", 0)
+    _delete(world, f"{prefix}a/")
+    _require_values(world, prefix, {"b": "1"})
+
+
+def restore_keys(world: World, _: str) -> None:
+    """Restore a deleted prefix; a key written after the comparison must be kept."""
+    prefix = _prefix(world)
+    for name in "abc":
+        _put(world, prefix + name, "old", 0)
+    step, world.step = world.step, Step("snapshot")  # only the restore is interrupted
+    snapshot(world, "")
+    world.step = step
+    path = f"snapshots/{world.snapshots.by_step[world.number].row['id']}/"
+    _delete(world, prefix)
+    compared = world.rest.get(world.path(f"{path}comparison/?prefix={prefix}"))
+    _put(world, f"{prefix}b", "new", 0)
+    body = {name: compared[name] for name in ("revision", "cluster_id")}
+    world.change(f"{path}restore-keys/", {"prefix": prefix, "changed": True, **body})
+    _require_values(world, prefix, {"a": "old", "b": "new", "c": "old"})
+
+
+def _prefix(world: World) -> str:
+    """Return a prefix of this step, outside the writer's keys."""
+    return f"edits/{world.number}/"
+
+
+def _value_path(world: World, key: str) -> str:
+    return world.path(f"keys/value/?{urlencode({'key': key})}")
+
+
+def _put(world: World, key: str, value: str, mod_revision: int) -> int:
+    body = {"value": value, "mod_revision": mod_revision}
+    return int(_send(world, "PUT", _value_path(world, key), body)["revision"])
+
+
+def _delete(world: World, prefix: str) -> None:
+    counted = world.rest.get(world.path(f"keys/count/?prefix={prefix}"))
+    query = {name: counted[name] for name in ("prefix", "count", "revision")}
+    _send(world, "DELETE", world.path(f"keys/?{urlencode(query)}"))
+
+
+def _send(world: World, method: str, path: str, body: Any = None) -> Any:
+    status, answer = world.rest.ask(method, path, body)
+    if status >= 400:
+        raise SequenceError(f"{method} {path} answered {status}: {answer}")
+    return answer
+
+
+def _require_values(world: World, prefix: str, expected: dict[str, str]) -> None:
+    request = etcdrpc.RangeRequest(**prefix_range(prefix))
+    answer = call(world.endpoints()[0], lambda e: e.kv.Range(request, **e.options))
+    found = {kv.key.decode()[len(prefix) :]: kv.value.decode() for kv in answer.kvs}
+    if found != expected:
+        raise GuaranteeError(1, f"{prefix} has {found} instead of {expected}")
