@@ -14,7 +14,7 @@ from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.limits import MAX_KEY_BYTES, MAX_REVISION
 from clusters.core.text import say
 
-OTHER_CLUSTER = "snapshot_of_other_cluster"
+OTHER_CLUSTER = "keys_of_other_cluster"
 
 
 def query_problems(query: ComparisonQuery) -> Iterator[Problem]:

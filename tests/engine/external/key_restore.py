@@ -4,6 +4,7 @@ import uuid
 from contextlib import contextmanager
 
 import pytest
+from celery import current_app
 
 from clusters import actions
 from clusters.actions.backups.key_comparison import compare_snapshot
@@ -105,8 +106,10 @@ def etcd(tmp_path_factory):
 
 
 @pytest.fixture
-def connect(transactional_db, broker, finish):
+def connect(transactional_db, broker, finish, monkeypatch):
     """Return a context manager that makes an etcd the cluster `prod`."""
+    # Celery would keep its connection to this module's broker for later tests.
+    monkeypatch.setattr(current_app, "send_task", lambda *_: None)
 
     @contextmanager
     def connected(etcd):

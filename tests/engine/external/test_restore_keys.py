@@ -148,7 +148,7 @@ def test_writes_after_the_comparison_are_kept_and_reported(keys, monkeypatch):
 
 
 @pytest.mark.guarantee
-@pytest.mark.parametrize("fault", ["lost answer", "stopped worker"])
+@pytest.mark.parametrize("fault", ["lost answer", "stopped worker", "lost progress"])
 def test_interrupted_restore_writes_each_key_once(keys, monkeypatch, fault):
     keys.put(numbered(300))
     keys.take_snapshot()
@@ -163,11 +163,13 @@ def test_interrupted_restore_writes_each_key_once(keys, monkeypatch, fault):
             raise Unavailable(say("No answer."), code="write_unconfirmed")
 
     after_each_write(monkeypatch, interrupt)
-    if fault == "stopped worker":
+    if fault != "lost answer":
         with monkeypatch.context() as patch:
             patch.setattr(shutdown, "is_stop_requested", lambda: len(writes) >= 2)
             dispatch.advance_operation(operation.pk)
         assert len(keys.values()) == 100
+    if fault == "lost progress":  # as when the worker is killed before it stores any
+        StepRecord.objects.update(progress={})
     assert keys.finish(operation).explanation == "Restored 300 keys."
     assert keys.values() == numbered(300)
     assert {kv.version for kv in keys.stored().values()} == {1}

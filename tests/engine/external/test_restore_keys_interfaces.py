@@ -8,7 +8,7 @@ import pytest
 from django.core.management import call_command
 from django.urls import reverse
 
-from clusters.actions import Actor
+from clusters.actions import Actor, create_token
 from clusters.actions.backups.key_comparison import compare_snapshot
 from clusters.core.backups.key_comparison import ComparisonQuery
 from clusters.core.errors import NotFoundError
@@ -112,8 +112,8 @@ def test_commands_compare_and_restore(mistake):
 
 
 def test_limited_token_cannot_read_the_snapshot_of_another_cluster(mistake, ann):
-    token = ApiToken.objects.create(user=ann, cluster_uuids=[str(mistake.cluster.pk)])
-    actor = Actor(user=ann, via=Via.REST, token=token)
+    create_token(ann.username, "limited", clusters=["prod"])
+    actor = Actor(user=ann, via=Via.REST, token=ApiToken.objects.get())
     arguments = (actor, "prod", mistake.snapshot.pk, ComparisonQuery())
     assert compare_snapshot(*arguments).counts.missing >= 2
     Snapshot.objects.update(cluster_uuid=uuid.uuid4())

@@ -1,0 +1,102 @@
+"""Benchmark: compare a large snapshot with its cluster, and restore all its keys.
+
+BENCH_RESTORE_KEYS sets the number of keys. A million make a snapshot of about 500 MB.
+"""
+
+import os
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Any
+
+import psutil
+
+from clusters.etcd.compat import etcdrpc, open_client
+from tests import dependencies
+from tests.bench.outcome import Outcome
+from tests.bench.panel import running, scratch
+from tests.bench.rest import TIMEOUT, PanelApi
+from tests.external_etcd import running_etcd
+from tests.up.panels import Panel, until
+
+KEYS = int(os.environ.get("BENCH_RESTORE_KEYS") or 1_000_000)
+_VALUE = b"v" * 380
+_KEYS_PER_TXN = 2000
+_FLAGS = (f"--max-txn-ops={_KEYS_PER_TXN}", "--unsafe-no-fsync")
+
+
+def measure(_count: int) -> list[Outcome]:
+    """Measure once, since a second comparison would reuse the snapshot's index."""
+    binaries = dependencies.etcd_dir("3")
+    with (
+        scratch("key-restore") as folder,
+        running_etcd(folder / "etcd", 1, binaries.name, flags=_FLAGS) as etcd,
+        running(ETCDPANEL_ETCD_DIRS=str(binaries)) as (panel, api),
+        open_client("127.0.0.1", int(etcd.urls[0].split(":")[2]), TIMEOUT) as client,
+    ):
+        api.usable_host("local")
+        _fill(client)
+        api.timed("/external-clusters/", {"name": "big", **etcd.body})
+        api.rest.call("PUT", "/clusters/big/keys/writes/", {"allowed": True})
+        snapshot = until(lambda: _find_verified(api), 600, max_interval=1.0)
+        path = f"/clusters/big/snapshots/{snapshot['id']}/"
+        with _peak_memory(panel) as peaks:
+            began = time.monotonic()
+            assert api.rest.get(f"{path}comparison/")["counts"]["unchanged"] == KEYS
+            compared = time.monotonic() - began
+            client.delete_prefix("/big/")
+            revision = client.put("marker", "1").header.revision
+            body = {"prefix": "/big/", "revision": revision}
+            restored, _ = api.timed(f"{path}restore-keys/", body)
+        assert api.rest.get("/clusters/big/keys/count/?prefix=/big/")["count"] == KEYS
+    note = f"{KEYS:,} keys, a snapshot of {snapshot['size'] / 1e6:.0f} MB"
+    return [
+        _report("compare a snapshot", compared, "s", note),
+        _report("restore all its keys", restored, "s", note),
+        _report("memory meanwhile", max(peaks), "MiB", "of the largest process"),
+    ]
+
+
+def _fill(client: Any) -> None:
+    for first in range(0, KEYS, _KEYS_PER_TXN):
+        # Not in key order, which would make the index cheaper to build.
+        numbers = range(first, min(first + _KEYS_PER_TXN, KEYS))
+        keys = (b"/big/" + (b"%08d" % number)[::-1] for number in numbers)
+        puts = [
+            etcdrpc.RequestOp(request_put={"key": k, "value": _VALUE}) for k in keys
+        ]
+        client.kvstub.Txn(etcdrpc.TxnRequest(success=puts), timeout=TIMEOUT)
+
+
+def _find_verified(api: PanelApi) -> Any:
+    rows = api.rest.results("/clusters/big/snapshots/")
+    return next((row for row in rows if row["proven_at"]), None)
+
+
+@contextmanager
+def _peak_memory(panel: Panel) -> Iterator[list[float]]:
+    """Sample the resident MiB of the panel's processes."""
+    assert panel.process is not None
+    root, samples, done = psutil.Process(panel.process.pid), [], threading.Event()
+
+    def sample() -> None:
+        while not done.wait(0.25):
+            with suppress(psutil.Error):
+                processes = root.children(recursive=True)
+                samples.append(max(p.memory_info().rss for p in processes) / 1024**2)
+
+    thread = threading.Thread(target=sample)
+    thread.start()
+    try:
+        yield samples
+    finally:
+        done.set()
+        thread.join()
+
+
+def _report(figure: str, value: float, unit: str, note: str) -> Outcome:
+    numbers = {"median": value, "least": value, "most": value}
+    return Outcome(
+        figure=figure, target=None, unit=unit, count=1, notes=[note], **numbers
+    )
