@@ -12,6 +12,7 @@ from tests.sequences.steps import (
     backups,
     external,
     faults,
+    keys,
     machines,
     members,
     recoveries,
@@ -286,6 +287,9 @@ STEP_DEFINITIONS = (
     ),
     StepDefinition(tls.revoke, "", (all_up, tls_is(ON, ROTATING)), weight=3),
     StepDefinition(tls.renew, "", (all_up, tls_is(ON, ROTATING))),
+    StepDefinition(keys.edit_key, needs=HEALTHY, weight=1),
+    StepDefinition(keys.delete_prefix, needs=HEALTHY, weight=1),
+    StepDefinition(keys.restore_keys, "restore_keys", HEALTHY, interruptions=WORKER),
     StepDefinition(external.connect, "connect disconnect", (all_up,), weight=0),
 )
 TABLE = {row.run.__name__.replace("_", "-"): row for row in STEP_DEFINITIONS}

@@ -16,7 +16,7 @@ RUNS = {
         host="processes",
         tls=True,
         sequence="snapshot revoke replace:2 upgrade resize:5 prove:1 restore:1 "
-        "recover:running connect",
+        "restore-keys recover:running connect",
     ),
     "recovery and a full quota": Run(
         host="processes",
@@ -30,7 +30,8 @@ RUNS = {
     ),
     "packaged etcd alone": Run(
         host="packaged",
-        sequence="snapshot delete-keys snapshot restore:1 undo recover:running delete",
+        sequence="snapshot delete-keys snapshot restore:1 undo recover:running "
+        "edit-key delete-prefix restore-keys+kill-worker@0 delete",
     ),
     "seed 7": Run(host="processes", steps=8, seed=7),
     "seed 2": Run(host="processes", steps=8, seed=2),
