@@ -204,7 +204,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "breaks_quorum": _("that the cluster loses its quorum and refuses writes"),
     "can_return": _("that these members cannot rejoin"),
     "exceeds_quota": _("a cluster that refuses writes"),
-    "snapshot_of_other_cluster": _("keys from another cluster"),
+    "keys_of_other_cluster": _("keys from another cluster"),
     "disables_authentication": _("that authentication is turned off"),
     "from_snapshot": _("that writes since the snapshot are lost"),
     "upgrade_with_auth": _("an upgrade that etcd does not support"),

@@ -19,6 +19,7 @@ from tests.bench.figures import (
     docker,
     health,
     idle,
+    key_restore,
     keys,
     machines,
     metrics,
@@ -62,6 +63,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "health": health.measure,
     "metrics": metrics.measure,
     "keys": keys.measure,
+    "key-restore": key_restore.measure,
     "pages": pages.measure,
     "idle": idle.measure,
 }

@@ -193,10 +193,8 @@ def get_scenario_key(kind):
 
 def get_exclusion_reason(kind, border, mode):
     """Return why a combination is impossible, or "" if it is possible."""
-    if kind == StepKind.EXAMINE_CLUSTER:
-        return "it needs real etcd: tests/scenarios/external kills its worker"
-    if kind == StepKind.RESTORE_KEYS:
-        return "it needs real etcd: tests/engine/backups/test_restore_keys.py kills it"
+    if kind in {StepKind.EXAMINE_CLUSTER, StepKind.RESTORE_KEYS}:
+        return "it needs real etcd: a scenario or a sequence kills its worker"
     if border in CALL_BORDERS and kind in READ_ONLY_STEPS:
         return "the step only looks: there is no call"
     if mode == "drop" and border not in CALL_BORDERS:

@@ -36,6 +36,7 @@ ODD_NAMES = ("CP-1.example.com", 'x/y <b id="planted">{name}%s', "twin", "twin",
 # What follows the cluster's name in the routes that apply to every external cluster.
 ALLOWED_PATHS = re.compile(
     r"|(members|backups|security|activity|settings|space|maintenance|accept-id)/"
+    r"|restore-keys/.*"
     r"|(metrics|delete|disconnect|connection|snapshots|checkup|check-up)/.*"
 )
 # These only list the members, or show and disconnect the cluster.
@@ -125,7 +126,7 @@ def cluster_commands():
 
 def test_only_these_operations_apply_to_external_clusters():
     assert set(select_kinds(lambda rules: rules.on_external != ExternalUse.NEVER)) == {
-        *("connect", "disconnect", "delete", "snapshot", "prove"),
+        *("connect", "disconnect", "delete", "snapshot", "prove", "restore_keys"),
         *("compact", "defragment", "clear_alarms", "free_space", "lead"),
     }
 
@@ -169,8 +170,10 @@ def test_old_operations_cannot_be_retried(cluster, root):
         old = builders.end(Operation.open_for(cluster, kind, {}), "failed")
         cache.clear()
         refused = root.program.post(f"/api/v1/operations/{old.pk}/retry/")
-        is_maintenance = OPERATIONS[kind].on_external == ExternalUse.MAINTENANCE
-        code = MAINTENANCE_NOT_ALLOWED if is_maintenance else NOT_MANAGED
+        code = {
+            ExternalUse.MAINTENANCE: MAINTENANCE_NOT_ALLOWED,
+            ExternalUse.KEY_WRITES: "key_writes_not_allowed",
+        }.get(OPERATIONS[kind].on_external, NOT_MANAGED)
         assert (refused.status_code, refused.json()["code"]) == (409, code), kind
 
 

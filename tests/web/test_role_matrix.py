@@ -175,6 +175,9 @@ MATRIX = {
     # Snapshots
     "clusters/<slug:name>/snapshots/take/": POST,
     "clusters/<slug:name>/snapshots/schedule/": FORM,
+    "clusters/<slug:name>/restore-keys/": FORM,
+    "clusters/<slug:name>/restore-keys/diff/": {"get": OPERATOR},
+    "snapshots/<uuid:snapshot_id>/restore-keys/": {"get": OPERATOR},
     "snapshots/": READ,
     "snapshots/upload/": FORM,
     "snapshots/<uuid:snapshot_id>/pin/": POST,
@@ -377,6 +380,15 @@ MATRIX = {
     "api/v1/clusters/<str:name>/snapshots/schedule/": {
         "get": VIEWER,
         "patch": Probe(OPERATOR, {"hours": 2}),
+    },
+    "api/v1/clusters/<str:name>/snapshots/<uuid:snapshot_id>/comparison/": {
+        "get": OPERATOR
+    },
+    "api/v1/clusters/<str:name>/snapshots/<uuid:snapshot_id>/diff/": {
+        "get": Probe(OPERATOR, query="?key=a")
+    },
+    "api/v1/clusters/<str:name>/snapshots/<uuid:snapshot_id>/restore-keys/": {
+        "post": Probe(OPERATOR, {"prefix": "a", "revision": 1})
     },
     "api/v1/snapshots/": {"get": VIEWER, "post": OPERATOR},
     "api/v1/snapshots/<uuid:snapshot_id>/": {
