@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from clusters import actions
+from clusters.actions.audit import record
 from clusters.models import Alert, ApiToken, Cluster, Operation, Silence, Snapshot
 from clusters.models.operation import Via
 from tests import builders
@@ -33,6 +34,7 @@ class ClusterObjects:
 
 def store_cluster(name, first_port):
     cluster = builders.cluster_row(name, first_port=first_port)
+    record(builders.make_actor(), "cluster.change", cluster=cluster)
     return ClusterObjects(
         cluster=cluster,
         operation=builders.end(builders.operation_row(name), "failed"),

@@ -27,6 +27,8 @@ FILTERED = {
     "list_snapshots": ("--json", f'"{OWN}"'),
     "list_alerts": ("--json", f'"{OWN}"'),
     "list_silences": ("--json", f'"{OWN}"'),
+    "list_audit": ("--json", f'"{OWN}"'),
+    "whoami": ("--json", f'"{OWN}"'),
     "list_alert_rules": ("--json", "member_down"),
     "silence_alerts": ("--all --duration 1h --json", "token_limited"),
     "expire_silence": ("{silence_id} --json", "no_such_silence"),

@@ -36,7 +36,7 @@ class Reach(Enum):
     REFUSED = auto()  # 403
     TARGET = auto()  # 404 unless the object in the URL belongs to its clusters
     FILTERED = auto()  # nothing of other clusters
-    CHECKED = auto()  # the body decides; tested in tests/api/test_limited_tokens.py
+    CHECKED = auto()  # the body decides; tested with silences and with commands
 
 
 REFUSED, TARGET, FILTERED, CHECKED = Reach
@@ -61,6 +61,7 @@ REACH = {
     "api/v1/me/": FILTERED,
     "api/v1/users/*": REFUSED,
     "api/v1/api-tokens/*": REFUSED,
+    "api/v1/commands/*": {"get": FILTERED, "post": CHECKED},
     "api/v1/checks/*": REFUSED,
     "api/v1/channels/*": REFUSED,
     "api/v1/heartbeat/*": REFUSED,
@@ -177,12 +178,23 @@ def test_objects_of_another_cluster_are_not_found(admin, other):
     assert dump_rows() == before
 
 
+def test_a_snapshot_of_another_cluster_is_not_found_below_its_own(admin, own, other):
+    client = RoleClient(admin, clusters=[OWN])
+    parameters = own.url_parameters | {"snapshot_id": other.snapshot.pk}
+    paired = [call for call in calls(TARGET) if "name>/snapshots/<" in call[1]]
+    assert paired
+    for method, route, probe in paired:
+        response = client.send(method, route, probe, parameters)
+        assert read_code(response) == "no_such_snapshot", (method, route)
+
+
 def test_a_new_cluster_with_the_name_of_a_deleted_one_is_not_found(admin, own):
     client = RoleClient(admin, clusters=[OWN])
     former = own.url_parameters
     own.cluster.delete()
     own.snapshot.delete()  # the builder would reuse its key
     new = store_cluster(OWN, 22_000)
+    assert client.program.get("/api/v1/audit/").json()["results"] == []
     for parameters in (former, new.url_parameters):
         for method, route, probe in calls(TARGET):
             response = client.send(method, route, probe, parameters)
@@ -214,7 +226,7 @@ def test_lists_have_nothing_of_another_cluster(limited, other):
 
 
 @pytest.mark.parametrize(
-    "name", ["clusters", "operations", "snapshots", "alerts", "silences"]
+    "name", ["clusters", "operations", "snapshots", "alerts", "silences", "audit"]
 )
 def test_lists_filter_before_paging(admin, other, name):
     """Each token gets its row on the first page, whichever comes first."""
@@ -245,6 +257,18 @@ def test_log_stream_is_only_for_its_own_clusters_and_not_read_only(admin, other)
     assert open_stream(OWN) == HTTPStatus.OK
     assert open_stream(OTHER) == HTTPStatus.NOT_FOUND
     assert open_stream(OWN, read_only=True) == HTTPStatus.FORBIDDEN
+
+
+def test_key_watch_is_only_for_its_own_clusters(admin, other):
+    def open_stream(name, query="", **limits):
+        client = RoleClient(admin, clusters=[OWN], **limits).program
+        path = f"/api/v1/clusters/{name}/keys/watch/{query}"
+        return client.head(path, headers={"Accept": "text/event-stream"}).status_code
+
+    assert open_stream(OWN, "?values=true") == HTTPStatus.OK
+    assert open_stream(OTHER) == HTTPStatus.NOT_FOUND
+    assert open_stream(OWN, read_only=True) == HTTPStatus.OK
+    assert open_stream(OWN, "?values=true", read_only=True) == HTTPStatus.FORBIDDEN
 
 
 def test_a_token_opens_no_page(admin):
