@@ -104,8 +104,8 @@ def _visible_entries(reader: Reader) -> QuerySet[AuditEntry]:
     entries = AuditEntry.objects.all()
     if reader.is_admin or reader.user is None:
         return entries
-    if reader.token is not None and reader.token.cluster_uuids is not None:
-        entries = entries.filter(cluster_id__in=reader.token.cluster_uuids)
+    if reader.token is not None:
+        entries = reader.token.load_scope().filter(entries, "cluster_id")
     own = Q(user_id=reader.user.pk)
     return entries.filter(own if reader.is_viewer else own | ~Q(cluster_name=""))
 
