@@ -1,0 +1,1 @@
+"""The Keys tab: browse, watch and change the keys of a cluster."""

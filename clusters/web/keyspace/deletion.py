@@ -1,0 +1,96 @@
+"""Confirm and delete a key, or all keys with a prefix."""
+
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.utils.translation import gettext, ngettext
+from django.views.decorators.debug import sensitive_variables
+from django.views.decorators.http import require_http_methods
+
+from clusters import queries
+from clusters.actions.keyspace import writes
+from clusters.actions.keyspace.listing import count_prefix
+from clusters.actions.keyspace.values import read_value
+from clusters.core.errors import ConflictError
+from clusters.core.keyspace.limits import MAX_DELETED_KEYS
+from clusters.queries.backups.snapshots import SnapshotRow
+from clusters.web.keyspace.forms import authorize_writes, render_form
+from clusters.web.keyspace.key_page import short_preview
+from clusters.web.keyspace.links import key_url, parent_prefix, prefix_url
+from clusters.web.keyspace.parameters import number_param
+from clusters.web.responses import get_actor, handle_panel_errors
+
+
+@sensitive_variables()
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def delete_key(request: HttpRequest, name: str) -> HttpResponse:
+    """Delete the version that the page showed, or else show the current one."""
+    authorize_writes(request, name)
+    actor, conflict = get_actor(request), None
+    if not (key := request.GET.get("key", "")):
+        return redirect(prefix_url(name))
+    if request.method == "POST":
+        expected = number_param(request.POST, "mod_revision")
+        try:
+            writes.delete_key(actor, name, key, mod_revision=expected)
+        except ConflictError as error:
+            conflict = error
+        else:
+            messages.success(request, gettext("The key is deleted."))
+            return _redirect_to_parent(name, key)
+    stored = read_value(actor, name, key)
+    context = {
+        "key": stored.key,
+        "stored": stored,
+        "preview": short_preview(stored.value),
+        "snapshot": _latest_snapshot(name),
+        "back": key_url(name, key),
+    }
+    return render_form(request, name, "keys/delete.html", context, conflict)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
+    """Delete the keys that the page counted, or else count them again."""
+    authorize_writes(request, name)
+    actor, conflict = get_actor(request), None
+    if not (prefix := request.GET.get("prefix", "")):
+        return redirect(prefix_url(name))
+    if request.method == "POST":
+        count = number_param(request.POST, "count")
+        revision = number_param(request.POST, "revision")
+        try:
+            done = writes.delete_prefix(
+                actor, name, prefix, count=count, revision=revision
+            )
+        except ConflictError as error:
+            conflict = error
+        else:
+            message = ngettext(
+                "{count} key is deleted.", "{count} keys are deleted.", done.count
+            )
+            messages.success(request, message.replace("{count}", f"{done.count:,}"))
+            return _redirect_to_parent(name, prefix)
+    found = count_prefix(actor, name, prefix)
+    context = {
+        "prefix": found.prefix,
+        "found": found,
+        "more": found.count - len(found.keys),
+        "max_count": MAX_DELETED_KEYS,
+        "snapshot": _latest_snapshot(name),
+        "back": prefix_url(name, prefix),
+    }
+    return render_form(request, name, "keys/delete_prefix.html", context, conflict)
+
+
+def _redirect_to_parent(name: str, deleted: str) -> HttpResponse:
+    return redirect(prefix_url(name, parent_prefix(deleted), deleted=deleted))
+
+
+def _latest_snapshot(name: str) -> SnapshotRow | None:
+    rows, _more = queries.snapshot_list(
+        cluster_uuid=queries.cluster_uuid(name), limit=1
+    )
+    return rows[0] if rows else None

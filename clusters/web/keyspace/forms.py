@@ -1,0 +1,34 @@
+"""Authorize and render the forms that change keys."""
+
+from http import HTTPStatus
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import render
+
+from clusters.actions.keyspace.client import find_authorized
+from clusters.actions.submission import AccessLevel
+from clusters.core.errors import BackendError, PanelError
+from clusters.models.key_rules import require_key_writes_allowed
+from clusters.web.responses import error_context, error_status, get_actor
+
+
+def authorize_writes(request: HttpRequest, name: str) -> None:
+    """Refuse a viewer, and an external cluster that does not allow writing."""
+    cluster = find_authorized(get_actor(request), name, AccessLevel.CHANGE)
+    require_key_writes_allowed(cluster)
+
+
+def render_form(
+    request: HttpRequest,
+    name: str,
+    template: str,
+    context: dict[str, Any],
+    error: PanelError | None = None,
+) -> HttpResponse:
+    if error is None:
+        return render(request, template, {"name": name, **context})
+    is_cluster_state = isinstance(error, BackendError)
+    status = HTTPStatus.CONFLICT if is_cluster_state else error_status(error)
+    context = {"name": name, "failure": error_context(error), **context}
+    return render(request, template, context, status=status)

@@ -1,0 +1,77 @@
+"""The pages of the Keys tab, and the context that they share."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Any
+
+from django.http import HttpRequest
+from django.urls import reverse
+from django.utils.translation import gettext_lazy as _
+
+from clusters.core.errors import BackendError, PanelError
+from clusters.queries import ClusterPage
+from clusters.queries.key_access import key_writes_view
+from clusters.web.keyspace import key_page, listings
+from clusters.web.keyspace.links import breadcrumbs, parent_prefix
+from clusters.web.responses import error_context, error_status, get_actor
+
+Context = dict[str, Any]
+
+# By subpage. The page of a key belongs to the first.
+_SECTIONS = {
+    "": _("Browse"),
+    "watch": _("Watch"),
+    "leases": _("Leases"),
+    "space": _("Space"),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class KeysPage:
+    """One page of the tab. `read` returns the part of its context that is in etcd."""
+
+    subpage: str
+    template: str
+    read: Callable[[HttpRequest, str], Context] = lambda *_: {}
+    authorize: Callable[[HttpRequest, str], None] = lambda *_: None
+
+    def navigation(self, request: HttpRequest, cluster: ClusterPage) -> Context:
+        """Return the links to the sections, which keep the current prefix."""
+        key = request.GET.get("key", "")
+        prefix = request.GET.get("prefix", parent_prefix(key))
+        query = {"prefix": prefix} if prefix else {}
+        current = self.subpage if self.subpage in _SECTIONS else ""
+        sections = []
+        for subpage, title in _SECTIONS.items():
+            url_name = f"cluster_keys_{subpage}".rstrip("_")
+            url = reverse(url_name, args=[cluster.name], query=query)
+            sections.append((title, url, subpage == current))
+        return {"sections": sections}
+
+    def content(self, request: HttpRequest, cluster: ClusterPage) -> Context:
+        """Read from etcd. A failure is shown below the tabs, beside the health."""
+        key, prefix = request.GET.get("key", ""), request.GET.get("prefix", "")
+        is_viewer = get_actor(request).is_viewer
+        context = {
+            "key": key,
+            "prefix": prefix,
+            "crumbs": breadcrumbs(key or prefix),
+            "deleted": request.GET.get("deleted", ""),
+            "can_write": not is_viewer and key_writes_view(cluster.name).allowed,
+        }
+        try:
+            return context | self.read(request, cluster.name)
+        except PanelError as error:
+            is_cluster_state = isinstance(error, BackendError)
+            status = HTTPStatus.OK if is_cluster_state else error_status(error)
+            return context | {"failure": error_context(error), "status": status}
+
+
+PAGES = (
+    KeysPage("", "keys/browse.html", listings.browse),
+    KeysPage("key", "keys/key.html", key_page.content, key_page.authorize_values),
+    KeysPage("watch", "keys/watch.html"),
+    KeysPage("leases", "keys/leases.html", listings.leases),
+    KeysPage("space", "keys/space.html", listings.space),
+)

@@ -1,0 +1,19 @@
+"""URL patterns of the Keys tab's forms. Its other pages are routed with the tabs."""
+
+from django.urls import URLPattern, path
+
+from clusters.web.keyspace import deletion, editing, key_page, permission
+
+
+def routes() -> list[URLPattern]:
+    return [
+        path(f"clusters/<slug:name>/keys/{route}/", view, name=name)
+        for route, name, view in (
+            ("download", "key_download", key_page.download),
+            ("new", "key_new", editing.create),
+            ("edit", "key_edit", editing.edit),
+            ("delete", "key_delete", deletion.delete_key),
+            ("delete-prefix", "key_delete_prefix", deletion.delete_prefix),
+            ("writes", "cluster_key_writes", permission.change),
+        )
+    ]
