@@ -1,7 +1,8 @@
 """Accessibility: axe-core checks every page that a superuser can open.
 
 URLs come from the URL configuration, so new pages are checked automatically. Only a new
-kind of URL parameter needs a sample value here.
+kind of URL parameter needs a sample value here. The Keys tab needs a running cluster to
+show anything, so tests/browser/test_keys.py checks its pages again with keys.
 """
 
 import re

@@ -25,7 +25,7 @@ def permission(request: HttpRequest, name: str) -> HttpResponse:
     message = (
         _("Maintenance of {name} is allowed. Nothing runs until you request it.")
         if allowed
-        else _("{name} is read-only.")
+        else _("Maintenance of {name} is no longer allowed.")
     )
     messages.success(request, message.replace("{name}", name))
     return redirect("cluster_settings", name=name)

@@ -14,22 +14,22 @@ from clusters.actions.keyspace.values import read_value
 from clusters.core.errors import ConflictError
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS
 from clusters.queries.backups.snapshots import SnapshotRow
+from clusters.web.keyspace.errors import handle_key_errors
 from clusters.web.keyspace.forms import authorize_writes, render_form
 from clusters.web.keyspace.key_page import short_preview
 from clusters.web.keyspace.links import key_url, parent_prefix, prefix_url
 from clusters.web.keyspace.parameters import number_param
-from clusters.web.responses import get_actor, handle_panel_errors
+from clusters.web.responses import get_actor
 
 
 @sensitive_variables()
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@handle_key_errors
 def delete_key(request: HttpRequest, name: str) -> HttpResponse:
     """Delete the version that the page showed, or else show the current one."""
     authorize_writes(request, name)
     actor, conflict = get_actor(request), None
-    if not (key := request.GET.get("key", "")):
-        return redirect(prefix_url(name))
+    key = request.GET.get("key", "")
     if request.method == "POST":
         expected = number_param(request.POST, "mod_revision")
         try:
@@ -39,6 +39,8 @@ def delete_key(request: HttpRequest, name: str) -> HttpResponse:
         else:
             messages.success(request, gettext("The key is deleted."))
             return _redirect_to_parent(name, key)
+    if not key:
+        return redirect(prefix_url(name))
     stored = read_value(actor, name, key)
     context = {
         "key": stored.key,
@@ -51,13 +53,12 @@ def delete_key(request: HttpRequest, name: str) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@handle_key_errors
 def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
     """Delete the keys that the page counted, or else count them again."""
     authorize_writes(request, name)
     actor, conflict = get_actor(request), None
-    if not (prefix := request.GET.get("prefix", "")):
-        return redirect(prefix_url(name))
+    prefix = request.GET.get("prefix", "")
     if request.method == "POST":
         count = number_param(request.POST, "count")
         revision = number_param(request.POST, "revision")
@@ -73,6 +74,8 @@ def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
             )
             messages.success(request, message.replace("{count}", f"{done.count:,}"))
             return _redirect_to_parent(name, prefix)
+    if not prefix:  # deleting all keys is not offered here
+        return redirect(prefix_url(name))
     found = count_prefix(actor, name, prefix)
     context = {
         "prefix": found.prefix,

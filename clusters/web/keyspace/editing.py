@@ -20,12 +20,13 @@ from clusters.core.keyspace.limits import MAX_VALUE_BYTES
 from clusters.core.keyspace.results import KeyValue
 from clusters.queries.texts import translate
 from clusters.web.keyspace.draft import Draft, Encoding
+from clusters.web.keyspace.errors import handle_key_errors
 from clusters.web.keyspace.forms import authorize_writes, render_form
 from clusters.web.keyspace.key_page import read_if_exists
 from clusters.web.keyspace.links import key_url, prefix_url
 from clusters.web.keyspace.parameters import number_param
 from clusters.web.parameters import choice_param, text_param
-from clusters.web.responses import get_actor, handle_panel_errors
+from clusters.web.responses import get_actor
 
 _ENCODINGS = (
     (Encoding.LF, gettext_lazy("Text, with LF line endings")),
@@ -56,7 +57,7 @@ class _Form:
 @sensitive_variables()
 @sensitive_post_parameters("value")
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@handle_key_errors
 def create(request: HttpRequest, name: str) -> HttpResponse:
     authorize_writes(request, name)
     if request.method == "POST":
@@ -69,12 +70,11 @@ def create(request: HttpRequest, name: str) -> HttpResponse:
 @sensitive_variables()
 @sensitive_post_parameters("value")
 @require_http_methods(["GET", "HEAD", "POST"])
-@handle_panel_errors
+@handle_key_errors
 def edit(request: HttpRequest, name: str) -> HttpResponse:
     """Edit the current value, or start from the value at the revision `from`."""
     authorize_writes(request, name)
-    if not (key := request.GET.get("key", "")):
-        return redirect(prefix_url(name))
+    key = request.GET.get("key", "")
     if request.method == "POST":
         base = _Base(
             number_param(request.POST, "mod_revision"),
@@ -83,6 +83,8 @@ def edit(request: HttpRequest, name: str) -> HttpResponse:
         )
         form = _Form(key=key, draft=_posted_draft(request), base=base)
         return _save(request, name, form)
+    if not key:
+        return redirect(prefix_url(name))
     actor, revision = get_actor(request), number_param(request.GET, "from")
     start = read_value(actor, name, key, revision=revision)
     current = read_if_exists(actor, name, key) if revision else start

@@ -1,6 +1,5 @@
 """Authorize and render the forms that change keys."""
 
-from http import HTTPStatus
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse
@@ -8,9 +7,10 @@ from django.shortcuts import render
 
 from clusters.actions.keyspace.client import find_authorized
 from clusters.actions.submission import AccessLevel
-from clusters.core.errors import BackendError, PanelError
+from clusters.core.errors import PanelError
 from clusters.models.key_rules import require_key_writes_allowed
-from clusters.web.responses import error_context, error_status, get_actor
+from clusters.web.keyspace.errors import key_error_status
+from clusters.web.responses import error_context, get_actor
 
 
 def authorize_writes(request: HttpRequest, name: str) -> None:
@@ -28,7 +28,5 @@ def render_form(
 ) -> HttpResponse:
     if error is None:
         return render(request, template, {"name": name, **context})
-    is_cluster_state = isinstance(error, BackendError)
-    status = HTTPStatus.CONFLICT if is_cluster_state else error_status(error)
     context = {"name": name, "failure": error_context(error), **context}
-    return render(request, template, context, status=status)
+    return render(request, template, context, status=key_error_status(error))

@@ -17,9 +17,10 @@ from clusters.core.errors import NotFoundError, PanelError
 from clusters.core.keyspace.diff import diff_values
 from clusters.core.keyspace.formats import ValueFormat, format_value, preview
 from clusters.core.keyspace.results import KeyValue
+from clusters.web.keyspace.errors import handle_key_errors
 from clusters.web.keyspace.links import breadcrumbs, prefix_url
 from clusters.web.keyspace.parameters import number_param
-from clusters.web.responses import error_context, get_actor, handle_panel_errors
+from clusters.web.responses import error_context, get_actor
 from clusters.web.tags import format_duration
 
 _FORMAT_TITLES = {
@@ -106,7 +107,7 @@ def _history(actor: Actor, name: str, key: str, start: int) -> dict[str, Any]:
 
 @sensitive_variables()
 @require_safe
-@handle_panel_errors
+@handle_key_errors
 def download(request: HttpRequest, name: str) -> HttpResponse:
     """Send the exact bytes of a value, as a file that no browser renders."""
     authorize_values(request, name)

@@ -27,6 +27,11 @@ _SECTIONS = {
 }
 
 
+def is_offered(request: HttpRequest, cluster: ClusterPage) -> bool:
+    """Hide a discovery store's keys from viewers: their names contain tokens."""
+    return not (cluster.serves and get_actor(request).is_viewer)
+
+
 @dataclass(frozen=True, slots=True)
 class KeysPage:
     """One page of the tab. `read` returns the part of its context that is in etcd."""
