@@ -35,6 +35,7 @@ from clusters.web.external import connection
 from clusters.web.hosts import changes as host_changes
 from clusters.web.hosts import drain
 from clusters.web.hosts import pages as hosts
+from clusters.web.keyspace import urls as keys
 from clusters.web.members import changes
 from clusters.web.notifications import urls as notifications
 from clusters.web.old_paths import old_paths
@@ -85,8 +86,9 @@ urlpatterns = [
             {"tab": tab},
             name=tab.url_name,
         )
-        for tab in tabs.TABS
+        for tab in (*tabs.TABS, *tabs.SUBPAGES)
     ),
+    *keys.routes(),
     path("clusters/<slug:name>/export/<slug:form>/", exports.show, name="export"),
     path(
         "clusters/<slug:name>/export/<slug:form>/<str:file>",

@@ -19,6 +19,7 @@ from tests.web.test_overview import record_summary
 TABS = {
     "Overview": "/clusters/demo/",
     "Members": "/clusters/demo/members/",
+    "Keys": "/clusters/demo/keys/",
     "Metrics": "/clusters/demo/metrics/",
     "Logs": "/clusters/demo/logs/",
     "Backups": "/clusters/demo/backups/",
@@ -170,6 +171,18 @@ def test_the_docker_commands_avoid_a_member_that_is_down(cluster):
     Observation.keep("unreachable", {}, member=cluster.members.get(name="etcd1"))
     commands = client_commands(queries.cluster_page("demo"))
     assert commands.docker.startswith("docker exec demo-etcd2 etcdctl put")
+
+
+def test_the_drawer_puts_and_gets_a_key_through_the_panels_command(visitor, cluster):
+    assert visitor.get(TABS["Overview"]).root.id("panel-put-get").text == (
+        "etcdpanel etcdctl demo put hello world && etcdpanel etcdctl demo get hello"
+    )
+
+
+def test_the_keys_tab_says_why_it_cannot_list_keys(visitor, cluster):
+    page = visitor.get(TABS["Keys"])
+    assert page.status == 200
+    assert "broker does not respond" in page.root.id("keys-failure").text
 
 
 def test_the_commands_log_in_if_authentication_is_enabled(cluster):

@@ -136,6 +136,16 @@ MATRIX = {
     },
     "clusters/<slug:name>/metrics/": READ,
     "clusters/<slug:name>/logs/": {"get": OPERATOR},
+    **{
+        f"clusters/<slug:name>/keys/{page}": READ
+        for page in ("", "watch/", "leases/", "space/")
+    },
+    "clusters/<slug:name>/keys/key/": {"get": OPERATOR},
+    "clusters/<slug:name>/keys/download/": {"get": OPERATOR},
+    **{
+        f"clusters/<slug:name>/keys/{form}/": FORM
+        for form in ("new", "edit", "delete", "delete-prefix", "writes")
+    },
     "clusters/<slug:name>/export/<slug:form>/": READ,
     "clusters/<slug:name>/export/<slug:form>/<str:file>": READ,
     "clusters/<slug:name>/delete/": FORM,

@@ -16,11 +16,12 @@ from clusters.core.recommendations.action import ActionKind
 from clusters.core.spec import Role
 from clusters.queries import ClusterPage, OperationProgress
 from clusters.queries.authentication import auth_events, is_auth_enabled
-from clusters.queries.clusters.client_commands import client_commands
+from clusters.queries.clusters.client_commands import client_commands, put_and_get
 from clusters.queries.exports import FORMATS
 from clusters.queries.external.certificates import stored_certificates
 from clusters.queries.external.maintenance import maintenance_view
 from clusters.queries.health.links import broken_links
+from clusters.queries.key_access import key_writes_view
 from clusters.queries.members.tls_status import tls_status
 from clusters.queries.tls.expiry import certificate_expiry
 from clusters.web.alerts import cluster_cards
@@ -28,6 +29,7 @@ from clusters.web.backups import snapshots
 from clusters.web.clusters import certificates, checkup, logs, metrics
 from clusters.web.clusters.space_charts import build_charts, build_usage_bar
 from clusters.web.clusters.topology import build_topology
+from clusters.web.keyspace import pages as keys
 from clusters.web.parameters import operation_cursor
 from clusters.web.responses import handle_panel_errors, is_partial_request
 
@@ -48,6 +50,8 @@ class Tab:
     `page` is the template of the whole page, which loads the tab's styles and scripts.
     `authorize` raises PanelError for a request for a tab that is not offered.
     `parts` has the templates that those scripts request with `?part=`.
+    `content` adds context that live updates do not need, and may set `status`.
+    A `subpage` is a further page of the tab, below its URL.
     """
 
     key: str
@@ -58,14 +62,18 @@ class Tab:
     is_offered: Callable[[HttpRequest, ClusterPage], bool] = lambda *_: True
     authorize: Callable[[HttpRequest, str], None] = lambda *_: None
     parts: Mapping[str, str] = field(default_factory=dict)
+    content: Callable[[HttpRequest, ClusterPage], Context] = lambda *_: {}
+    subpage: str = ""
 
     @property
     def path(self) -> str:
+        if self.subpage:
+            return f"{self.key}/{self.subpage}/"
         return "" if self.key == "overview" else f"{self.key}/"
 
     @property
     def url_name(self) -> str:
-        return "cluster" if self.key == "overview" else f"cluster_{self.key}"
+        return f"cluster/{self.path}".rstrip("/").replace("/", "_")
 
     @property
     def template(self) -> str:
@@ -85,13 +93,14 @@ def show(request: HttpRequest, name: str, tab: Tab) -> HttpResponse:
         "active_operation": _active_operation(cluster),
         "undo": queries.pre_restore_view(name),
         "commands": client_commands(cluster),
+        "panel_commands": _panel_commands(cluster),
         **tab.context(request, cluster),
     }
     if is_partial_request(request):
         return render(request, "clusters/_live.html", context)
-    return render(
-        request, tab.parts.get(request.GET.get("part", ""), tab.page), context
-    )
+    content = tab.content(request, cluster)
+    template = tab.parts.get(request.GET.get("part", ""), tab.page)
+    return render(request, template, context | content, status=content.get("status"))
 
 
 def _active_operation(cluster: ClusterPage) -> OperationProgress | None:
@@ -100,6 +109,14 @@ def _active_operation(cluster: ClusterPage) -> OperationProgress | None:
     if step is None or step.offer != ActionKind.WATCH:
         return None
     return queries.operation_progress(UUID(step.operation))
+
+
+def _panel_commands(cluster: ClusterPage) -> str:
+    """Return the lines for `etcdpanel etcdctl`; for an external cluster they read."""
+    etcdctl = f"etcdpanel etcdctl {cluster.name}"
+    if cluster.external:
+        return f'{etcdctl} get "" --prefix --keys-only --limit=10'
+    return put_and_get(etcdctl)
 
 
 def _overview(_request: HttpRequest, cluster: ClusterPage) -> Context:
@@ -170,6 +187,7 @@ def _activity(request: HttpRequest, cluster: ClusterPage) -> Context:
 def _settings(_request: HttpRequest, cluster: ClusterPage) -> Context:
     return {
         "formats": FORMATS,
+        "allows_key_writes": cluster.external and key_writes_view(cluster.name).allowed,
         "waits": _choices(_REPLACE_AFTER_MINUTES, cluster.replace_after),
         "days": _choices(_DEFRAGMENT_EVERY_DAYS, cluster.free_space_days),
     }
@@ -180,9 +198,24 @@ def _choices(defaults: tuple[int, ...], current: int | None) -> list[int]:
     return sorted({*defaults, current or defaults[0]})
 
 
+_KEYS, *SUBPAGES = (
+    Tab(
+        "keys",
+        _("Keys"),
+        page.navigation,
+        is_secondary=True,
+        page=page.template,
+        is_offered=keys.is_offered,
+        authorize=page.authorize,
+        content=page.content,
+        subpage=page.subpage,
+    )
+    for page in keys.PAGES
+)
 TABS = (
     Tab("overview", _("Overview"), _overview, page="clusters/pages/overview.html"),
     Tab("members", _("Members"), _members, page="clusters/pages/members.html"),
+    _KEYS,
     Tab(
         "metrics",
         _("Metrics"),

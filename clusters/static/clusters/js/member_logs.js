@@ -1,13 +1,12 @@
 // The Logs tab. The stream is open only while the page is visible and following, because a
 // browser has six connections per server. It resumes from its cursor.
 
+import { readEvents } from "./event_stream.js";
 import { addBatch, asText, reset } from "./member_log_rows.js";
 
 const FILTERS = ["grep", "member", "level", "since"];
 const RETRY_MS = 2000;
 const TYPING_MS = 400;
-// The server sends something every 15 seconds.
-const SILENCE_MS = 45000;
 
 const root = document.getElementById("logs");
 const form = document.getElementById("logs-filter");
@@ -69,22 +68,9 @@ function streamUrl() {
   return `${root.dataset.url}?${new URLSearchParams(pairs)}`;
 }
 
-// Unlike EventSource, fetch shows why a request was refused.
-async function readEvents(response, controller) {
-  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = "";
-  for (;;) {
-    const silence = setTimeout(() => controller.abort(), SILENCE_MS);
-    const { done, value } = await reader.read().finally(() => clearTimeout(silence));
-    if (done || connection !== controller) return;
-    const events = (rest + value).split("\n\n");
-    rest = events.pop();
-    for (const event of events) {
-      const [, kind, data] = event.match(/(?:^|\n)event: (\w+)\ndata: (.*)/s) ?? [];
-      if (kind === "logs") show(JSON.parse(data));
-      if (kind === "end") location.reload(); // the page then says why
-    }
-  }
+function handleEvent(kind, data) {
+  if (kind === "logs") show(data);
+  if (kind === "end") location.reload(); // the page then says why
 }
 
 // Returns whether to try again.
@@ -92,7 +78,7 @@ async function stream(controller) {
   const headers = { Accept: "text/event-stream" };
   const response = await fetch(streamUrl(), { headers, signal: controller.signal });
   if (response.ok) {
-    await readEvents(response, controller);
+    await readEvents(response, controller, handleEvent);
     return true;
   }
   const problem = await response.json();
