@@ -128,7 +128,7 @@ class KeyValueBody(StrictSerializer):
         required=False,
         allow_blank=True,
         max_length=None,
-        help_text="The value as text.",
+        help_text="A text value.",
     )
     value_base64 = StrictCharField(
         required=False, allow_blank=True, max_length=None, help_text="Any value."

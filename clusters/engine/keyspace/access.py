@@ -4,9 +4,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
-from clusters.core.errors import ConflictError
+from clusters.core.errors import BackendError, ConflictError
 from clusters.core.etcd.access import Credentials, MemberAccess
+from clusters.core.external.endpoint_errors import OTHER_CLUSTER
 from clusters.core.health import lost_keys
+from clusters.core.keyspace.errors import unavailable_error
 from clusters.core.spec import HostKind, Role
 from clusters.core.text import say
 from clusters.engine import wiring
@@ -25,13 +27,20 @@ def prepare_session(cluster: Cluster) -> Callable[[bytes], "KeySession"]:
     The function takes a key or prefix that the session will use; see `open_session`.
     """
     members = _managed(cluster) if cluster.is_managed else _external(cluster)
-    return partial(_connect, members, int(cluster.etcd_id or "0", 16))
+    cluster_id = int(cluster.etcd_id or "0", 16)
 
+    def connect(key: bytes) -> "KeySession":
+        from clusters.etcd.keyspace.session import open_session
 
-def _connect(members: list[GetAccess], cluster_id: int, key: bytes) -> "KeySession":
-    from clusters.etcd.keyspace.session import open_session
+        try:
+            return open_session(members, cluster_id, key)
+        except BackendError as error:
+            # During a restore, the members have the new ID before the panel stores it.
+            if error.code == OTHER_CLUSTER and cluster.is_managed:
+                raise unavailable_error(error.text) from error
+            raise
 
-    return open_session(members, cluster_id, key)
+    return connect
 
 
 def _managed(cluster: Cluster) -> list[GetAccess]:

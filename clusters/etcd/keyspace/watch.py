@@ -1,5 +1,6 @@
 """Wait briefly for the changes under a prefix after a revision."""
 
+import time
 from collections.abc import Iterator
 from itertools import islice, takewhile
 from threading import Event
@@ -15,6 +16,7 @@ from clusters.etcd.keyspace.session import KeySession
 # After this time without a change, the watch asks etcd to confirm that there was none.
 QUIET_SECONDS = 1.5
 _CATCH_UP_SECONDS = 10.0
+_DEADLINE_MARGIN_SECONDS = 0.05
 _DELETE = 1
 
 
@@ -28,11 +30,13 @@ def watch_keys(
     # A watch that starts at the next revision has nothing to catch up on, and recent
     # releases confirm no progress to it.
     seconds = QUIET_SECONDS if revision == session.revision else _CATCH_UP_SECONDS
+    deadline = time.monotonic() + seconds
     call = session.watch(_requests(prefix, revision, is_done), seconds)
     try:
         return _receive(session, call, revision, with_values=with_values)
     except grpc.RpcError as error:
-        if error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
+        # The member may notice the deadline first, and then sends another status.
+        if time.monotonic() >= deadline - _DEADLINE_MARGIN_SECONDS:
             return WatchBatch(revision=revision)
         message = str(error.details() or "")
         raise session.translate(message, error.code().name) from error

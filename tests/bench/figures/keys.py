@@ -60,9 +60,7 @@ def measure(count: int) -> list[Outcome]:
         least=growth,
         most=growth,
         count=1,
-        notes=[
-            "of the panel's process that grew most since a page of an empty cluster"
-        ],
+        notes=["of the process that grew most since a page of an empty cluster"],
     )
     return [*outcomes, memory]
 
@@ -99,9 +97,7 @@ def _compare(
 
     ratios = pairs.ratios_of(pairs.measure_pairs(count, by_panel, by_script))
     script_seconds = ratios["parts"]["script (reference)"]
-    notes = [
-        f"{KEYS:,} keys; reference: 50 ms + 2 × {script_seconds:.3f} s of a script"
-    ]
+    notes = [f"{KEYS:,} keys; reference: 50 ms + 2 × {script_seconds:.3f} s"]
     return of_ratios(f"page of keys, {layout}", 1.0, ratios, notes)
 
 
