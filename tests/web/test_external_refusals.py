@@ -39,12 +39,15 @@ ALLOWED_PATHS = re.compile(
     r"|restore-keys/.*"
     r"|(metrics|delete|disconnect|connection|snapshots|checkup|check-up)/.*"
 )
+# These need a worker, or the permission to write keys; tests/api/test_keys.py has them.
+KEY_PATHS = re.compile(r"keys/.*")
 # These only list the members, or show and disconnect the cluster.
 REFUSED_METHODS = {"": {"patch"}, "members/": {"post"}}
 MAINTENANCE = re.compile(r"compact|defragment|clear.alarms|free.space(?!-days)|lead")
 ALLOWED_COMMANDS = re.compile(
     r"(show|delete|disconnect|connect|snapshot|create|restore)_cluster"
-    r"|accept_cluster_id|allow_maintenance|schedule_snapshots|list_.*(?<!certificates)"
+    r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
+    r"|list_.*(?<!certificates)"
     r"|.*(connection|checkup|check_up|restore_commands)"
 )
 
@@ -136,7 +139,7 @@ def test_routes_work_or_refuse_before_they_read_the_request(cluster, root):
     for method, route, end in cluster_requests():
         is_allowed = ALLOWED_PATHS.fullmatch(end)
         is_allowed = is_allowed and method not in REFUSED_METHODS.get(end, ())
-        if is_allowed and method != "get":
+        if (is_allowed and method != "get") or KEY_PATHS.fullmatch(end):
             continue
         cache.clear()  # the rate limit
         response = root.send(method, route, Probe(0, {"no_such_field": 1}))

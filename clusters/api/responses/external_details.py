@@ -26,6 +26,5 @@ class ExternalAnswer(Answer):
         help_text="The credentials cannot be decrypted: the panel's secret key has "
         "changed."
     )
-    allows_maintenance = BooleanField(
-        help_text="False while the panel only reads from the cluster."
-    )
+    allows_maintenance = BooleanField(help_text="Whether maintenance is allowed.")
+    allows_key_writes = BooleanField(help_text="Whether writing keys is allowed.")

@@ -95,7 +95,9 @@ def _external_lines(external: ExternalView) -> Iterator[str]:
         yield _("etcd user: %s") % external.user
     if external.allows_maintenance:
         yield _("Maintenance is allowed")
-    else:
+    if external.allows_key_writes:
+        yield _("Writing keys is allowed")
+    if not (external.allows_maintenance or external.allows_key_writes):
         yield _("Read-only: the panel writes nothing to this cluster.")
 
 

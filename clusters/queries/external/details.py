@@ -19,6 +19,7 @@ class ExternalView:
     via: str
     server_name: str
     allows_maintenance: bool
+    allows_key_writes: bool = False
     user: str = ""
     has_ca: bool = False
     has_certificate: bool = False
@@ -46,6 +47,7 @@ def external_view(cluster: Cluster) -> ExternalView | None:
         via=external.via.name if external.via else "",
         server_name=external.server_name,
         allows_maintenance=external.allows_maintenance,
+        allows_key_writes=external.allows_key_writes,
     )
     try:
         settings = external.to_settings()

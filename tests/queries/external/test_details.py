@@ -54,6 +54,7 @@ def test_the_resource_names_the_credentials_but_holds_no_secret() -> None:
         "has_password": True,
         "are_credentials_lost": False,
         "allows_maintenance": False,
+        "allows_key_writes": False,
     }
     assert [m["name"] for m in body["members"]] == ["CP.example.com", "a1", "a2", "a3"]
     assert body["failures_survived"] == 0
