@@ -44,11 +44,7 @@ USER_COMMANDS = {
 # A command belongs to the first subject that has one of the words of its name.
 SUBJECTS = {
     _("Command line"): {"login", "logout", "whoami", "completion"},
-<<<<<<< Updated upstream
     _("Keys"): {"keys", "writes", "etcdctl", "access"},
-=======
-    _("Keys"): {"keys", "prefix", "leases", "etcdctl", "access"},
->>>>>>> Stashed changes
     _("Alerts"): {
         *("alert", "alerts", "silence", "silences"),
         *("channel", "channels", "deliveries", "heartbeat"),
