@@ -1,5 +1,6 @@
 """Compare a snapshot with a running cluster, through a worker."""
 
+import time
 import uuid
 from collections import Counter
 from contextlib import closing
@@ -25,15 +26,18 @@ from clusters.core.backups.key_comparison import (
 )
 from clusters.core.backups.key_validation import query_problems
 from clusters.core.backups.value_diff import build_value_diff
-from clusters.core.errors import SpecError
+from clusters.core.errors import ConflictError, SpecError
 from clusters.core.keyspace.encoding import NUL, key_from_text
 from clusters.core.keyspace.wire import from_wire, to_wire
+from clusters.core.text import say
 from clusters.live_reads.errors import no_worker_error
 from clusters.live_reads.reader import FIND_SECONDS, RESULT_SECONDS, LiveReader
 from clusters.models import Cluster, Installation, Snapshot
 from clusters.queries.backups.snapshots import get_snapshot
 
 SnapshotId = uuid.UUID | str
+
+_MAX_SECONDS = 600
 
 
 @audited("snapshot.compare", cluster="name", target="snapshot_id")
@@ -83,6 +87,7 @@ def _compare(cluster: Cluster, row: Snapshot, query: ComparisonQuery) -> Compari
     start: bytes | None = key_from_text(query.after) + NUL if query.after else b""
     counts: Counter[str] = Counter()
     keys: list[ComparedKey] = []
+    deadline = time.monotonic() + _MAX_SECONDS
     while True:
         # One more key than the page holds shows whether another page follows.
         wanted = replace(query, limit=query.limit + 1 - len(keys))
@@ -93,6 +98,12 @@ def _compare(cluster: Cluster, row: Snapshot, query: ComparisonQuery) -> Compari
         query, start = replace(query, revision=part.revision), part.resume_at
         if start is None:
             break
+        if time.monotonic() > deadline:
+            raise ConflictError(
+                say("The comparison did not finish within 10 minutes."),
+                code="comparison_too_long",
+                advice=say("Use a longer prefix."),
+            )
     counts["added"] = part.live_count - counts["changed"] - counts["unchanged"]
     page = tuple(keys[: query.limit])
     return Comparison(
