@@ -1,4 +1,4 @@
-"""Record the changes that Django's own admin pages make to users and groups."""
+"""Record the changes that Django's own admin pages make to users, groups and tokens."""
 
 from typing import Any
 
@@ -12,11 +12,27 @@ from clusters.actions.audit import record, record_change
 from clusters.actions.audit.decorators import Subject
 from clusters.actions.audit.subjects import describe_user
 from clusters.admin.action_helpers import get_actor
+from clusters.models import ApiToken
 
 _BEFORE = "audit_subject"
 
 
-class AuditedAdmin(admin.ModelAdmin):  # type: ignore[type-arg]  # for two models
+class AuditedDeletionAdmin(admin.ModelAdmin):
+    """Records each row that it deletes."""
+
+    def delete_model(self, request: HttpRequest, obj: Any) -> None:
+        is_token, before = isinstance(obj, ApiToken), _describe(obj)
+        action = "api_token.revoke" if is_token else f"{self.opts.model_name}.delete"
+        record(get_actor(request), action, target=before.target, old=before.settings)
+        super().delete_model(request, obj)
+
+    @transaction.atomic
+    def delete_queryset(self, request: HttpRequest, queryset: QuerySet[Any]) -> None:
+        for row in queryset:
+            self.delete_model(request, row)
+
+
+class AuditedAdmin(AuditedDeletionAdmin):
     """Adds an audit entry wherever Django adds to its own history."""
 
     def get_object(self, request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
@@ -35,18 +51,10 @@ class AuditedAdmin(admin.ModelAdmin):  # type: ignore[type-arg]  # for two model
         record_change(get_actor(request), action, before, _describe(obj))
         return super().log_change(request, obj, message)
 
-    def delete_model(self, request: HttpRequest, obj: Any) -> None:
-        action, before = f"{self.opts.model_name}.delete", _describe(obj)
-        record(get_actor(request), action, target=before.target, old=before.settings)
-        super().delete_model(request, obj)
 
-    @transaction.atomic
-    def delete_queryset(self, request: HttpRequest, queryset: QuerySet[Any]) -> None:
-        for row in queryset:
-            self.delete_model(request, row)
-
-
-def _describe(row: User | Group) -> Subject:
+def _describe(row: User | Group | ApiToken) -> Subject:
+    if isinstance(row, ApiToken):
+        return Subject(target=row.name, settings={"user": row.user.get_username()})
     if isinstance(row, Group):
         settings = {"name": row.name, "permissions": _list_codenames(row.permissions)}
         return Subject(target=row.name, settings=settings)
