@@ -13,6 +13,7 @@ from django.utils.translation import gettext_lazy as _
 
 from clusters import actions
 from clusters.admin.action_helpers import ActionRequest, get_actor
+from clusters.admin.audit import AuditedDeletionAdmin
 from clusters.core.quantities import DAY
 from clusters.forms import DurationField
 from clusters.models import ApiToken
@@ -41,7 +42,7 @@ class TokenForm(forms.ModelForm):
 
 
 @admin.register(ApiToken)
-class ApiTokenAdmin(admin.ModelAdmin):
+class ApiTokenAdmin(AuditedDeletionAdmin):
     """Admin for API tokens. They cannot be edited, only deleted and recreated."""
 
     form = TokenForm
