@@ -51,19 +51,12 @@ class RemoteCommand:
             if previous != signal.SIG_IGN:  # as it is in a script's background job
                 signal.signal(signal.SIGINT, self._on_interrupt)
             try:
-                code = self._follow()
+                return self._follow()
             except (LookupError, TypeError, ValueError) as error:
                 raise self._connection.no_panel_error(response.status) from error
             finally:
                 signal.signal(signal.SIGINT, previous)
                 self._handler.close_file()
-        if code or self._handler.etcdctl is None:
-            return code
-        try:
-            return INTERRUPTED if self._is_interrupted else self._handler.etcdctl()
-        except OSError as error:
-            detail = f"Cannot run etcdctl: {error}"
-            raise ClientError(detail, code="etcdctl_missing") from error
 
     def _describe(self, program: str) -> dict[str, Any]:
         return {
@@ -125,6 +118,8 @@ class RemoteCommand:
         reply: dict[str, Any] = {"input": "reply", "id": request["id"]}
         try:
             self._is_answering = True
+            if self._is_interrupted:  # the panel no longer waits for this reply
+                return
             reply["value"] = self._handler.answer(
                 request["method"], request["arguments"]
             )

@@ -40,6 +40,11 @@ def _run(
 
         run = login if command == "login" else logout
         return run(program, arguments if url is None else [url, *arguments])
+    if url is not None and command in {"help", "--help", "-h"} and not arguments:
+        from etcdpanel.help_page import render_help
+
+        say(render_help(program).rstrip())
+        return 0
     target = select_target(url, command)
     if target is None:
         return None

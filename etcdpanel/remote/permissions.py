@@ -15,7 +15,6 @@ class Permissions:
 
     def __init__(self, command: str, arguments: Sequence[str]) -> None:
         self._command = command.replace("_", "-")
-        self._arguments = list(arguments)
         # `--to=x` becomes `--to`, `x`.
         self._words = [
             word
@@ -31,8 +30,12 @@ class Permissions:
         _require(path, allowed=path == STANDARD_INPUT or Path(path) in self._inputs())
 
     def require_inspect(self, path: str) -> None:
-        known = {*self._inputs(), *self._outputs()}
-        _require(path, allowed=Path(path) in known or Path(path).parent in known)
+        outputs = set(self._outputs())
+        is_input = Path(path) in self._inputs()
+        is_output = Path(path) in outputs or Path(path).parent in outputs
+        # Without the Compose file, the command must get as far as reporting that.
+        is_env_file = self._command == "import-cluster" and Path(path).name == ".env"
+        _require(path, allowed=is_input or is_output or is_env_file)
 
     def require_write(self, path: str) -> None:
         """Allow a named file, or a snapshot in a named folder."""
@@ -48,16 +51,12 @@ class Permissions:
         for name in names:
             _require(name, allowed=_is_plain_name(name))
 
-    def require_etcdctl(self, arguments: Sequence[str]) -> None:
-        """Allow only the user's own arguments, since some of them run programs."""
-        start = len(self._arguments) - len(arguments)
-        is_typed = start >= 0 and self._arguments[start:] == list(arguments)
-        _require("etcdctl", allowed=self._command == "etcdctl" and is_typed)
-
     def _inputs(self) -> set[Path]:
         named = set(map(Path, self._values))
         if self._command == "import-cluster":
-            return named | {path.parent / ".env" for path in named}
+            return named | {
+                path.parent / ".env" for path in named if os.access(path, os.F_OK)
+            }
         if self._command == "upload-snapshot":
             return named | {p / inner for p in named for inner in DATABASE_LOCATIONS}
         if self._command == "connect-cluster":

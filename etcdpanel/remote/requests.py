@@ -2,7 +2,6 @@
 
 import base64
 from collections.abc import Callable, Generator, Iterator, Mapping
-from functools import partial
 from typing import Any
 
 from clusters.management.terminal.local import LocalTerminal
@@ -16,8 +15,6 @@ class RequestHandler:
     def __init__(
         self, permissions: Permissions, receive_file: Callable[[], Iterator[bytes]]
     ) -> None:
-        # To be called after the command has ended
-        self.etcdctl: Callable[[], int] | None = None
         self._permissions = permissions
         self._receive_file = receive_file
         self._terminal = LocalTerminal()
@@ -34,7 +31,6 @@ class RequestHandler:
             "read_chunk": self._read_chunk,
             "write_file": self._write_file,
             "write_files": self._write_files,
-            "run_etcdctl": self._run_etcdctl,
         }
         if method not in methods:
             raise ClientError(
@@ -81,11 +77,3 @@ class RequestHandler:
     ) -> None:
         self._permissions.require_write_into(folder, files)
         self._terminal.write_files(folder, files, is_private=private)
-
-    def _run_etcdctl(
-        self, arguments: list[str], endpoints: list[str], files: Mapping[str, str]
-    ) -> None:
-        self._permissions.require_etcdctl(arguments)
-        self.etcdctl = partial(
-            self._terminal.run_etcdctl, arguments, endpoints=endpoints, files=files
-        )

@@ -2,10 +2,12 @@
 
 import base64
 import json
+import signal
 import ssl
 import sys
 import threading
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
@@ -191,7 +193,6 @@ def test_failure_is_explained(server, capsys, status, events, message):
         request("etcdctl_variables"),
         request("write_file", path="named", size=0),
         request("write_files", folder=".", files={"secret": ""}, private=False),
-        request("run_etcdctl", arguments=[], endpoints=[], files={}),
     ],
     ids=lambda asked: asked["method"],
 )
@@ -215,12 +216,22 @@ def test_named_folder_takes_only_plain_file_names(name):
         Permissions("save-snapshot", ["a", "b"]).require_write(f"b/{name}/../x")
 
 
-def test_etcdctl_gets_only_the_arguments_of_the_user():
-    permissions = Permissions("etcdctl", ["shop", "get", "a"])
+def test_ctrl_c_just_before_a_prompt_does_not_wait_for_input(server, monkeypatch):
+    monkeypatch.setattr(
+        sys.stdout, "flush", partial(signal.raise_signal, signal.SIGINT)
+    )
+    question = {"event": "stdout", "text": "Type shop: "}
+    ended = {"event": "exit", "code": 130}
 
-    permissions.require_etcdctl(["get", "a"])
-    with pytest.raises(PermissionError):
-        permissions.require_etcdctl(["snapshot", "save", "a"])
+    try:
+        code = run(
+            server, "delete-cluster a", START, question, request("read_line"), ended
+        )
+    finally:
+        monkeypatch.undo()
+
+    assert code == 130
+    assert server.received[1:] == [{"input": "interrupt"}]
 
 
 def test_large_file_is_sent_in_chunks_that_fit_a_request(server, tmp_path):

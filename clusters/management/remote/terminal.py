@@ -3,7 +3,7 @@
 import base64
 import binascii
 import io
-from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
@@ -131,22 +131,6 @@ class RemoteTerminal:
     def is_output_closed(self) -> bool:
         self.wait(0)
         return self._channel.is_output_closed
-
-    def run_etcdctl(
-        self,
-        arguments: Sequence[str],
-        *,
-        endpoints: Sequence[str],
-        files: Mapping[str, str],
-    ) -> int:
-        self._call(
-            object,
-            "run_etcdctl",
-            arguments=list(arguments),
-            endpoints=list(endpoints),
-            files=dict(files),
-        )
-        return 0
 
     def _call(self, kind: type[_Value], method: str, **arguments: Any) -> _Value:
         self._channel.request(method, **arguments)

@@ -1,6 +1,6 @@
 """The interface through which a command reaches its user's machine."""
 
-from collections.abc import Generator, Iterable, Mapping, Sequence
+from collections.abc import Generator, Iterable, Mapping
 from typing import NamedTuple, Protocol
 
 # Of the events and inputs that pass between the panel and a remote client
@@ -71,19 +71,3 @@ class Terminal(Protocol):
 
     def is_output_closed(self) -> bool:
         """Return whether the reader of standard output, such as `head`, has exited."""
-
-    def run_etcdctl(
-        self,
-        arguments: Sequence[str],
-        *,
-        endpoints: Sequence[str],
-        files: Mapping[str, str],
-    ) -> int:
-        """Run etcdctl and return its exit code; raise OSError if it cannot start.
-
-        `arguments` must be the end of the user's command line. `files` maps `cacert`,
-        `cert` and `key` to PEM text, which is on disk only during the run.
-
-        This must be the command's last step: for a remote client it returns 0 at once,
-        and the client runs etcdctl after the command has ended.
-        """

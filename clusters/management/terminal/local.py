@@ -7,7 +7,7 @@ import shutil
 import sys
 import tempfile
 import threading
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import closing
 from getpass import getpass
 from pathlib import Path
@@ -105,17 +105,6 @@ class LocalTerminal:
         except (OSError, AttributeError):  # not a file
             return False
         return any(events & ~select.POLLNVAL for _fd, events in poller.poll(0))
-
-    def run_etcdctl(
-        self,
-        arguments: Sequence[str],
-        *,
-        endpoints: Sequence[str],
-        files: Mapping[str, str],
-    ) -> int:
-        from clusters.management.terminal.etcdctl import run_etcdctl
-
-        return run_etcdctl(arguments, endpoints, files)
 
 
 def _read(file: IO[Any], max_bytes: int | None, size: int) -> Iterator[bytes]:
