@@ -27,6 +27,7 @@ from tests.bench.figures import (
     preflight,
     processes,
     recovery,
+    remote,
     replace,
     resize,
     rolling,
@@ -62,8 +63,12 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "alerts": alerts.measure,
     "health": health.measure,
     "metrics": metrics.measure,
+<<<<<<< Updated upstream
     "keys": keys.measure,
     "key-restore": key_restore.measure,
+=======
+    "remote": remote.measure,
+>>>>>>> Stashed changes
     "pages": pages.measure,
     "idle": idle.measure,
 }

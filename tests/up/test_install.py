@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import zipfile
+from functools import partial
 
 import pytest
 
@@ -11,7 +12,7 @@ from etcdpanel.home import ROOT, Home
 from tests import dependencies
 from tests.offline import OFFLINE
 from tests.ports import free_port
-from tests.scenarios.panels import remove_members
+from tests.scenarios.panels import PanelClient, home_of, ports, remove_members
 from tests.up.panels import Panel
 
 pytestmark = pytest.mark.xdist_group("install")
@@ -66,21 +67,33 @@ def test_wheel_contains_all_assets_and_nothing_else(wheel):
     assert "clusters/locale/zh_Hans/LC_MESSAGES/django.mo" in names
 
 
+def install(source, folder):
+    uv_dirs = {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder)}
+    run(dependencies.uv(), "tool", "install", source, where=folder, **uv_dirs)
+    return folder / "etcdpanel"
+
+
+@pytest.fixture(scope="module")
+def installed_wheel(wheel, tmp_path_factory):
+    return install(wheel, tmp_path_factory.mktemp("installed"))
+
+
 @pytest.fixture(params=["a wheel", "a git address"])
-def installed(request, wheel, tmp_path):
+def installed(request, tmp_path):
     """Return a function that runs the installed command as a new user, in an empty
     folder.
     """
-    source = wheel if request.param == "a wheel" else f"git+file://{ROOT}"
-    folder = tmp_path / "installed"
-    uv_dirs = {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder)}
-    run(dependencies.uv(), "tool", "install", source, where=folder, **uv_dirs)
+    program = (
+        request.getfixturevalue("installed_wheel")
+        if request.param == "a wheel"
+        else install(f"git+file://{ROOT}", tmp_path / "installed")
+    )
     panel = Panel(tmp_path / "data/etcdpanel", free_port())
     panel.reserve_broker_port()
 
     def etcdpanel(*arguments):
         return run(
-            folder / "etcdpanel",
+            program,
             *arguments,
             where=tmp_path / "empty",
             PATH="/usr/bin:/bin",
@@ -107,3 +120,54 @@ def test_installed_demo_creates_a_cluster_and_finds_it_again(installed, tmp_path
     assert home.database.exists()
     assert list((tmp_path / "empty").iterdir()) == []
     assert "Deleting the cluster demo." in installed("demo-clean")
+
+
+@pytest.fixture
+def other_panel(tmp_path):
+    panel = Panel(
+        home_of(tmp_path),
+        free_port(),
+        DOCKER_HOST="unix:///nonexistent/docker.sock",
+        ETCDPANEL_ETCD_DIRS=str(dependencies.etcd_dir("3.6")),
+    )
+    try:
+        yield PanelClient(panel.start())
+    finally:
+        panel.end()
+        remove_members(panel)
+
+
+def test_installed_client_manages_a_cluster_on_another_panel(
+    installed_wheel, other_panel, tmp_path
+):
+    folder = tmp_path / "user"
+    etcdpanel = partial(
+        run,
+        installed_wheel,
+        where=folder,
+        HOME=str(folder),
+        ETCDPANEL_URL=f"http://127.0.0.1:{other_panel.panel.port}",
+    )
+    as_admin = partial(etcdpanel, ETCDPANEL_TOKEN=other_panel.token)
+    as_admin("add-user", "ann", "--role", "operator")
+    token = as_admin("create-api-token", "--user", "ann", "--name", "laptop").strip()
+    as_ann = partial(etcdpanel, ETCDPANEL_TOKEN=token)
+    (client,), (peer,) = ports(1).values()
+    member = ("--size", 1, "--client-port", client, "--peer-port", peer)
+
+    created = as_ann("create-cluster", "shop", *member, "--wait")
+    as_ann("snapshot-cluster", "shop", "--wait")
+    as_ann("save-snapshot", "shop", "shop.db")
+    deleted = as_ann("delete-cluster", "shop", "--confirm", "shop", "--wait")
+
+    assert "ann requested" in created
+    assert len(STARTED.findall(created)) == 1
+    assert deleted.endswith("shop was deleted.\n")
+    assert [path.name for path in folder.iterdir()] == ["shop.db"]  # and no home
+    entries = other_panel.get("/audit/?cluster=shop")["results"]
+    assert {each["action"] for each in entries if each["user"] == "ann"} == {
+        "cluster.create",
+        "snapshot.take",
+        "snapshot.download",
+        "cluster.delete",
+    }
