@@ -36,7 +36,7 @@ accounts = [
     path("second-factor/remove/", second_factor.remove, name="second_factor_remove"),
     path(
         "second-factor/recovery-codes/",
-        second_factor.renew_recovery_codes,
+        second_factor.renew_codes,
         name="recovery_codes_renew",
     ),
     path(

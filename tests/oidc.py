@@ -23,7 +23,7 @@ bind_address="127.0.0.1"
 external_url="http://127.0.0.1:{port}"
 login_url="login.html"
 api_prefix="api"
-static_files_path="{root}/usr/share/glewlwyd/webapp/"
+static_files_path="{root}/webapp/"
 static_files_mime_types=(
   {{extension=".html"; mime_type="text/html"}},
   {{extension=".css"; mime_type="text/css"}},

@@ -81,9 +81,8 @@ def _match(row: Authenticator, code: str) -> str:
 
 def _count_attempt(row: Authenticator, *, succeeded: bool) -> None:
     """Count by user, not by address: whoever gets this far knows the password."""
-    failures = row.data["failures"] = (
-        0 if succeeded else row.data.get("failures", 0) + 1
-    )
+    failures = 0 if succeeded else row.data.get("failures", 0) + 1
+    row.data["failures"] = failures
     lockouts, since_lockout = divmod(failures, FAILURE_LIMIT)
     if succeeded:
         row.last_used_at = timezone.now()

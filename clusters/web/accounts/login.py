@@ -46,7 +46,8 @@ class Login(LoginView):
     def form_valid(self, form: AuthenticationForm) -> HttpResponse:
         user = form.get_user()
         if not has_second_factor(user.pk):
-            return super().form_valid(form)
+            log_in(self.request, user)
+            return HttpResponseRedirect(self.get_success_url())
         self.request.session.cycle_key()
         self.request.session[_PENDING] = {
             "user": user.pk,
@@ -93,7 +94,10 @@ def get_client(request: HttpRequest, user: User | None = None) -> Actor:
 
 
 def log_in(request: HttpRequest, user: User) -> None:
+    """Start a session with a fixed end; by default, each change would extend it."""
     auth.login(request, user, backend=_BACKEND)
+    lifetime = timedelta(seconds=request.session.get_session_cookie_age())
+    request.session.set_expiry(timezone.now() + lifetime)
 
 
 def _find_pending_user(request: HttpRequest) -> User | None:

@@ -4,10 +4,10 @@ import logging
 
 from django.contrib.auth.decorators import login_not_required
 from django.contrib.auth.models import AnonymousUser
-from django.http import Http404, HttpRequest, HttpResponse, HttpResponseRedirect
-from django.shortcuts import render
+from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
+from django.shortcuts import redirect, render
 from django.utils.http import url_has_allowed_host_and_scheme
-from django.views.decorators.http import require_GET, require_POST
+from django.views.decorators.http import require_GET, require_http_methods
 
 from clusters.actions.accounts.oidc_accounts import LOGIN, admit_identity
 from clusters.actions.audit import record_refusal
@@ -22,14 +22,16 @@ log = logging.getLogger("etcdpanel.login")
 
 
 @login_not_required
-@require_POST
+@require_http_methods(["GET", "HEAD", "POST"])
 def oidc_login(request: HttpRequest) -> HttpResponse:
     """Send the browser to the provider's login page.
 
     Browsers apply the CSP's `form-action` to every redirect after a form, including
     those of the provider. A refresh is a new navigation, so the policy can stay strict.
     """
-    oidc = _require_settings()
+    oidc = get_oidc_settings()
+    if oidc is None or request.method != "POST":
+        return redirect("login")
     from clusters.web.accounts.oidc_client import begin_flow
 
     next_url = request.POST.get("next", "")
@@ -51,7 +53,9 @@ def oidc_login(request: HttpRequest) -> HttpResponse:
 @require_GET
 def oidc_callback(request: HttpRequest) -> HttpResponse:
     """Log in the user whom the provider sent back, if their groups give them a role."""
-    oidc = _require_settings()
+    oidc = get_oidc_settings()
+    if oidc is None:
+        return redirect("login")
     from clusters.web.accounts.oidc_client import complete_flow
 
     try:
@@ -71,13 +75,6 @@ def oidc_callback(request: HttpRequest) -> HttpResponse:
         return _render_error(request, oidc, error, flow.next_url)
     log_in(request, user)
     return HttpResponseRedirect(flow.next_url)
-
-
-def _require_settings() -> OidcSettings:
-    oidc = get_oidc_settings()
-    if oidc is None:
-        raise Http404
-    return oidc
 
 
 def _report_flow_error(

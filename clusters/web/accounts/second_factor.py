@@ -16,8 +16,13 @@ from django.utils.translation import gettext as _
 from django.views.decorators.debug import sensitive_post_parameters
 from django.views.decorators.http import require_http_methods
 
-from clusters.actions.accounts import second_factor as actions
 from clusters.actions.accounts.local_accounts import require_local_account
+from clusters.actions.accounts.second_factor import (
+    disable_second_factor,
+    enable_second_factor,
+    renew_recovery_codes,
+    reset_second_factor,
+)
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.core.errors import PanelError, SpecError
 from clusters.models.encryption import DecryptionError, decrypt_fields, encrypt_fields
@@ -40,7 +45,7 @@ def set_up(request: HttpRequest) -> HttpResponse:
     secret = _read_posted_secret(request, user) or generate_totp_secret()
     if form.is_valid() and _check_password(request, user, form):
         try:
-            codes = actions.enable_second_factor(
+            codes = enable_second_factor(
                 get_actor(request),
                 secret,
                 form.cleaned_data["code"],
@@ -66,7 +71,7 @@ def set_up(request: HttpRequest) -> HttpResponse:
 @sensitive_post_parameters()
 @require_http_methods(["GET", "HEAD", "POST"])
 @handle_panel_errors
-def renew_recovery_codes(request: HttpRequest) -> HttpResponse:
+def renew_codes(request: HttpRequest) -> HttpResponse:
     """Replace the recovery codes after checking a code."""
     if not has_second_factor(request.user.pk):
         return redirect("account")
@@ -74,7 +79,7 @@ def renew_recovery_codes(request: HttpRequest) -> HttpResponse:
     if form.is_valid():
         try:
             code = form.cleaned_data["code"]
-            codes = actions.renew_recovery_codes(get_actor(request), code)
+            codes = renew_recovery_codes(get_actor(request), code)
             return _render_recovery_codes(request, codes)
         except PanelError as error:
             form.add_panel_error(error)
@@ -92,7 +97,7 @@ def remove(request: HttpRequest) -> HttpResponse:
     form = CodeForm(request.POST if request.method == "POST" else None)
     if form.is_valid():
         try:
-            actions.disable_second_factor(get_actor(request), form.cleaned_data["code"])
+            disable_second_factor(get_actor(request), form.cleaned_data["code"])
             messages.success(request, _("Your second factor is removed."))
             return redirect("account")
         except PanelError as error:
@@ -109,7 +114,7 @@ def reset(request: HttpRequest, user_id: int) -> HttpResponse:
     if request.method != "POST":
         authorize(actor, AccessLevel.MANAGE_USERS)
         return render(request, "second_factor/reset.html", {"found": user_row(user_id)})
-    actions.reset_second_factor(actor, user_id)
+    reset_second_factor(actor, user_id)
     message = _("Removed the second factor of %(name)s.")
     messages.success(request, message % {"name": user_row(user_id).name})
     return redirect("user", user_id=user_id)

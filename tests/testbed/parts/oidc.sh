@@ -12,13 +12,15 @@ up_oidc() {
   (cd "$box" && apt-get download glewlwyd glewlwyd-common fonts-fork-awesome \
     libjs-bootstrap4 libjs-jquery libjs-popper.js >"$bed/log/oidc.log" 2>&1) ||
     die "apt-get download glewlwyd failed: $(tail -n 3 "$bed/log/oidc.log")"
+  rm -rf "$home"
   mkdir -p "$home"
   for package in "$box"/*.deb; do
     dpkg-deb -x "$package" "$home"
   done
   rm -rf "$box"
-  # Its login page links to its settings by an absolute path.
-  cp --remove-destination "$home"/etc/glewlwyd/config-*.json/config.json \
-    "$home/usr/share/glewlwyd/webapp/config.json"
+  # It serves no link that leaves the folder of its pages.
+  rm "$home/usr/share/glewlwyd/webapp/config.json"
+  cp -rL "$home/usr/share/glewlwyd/webapp" "$home/webapp"
+  cp "$home"/etc/glewlwyd/config-*.json/config.json "$home/webapp/"
   touch "$home/.built"
 }

@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 import pytest
 from django.contrib.auth.models import User
 from django.contrib.auth.tokens import default_token_generator
+from django.contrib.sessions.models import Session
 from django.test import Client
 from django.urls import reverse
 from django.utils.http import urlsafe_base64_encode
@@ -204,6 +205,13 @@ def test_a_callback_works_once_and_only_in_its_browser(person):
     assert [visitor.get(callback).status for _ in range(2)] == [302, 400]
 
 
+def test_starting_another_login_does_not_extend_the_session(person):
+    visitor = person.log_in("staff")
+    end = Session.objects.get().expire_date
+    assert visitor.post(START).status == 200
+    assert Session.objects.get().expire_date == end
+
+
 def test_a_refusal_by_the_provider_is_shown(person):
     visitor = Visitor()
     page = visitor.get(f"{person.get_callback(visitor, ['staff'])}&error=access_denied")
@@ -243,8 +251,8 @@ def test_a_local_admin_logs_in_while_the_provider_is_down(root, settings, fault)
     assert is_logged_in(visitor)
 
 
-def test_without_a_provider_there_is_no_button_and_no_route(settings):
+def test_without_a_provider_there_is_no_button(settings):
     assert START in Visitor().get("/accounts/login/").html
     settings.PANEL_OIDC = None
     assert START not in Visitor().get("/accounts/login/").html
-    assert Visitor().post(START).status == 404
+    assert Visitor().post(START).redirect_url == "/accounts/login/"
