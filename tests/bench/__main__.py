@@ -63,12 +63,9 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "alerts": alerts.measure,
     "health": health.measure,
     "metrics": metrics.measure,
-<<<<<<< Updated upstream
     "keys": keys.measure,
     "key-restore": key_restore.measure,
-=======
     "remote": remote.measure,
->>>>>>> Stashed changes
     "pages": pages.measure,
     "idle": idle.measure,
 }
