@@ -53,7 +53,7 @@ SUBJECTS = {
         *("tls", "ca", "certificate", "certificates", "server", "secret"),
         *("auth", "etcd", "permission"),
     },
-    _("Users"): {"api", "role", "user", "users", "password", "audit"},
+    _("Users"): {"api", "role", "user", "users", "password", "audit", "factor"},
     _("Discovery"): {"discovery", "store", "stores"},
     _("Backups"): {
         *("snapshot", "snapshots", "destination", "destinations", "restore", "recover")

@@ -122,6 +122,7 @@ def test_command_list_is_complete():
         "replace_channel_secret",
         "replace_member",
         "replace_ssh_key",
+        "reset_second_factor",
         "resize_cluster",
         "restart_cluster",
         "restart_member",

@@ -52,6 +52,10 @@ HELPERS = {
     "require_other_superuser",
     "require_token_scope",
     "set_viewer",
+    # Logging in; tests/web/accounts/ checks who may call them
+    *("LOGIN", "admit_identity", "require_local_account", "CodesLockedError"),
+    *("enable_second_factor", "verify_second_factor", "disable_second_factor"),
+    *("renew_recovery_codes", "reset_second_factor"),
     # The audit log, for what never reaches an action
     *("record", "record_change", "record_refusal", "defer_refusals", "describe_user"),
     *(

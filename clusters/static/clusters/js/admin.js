@@ -1,7 +1,7 @@
 // The header works in the admin site as on every page.
 
-import { tameMenus } from "./menus.js";
+import { closeMenusOnLeave } from "./menus.js";
 import { switchTheme } from "./theme.js";
 
-tameMenus();
+closeMenusOnLeave();
 switchTheme();
