@@ -15,6 +15,7 @@ from http.client import HTTPConnection
 
 import pytest
 
+from clusters.management.terminal.interface import CHUNK_BYTES
 from etcdpanel.home import ROOT
 from tests import dependencies
 from tests.ports import free_port
@@ -165,16 +166,18 @@ def test_output_is_in_the_language_of_the_client(remote):
 
 
 def test_snapshot_travels_in_both_directions(remote, tmp_path):
+    remote.succeed("etcdctl", "shop", "put", "large", typed="x" * 2 * CHUNK_BYTES)
     remote.succeed("snapshot-cluster", "shop", "--wait")
     taken = remote.json("list-snapshots", "--cluster", "shop")[0]
 
     with terminal() as (screen, stderr):
         name = remote.succeed("save-snapshot", taken["id"], ".", stderr=stderr).strip()
-        assert b"100%" in os.read(screen, 4096)
+        assert b"MB/s" in os.read(screen, 4096)
     uploaded = remote.json("upload-snapshot", name, "--name", "copy")
 
     assert [path.name for path in tmp_path.iterdir()] == [name]
     assert hashlib.sha256((tmp_path / name).read_bytes()).hexdigest() == taken["sha256"]
+    assert uploaded["size"] > 2 * CHUNK_BYTES
     assert uploaded["sha256"] == taken["sha256"]
     refused = remote.run("save-snapshot", taken["id"], "absent/a.db")
     assert refused.returncode == 2

@@ -170,7 +170,7 @@ def test_private_ca_is_trusted_only_if_named(server, monkeypatch, tmp_path, caps
     [
         (307, [], "redirects to '/elsewhere/'"),
         (404, [{"code": "not_found"}], "too old for the remote command line"),
-        (404, [{"code": "no_such_command"}], "older than this client"),
+        (409, [{"code": "no_such_command"}], "older than this client"),
         (502, ["Bad Gateway"], "HTTP 502"),
         (200, [START], "An operation that has started continues"),
         (200, [START, "text"], "not as a panel does"),

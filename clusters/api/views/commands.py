@@ -18,10 +18,8 @@ from clusters.actions.token_scope import TokenScope
 from clusters.api import command_stream
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.base import ApiView
-from clusters.api.errors import CONTENT_TYPE
 from clusters.api.events import STREAM_HEADERS
 from clusters.api.requests.commands import CommandInputBody, RunCommandBody
-from clusters.api.responses.base import ProblemAnswer
 from clusters.api.responses.commands import CommandLineAnswer
 from clusters.api.throttles import ChangeThrottle, CheckThrottle
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
@@ -73,7 +71,6 @@ class Commands(_TokenView):
         request=RunCommandBody,
         responses={
             (200, JSON_LINES): OpenApiResponse(OpenApiTypes.STR, "The events."),
-            (404, CONTENT_TYPE): ProblemAnswer,
         },
     )
     def post(self, request: Request) -> StreamingHttpResponse:

@@ -2,7 +2,7 @@
 
 from django.core.management import get_commands, load_command_class
 
-from clusters.core.errors import NotFoundError
+from clusters.core.errors import ConflictError
 from clusters.core.text import say
 from clusters.management.base import PanelCommand, local_only_error
 
@@ -12,7 +12,7 @@ def load_remote_command(name: str) -> PanelCommand:
     module = name.replace("-", "_")
     app = get_commands().get(module)
     if app is None:
-        raise NotFoundError(
+        raise ConflictError(
             say("This panel has no command {name}.", name=name),
             code="no_such_command",
         )
