@@ -20,7 +20,7 @@ from clusters.models.operation import Via
 from clusters.models.roles import Restriction
 from tests.builders import cluster_row
 
-LOCAL = {"reconcile", "rotate_secret_key"}
+LOCAL = {"reconcile", "rotate_secret_key", "reset_second_factor"}
 COMMANDS = sorted(
     {name for name, app in get_commands().items() if app == "clusters"}
     - OLD_COMMANDS.keys()
@@ -33,7 +33,8 @@ READS = {
     *("list_snapshots", "list_destinations", "show_restore_commands"),
     *("list_certificates", "show_certificates", "show_ca", "show_auth"),
     *("list_alerts", "list_alert_rules", "list_silences", "export_prometheus"),
-    *("list_stores", "list_discovery_tokens", "whoami"),
+    *("list_stores", "list_discovery_tokens", "whoami", "list_audit"),
+    "export_client_access",  # its action gives a viewer no certificate
 }
 OWN_TOKENS = {"create_api_token", "list_api_tokens", "revoke_api_token"}
 ADMIN = {
@@ -48,7 +49,7 @@ ADMIN = {
 FILTERED = {
     *("list_clusters", "list_operations", "list_snapshots", "export_prometheus"),
     *("list_alerts", "list_alert_rules", "list_silences", "silence_alerts"),
-    *("expire_silence", "whoami"),
+    *("expire_silence", "whoami", "list_audit"),
 }
 REFUSAL_CODES = {"only_looks", "superuser_needed", "token_read_only", "token_limited"}
 

@@ -27,6 +27,7 @@ ATTRIBUTES = {
 }
 EXCEPTIONS = {
     "base.py": {"Actor"},  # of a local command
+    "user_commands.py": {"Actor"},  # for Django's commands, which stay local
     "parser.py": {"sys.stdout"},  # argparse's way to name the stream
     "remote/channel.py": {"threading"},
     "commands/reconcile.py": {"signal", "threading"},  # only local
