@@ -8,6 +8,7 @@ from enum import Enum, auto
 from http import HTTPStatus
 
 import pytest
+from asgiref.sync import async_to_sync
 from django.core.cache import cache
 from django.test import Client
 from rest_framework import exceptions
@@ -134,6 +135,12 @@ def limited(request, admin, other):
     return RoleClient(admin, clusters=[OWN], read_only=request.param)
 
 
+async def read_body(response):
+    if not response.streaming:
+        return response.text
+    return b"".join([chunk async for chunk in response]).decode()
+
+
 def read_code(response):
     is_problem = response.headers.get("Content-Type") == "application/problem+json"
     return response.json()["code"] if is_problem else ""
@@ -222,7 +229,8 @@ def test_lists_have_nothing_of_another_cluster(limited, other):
     for method, route, probe in calls(FILTERED):
         response = limited.send(method, route, probe)
         assert response.status_code == HTTPStatus.OK, route
-        assert [text for text in hidden if text in response.text] == [], route
+        body = async_to_sync(read_body)(response)
+        assert [text for text in hidden if text in body] == [], route
 
 
 @pytest.mark.parametrize(
