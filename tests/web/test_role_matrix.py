@@ -197,9 +197,6 @@ MATRIX = {
     "snapshots/<uuid:snapshot_id>/restore/": FORM,
     "snapshots/<uuid:snapshot_id>/restore-commands/": READ,
     "snapshots/<uuid:snapshot_id>/fetch/": POST,
-    "snapshots/<uuid:snapshot_id>/restore-keys/": {"get": OPERATOR},
-    "clusters/<slug:name>/restore-keys/": FORM,
-    "clusters/<slug:name>/restore-keys/diff/": {"get": OPERATOR},
     "destinations/": READ,
     "destinations/new/": FORM,
     "destinations/<slug:name>/key/": FORM,
@@ -431,14 +428,6 @@ MATRIX = {
         "post": Probe(OPERATOR, {"confirm": "a"})
     },
     "api/v1/clusters/<str:name>/recover/": {"post": Probe(OPERATOR, {"confirm": "a"})},
-    **{
-        f"api/v1/clusters/<str:name>/snapshots/<uuid:snapshot_id>/{path}/": methods
-        for path, methods in (
-            ("comparison", {"get": OPERATOR}),
-            ("diff", {"get": Probe(OPERATOR, query="?key=a")}),
-            ("restore-keys", {"post": Probe(OPERATOR, {"prefix": "a"})}),
-        )
-    },
     # Each command has its own role: tests/management/test_token_matrix.py.
     "api/v1/commands/": {"get": VIEWER, "post": VIEWER},
     "api/v1/commands/<uuid:run_id>/input/": {"post": VIEWER},
