@@ -95,6 +95,7 @@ def known(create, monkeypatch):
         "role": "app",
         "serial": "1f",
         "key": "pnl_0123456789a",
+        "run_id": str(check.pk),
         "channel": str(store_channel().pk),
         "code": "no_offsite_backup",
         "rule": "slow_disk",
