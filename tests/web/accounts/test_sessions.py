@@ -13,6 +13,7 @@ from django.test import Client
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
+from clusters.models import Installation
 from tests import builders
 from tests.web.test_role_matrix import MATRIX, RoleClient, probes
 
@@ -100,6 +101,7 @@ def test_no_route_takes_a_change_from_a_session_without_the_csrf_token(owner):
 
 def test_no_page_changes_the_database_on_get(owner, docker):
     builders.cluster_row("a")
+    Installation.mark()  # its row is created on first use
     person, writes = RoleClient(owner), {}
     for route in MATRIX:
         probe = dict(probes(route)).get("get")
