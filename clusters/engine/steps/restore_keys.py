@@ -79,14 +79,17 @@ class _KeyRestore:
         with closing(SnapshotKeys(path, manifest.sha256, self._scope.prefix)) as keys:
             if any(self._must_stop() for _step in keys.index()):
                 return False
-            self._advanced_at = time.monotonic()
-            while not self._must_stop():
-                try:
-                    return self._write(keys)
-                except Unavailable:
-                    if time.monotonic() - self._advanced_at > MAX_OUTAGE_SECONDS:
-                        raise
-                    threading.Event().wait(_RETRY_SECONDS)
+            return self._write_with_retries(keys)
+
+    def _write_with_retries(self, keys: SnapshotKeys) -> bool:
+        self._advanced_at = time.monotonic()
+        while not self._must_stop():
+            try:
+                return self._write(keys)
+            except Unavailable:
+                if time.monotonic() - self._advanced_at > MAX_OUTAGE_SECONDS:
+                    raise
+                threading.Event().wait(_RETRY_SECONDS)
         return False
 
     def _write(self, keys: SnapshotKeys) -> bool:
