@@ -39,8 +39,9 @@ ALLOWED_PATHS = re.compile(
     r"|restore-keys/.*"
     r"|(metrics|delete|disconnect|connection|snapshots|checkup|check-up)/.*"
 )
-# These need a worker, or the permission to write keys; tests/api/test_keys.py has them.
-KEY_PATHS = re.compile(r"keys/.*")
+# These need a worker, or the permission to write keys; tests/api/test_keys.py and
+# tests/engine/external/test_restore_keys_interfaces.py have them.
+KEY_PATHS = re.compile(r"keys/.*|snapshots/<[^>]*>/(comparison|diff|restore-keys)/")
 # These only list the members, or show and disconnect the cluster.
 REFUSED_METHODS = {"": {"patch"}, "members/": {"post"}}
 MAINTENANCE = re.compile(r"compact|defragment|clear.alarms|free.space(?!-days)|lead")
