@@ -19,6 +19,9 @@ from tests.sampling import chosen, is_full_run, is_sampled, seed
 from tests.stored_alerts import store_alert, store_silence
 from tests.stored_channels import store_channel
 
+# These tests call the application through WSGI; the panel serves it through ASGI.
+pytestmark = pytest.mark.filterwarnings("ignore:StreamingHttpResponse must consume")
+
 
 def no_unexpected_server_error(context, response, case):
     """Allow 5xx with Retry-After: no worker runs here to create discovery tokens."""
