@@ -13,6 +13,7 @@ from django.db import transaction
 from clusters.actions.audit import (
     audited,
     record,
+    record_refusal,
     subjects,
 )
 from clusters.actions.submission import Actor, authorize
@@ -28,6 +29,7 @@ from clusters.core.names import is_dns_label
 from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.text import say
 from clusters.models import Snapshot
+from clusters.models.audit import Outcome
 from clusters.models.folder_identity import require_folder
 from clusters.models.snapshot_capacity import get_available_bytes
 from clusters.queries.provisioning.names import free_name, is_taken, name_problems
@@ -115,9 +117,16 @@ def _open_upload(actor: Actor, name: str, size: int) -> Iterator[Upload]:
     except BackendError as error:
         raise ConflictError(error.text, code=error.code, advice=error.advice) from error
     capacity = get_available_bytes("", settings.PANEL_SNAPSHOTS_GB * _GB)
-    with folder.uploads.receive(capacity) as incoming:
-        incoming.expect(size)
-        yield Upload(actor, folder, incoming, name)
+    try:
+        with folder.uploads.receive(capacity) as incoming:
+            incoming.expect(size)
+            yield Upload(actor, folder, incoming, name)
+    except SpecError as error:
+        outcome = Outcome.REJECTED
+        record_refusal(
+            actor, "snapshot.upload", error.code, target=name, outcome=outcome
+        )
+        raise
 
 
 def _validate_name(name: str) -> None:

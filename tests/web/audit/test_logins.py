@@ -97,3 +97,10 @@ def test_createsuperuser_is_recorded(db):
         "eve",
         "admin",
     )
+
+
+def test_a_password_link_acts_as_its_user(ann, client):
+    uid, token = actions.password_link(builders.make_actor(), ann.pk)
+    form = client.get(f"/accounts/set-password/{uid}/{token}/")["Location"]
+    client.post(form, dict.fromkeys(("new_password1", "new_password2"), PASSWORD))
+    assert ("user.set_password", "ann") in entries("action", "user_name")
