@@ -55,12 +55,13 @@ class Shell:
         self._typed, self._screen = folder / "typed", b""
         self._terminal, other_end = pty.openpty()
         self._process = subprocess.Popen(
-            ["setsid", "--ctty", *command.split()],
+            command.split(),
             env=environment | {"TYPED": str(self._typed), "TERM": "vt100"},
             cwd=folder,
             stdin=other_end,
             stdout=other_end,
             stderr=other_end,
+            preexec_fn=lambda: os.login_tty(0),  # noqa: PLW1509
         )
         os.close(other_end)
         self._enter(f"{load}; etcdpanel ready")
