@@ -1,8 +1,8 @@
 """The parsers of the commands that run without Django."""
 
 from argparse import REMAINDER, ArgumentParser, RawDescriptionHelpFormatter
+from collections.abc import Collection
 
-from etcdpanel.completion.scripts import SCRIPTS
 from etcdpanel.help_page import STANDALONE_COMMANDS, get_translator
 
 _ETCDCTL_EXAMPLES = """\
@@ -41,9 +41,9 @@ def build_etcdctl_parser() -> ArgumentParser:
     return parser
 
 
-def build_completion_parser() -> ArgumentParser:
+def build_completion_parser(shells: Collection[str]) -> ArgumentParser:
     parser = _new_parser("completion", _COMPLETION_EXAMPLES)
-    parser.add_argument("shell", choices=list(SCRIPTS), help=", ".join(SCRIPTS))
+    parser.add_argument("shell", choices=list(shells), help=", ".join(shells))
     return parser
 
 

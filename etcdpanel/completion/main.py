@@ -12,7 +12,7 @@ def print_script(args: Sequence[str]) -> int:
     from etcdpanel.completion.scripts import SCRIPTS
     from etcdpanel.standalone_parsers import build_completion_parser
 
-    shell = build_completion_parser().parse_args(args).shell
+    shell = build_completion_parser(SCRIPTS).parse_args(args).shell
     load_command_table()  # so that the first key press does not wait for it
     sys.stdout.write(SCRIPTS[shell])
     return 0

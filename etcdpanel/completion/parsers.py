@@ -15,6 +15,7 @@ from django.core.management import get_commands, load_command_class
 from clusters.core.old_names import OLD_COMMANDS
 from etcdpanel import help_page
 from etcdpanel.completion.command_table import Argument, CommandEntry
+from etcdpanel.completion.scripts import SCRIPTS
 from etcdpanel.remote.login import build_login_parser, build_logout_parser
 from etcdpanel.standalone_parsers import build_completion_parser, build_etcdctl_parser
 from etcdpanel.up.__main__ import build_parser
@@ -37,7 +38,7 @@ def describe_commands() -> dict[str, CommandEntry]:
         **_find_subparsers(build_parser()),
         "login": build_login_parser("etcdpanel"),
         "logout": build_logout_parser("etcdpanel"),
-        "completion": build_completion_parser(),
+        "completion": build_completion_parser(SCRIPTS),
         "etcdctl": build_etcdctl_parser(),
     }
     for name, app in get_commands().items():

@@ -83,7 +83,7 @@ def _execute(access: Mapping[str, Any], arguments: Sequence[str]) -> int:
         signal.signal(number, signal.SIG_DFL)
     filled = [f"--{name}={value}" for name, value in flags.items()]
     try:
-        os.execve(program, [program, *filled, *arguments], _environment(flags))  # noqa: S606
+        os.execve(program, [str(program), *filled, *arguments], _environment(flags))  # noqa: S606
     except OSError as error:
         sys.stderr.write(f"{program}: {error.strerror}\n")
         return CANNOT_RUN

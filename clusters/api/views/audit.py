@@ -10,7 +10,7 @@ from drf_spectacular.utils import OpenApiResponse, extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from clusters.actions.audit.export import MEDIA_TYPES, export_audit_log
+from clusters.actions.audit_export import MEDIA_TYPES, export_audit_log
 from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.audit import AuditExportQuery, AuditListQuery

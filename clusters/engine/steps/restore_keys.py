@@ -41,7 +41,9 @@ class RestoreKeys(StepHandler):
     def apply(self, job: Job, observed: Manifest | None) -> None:
         if observed is None:
             return
-        steps = StepRecord.objects.filter(operation=job.operation, kind=job.step.kind)
+        steps = StepRecord.objects.filter(
+            operation__pk=job.operation, kind=job.step.kind
+        )
         request, stored = steps.values_list("operation__request", "progress").get()
         restore = _KeyRestore(job, request, stored)
         try:

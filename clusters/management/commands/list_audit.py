@@ -8,7 +8,7 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions.audit.export import MEDIA_TYPES, export_audit_log
+from clusters.actions.audit_export import MEDIA_TYPES, export_audit_log
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.management.base import ExitCode, PanelCommand, add_limit, validate_limit

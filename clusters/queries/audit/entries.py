@@ -101,7 +101,7 @@ def _visible_entries(reader: Reader) -> QuerySet[AuditEntry]:
     An operator also gets those about clusters. A viewer does not, because they name
     keys. A token that is limited to clusters gets only entries about those.
     """
-    entries = AuditEntry.objects.all()
+    entries: QuerySet[AuditEntry] = AuditEntry.objects.all()
     if reader.is_admin or reader.user is None:
         return entries
     if reader.token is not None:
@@ -111,7 +111,7 @@ def _visible_entries(reader: Reader) -> QuerySet[AuditEntry]:
 
 
 def _build_rows(reader: Reader, entries: Sequence[AuditEntry]) -> list[AuditRow]:
-    ids = {entry.cluster_id for entry in entries} - {None}
+    ids = {entry.cluster_id for entry in entries if entry.cluster_id}
     deleted = ids - set(Cluster.objects.filter(pk__in=ids).values_list("pk", flat=True))
     own_id = reader.user.pk if reader.user else None
     return [
