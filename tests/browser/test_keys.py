@@ -138,7 +138,9 @@ def test_pages_with_keys_are_accessible_and_fit(shop, width, scheme):
     def check(page):
         assert Axe().run(page, "main").response["violations"] == [], page.url
         assert page.evaluate("document.documentElement.scrollWidth") <= width, page.url
-        assert page.evaluate(TOO_WIDE) == [], page.url
+        # A text input scrolls its content by design.
+        too_wide = [e for e in page.evaluate(TOO_WIDE) if not e.startswith("<input")]
+        assert too_wide == [], page.url
         assert page.evaluate(TAB_ROWS) <= 1
 
     shop.tab.page.set_viewport_size({"width": width, "height": 800})
