@@ -207,6 +207,8 @@ def test_pages_offer_only_what_works(cluster, root, is_allowed):
         ]
         forms |= {form.get("action") for form in page.all("form")}
     ends = {form.removeprefix(base) for form in forms if form.startswith(base)}
+    ends -= {"keys/", "keys/watch/", "keys/space/"}  # these only go to a prefix
+    ends -= {"keys/writes/"}  # the permission itself
     assert all(ALLOWED_PATHS.fullmatch(e) or MAINTENANCE.search(e) for e in ends), ends
     offered = {f"{base}defragment/", f"{base}members/a1/move-leader/"}
     assert offered & seen == (offered if is_allowed else set())
