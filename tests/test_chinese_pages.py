@@ -20,7 +20,7 @@ from tests.web.markup import parse
 UNTRANSLATED = {
     *("etcd", "etcdctl", "etcdpanel", "Docker", "Compose", "systemd", "CoreDNS", "CPU"),
     *("static", "peer", "Peer", "PEM", "CA", "NTP", "Kubernetes", "SSH"),
-    *("Go", "Patroni", "Python", "curl"),
+    *("Go", "Patroni", "Python", "curl", "Redis"),
     *("root", "demo", "world", "pretended", "engine"),
     *("REST", "API", "OpenAPI", "JSON", "RFC", "HTTP", "Bearer", "JavaScript"),
     *("URL", "ID", "IP", "DNS", "SRV", "TLS", "raft", "WAL", "UTC"),
