@@ -3,8 +3,10 @@
 import codecs
 import json
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from enum import StrEnum
+from itertools import accumulate, chain
 from typing import NoReturn
 
 from clusters.core.keyspace import kubernetes
@@ -14,6 +16,8 @@ from clusters.core.keyspace.kubernetes import KubernetesObject
 MAX_HEX_BYTES = 256 * 1024
 # PyYAML needs about a second for this much.
 MAX_YAML_BYTES = 128 * 1024
+# PyYAML's time per token grows with the depth: 8 KiB of "[" would take many seconds.
+_MAX_YAML_DEPTH = 32
 # Indenting deeply nested JSON multiplies its size.
 _MAX_JSON_LENGTH = 8 * 1024**2
 _HEX_WIDTH = 16
@@ -58,7 +62,7 @@ def format_value(value: bytes, wanted: str = "") -> FormattedValue:
     if chosen == ValueFormat.HEX:
         shown = hex_dump(value[:MAX_HEX_BYTES])
     elif chosen == ValueFormat.YAML and document is not None:
-        shown = _dump_yaml(document) or shown
+        shown = _dump_yaml(document)
     return FormattedValue(
         format=chosen,
         formats=formats,
@@ -103,7 +107,9 @@ def _text_formats(text: str, document: object) -> dict[ValueFormat, str]:
     formats = {}
     if document is not None and (indented := _indent_json(text)):
         formats[ValueFormat.JSON] = indented
-    if len(text) <= MAX_YAML_BYTES and (document is not None or _is_yaml(text)):
+    if len(text) <= MAX_YAML_BYTES and (
+        _is_yaml(text) if document is None else _is_shallow_json(text)
+    ):
         formats[ValueFormat.YAML] = text
     return formats | {ValueFormat.TEXT: text}
 
@@ -155,16 +161,26 @@ def _is_yaml(text: str) -> bool:
     try:
         root = next((e for e in events if isinstance(e, yaml.NodeEvent)), None)
         is_block = isinstance(root, yaml.CollectionStartEvent) and not root.flow_style
-        return is_block and all(events)
+        depth_changes = (
+            isinstance(event, yaml.CollectionStartEvent)
+            - isinstance(event, yaml.CollectionEndEvent)
+            for event in events
+        )
+        return is_block and _is_shallow(chain([1], depth_changes))
     except (yaml.YAMLError, ValueError, OverflowError):
         return False
 
 
+def _is_shallow_json(text: str) -> bool:
+    tokens = (match[0] for match in _JSON_TOKEN.finditer(text))
+    return _is_shallow((each in {"{", "["}) - (each in {"}", "]"}) for each in tokens)
+
+
+def _is_shallow(depth_changes: Iterable[int]) -> bool:
+    return all(depth <= _MAX_YAML_DEPTH for depth in accumulate(depth_changes))
+
+
 def _dump_yaml(document: object) -> str:
-    """Return "" if the document is nested too deeply; JSON is valid YAML too."""
     import yaml
 
-    try:
-        return yaml.safe_dump(document, sort_keys=False, allow_unicode=True)
-    except RecursionError:
-        return ""
+    return yaml.safe_dump(document, sort_keys=False, allow_unicode=True)

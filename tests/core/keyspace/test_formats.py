@@ -43,6 +43,9 @@ def diff(old, new, wanted=""):
         (b"\xff", "hex"),
         (b"a\0", "hex"),
         pytest.param(b"[" * 100_000 + b"]" * 100_000, "text hex", id="deep"),
+        pytest.param(b"[" * 32 + b"0" + b"]" * 32, "json yaml text hex", id="limit"),
+        pytest.param(b"[" * 33 + b"0" + b"]" * 33, "json text hex", id="deeper"),
+        pytest.param(b"a:\n " + b"[" * 32 + b"]" * 32, "text hex", id="deep YAML"),
     ],
 )
 def test_only_formats_that_apply_are_offered(value, formats):
