@@ -10,11 +10,11 @@ from typing import Any
 from clusters.backups.key_pairs import KeyScope, Window, iter_windows
 from clusters.backups.key_restore import KeyWriter
 from clusters.backups.snapshot_keys import SnapshotKeys
-from clusters.core.backups.key_restore import KeySelection, RestoreProgress
+from clusters.core.backups.key_restore import KeyOutcome, KeySelection, RestoreProgress
 from clusters.core.backups.manifest import Manifest
 from clusters.core.errors import BackendError, PanelError, Unavailable
 from clusters.core.outcome import Done, NotYet, Outcome
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.engine import shutdown
 from clusters.engine.job import Job
 from clusters.engine.keyspace.access import prepare_session
@@ -50,9 +50,7 @@ class RestoreKeys(StepHandler):
             if restore.run(observed):
                 job.scratch[_FINISHED] = "yes"
         except PanelError as error:
-            text = say(
-                "{first} {second}", first=error.text, second=restore.progress.describe()
-            )
+            text = say("{first} {second}", first=error.text, second=restore.describe())
             raise BackendError(text, code=error.code, advice=error.advice) from error
         job.scratch[_PROGRESS] = json.dumps(restore.progress.as_json())
 
@@ -74,6 +72,13 @@ class _KeyRestore:
         self._scope = KeyScope.parse(self._selection.prefix, self._selection.keys)
         self._advanced_at = 0.0
         self.progress = RestoreProgress.from_json(stored)
+        # Not yet in `progress`, because after an outage the window is written again.
+        self._window_outcomes: list[tuple[bytes, KeyOutcome]] = []
+
+    def describe(self) -> Text:
+        """Describe the outcomes so far, including those of an unfinished window."""
+        progress = self.progress
+        return progress.advance(self._window_outcomes, progress.resume_at).describe()
 
     def run(self, manifest: Manifest) -> bool:
         """Return True once all keys are done, and False if asked to stop."""
@@ -112,17 +117,11 @@ class _KeyRestore:
         return True
 
     def _restore_window(self, writer: KeyWriter, window: Window) -> None:
-        """Count a window only once: after an outage, it is written again."""
-        before, outcomes = self.progress, []
-        try:
-            for outcome in writer.restore(window.pairs):
-                outcomes.append(outcome)  # noqa: PERF402 (kept after an error)
-        except Unavailable:
-            raise
-        except PanelError:  # the failure's message has the final counts
-            self.progress = before.advance(outcomes, before.resume_at)
-            raise
-        self.progress = before.advance(outcomes, window.end)
+        self._window_outcomes.clear()
+        for outcome in writer.restore(window.pairs):
+            self._window_outcomes.append(outcome)
+        self.progress = self.progress.advance(self._window_outcomes, window.end)
+        self._window_outcomes.clear()
 
     def _must_stop(self) -> bool:
         return self._job.stop() or shutdown.is_stop_requested()

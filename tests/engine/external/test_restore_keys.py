@@ -24,6 +24,7 @@ from clusters.core.text import say
 from clusters.engine import shutdown, wiring
 from clusters.engine.backups import key_comparison
 from clusters.engine.operations import dispatch
+from clusters.engine.steps import restore_keys as restore_step
 from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import AuditEntry, Event, Operation, Place, StepRecord
 from tests.engine.backups.test_destination_sync import sync_destinations
@@ -173,6 +174,23 @@ def test_interrupted_restore_writes_each_key_once(keys, monkeypatch, fault):
     assert keys.finish(operation).explanation == "Restored 300 keys."
     assert keys.values() == numbered(300)
     assert {kv.version for kv in keys.stored().values()} == {1}
+
+
+def test_restore_that_ends_in_an_outage_counts_the_written_keys(keys, monkeypatch):
+    keys.put(numbered(200))
+    keys.take_snapshot()
+    keys.delete_all()
+
+    def fail(*_):
+        raise Unavailable(say("No quorum."), code="no_quorum")
+
+    monkeypatch.setattr(restore_step, "MAX_OUTAGE_SECONDS", 0)
+    after_each_write(
+        monkeypatch, lambda: monkeypatch.setattr(RevisionKeys, "put_all", fail)
+    )
+    done = keys.restore()
+    assert done.error_code == "no_quorum"
+    assert done.explanation.endswith(f"Restored {len(keys.values())} keys.")
 
 
 @pytest.mark.guarantee
