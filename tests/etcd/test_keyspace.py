@@ -2,6 +2,7 @@
 
 import random
 from contextlib import contextmanager
+from unittest.mock import Mock
 
 import pytest
 
@@ -9,9 +10,9 @@ from clusters.core.errors import PanelError
 from clusters.core.etcd.access import Endpoint, MemberAccess
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.limits import MAX_WATCH_EVENTS
-from clusters.etcd.compat import etcdrpc
+from clusters.etcd.compat import etcdrpc, grpc
 from clusters.etcd.keyspace import leases, space, tree, values, watch, writes
-from clusters.etcd.keyspace.session import open_session
+from clusters.etcd.keyspace.session import KeySession, open_session
 from tests.external_etcd import running_etcd
 from tests.samples import LINES
 from tests.up.panels import until
@@ -204,6 +205,24 @@ def test_a_watch_misses_nothing_and_reports_what_it_leaves_out(etcd):
     etcd.etcdctl("compact", str(latest))
     assert poll(etcd, b"w/", start).has_gap
     assert poll(etcd, b"w/", 2**40).has_gap
+
+
+@pytest.mark.parametrize(
+    ("status", "message"),
+    [("INTERNAL", "Received RST_STREAM"), ("UNKNOWN", "context deadline exceeded")],
+)
+def test_a_write_without_a_result_is_not_reported_as_refused(status, message):
+    class InterruptedCallError(grpc.RpcError):
+        def code(self):
+            return grpc.StatusCode[status]
+
+        def details(self):
+            return message
+
+    client = Mock(**{"kvstub.Txn.side_effect": InterruptedCallError})
+    access = MemberAccess(client=Endpoint.from_url("http://127.0.0.1:1"))
+    with fails("write_unconfirmed"):
+        writes.put_key(KeySession(client, access), b"a", b"", 0)
 
 
 def test_a_full_database_refuses_puts_and_accepts_deletes(tmp_path):

@@ -24,7 +24,12 @@ _CONNECT_SECONDS = 10.0
 # Without a leader, a member then fails a call at once instead of letting it time out.
 _REQUIRE_LEADER = (("hasleader", "true"),)
 _NO_LEADER = "no leader"
-_NO_RESULT_CODES = frozenset({"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"})
+# These leave the outcome of a write open. A member that notices the deadline before the
+# client does may reset the stream, which is INTERNAL, or report its context's error.
+_NO_RESULT_CODES = frozenset(
+    {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED", "INTERNAL"}
+)
+_NO_RESULT_MESSAGES = ("timed out", "context deadline exceeded", "context canceled")
 _ERRORS: dict[str, Callable[[], BackendError]] = {
     _NO_LEADER: errors.no_quorum_error,
     "has been compacted": errors.compacted_error,
@@ -87,7 +92,7 @@ class KeySession:
             return errors.permission_error()
         if auth_error := translate_auth_error(message, self._login):
             return auth_error
-        if status in _NO_RESULT_CODES or "timed out" in message:
+        if status in _NO_RESULT_CODES or any(m in message for m in _NO_RESULT_MESSAGES):
             return errors.unavailable_error(quote(message or status))
         return errors.refused_error(message or status)
 
