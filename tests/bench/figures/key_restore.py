@@ -3,11 +3,14 @@
 BENCH_RESTORE_KEYS sets the number of keys. A million make a snapshot of about 500 MB.
 """
 
+import json
 import os
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
+from http import HTTPStatus
+from http.client import HTTPConnection
 from typing import Any
 
 import psutil
@@ -43,7 +46,7 @@ def measure(_count: int) -> list[Outcome]:
         path = f"/clusters/big/snapshots/{snapshot['id']}/"
         with _peak_memory(panel) as peaks:
             began = time.monotonic()
-            assert api.rest.get(f"{path}comparison/")["counts"]["unchanged"] == KEYS
+            assert _compare(api, path)["counts"]["unchanged"] == KEYS
             compared = time.monotonic() - began
             client.delete_prefix("/big/")
             revision = client.put("marker", "1").header.revision
@@ -67,6 +70,16 @@ def _fill(client: Any) -> None:
             etcdrpc.RequestOp(request_put={"key": k, "value": _VALUE}) for k in keys
         ]
         client.kvstub.Txn(etcdrpc.TxnRequest(success=puts), timeout=TIMEOUT)
+
+
+def _compare(api: PanelApi, path: str) -> Any:
+    """Wait as long as a comparison may take, which the usual client does not."""
+    headers = {"Authorization": f"Bearer {api.token}"}
+    with closing(HTTPConnection("127.0.0.1", api.port, timeout=660)) as connection:
+        connection.request("GET", f"/api/v1{path}comparison/", headers=headers)
+        response = connection.getresponse()
+        assert response.status == HTTPStatus.OK, response.read()
+        return json.load(response)
 
 
 def _find_verified(api: PanelApi) -> Any:

@@ -14,13 +14,14 @@ import psutil
 from clusters.core.keyspace.encoding import prefix_end
 from clusters.core.keyspace.limits import PAGE_SIZE
 from clusters.etcd.compat import etcdrpc, open_client
+from etcdpanel.up.api_client import ProblemError
 from tests import dependencies
 from tests.bench import pairs
 from tests.bench.outcome import Outcome, of_ratios
 from tests.bench.panel import running, scratch
 from tests.bench.rest import TIMEOUT, PanelApi
 from tests.external_etcd import running_etcd
-from tests.up.panels import Panel
+from tests.up.panels import Panel, until
 
 KEYS = int(os.environ.get("BENCH_KEYS") or 1_000_000)
 ALLOWANCE_SECONDS, FACTOR = 0.05, 2
@@ -42,7 +43,7 @@ def measure(count: int) -> list[Outcome]:
         # Connected while empty, so that its first snapshot does not slow the pages.
         api.timed("/external-clusters/", {"name": "big", **etcd.body})
         client = open_client("127.0.0.1", int(etcd.urls[0].rpartition(":")[2]), TIMEOUT)
-        api.rest.get("/clusters/big/keys/")
+        until(lambda: _serves_keys(api))
         _fill(client)
         before = _resident_mib(panel)
         outcomes = [
@@ -63,6 +64,15 @@ def measure(count: int) -> list[Outcome]:
         notes=["of the process that grew most since a page of an empty cluster"],
     )
     return [*outcomes, memory]
+
+
+def _serves_keys(api: PanelApi) -> bool:
+    """A worker runs operations before its process for live reads has started."""
+    try:
+        api.rest.get("/clusters/big/keys/")
+    except ProblemError:
+        return False
+    return True
 
 
 def _fill(client: Any) -> None:

@@ -3,6 +3,7 @@
 import base64
 
 from tests.scenarios.panels import ports
+from tests.up.panels import until
 
 CANARY = "planted-value-of-a-key"
 
@@ -10,6 +11,8 @@ CANARY = "planted-value-of-a-key"
 def test_a_value_reaches_no_file_of_the_panel(embedded, name):
     embedded.succeeded(embedded.create(name, "local", size=1, tls=True, **ports(1)))
     keys = f"/clusters/{name}/keys"
+    # A worker runs operations before its process for live reads has started.
+    until(lambda: embedded.ask("GET", f"{keys}/")[0] == 200)
     assert embedded.get(f"{keys}/")["total"] == 0
 
     body = {"value": CANARY, "mod_revision": 0}
