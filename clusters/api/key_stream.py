@@ -36,7 +36,7 @@ class KeyStream(PollingStream):
             self._sent = error.code
         except PanelError as error:
             return self._end(error.code, translate(error.text))
-        if not self._access.is_valid(as_operator=self._watcher.with_values):
+        if not self._access.is_valid(as_operator=self._watcher.needs_operator):
             message = gettext("You no longer have access to these keys.")
             return self._end("access_lost", message)
         return event

@@ -10,8 +10,10 @@ from urllib.parse import urlencode
 
 import pytest
 from django.apps import apps
+from django.db import OperationalError
 
 from clusters import actions
+from clusters.actions.audit import refusals
 from clusters.api import key_stream
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS, MAX_VALUE_BODY_BYTES
 from clusters.etcd.keyspace import writes
@@ -150,19 +152,36 @@ def test_a_write_that_races_another_changes_nothing(keys, etcd):
     assert keys.refusal("GET", "value/", key="a") == (404, "no_such_key")
 
 
-def test_a_write_whose_answer_is_lost_can_be_repeated(keys, broker, monkeypatch):
+def test_a_write_whose_answer_is_lost_is_audited_and_can_be_repeated(
+    keys, broker, monkeypatch
+):
     def put_and_disconnect(*arguments, put=writes.put_key, **options):
         result = put(*arguments, **options)
-        monkeypatch.undo()
+        monkeypatch.setattr(writes, "put_key", put)
         disconnect_subscribers(broker)
         return result
 
     monkeypatch.setattr(writes, "put_key", put_and_disconnect)
+    monkeypatch.setattr(refusals, "MAX_PER_USER", 0)
     request = ("PUT", "value/", new_value())
     assert keys.refusal(*request, key="a") == (503, "write_unconfirmed")
+    entry = AuditEntry.objects.get(action="key.put")
+    assert (entry.target, entry.outcome) == ("a", "failed")
     until(lambda: keys.send("GET", "")[0] == 200)
     assert keys.send(*request, key="a")[1]["has_same_value"]
     assert keys.get("value/", key="a")["version"] == 1
+
+
+def test_an_applied_write_succeeds_and_is_logged_if_the_database_fails(
+    keys, monkeypatch, caplog
+):
+    def fail(_entry):
+        raise OperationalError
+
+    monkeypatch.setattr(AuditEntry, "save", fail)
+    keys.put("a", CANARY)
+    assert "key.put shop a succeeded" in caplog.text
+    assert CANARY not in caplog.text
 
 
 def test_all_keys_are_deleted_only_with_a_confirmation(keys):
@@ -291,6 +310,19 @@ def test_a_watch_resumes_is_audited_once_and_ends_with_its_token(keys, web, brok
         ("end", "access_lost")
     ]
     assert AuditEntry.objects.filter(action="key.watch").count() == 1
+
+
+def test_a_watch_of_a_discovery_store_ends_with_the_operator_role(
+    keys, etcd, web, user, token
+):
+    Cluster.objects.update(serves="v3")
+    headers = {"Authorization": f"Bearer {token}"}
+    with Stream(web.port, "/api/v1" + path("watch/"), headers) as stream:
+        events = (event for event in stream if event.kind != "failure")
+        assert next(events).kind == "keys"
+        Restriction.objects.create(user=user)
+        etcd.etcdctl("put", "token", "")
+        assert next(events).kind == "end"
 
 
 def test_watches_are_limited(keys, monkeypatch):

@@ -11,6 +11,7 @@ from clusters.core.keyspace.limits import MAX_WATCH_EVENTS
 from clusters.core.keyspace.parameters import check_number, parse_prefix
 from clusters.core.keyspace.results import WatchBatch
 from clusters.core.keyspace.wire import KeyRequest
+from clusters.models import Cluster
 
 # The least time from one poll to the next, unless changes are waiting.
 POLL_SECONDS = 0.25
@@ -21,11 +22,13 @@ class KeyWatcher:
     """One user's position in the changes under a prefix. Close it after use."""
 
     def __init__(
-        self, client: KeyspaceClient, prefix: bytes, revision: int, *, with_values: bool
+        self, cluster: Cluster, prefix: bytes, revision: int, *, with_values: bool
     ) -> None:
-        self._client, self._prefix = client, prefix
+        self._client, self._prefix = KeyspaceClient(cluster), prefix
+        self._with_values = with_values
         self.revision = revision
-        self.with_values = with_values
+        # The keys of a discovery store contain tokens.
+        self.needs_operator = with_values or bool(cluster.serves)
         self._next_poll = 0.0
 
     def poll(self) -> WatchBatch:
@@ -38,7 +41,7 @@ class KeyWatcher:
             WatchBatch,
             prefix=self._prefix,
             revision=self.revision,
-            with_values=self.with_values,
+            with_values=self._with_values,
         )
         self.revision = batch.revision
         is_behind = len(batch.events) == MAX_WATCH_EVENTS
@@ -68,5 +71,4 @@ def watch_keys(
     check_number(revision, "revision")
     if with_values:
         record(actor, "key.watch", cluster=cluster, target=key_to_text(parsed))
-    client = KeyspaceClient(cluster)
-    return KeyWatcher(client, parsed, revision, with_values=with_values)
+    return KeyWatcher(cluster, parsed, revision, with_values=with_values)

@@ -4,6 +4,7 @@ from django.db import transaction
 from django.views.decorators.debug import sensitive_variables
 
 from clusters.actions.audit import audited, record
+from clusters.actions.audit.entries import build_entry, save_if_possible
 from clusters.actions.keyspace.client import find_authorized, request_once
 from clusters.actions.submission import AccessLevel, Actor
 from clusters.core.errors import ConflictError
@@ -43,12 +44,12 @@ def put_key(
         value=value,
         mod_revision=check_number(mod_revision, "mod_revision"),
     )
-    record(
+    _record_write(
         actor,
         "key.put",
-        cluster=cluster,
-        target=key_to_text(parsed),
-        old={"revision": mod_revision} if mod_revision else None,
+        cluster,
+        parsed,
+        old={"revision": mod_revision} if mod_revision else {},
         new={"revision": result.revision, "size": len(value)},
     )
     return result
@@ -66,11 +67,11 @@ def delete_key(actor: Actor, name: str, key: str, *, mod_revision: int) -> Write
         key=parsed,
         mod_revision=check_number(mod_revision, "mod_revision", low=1),
     )
-    record(
+    _record_write(
         actor,
         "key.delete",
-        cluster=cluster,
-        target=key_to_text(parsed),
+        cluster,
+        parsed,
         old={"revision": mod_revision},
         new={"revision": result.revision},
     )
@@ -114,11 +115,12 @@ def delete_prefix(
         count=check_number(count, "count", high=MAX_DELETED_KEYS),
         revision=check_number(revision, "revision", low=1),
     )
-    record(
+    _record_write(
         actor,
         "key.delete_prefix",
-        cluster=cluster,
-        target=key_to_text(parsed),
+        cluster,
+        parsed,
+        old={},
         new={"revision": result.revision, "deleted": result.count},
     )
     return result
@@ -149,3 +151,18 @@ def _find_writable(actor: Actor, name: str) -> Cluster:
     cluster = find_authorized(actor, name, AccessLevel.CHANGE)
     require_keys_writable(cluster)
     return cluster
+
+
+def _record_write(
+    actor: Actor,
+    action: str,
+    cluster: Cluster,
+    key: bytes,
+    *,
+    old: dict[str, int],
+    new: dict[str, int],
+) -> None:
+    """etcd has applied the write, so a database error must not report a failure."""
+    entry = build_entry(actor, action, target=key_to_text(key), cluster=cluster)
+    entry.old, entry.new = old, new
+    save_if_possible(entry)
