@@ -43,6 +43,16 @@ def test_a_new_user_sets_a_password_at_a_link_that_works_once(admin, client):
     assert link.split("/")[-2] not in str(list(AuditEntry.objects.values()))
 
 
+def test_a_token_expires_no_later_than_the_token_that_creates_it(admin):
+    short = admin.post("/api-tokens/", {"name": "short", "days": 2}).json()
+    assert short["expires_at"] < admin.found("/me/")["token"]["expires_at"]
+
+    created = ApiClient(short["token"]).post("/api-tokens/", {"name": "long"}).json()
+
+    assert created["expires_at"] == short["expires_at"]
+    assert "expires_at" in AuditEntry.objects.get(target="long").new
+
+
 def test_a_change_keeps_the_omitted_fields(admin, api):
     def change(name, /, **body):
         user = admin.send("PATCH", f"/users/{name}/", body).json()

@@ -1,10 +1,11 @@
 """Create and revoke API tokens."""
 
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from django.contrib.auth import get_user_model
 from django.db import transaction
+from knox.crypto import hash_token
 
 from clusters.actions.audit import audited, record
 from clusters.actions.submission import AccessLevel, Actor, authorize
@@ -63,7 +64,8 @@ def new_api_token(
 ) -> str:
     """Create a token for the actor, with its user's role unless it is limited.
 
-    A superuser may create one for another user.
+    A superuser may create one for another user. It expires no later than the actor's
+    own token.
     """
     actor_name = actor.user.get_username() if actor.user else ""
     is_own = username in {"", actor_name}
@@ -74,6 +76,8 @@ def new_api_token(
             owner, name, days=days, read_only=read_only, clusters=clusters
         )
         limits = {"days": days, "read_only": read_only, "clusters": clusters}
+        if actor.token is not None and _shorten(plain, actor.token.expiry):
+            limits["expires_at"] = actor.token.expiry.isoformat()
         record(actor, "api_token.create", target=name, new={"user": owner, **limits})
     return plain
 
@@ -93,6 +97,14 @@ def revoke_api_token(actor: Actor, token_key: str) -> ApiToken:
         old = {"user": token.user.get_username()}
         record(actor, "api_token.revoke", target=token.name, old=old)
     return token
+
+
+def _shorten(plain: str, latest_expiry: datetime | None) -> bool:
+    """Move a token's expiry back to `latest_expiry`; return whether it was later."""
+    if latest_expiry is None:
+        return False
+    later = ApiToken.objects.filter(digest=hash_token(plain), expiry__gt=latest_expiry)
+    return bool(later.update(expiry=latest_expiry))
 
 
 def _find_cluster_uuids(names: Sequence[str]) -> list[str]:

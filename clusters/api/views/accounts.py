@@ -188,8 +188,9 @@ class ApiTokens(ApiView):
     @extend_schema(
         operation_id="create_api_token",
         summary="Create an API token",
-        description="It has at most its owner's role. A token that is read-only or "
-        "limited to clusters cannot list, create or revoke tokens.",
+        description="It has at most its owner's role, and expires no later than the "
+        "token that creates it. A token that is read-only or limited to clusters "
+        "cannot list, create or revoke tokens.",
         request=ApiTokenBody,
         responses={201: NewApiTokenAnswer},
     )

@@ -18,7 +18,7 @@ from clusters.management.base import ExitCode, PanelCommand
 
 
 class Command(PanelCommand):
-    """Prints the token and nothing else; it is shown only once."""
+    """Prints only the token to standard output; it is shown only once."""
 
     help = gettext_noop("Create an API token for a user and print it.")
     examples = ("--user admin --name ci", "--name grafana --read-only --cluster shop")
@@ -61,9 +61,13 @@ class Command(PanelCommand):
             read_only=args.read_only,
             clusters=args.cluster,
         )
+        details = token_listing.find_api_token(self.actor, token)
         if args.json:
-            details = token_listing.find_api_token(self.actor, token)
             self.print_json({"token": token, **asdict(details)})
-        else:
-            self.print_line(token)
+            return ExitCode.DONE
+        self.print_line(token)
+        own = self.actor.token
+        if own is not None and details.expires_at == own.expiry:
+            message = _("It expires with the token that created it, on %s.")
+            self.print_error(message % f"{own.expiry:%Y-%m-%d}")
         return ExitCode.DONE
