@@ -96,6 +96,8 @@ class PanelCommand(BaseCommand):
     actor = Actor(user=None, via=Via.COMMAND)
     # The access that a remote user must keep for as long as the command runs
     granted_access = AccessLevel.VIEW
+    # The name of the cluster for which a token limited to clusters was accepted
+    granted_cluster = ""
 
     @property
     def terminal(self) -> Terminal:
@@ -112,7 +114,10 @@ class PanelCommand(BaseCommand):
         if level is None:
             raise local_only_error()
         if self.actor.is_cluster_limited:
-            require_token_scope(self.actor, self.token_scope, self._find_target(args))
+            target = self._find_target(args)
+            require_token_scope(self.actor, self.token_scope, target)
+            if self.token_scope == TokenScope.CLUSTER:
+                self.granted_cluster = target
         authorize(self.actor, level)
         self.granted_access = level
 
@@ -185,6 +190,8 @@ class PanelCommand(BaseCommand):
         except PanelError as panel_error:
             code = self.report_error(parsed, panel_error)
         except (OperationalError, ProgrammingError) as error:
+            if self.terminal.is_remote:  # the error can name the database's address
+                raise
             self.print_error(_("Cannot use the panel's database: %s") % error)
             self.print_error(_("Start the panel once to set up its database."))
             code = ExitCode.FAILED

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from django.core.management.base import OutputWrapper
 from django.core.management.color import color_style, no_style
-from django.db import connections
+from django.db import InterfaceError, OperationalError, connections
 from django.db.models import Q
 from django.utils import timezone, translation
 from django.utils.translation import gettext as _
@@ -24,7 +24,7 @@ from clusters.management.remote.terminal import (
     TerminalSettings,
 )
 from clusters.management.terminal.current import use_terminal
-from clusters.models import ApiToken
+from clusters.models import ApiToken, Cluster
 
 log = logging.getLogger(__name__)
 
@@ -70,13 +70,17 @@ class CommandRun:
             return ExitCode.INTERRUPTED
         except InvalidReplyError:
             self._print_error(_("The client sent an invalid reply."))
-            return ExitCode.FAILED
+        except (OperationalError, InterfaceError) as error:
+            log.warning("Request %s failed: %s", self.id.hex, error)
+            self._print_error(_("The panel's database does not respond."))
+            self._print_error(_("Try again in a moment."))
         except Exception:
             log.exception("Request %s failed", self.id.hex)
             self._print_error(_("Internal error in the panel."))
             self._print_error(_("Search the panel's log for %s.") % self.id.hex)
-            return ExitCode.FAILED
-        return ExitCode.DONE
+        else:
+            return ExitCode.DONE
+        return ExitCode.FAILED
 
     def _connect_command(self) -> None:
         command, settings = self._command, self._settings
@@ -100,7 +104,7 @@ class CommandRun:
         if time.monotonic() - self._checked_at < ACCESS_CHECK_SECONDS:
             return
         self._checked_at = time.monotonic()
-        if not self._has_access():
+        if not self._reauthorize():
             self._print_error(
                 _(
                     "The API token no longer allows this command. An operation that it "
@@ -110,15 +114,20 @@ class CommandRun:
             self.channel.send("exit", code=int(ExitCode.FAILED))
             self.channel.close()
 
-    def _has_access(self) -> bool:
+    def _reauthorize(self) -> bool:
+        """Reload the command's actor, and return whether it still has access."""
         unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
         tokens = ApiToken.objects.select_related("user__restriction").filter(unexpired)
         token = tokens.filter(pk=getattr(self.actor.token, "pk", None)).first()
         if token is None:
             return False
+        command = self._command
+        command.actor = replace(self.actor, user=token.user, token=token)
+        # The cluster may have been deleted, and its name given to another one.
+        name = command.granted_cluster
+        cluster = Cluster.objects.filter(name=name).first() if name else None
         try:
-            actor = replace(self.actor, user=token.user, token=token)
-            authorize(actor, self._command.granted_access)
+            authorize(command.actor, command.granted_access, cluster=cluster)
         except PanelError:
             return False
         return True
