@@ -10,16 +10,21 @@ import sys
 from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from typing import Any
+from urllib.parse import urlsplit
 
 from etcdpanel.etcdctl.files import create_process_files
 from etcdpanel.etcdctl.program import find_etcdctl
 from etcdpanel.help_page import get_translator
+from etcdpanel.remote.errors import BAD_INPUT, INTERRUPTED
+from etcdpanel.remote.selection import select_target
+from etcdpanel.remote.target import is_loopback
 from etcdpanel.standalone_parsers import build_etcdctl_parser
 from etcdpanel.subcommands import capture_command
 
 # As a shell reports a program that it cannot run or find
 CANNOT_RUN, NOT_FOUND = 126, 127
-INTERRUPTED = 130
+_ACCESS_COMMAND = "export-client-access"
+_ENDPOINT_FLAGS = {"endpoints", "discovery-srv"}
 _OPTIONS_WITH_VALUE = ("--as", "--minutes", "--url")
 
 
@@ -27,7 +32,7 @@ def main(args: Sequence[str], url: str | None = None) -> int:
     """Return an exit code only if etcdctl could not be started."""
     own, arguments = split_arguments(args)
     options = build_etcdctl_parser().parse_args(own)
-    request = ["export-client-access"]
+    request = [_ACCESS_COMMAND]
     request += [f"--as={options.etcd_user}"] if options.etcd_user is not None else []
     request += [f"--minutes={options.minutes}"] if options.minutes is not None else []
     request += ["--no-certificate"] if "cert" in find_flags(arguments) else []
@@ -38,7 +43,15 @@ def main(args: Sequence[str], url: str | None = None) -> int:
         return INTERRUPTED
     if answer.returncode:
         return answer.returncode
-    return _execute(json.loads(answer.stdout), arguments)
+    access = json.loads(answer.stdout)
+    is_filled_in = not find_flags(arguments) & _ENDPOINT_FLAGS
+    if is_filled_in and (endpoint := _find_misleading_endpoint(access, url)):
+        sys.stderr.write(
+            f"On this machine, {endpoint} may be another etcd than {options.name}.\n"
+            "Forward a member's port with ssh -L, and pass --endpoints.\n"
+        )
+        return BAD_INPUT
+    return _execute(access, arguments)
 
 
 def split_arguments(args: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
@@ -53,6 +66,21 @@ def find_flags(arguments: Sequence[str]) -> set[str]:
     """Return the names of the long flags that the user gives etcdctl."""
     words = takewhile(lambda word: word != "--", arguments)
     return {word[2:].partition("=")[0] for word in words if word.startswith("--")}
+
+
+def _find_misleading_endpoint(access: Mapping[str, Any], url: str | None) -> str:
+    """Return a loopback endpoint without TLS, if the panel is on another machine.
+
+    With TLS, etcdctl itself refuses an etcd of another cluster.
+    """
+    panel = select_target(url, _ACCESS_COMMAND)
+    if panel is None or is_loopback(urlsplit(panel.url).hostname):
+        return ""
+    for endpoint in access["endpoints"]:
+        parts = urlsplit(endpoint)
+        if parts.scheme == "http" and is_loopback(parts.hostname):
+            return str(endpoint)
+    return ""
 
 
 def _execute(access: Mapping[str, Any], arguments: Sequence[str]) -> int:
@@ -72,7 +100,7 @@ def _execute(access: Mapping[str, Any], arguments: Sequence[str]) -> int:
     files = {k: text for k, text in contents.items() if text and k not in given}
     flags = {name: str(path) for name, path in create_process_files(files).items()}
     notes = [client.get("note")] if "user" not in given else []
-    if not given & {"endpoints", "discovery-srv"}:
+    if not given & _ENDPOINT_FLAGS:
         flags["endpoints"] = ",".join(access["endpoints"])
         notes.append(access["note"])
     if sys.stderr.isatty():

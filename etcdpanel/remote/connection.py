@@ -1,6 +1,5 @@
 """HTTP requests to a remote panel. They follow no redirect and use no proxy."""
 
-import ipaddress
 import json
 import ssl
 from collections.abc import Mapping
@@ -11,7 +10,7 @@ from urllib.parse import urlsplit
 
 from etcdpanel import __version__
 from etcdpanel.remote.errors import BAD_INPUT, FAILED, ClientError, usage_error
-from etcdpanel.remote.target import Target
+from etcdpanel.remote.target import Target, is_loopback
 
 # The panel sends an event at least every 2 seconds.
 TIMEOUT_SECONDS = 60.0
@@ -79,9 +78,14 @@ class Connection:
         )
 
     def no_panel_error(self, status: int) -> ClientError:
+        advice = (
+            "Check the URL, ETCDPANEL_ALLOWED_HOSTS, and any proxy before the panel."
+        )
+        if self._parts.path:  # as in the address of a page
+            advice = f"Leave out {self._parts.path}, unless the panel is served there."
         return ClientError(
             f"{self.url} answered with HTTP {status}, but not as a panel does.",
-            "Check the URL, ETCDPANEL_ALLOWED_HOSTS, and any proxy before the panel.",
+            advice,
             code="not_a_panel",
         )
 
@@ -128,13 +132,6 @@ class Connection:
             code=code,
             exit_code=BAD_INPUT if is_bad_input else FAILED,
         )
-
-
-def is_loopback(host: str | None) -> bool:
-    try:
-        return host == "localhost" or ipaddress.ip_address(host or "").is_loopback
-    except ValueError:
-        return False
 
 
 def _tls_context(target: Target) -> ssl.SSLContext:

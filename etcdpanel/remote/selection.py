@@ -54,6 +54,12 @@ def select_target(url_option: str | None, command: str) -> Target | None:
         return _with_credentials(normalize_url(url_option))
     if url := os.environ.get("ETCDPANEL_URL"):
         return _with_credentials(normalize_url(url))
+    if url == "" and os.environ.get("ETCDPANEL_TOKEN"):
+        # As in a CI job whose variable is missing. The local panel is not meant.
+        raise usage_error(
+            "ETCDPANEL_TOKEN is set, but ETCDPANEL_URL is empty.",
+            "Set ETCDPANEL_URL to the panel's URL, or unset it.",
+        )
     if has_local_home() or (saved := load_logins().latest) is None:
         return None
     return _with_credentials(saved.url)

@@ -1,5 +1,6 @@
 """A remote panel's address and credentials, and the saved logins."""
 
+import ipaddress
 import json
 import os
 from pathlib import Path
@@ -52,6 +53,13 @@ def normalize_url(url: str) -> str:
         )
     path = parts.path.rstrip("/").removesuffix("/api/v1")
     return f"{parts.scheme}://{parts.netloc.lower()}{path}"
+
+
+def is_loopback(host: str | None) -> bool:
+    try:
+        return host == "localhost" or ipaddress.ip_address(host or "").is_loopback
+    except ValueError:
+        return False
 
 
 def logins_path() -> Path:

@@ -1,5 +1,6 @@
 """`etcdpanel etcdctl`: its arguments, the choice of a program, and its files."""
 
+import json
 import os
 import subprocess
 import sys
@@ -7,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from etcdpanel.etcdctl import main as etcdctl
 from etcdpanel.etcdctl.main import find_flags, split_arguments
 from etcdpanel.etcdctl.program import find_etcdctl
 from etcdpanel.installation import ROOT
@@ -27,6 +29,29 @@ def test_everything_after_the_name_belongs_to_etcdctl():
 
     assert split_arguments([*own, *rest]) == (own, rest)
     assert find_flags(rest) == {"cert", "key"}
+
+
+@pytest.mark.parametrize(
+    ("panel", "endpoint", "flags", "is_refused"),
+    [
+        ("panel.invalid", "http://127.0.0.1:1", [], True),
+        ("panel.invalid", "http://127.0.0.1:1", ["--endpoints=127.0.0.1:2"], False),
+        ("panel.invalid", "https://127.0.0.1:1", [], False),
+        ("panel.invalid", "http://member.invalid:1", [], False),
+        ("localhost", "http://127.0.0.1:1", [], False),
+    ],
+)
+def test_loopback_endpoints_of_another_machine_are_not_filled_in(
+    monkeypatch, tmp_path, panel, endpoint, flags, is_refused
+):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    monkeypatch.setenv("ETCDPANEL_URL", f"https://{panel}")  # nothing connects to it
+    monkeypatch.setenv("ETCDPANEL_TOKEN", "token")
+    answer = subprocess.CompletedProcess([], 0, json.dumps({"endpoints": [endpoint]}))
+    monkeypatch.setattr(etcdctl, "capture_command", lambda *_: answer)
+    monkeypatch.setattr(etcdctl, "_execute", lambda *_: 0)
+
+    assert etcdctl.main(["shop", *flags, "del", "a"]) == (2 if is_refused else 0)
 
 
 def write_program(folder, content="#!/bin/sh\n"):

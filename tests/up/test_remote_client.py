@@ -90,6 +90,15 @@ def test_saved_login_applies_only_without_a_local_home(tmp_path, monkeypatch):
     assert select_target(None, "list-clusters") == SAVED
 
 
+def test_empty_url_with_a_token_selects_no_panel(monkeypatch):
+    monkeypatch.setenv("ETCDPANEL_URL", "")
+    assert select_target(None, "delete-cluster") is None
+
+    monkeypatch.setenv("ETCDPANEL_TOKEN", "variable")
+    with pytest.raises(ClientError, match="ETCDPANEL_URL is empty"):
+        select_target(None, "delete-cluster")
+
+
 def test_token_is_sent_only_to_its_own_panel(monkeypatch):
     save_logins(SavedLogins({SAVED.url: SAVED}))
     monkeypatch.setenv("ETCDPANEL_URL", SAVED.url)
@@ -183,6 +192,15 @@ def test_failure_is_explained(server, capsys, status, events, message):
 
     assert message in capsys.readouterr().err
     assert len(server.received) == 1
+
+
+def test_url_of_a_page_is_explained(server, capsys, monkeypatch):
+    url = f"http://127.0.0.1:{server.server_port}/clusters/"
+    monkeypatch.setenv("ETCDPANEL_URL", url)
+
+    assert run(server, "list-clusters", "Not Found", status=404) == 1
+
+    assert "Leave out /clusters," in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
