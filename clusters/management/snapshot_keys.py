@@ -8,6 +8,8 @@ from typing import TypeVar
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 
+from clusters.actions.lookup import find_cluster
+from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.backups.key_comparison import SNAPSHOT_DOWNLOADING, ComparedKey
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.text import say
@@ -37,9 +39,14 @@ def find_subjects(command: PanelCommand, args: Namespace) -> tuple[str, uuid.UUI
     """Return the cluster's name and the snapshot's ID."""
     snapshot_id = find_snapshot(args.snapshot, scope=command.actor.scope)
     try:
-        name = args.cluster or snapshot_cluster(get_snapshot(snapshot_id)).name
+        if args.cluster:
+            require_token_scope(command.actor, TokenScope.CLUSTER, args.cluster)
+            name = find_cluster(args.cluster).name
+        else:
+            name = snapshot_cluster(get_snapshot(snapshot_id)).name
     except NotFoundError as error:
-        text = say("{why} Choose a cluster with --cluster.", why=error.text)
+        advised = say("{why} Choose a cluster with --cluster.", why=error.text)
+        text = error.text if args.cluster else advised
         problem = Problem(field="cluster", code=error.code, text=text)
         raise SpecError([problem]) from error
     return name, snapshot_id

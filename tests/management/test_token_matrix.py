@@ -147,3 +147,16 @@ def test_a_read_only_token_gets_no_address_of_an_unused_discovery_token(admin):
     arguments = ("list_discovery_tokens", "--json")
     assert "unused-one" in run(token_actor(admin), *arguments)
     assert "unused-one" not in run(token_actor(admin, read_only=True), *arguments)
+
+
+def test_whoami_shows_that_the_token_is_read_only(admin):
+    output = run(token_actor(admin, read_only=True), "whoami", "")
+    assert output.startswith("root: admin (read-only)\n")
+
+
+@pytest.mark.parametrize("name", ["compare_snapshot", "restore_keys"])
+@pytest.mark.parametrize("cluster", [OTHER, "absent"])
+def test_second_cluster_outside_the_limit_is_not_found(admin, other, name, cluster):
+    arguments = f"{OWN} --prefix / --cluster {cluster}"
+    output = run(token_actor(admin, clusters=[OWN]), name, arguments)
+    assert output == f"cluster: There is no cluster named {cluster}.\n"

@@ -65,6 +65,13 @@ COMMAND_LINES = (
     "upload-snapshot absent.db",
     "add-channel a --url nonsense",
     "snapshot",
+    "list-users --json",
+    "show-user absent",
+    "change-user admin --role viewer",
+    "resize-cluster shop 1 --dry-run",
+    "restore-cluster absent --in-place --dry-run",
+    "show-operation shop",
+    "show-operation shop --follow --json",
 )
 
 
@@ -165,6 +172,23 @@ def test_output_is_in_the_language_of_the_client(remote):
     assert "规则" in remote.succeed("list-alert-rules", LC_MESSAGES="zh_CN.UTF-8")
 
 
+def test_admin_manages_a_viewer_who_only_reads_and_makes_dry_runs(remote):
+    assert "/set-password/" in remote.succeed("add-user", "bob", "--role", "viewer")
+    created = remote.run("create-api-token", "--user", "bob", "--name", "ci")
+    assert "It expires with the token that created it" in created.stderr
+    bob = {"ETCDPANEL_TOKEN": created.stdout.strip()}
+
+    assert remote.succeed("whoami", **bob).startswith("bob: viewer")
+    assert "admin" not in remote.succeed("list-api-tokens", **bob)
+    assert "dry run" in remote.run("recover-cluster", "shop", "--dry-run", **bob).stdout
+    assert "Viewer role" in remote.run("recover-cluster", "shop", **bob).stderr
+    assert "Only an admin" in remote.run("set-role", "bob", "admin", **bob).stderr
+
+    remote.succeed("revoke-api-token", bob["ETCDPANEL_TOKEN"])
+    assert remote.run("whoami", **bob).returncode == 1
+    remote.succeed("delete-user", "bob", "--confirm", "bob")
+
+
 def test_snapshot_travels_in_both_directions(remote, tmp_path):
     remote.succeed("etcdctl", "shop", "put", "large", typed="x" * 2 * CHUNK_BYTES)
     remote.succeed("snapshot-cluster", "shop", "--wait")
@@ -179,6 +203,8 @@ def test_snapshot_travels_in_both_directions(remote, tmp_path):
     assert hashlib.sha256((tmp_path / name).read_bytes()).hexdigest() == taken["sha256"]
     assert uploaded["size"] > 2 * CHUNK_BYTES
     assert uploaded["sha256"] == taken["sha256"]
+    plan = remote.json("restore-cluster", taken["id"], "--in-place", "--dry-run")
+    assert (plan["name"], bool(plan["steps"])) == ("shop", True)
     refused = remote.run("save-snapshot", taken["id"], "absent/a.db")
     assert refused.returncode == 2
     assert "No such file or directory: 'absent/a.db'" in refused.stderr
@@ -194,6 +220,12 @@ def test_certificate_files_are_written_on_the_client(remote, tmp_path):
     assert remote.run("issue-certificate", "shop", "d", "--to", unwritable).returncode
     listed = {c["name"]: c["status"] for c in remote.json("list-certificates", "shop")}
     assert listed == {"app": "valid", "c": "valid", "d": "revoked"}
+
+
+def test_reserved_etcd_user_is_reported_for_its_flag(remote):
+    done = remote.run("export-client-access", "shop", "--as", "root")
+
+    assert (done.returncode, done.stderr[:4]) == (2, "as: ")
 
 
 def test_files_and_variables_are_those_of_the_client(remote, tmp_path):

@@ -1,14 +1,17 @@
 """Print what a client needs to connect to a cluster."""
 
 from argparse import Namespace
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters.actions.submission import AccessLevel
-from clusters.actions.tls.temporary_certificates import issue_temporary_certificate
+from clusters.actions.tls.temporary_certificates import (
+    TemporaryCertificate,
+    issue_temporary_certificate,
+)
 from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
@@ -49,10 +52,7 @@ class Command(PanelCommand):
     def run(self, args: Namespace) -> ExitCode:
         access, client = client_access(args.name), None
         if access.needs_certificate and not args.no_certificate:
-            issued = issue_temporary_certificate(
-                self.actor, args.name, name=args.etcd_user, minutes=args.minutes
-            )
-            client = asdict(issued)
+            client = asdict(self._issue_certificate(args))
         elif args.etcd_user:
             text = say(
                 "--as names the user of a certificate, and none is issued here. Use "
@@ -61,3 +61,15 @@ class Command(PanelCommand):
             raise SpecError([Problem(field="as", code="invalid", text=text)])
         self.print_json(asdict(access) | {"client": client})
         return ExitCode.DONE
+
+    def _issue_certificate(self, args: Namespace) -> TemporaryCertificate:
+        try:
+            return issue_temporary_certificate(
+                self.actor, args.name, name=args.etcd_user, minutes=args.minutes
+            )
+        except SpecError as error:  # the certificate's `name` is --as here
+            problems = [
+                replace(problem, field="as") if problem.field == "name" else problem
+                for problem in error.problems
+            ]
+            raise SpecError(problems) from error

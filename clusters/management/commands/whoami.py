@@ -28,7 +28,10 @@ class Command(PanelCommand):
         elif identity.user is None:
             self.print_line(_("Local commands have no user and an admin's rights."))
         else:
-            self.print_line(f"{identity.user}: {identity.role}")
+            line = f"{identity.user}: {identity.role}"
+            if identity.token and identity.token.read_only:
+                line += " (" + _("read-only") + ")"
+            self.print_line(line)
             if identity.token:
                 self.print_table(["", *token_table([identity.token])])
         return ExitCode.DONE
