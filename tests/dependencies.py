@@ -208,6 +208,11 @@ def strace() -> Path:
     return require(_program("strace"), "no strace", _install_command("strace"))
 
 
+def shell(name: str) -> Path:
+    """Return bash, zsh or fish, in which tests press the Tab key."""
+    return require(_program(name), f"no {name}", _install_command("shells"))
+
+
 def machines_bed(engine_name: str = "old") -> Bed:
     """Return the test bed if it can start machines, which run the named engine."""
     bed = Bed(_testbed_dir(), engine("old"))

@@ -1,7 +1,6 @@
 """Shell completion, in real shells and without a running panel."""
 
 import os
-import shutil
 import sqlite3
 import subprocess
 import sys
@@ -14,7 +13,8 @@ from clusters.core.old_names import OLD_COMMANDS
 from clusters.models import Cluster
 from etcdpanel.completion import command_table
 from etcdpanel.completion.candidates import find_candidates
-from tests.shells import Shell, install_command
+from tests import dependencies
+from tests.shells import SHELLS, Shell, install_command
 
 
 @pytest.fixture(scope="module")
@@ -122,8 +122,9 @@ def test_without_a_home_there_are_no_names_and_none_is_created(environment):
     assert not os.path.lexists(environment["ETCDPANEL_HOME"])
 
 
-@pytest.mark.parametrize("name", ["bash", *filter(shutil.which, ["zsh", "fish"])])
+@pytest.mark.parametrize("name", SHELLS)
 def test_the_tab_key_completes_in_a_shell(with_clusters, tmp_path, name):
+    dependencies.shell(name)
     (tmp_path / "compose.yml").touch()
     lines = {
         "show-clu\tsh\t--js\t": "show-cluster shop --json",
