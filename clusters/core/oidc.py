@@ -61,10 +61,7 @@ def _read_groups(claims: Mapping[str, object], claim: str) -> frozenset[str]:
 
 
 def is_secure_url(url: str) -> bool:
-    """Return whether a URL uses TLS or stays on this machine.
-
-    The panel trusts an ID token because it came directly from such a URL.
-    """
+    """Return whether a URL uses TLS or stays on this machine."""
     try:
         parts = urlsplit(url)
         host = parts.hostname or ""

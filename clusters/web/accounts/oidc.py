@@ -20,6 +20,9 @@ from clusters.web.responses import error_context
 
 log = logging.getLogger("etcdpanel.login")
 
+# Longer than the 10 minutes for which allauth keeps the state of a login
+ANONYMOUS_SESSION_SECONDS = 15 * 60
+
 
 @login_not_required
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -43,6 +46,10 @@ def oidc_login(request: HttpRequest) -> HttpResponse:
         url = begin_flow(request, oidc, next_url)
     except PanelError as error:
         return _report_flow_error(request, oidc, error, next_url)
+    # Anyone can send this request, so the sessions that it stores must not pile up.
+    request.session.clear_expired()
+    if not request.user.is_authenticated:
+        request.session.set_expiry(ANONYMOUS_SESSION_SECONDS)
     context = {"provider": oidc.name, "url": url}
     response = render(request, "registration/oidc_redirect.html", context)
     response["Refresh"] = f"0; url={url}"

@@ -10,7 +10,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
+import jwt
 import requests
+from allauth.socialaccount.adapter import get_adapter
 from allauth.socialaccount.internal import statekit
 from allauth.socialaccount.models import SocialApp
 from allauth.socialaccount.providers.oauth2.client import OAuth2Error
@@ -27,11 +29,17 @@ from django.urls import reverse
 from clusters.core.oidc import Identity, OidcSettings, is_secure_url, read_identity
 from clusters.queries.login_methods import get_public_url
 from clusters.web.accounts import oidc_errors as errors
+from clusters.web.accounts.id_token import validate_id_token
 
-_ENDPOINTS = ("authorization_endpoint", "token_endpoint", "userinfo_endpoint")
+_ENDPOINTS = (
+    "authorization_endpoint",
+    "token_endpoint",
+    "userinfo_endpoint",
+    "jwks_uri",
+)
 # allauth reads the provider's JSON without checking its structure.
 _INVALID_RESPONSE = (
-    *(OAuth2Error, requests.RequestException, ImproperlyConfigured),
+    *(OAuth2Error, jwt.PyJWTError, requests.RequestException, ImproperlyConfigured),
     *(AttributeError, KeyError, TypeError, ValueError),
 )
 
@@ -87,6 +95,7 @@ class _Provider(OpenIDConnectProvider):  # type: ignore[misc]  # allauth is unty
             },
         )
         super().__init__(request, app=app)
+        self.oidc = oidc
 
     def get_oauth2_adapter(self, request: HttpRequest) -> "_Adapter":
         return _Adapter(request, self)
@@ -115,6 +124,15 @@ class _Adapter(OpenIDConnectOAuth2Adapter):  # type: ignore[misc]  # allauth is 
                 raise OAuth2Error(f"The provider's {name} does not use https")
         return config
 
+    def _decode_id_token(self, _app: SocialApp, id_token: str) -> dict[str, Any]:
+        config = self.openid_config
+        with get_adapter().get_requests_session() as session:
+            response = session.get(config["jwks_uri"])
+        response.raise_for_status()
+        keys = response.json().get("keys", [])
+        oidc = self._provider.oidc
+        return validate_id_token(id_token, oidc, issuer=config["issuer"], keys=keys)
+
 
 def _fetch_claims(
     request: HttpRequest, provider: _Provider, state: dict[str, Any]
@@ -124,7 +142,7 @@ def _fetch_claims(
     tokens = adapter.get_access_token_data(
         request, app, client, pkce_code_verifier=state["pkce_code_verifier"]
     )
-    # This verifies the ID token's issuer, audience and expiry.
+    # This fetches UserInfo and calls `_decode_id_token`.
     login = adapter.complete_login(
         request, app, adapter.parse_token(tokens), response=tokens
     )

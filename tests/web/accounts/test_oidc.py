@@ -3,14 +3,19 @@
 import socket
 import uuid
 from dataclasses import replace
+from datetime import timedelta
 from urllib.parse import urlsplit
 
+import jwt
 import pytest
+from allauth.socialaccount.providers.oauth2.client import OAuth2Client
+from cryptography.hazmat.primitives.asymmetric import ec
 from django.contrib.auth.models import User
 from django.contrib.auth.tokens import default_token_generator
 from django.contrib.sessions.models import Session
 from django.test import Client
 from django.urls import reverse
+from django.utils import timezone
 from django.utils.http import urlsafe_base64_encode
 
 from clusters import actions
@@ -210,6 +215,39 @@ def test_starting_another_login_does_not_extend_the_session(person):
     end = Session.objects.get().expire_date
     assert visitor.post(START).status == 200
     assert Session.objects.get().expire_date == end
+
+
+def test_abandoned_logins_leave_no_sessions_behind():
+    Visitor().post(START)
+    abandoned = Session.objects.get()
+    assert abandoned.expire_date <= timezone.now() + timedelta(minutes=15)
+    Session.objects.update(expire_date=timezone.now() - timedelta(seconds=1))
+    Visitor().post(START)
+    assert Session.objects.get().pk != abandoned.pk
+
+
+def test_a_completed_login_lasts_for_hours(person):
+    person.log_in("staff")
+    assert Session.objects.get().expire_date > timezone.now() + timedelta(hours=11)
+
+
+def test_the_id_token_must_have_the_providers_signature(person, monkeypatch, caplog):
+    exchange_code = OAuth2Client.get_access_token
+
+    def sign_with_another_key(*args, **options):
+        tokens = exchange_code(*args, **options)
+        parts = jwt.decode_complete(
+            tokens["id_token"], options={"verify_signature": False}
+        )
+        key = ec.generate_private_key(ec.SECP256R1())
+        return tokens | {
+            "id_token": jwt.encode(parts["payload"], key, headers=parts["header"])
+        }
+
+    monkeypatch.setattr(OAuth2Client, "get_access_token", sign_with_another_key)
+    assert not is_logged_in(person.log_in("admins"))
+    assert person.page.status == 502
+    assert "Signature verification failed" in caplog.text
 
 
 def test_a_refusal_by_the_provider_is_shown(person):
