@@ -11,6 +11,7 @@ from clusters.actions.audit import (
     audited,
     audited_change,
     record,
+    record_addition,
     subjects,
 )
 from clusters.actions.enqueue import enqueue_host_checks
@@ -45,7 +46,7 @@ def authorize_host_changes(actor: Actor) -> None:
 
 
 @sensitive_variables()
-@audited_change("host.add", subjects.host)
+@audited("host.add", subjects.host)
 def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
     """Save a host with the given HOST_FIELDS, and have a worker check it at once.
 
@@ -68,6 +69,7 @@ def add_host(actor: Actor, name: str, kind: str, **given: str) -> Host:
             _lock_hosts()
             _reject_duplicate(host, settings)
             _save(host, settings)
+            record_addition(actor, "host.add", subjects.host({"name": host.name}))
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(_name_problems(host.name)) from error
     transaction.on_commit(enqueue_host_checks)

@@ -8,7 +8,7 @@ from django.db import transaction
 from django.db.models import QuerySet
 from django.http import HttpRequest
 
-from clusters.actions.audit import record, record_change
+from clusters.actions.audit import record, record_addition, record_change
 from clusters.actions.audit.decorators import Subject
 from clusters.actions.audit.subjects import describe_user
 from clusters.admin.action_helpers import get_actor
@@ -43,7 +43,7 @@ class AuditedAdmin(AuditedDeletionAdmin):
 
     def log_addition(self, request: HttpRequest, obj: Any, message: Any) -> Any:
         action = f"{self.opts.model_name}.create"
-        record_change(get_actor(request), action, Subject(), _describe(obj))
+        record_addition(get_actor(request), action, _describe(obj))
         return super().log_addition(request, obj, message)
 
     def log_change(self, request: HttpRequest, obj: Any, message: Any) -> Any:

@@ -14,8 +14,20 @@ records the request of every operation.
 Actions are named `subject.verb`. Never pass secrets or the values of keys.
 """
 
-from clusters.actions.audit.decorators import audited, audited_change, record_change
+from clusters.actions.audit.decorators import (
+    audited,
+    audited_change,
+    record_addition,
+    record_change,
+)
 from clusters.actions.audit.entries import record
 from clusters.actions.audit.refusals import record_refusal
 
-__all__ = ["audited", "audited_change", "record", "record_change", "record_refusal"]
+__all__ = [
+    "audited",
+    "audited_change",
+    "record",
+    "record_addition",
+    "record_change",
+    "record_refusal",
+]

@@ -93,7 +93,8 @@ def audited_change(
     """Run an action in a transaction, and record the settings that it changed.
 
     `describe` runs before and after it. If no setting differs, only `always` writes an
-    entry. Not for actions that wait for a worker, which would not see their rows.
+    entry. On SQLite the whole action holds the write lock. One that waits for a worker,
+    parses private keys or reads files must use `audited` and `record_change` instead.
     """
 
     def decorate(function: Callable[P, R]) -> Callable[P, R]:
@@ -135,6 +136,11 @@ def record_change(
             new=new,
             operation_id=before.operation_id,
         )
+
+
+def record_addition(actor: Requester, action: str, added: Subject) -> None:
+    """Record the settings of a new row."""
+    record_change(actor, action, Subject(), added)
 
 
 def _subtract(settings: Settings, other: Settings) -> dict[str, Any]:
@@ -182,6 +188,8 @@ def _record_error(
 def _classify(error: PanelError) -> Outcome:
     if isinstance(error, BackendError) or error.code in _UNCONFIRMED_CODES:
         return Outcome.FAILED
+    if error.code == "code_invalid":  # of a second factor: like a wrong password
+        return Outcome.DENIED
     if isinstance(error, SpecError | ConflictError | NotFoundError | IdempotencyError):
         return Outcome.REJECTED
     return Outcome.DENIED

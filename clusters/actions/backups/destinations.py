@@ -9,7 +9,9 @@ from django.conf import settings  # noqa: TID251 (where the snapshot folder is)
 from django.db import IntegrityError, transaction
 
 from clusters.actions.audit import (
+    audited,
     audited_change,
+    record_addition,
     subjects,
 )
 from clusters.actions.enqueue import enqueue_snapshot_maintenance
@@ -32,7 +34,7 @@ from clusters.queries.backups.destinations import (
 from clusters.queries.backups.snapshots import get_snapshot
 
 
-@audited_change("destination.add", subjects.destination)
+@audited("destination.add", subjects.destination)
 def add_destination(actor: Actor, request: DestinationRequest) -> Place:
     """Save a destination; a worker at once copies existing snapshots to it."""
     authorize(actor)
@@ -52,6 +54,8 @@ def add_destination(actor: Actor, request: DestinationRequest) -> Place:
     try:
         with transaction.atomic():
             destination.save(force_insert=True)
+            added = subjects.destination({"name": destination.name})
+            record_addition(actor, "destination.add", added)
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(destination_name_problems(request.name)) from error
     transaction.on_commit(enqueue_snapshot_maintenance)

@@ -8,6 +8,7 @@ from clusters.actions.audit import (
     audited,
     audited_change,
     record,
+    record_addition,
     subjects,
 )
 from clusters.actions.audit.context import add_details
@@ -79,7 +80,7 @@ def build_store_cluster_request(request: StoreRequest) -> ClusterRequest:
     )
 
 
-@audited_change("store.add", subjects.store)
+@audited("store.add", subjects.store)
 def add_external_store(actor: Actor, request: StoreRequest) -> Store:
     """Register an existing store and enqueue its first health check."""
     authorize(actor)
@@ -96,6 +97,7 @@ def add_external_store(actor: Actor, request: StoreRequest) -> Store:
     try:
         with transaction.atomic():
             store.save(force_insert=True)
+            record_addition(actor, "store.add", subjects.store({"name": store.name}))
     except IntegrityError as error:  # the name was taken concurrently
         raise SpecError(name_problems(request.name)) from error
     transaction.on_commit(lambda: enqueue_store_check(store.pk))

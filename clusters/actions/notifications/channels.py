@@ -13,10 +13,10 @@ from django.db.models.functions import Now
 from clusters.actions.audit import (
     audited,
     audited_change,
+    record_addition,
     record_change,
     subjects,
 )
-from clusters.actions.audit.decorators import Subject
 from clusters.actions.notifications.completion import cancel_pending
 from clusters.actions.notifications.composition import create_test_delivery
 from clusters.actions.submission import AccessLevel, Actor, authorize
@@ -91,8 +91,7 @@ def add_channel(actor: Actor, request: ChannelRequest) -> SavedChannel:
             )
         channel = Channel()
         saved = _save(channel, values)
-        after = subjects.describe_channel(channel)
-        record_change(actor, "channel.add", Subject(), after)
+        record_addition(actor, "channel.add", subjects.describe_channel(channel))
         return saved
 
 

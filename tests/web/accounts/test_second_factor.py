@@ -259,6 +259,7 @@ def test_the_audit_log_has_each_step(factor):
         ("code_invalid", {}, "127.0.0.1"),
         ("", {"method": "recovery_codes"}, "127.0.0.1"),
     ]
+    assert [each.outcome for each in entries] == ["denied", "succeeded"]
 
 
 def test_allauth_has_no_pages_of_its_own(owner):

@@ -13,7 +13,7 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from clusters import actions
-from clusters.actions.audit import export
+from clusters.actions import audit_export
 from clusters.models import AuditEntry, Restriction
 from clusters.queries.audit.entries import audit_list
 from clusters.queries.audit.filters import parse_filter
@@ -140,7 +140,7 @@ def test_every_filter_pages_on_an_index(root):
 
 
 def test_exports_stream_in_batches_and_keep_formulas_text(root, monkeypatch):
-    monkeypatch.setattr(export, "BATCH", 2)
+    monkeypatch.setattr(audit_export, "BATCH", 2)
     texts = ["=1+1", "+1", "-1", " @SUM(A1)", 'a,"b"']
     for text in reversed(texts):
         store(text, new={"label": text})
