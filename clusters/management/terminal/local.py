@@ -1,5 +1,6 @@
 """This process's terminal, used by local commands and by the remote client."""
 
+import errno
 import fcntl
 import os
 import select
@@ -71,7 +72,7 @@ class LocalTerminal:
     def write_file(self, path: str, chunks: Iterable[bytes], size: int) -> None:
         target = Path(path)
         with closing(with_progress(chunks, size)) as shown:
-            if target.exists() and not target.is_file():  # a device or a pipe
+            if target.exists() and not _can_replace(target):
                 with target.open("wb") as file:
                     file.writelines(shown)
                 return
@@ -124,6 +125,11 @@ def _chunks(file: IO[Any], remaining: int) -> Iterator[bytes]:
         remaining -= len(chunk)
 
 
+def _can_replace(target: Path) -> bool:
+    """Exclude a device, a pipe, and a file in a folder that is not writable."""
+    return target.is_file() and os.access(target.resolve().parent, os.W_OK)
+
+
 def _replace(target: Path, chunks: Iterable[bytes]) -> None:
     """Write beside the target, so that a failure keeps an earlier file."""
     partial = target.with_name(f".etcdpanel-{os.urandom(8).hex()}.part")
@@ -132,7 +138,12 @@ def _replace(target: Path, chunks: Iterable[bytes]) -> None:
             if target.exists():
                 shutil.copymode(target, partial)
             file.writelines(chunks)
-        partial.replace(target)
+        try:
+            partial.replace(target)
+        except OSError as error:
+            if error.errno != errno.EBUSY:  # a file that is mounted into a container
+                raise
+            shutil.copyfile(partial, target)
     finally:
         partial.unlink(missing_ok=True)
 
