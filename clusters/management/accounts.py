@@ -22,27 +22,40 @@ def create_password_link(actor: Actor, name: str) -> str:
 
 
 def user_table(users: Iterable[UserDetails]) -> list[str]:
-    headings = (_("NAME"), _("ROLE"), _("STATE"), _("LAST LOGIN (UTC)"), _("TOKENS"))
+    headings = (
+        *(_("NAME"), _("ROLE"), _("STATE")),
+        *(_("LOGIN"), _("LAST LOGIN (UTC)"), _("TOKENS")),
+    )
     return format_table([headings, *map(_user_row, users)])
 
 
 def token_table(tokens: Iterable[TokenDetails]) -> list[str]:
     headings = (
-        *(_("KEY"), _("USER"), _("NAME")),
+        *(_("ID"), _("USER"), _("NAME")),
         *(_("EXPIRES (UTC)"), _("LAST USED (UTC)"), _("LIMITS")),
     )
     return format_table([headings, *map(_token_row, tokens)])
 
 
 def _user_row(user: UserDetails) -> tuple[str, ...]:
-    state = _("active") if user.has_password else _("active, no password")
+    can_log_in = user.has_password or user.uses_oidc
+    state = _("active") if can_log_in else _("active, no password")
     return (
         user.name,
         user.role,
-        state if user.is_active else _("deactivated"),
+        state if user.is_active else _("disabled"),
+        _describe_login(user),
         _format_time(user.last_login),
         str(user.token_count),
     )
+
+
+def _describe_login(user: UserDetails) -> str:
+    if user.uses_oidc:
+        return "OpenID Connect"
+    if not user.has_password:
+        return "-"
+    return _("password") + (" + TOTP" if user.has_second_factor else "")
 
 
 def _token_row(token: TokenDetails) -> tuple[str, ...]:

@@ -9,6 +9,7 @@ from django.utils import timezone
 from clusters.core.old_names import OLD_ROLES
 from clusters.models import ApiToken, Cluster
 from clusters.queries.accounts import UserRow
+from clusters.queries.login_methods import has_second_factor, is_oidc_user
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -19,6 +20,8 @@ class UserDetails:
     role: str
     is_active: bool
     has_password: bool
+    has_second_factor: bool
+    uses_oidc: bool
     last_login: datetime | None
     created_at: datetime
     token_count: int
@@ -48,6 +51,8 @@ def user_details(row: UserRow) -> UserDetails:
         role=OLD_ROLES[row.role],
         is_active=row.is_active,
         has_password=row.has_password,
+        has_second_factor=has_second_factor(row.id),
+        uses_oidc=is_oidc_user(row.id),
         last_login=row.last_login,
         created_at=row.created_at,
         token_count=row.token_count,

@@ -1,6 +1,8 @@
 """The commands for users and API tokens."""
 
 import pytest
+from allauth.mfa.models import Authenticator
+from allauth.socialaccount.models import SocialAccount
 from django.contrib.auth.models import User
 
 from clusters.models import ApiToken
@@ -21,7 +23,7 @@ def test_a_user_is_added_changed_and_deleted(manage, settings, client):
     assert "/set-password/" in manage("create_password_link", "ann").out
     assert "viewer  active, no password" in manage("list_users").out
     changed = manage("change_user", "ann", "--no-active", "--rename", "anna")
-    assert changed.out.splitlines()[1].split()[:3] == ["anna", "viewer", "deactivated"]
+    assert changed.out.splitlines()[1].split()[:3] == ["anna", "viewer", "disabled"]
     assert manage("change_user", "anna").code == 2
     assert manage("delete_user", "anna").code == 2
     assert manage("delete_user", "anna", "--confirm", "anna").code == 0
@@ -70,3 +72,15 @@ def test_a_local_command_has_no_user(manage):
     assert manage("whoami", "--json").json()["user"] is None
     done = manage("create_api_token", "--name", "ci")
     assert (done.code, done.err) == (2, "user: Name the token's owner with --user.\n")
+
+
+def test_the_list_of_users_shows_how_each_logs_in(manage):
+    SocialAccount.objects.create(user=User.objects.create_user("ann"), uid="ann")
+    Authenticator.objects.create(
+        user=User.objects.get(username="root"), type="totp", data={}
+    )
+
+    _headings, ann, root = manage("list_users").out.splitlines()
+
+    assert "active  OpenID Connect" in ann
+    assert "active  password + TOTP" in root

@@ -76,9 +76,9 @@ def create_password_path(actor: Actor, name: str) -> str:
     row = _find_user(actor, name)
     if not row.is_active:
         raise ConflictError(
-            say("{name} is deactivated and cannot log in.", name=row.name),
+            say("{name} is disabled and cannot log in.", name=row.name),
             code="user_inactive",
-            advice=say("Activate the user first."),
+            advice=say("Enable the user first."),
         )
     return reverse("set_password", args=users.password_link(actor, row.id))
 

@@ -86,5 +86,5 @@ class ApiTokenListQuery(PageQuery):
         default="", max_length=MAX_NAME_LENGTH, help_text="Only this user's tokens."
     )
     after = StrictCharField(
-        default="", help_text="Key of the last result of the previous page."
+        default="", help_text="The `key` of the last token on the previous page."
     )

@@ -20,6 +20,8 @@ class PanelUserAnswer(Answer):
     role = CharField(help_text=_ROLE)
     is_active = BooleanField()
     has_password = BooleanField()
+    has_second_factor = BooleanField()
+    uses_oidc = BooleanField()
     last_login = DateTimeField(allow_null=True)
     created_at = DateTimeField()
     token_count = IntegerField()

@@ -96,7 +96,7 @@ class PlaceAnswer(Answer):
 
 
 class RestorePreviewAnswer(Answer):
-    """The cluster that a restore would create or change. Optional fields: in place."""
+    """The plan of a restore, in place or as a new cluster."""
 
     name = CharField()
     size = IntegerField()

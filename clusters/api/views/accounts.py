@@ -125,7 +125,7 @@ class User(ApiView):
 
     @extend_schema(
         operation_id="change_panel_user",
-        summary="Rename, deactivate or activate a user, or change their role",
+        summary="Rename, disable or enable a user, or change their role",
         description=_LAST_ADMIN,
         request=PanelUserChangeBody,
         responses=PanelUserAnswer,

@@ -21,7 +21,7 @@ from clusters.management.base import ExitCode, PanelCommand
 class Command(PanelCommand):
     """Changes only what the options name."""
 
-    help = gettext_noop("Rename, deactivate or activate a user, or change the role.")
+    help = gettext_noop("Rename, disable or enable a user, or change the role.")
     examples = ("ann --role admin", "bob --no-active")
     access = AccessLevel.MANAGE_USERS
 

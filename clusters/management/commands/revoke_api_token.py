@@ -22,7 +22,7 @@ class Command(PanelCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
-            "key", help=_("its key, from list-api-tokens, or the token")
+            "key", help=_("the ID that list-api-tokens shows, or the complete token")
         )
 
     def run(self, args: Namespace) -> ExitCode:

@@ -79,7 +79,7 @@ class Command(PanelCommand):
 
     def _print_result(self, progress: OperationProgress) -> None:
         if progress.steps:
-            headings = (_("STEP"), _("HOST"), _("STATE"), _("TIME"), _("MESSAGE"))
+            headings = (_("STEP"), _("HOST"), _("STATE"), _("DURATION"), _("MESSAGE"))
             rows = [headings, *map(_step_row, progress.steps)]
             self.print_table(["", *format_table(rows)])
         self.print_line()
