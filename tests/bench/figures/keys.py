@@ -94,9 +94,12 @@ def _compare(
     def by_panel(_: int) -> pairs.Timed:
         began = time.monotonic()
         page = api.rest.get(f"/clusters/big/keys/?prefix=/big/&separator={separator}")
+        listed = len(page["results"])
+        while listed < PAGE_SIZE:  # on a busy machine, a page ends after 5 seconds
+            page = api.rest.get(page["next"].removeprefix("/api/v1"))
+            listed += len(page["results"])
         took = time.monotonic() - began
         assert page["total"] == KEYS
-        assert len(page["results"]) == PAGE_SIZE
         return took, {}
 
     def by_script(_: int) -> pairs.Timed:
