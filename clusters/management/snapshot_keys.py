@@ -14,6 +14,7 @@ from clusters.core.backups.key_comparison import SNAPSHOT_DOWNLOADING, ComparedK
 from clusters.core.errors import ConflictError, NotFoundError, Problem, SpecError
 from clusters.core.text import say
 from clusters.management.base import PanelCommand
+from clusters.management.list_tables import SHORT_ID
 from clusters.management.snapshots import add_snapshot_argument
 from clusters.management.tables import format_table
 from clusters.queries.backups.restore_validation import snapshot_cluster
@@ -36,19 +37,24 @@ def add_subject_arguments(parser: CommandParser) -> None:
 
 
 def find_subjects(command: PanelCommand, args: Namespace) -> tuple[str, uuid.UUID]:
-    """Return the cluster's name and the snapshot's ID."""
+    """Return the cluster's name and the snapshot's ID; say which one a name selects."""
     snapshot_id = find_snapshot(args.snapshot, scope=command.actor.scope)
+    snapshot = get_snapshot(snapshot_id)
     try:
         if args.cluster:
             require_token_scope(command.actor, TokenScope.CLUSTER, args.cluster)
             name = find_cluster(args.cluster).name
         else:
-            name = snapshot_cluster(get_snapshot(snapshot_id)).name
+            name = snapshot_cluster(snapshot).name
     except NotFoundError as error:
         advised = say("{why} Choose a cluster with --cluster.", why=error.text)
         text = error.text if args.cluster else advised
         problem = Problem(field="cluster", code=error.code, text=text)
         raise SpecError([problem]) from error
+    if args.snapshot == snapshot.cluster_name:
+        taken_at = f"{snapshot.taken_at:%Y-%m-%d %H:%M:%S}"
+        values = {"id": str(snapshot_id)[:SHORT_ID], "time": taken_at}
+        command.print_error(_("Using snapshot %(id)s, taken at %(time)s UTC.") % values)
     return name, snapshot_id
 
 

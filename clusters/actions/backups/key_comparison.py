@@ -52,7 +52,8 @@ def compare_snapshot(
     if problems := list(query_problems(query)):
         raise SpecError(problems)
     comparison = _compare(cluster, row, query)
-    details = {"prefix": query.prefix, "revision": comparison.revision}
+    scope = {"keys": query.keys} if query.keys else {"prefix": query.prefix}
+    details = {**scope, "revision": comparison.revision}
     record(actor, "snapshot.compare", cluster=cluster, target=str(row.pk), new=details)
     return comparison
 

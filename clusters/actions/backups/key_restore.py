@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from clusters.actions.audit import audited
+from clusters.actions.audit.context import add_details
 from clusters.actions.backups.key_comparison import (
     SnapshotId,
     compare_snapshot,
@@ -61,7 +62,7 @@ def preview_key_restore(
     selection: KeySelection,
     revision: int = 0,
 ) -> KeyRestorePreview:
-    """Compare the selected keys; raise SpecError if the snapshot lacks a chosen one."""
+    """Compare the selected keys; raise SpecError unless the snapshot has them."""
     find_subjects(actor, AccessLevel.READ_VALUES, name, snapshot_id)
     if problems := list(selection_problems(selection)):
         raise SpecError(problems)
@@ -76,6 +77,9 @@ def preview_key_restore(
     found = compare_snapshot(actor, name, snapshot_id, query)
     _require_in_snapshot(selection.keys, found.keys)
     counts, changed = found.counts or KeyCounts(), selection.includes_changed
+    if not (counts.missing or counts.changed or counts.unchanged):
+        text = say("The snapshot has no key with this prefix.")
+        raise SpecError([Problem(field="prefix", code="no_such_key", text=text)])
     selected = counts.count_restorable(changed=changed, without_lease=True)
     restored = counts.count_restorable(
         changed=changed, without_lease=selection.without_lease
@@ -123,6 +127,10 @@ def restore_keys(  # noqa: PLR0913 (a public function; its options are keywords)
         "revision": revision,
         "cluster_id": cluster_id,
     }
+
+    # The audit entry names the snapshot by its ID, and lists the selection's fields.
+    add_details(snapshot=str(row.pk), selection=None, cluster_id="")
+    add_details(**selection.as_json())
 
     def submit() -> Operation:
         running = get_active_operation(name)

@@ -12,7 +12,7 @@ from clusters.actions import Actor, create_token
 from clusters.actions.backups.key_comparison import compare_snapshot
 from clusters.core.backups.key_comparison import ComparisonQuery
 from clusters.core.errors import NotFoundError
-from clusters.models import ApiToken, Operation, Snapshot
+from clusters.models import ApiToken, AuditEntry, Operation, Snapshot
 from clusters.models.operation import Via
 from tests.engine.external import key_restore
 
@@ -86,14 +86,18 @@ def test_rest_compares_and_restores(mistake, client):
     body = {"prefix": mistake.prefix, "changed": True}
     assert post(body, "?dry_run=true").json()["restored"] == 3
     assert "keys" in post({"keys": ["nowhere"]}, "?dry_run=true").json()["errors"]
+    assert "prefix" in post({"prefix": "/typo/"}, "?dry_run=true").json()["errors"]
     assert "revision" in post(body).json()["errors"]
     assert "keys" in post({"revision": 1}).json()["errors"]
     assert not Operation.objects.filter(kind="restore_keys").exists()
     assert post(body | {"revision": first["revision"]}).status_code == 202
     assert finish_latest(mistake) == "Restored 3 keys."
+    entry = AuditEntry.objects.get(action="cluster.restore_keys", outcome="succeeded")
+    assert entry.target == str(mistake.snapshot.pk)
+    assert entry.new["prefix"] == mistake.prefix
 
 
-def test_commands_compare_and_restore(mistake):
+def test_commands_compare_and_restore(mistake, capsys):
     def run(command, *arguments):
         output = StringIO()
         call_command(command, "prod", *arguments, stdout=output)
@@ -103,6 +107,7 @@ def test_commands_compare_and_restore(mistake):
     listing = run("compare_snapshot", prefix, "--limit=1")
     assert "2 missing, 1 changed, 0 added, 0 unchanged" in listing
     assert "--after=" in listing
+    assert f"Using snapshot {str(mistake.snapshot.pk)[:8]}," in capsys.readouterr().err
     diff = run("compare_snapshot", f"--key={mistake.prefix}{SCRIPT}")
     assert f"+{SCRIPT}\\x9b" in diff
     assert "Keys to restore: 2" in run("restore_keys", prefix, "--dry-run")
