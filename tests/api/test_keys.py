@@ -205,6 +205,7 @@ def test_bad_input_is_refused(keys):
         ("DELETE", "", None, {"count": 0, "revision": 1}),
         ("DELETE", "value/", None, {"key": "a"}),
         ("PUT", "value/", {"value": "x"}, {"key": "a"}),
+        ("PUT", "value/", new_value(), {"key": b"a\xff"}),
         ("PUT", "value/", {"mod_revision": 0}, {"key": "a"}),
         ("PUT", "value/", {"value_base64": "é", "mod_revision": 0}, {"key": "a"}),
         ("PUT", "value/", new_value("\ud800"), {"key": "a"}),

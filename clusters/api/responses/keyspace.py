@@ -164,7 +164,7 @@ class KeySpaceAnswer(Answer):
     size = IntegerField(help_text="Bytes of the current keys and values.")
     is_estimate = BooleanField()
     rows = KeySpaceRowAnswer(many=True, help_text="Largest first.")
-    other_count = IntegerField(help_text="The keys that are in no row.")
+    other_count = IntegerField(help_text="The number of keys outside the listed rows.")
     other_size = IntegerField()
 
 
@@ -185,8 +185,12 @@ class KeyEventsAnswer(Answer):
 
     revision = IntegerField(help_text="Pass it as `revision` to get the next changes.")
     events = KeyEventAnswer(many=True, help_text="Oldest first.")
-    omitted = IntegerField(help_text="Further events of the last revision.")
-    has_gap = BooleanField(help_text="Changes are missing: compacted, or restored.")
+    omitted = IntegerField(
+        help_text="The number of events of `revision` that were left out."
+    )
+    has_gap = BooleanField(
+        help_text="Changes are missing here: the cluster was compacted or restored."
+    )
 
 
 class KeyWriteAnswer(Answer):

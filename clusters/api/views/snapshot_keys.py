@@ -28,15 +28,12 @@ from clusters.api.views.changes import (
     accepted_response,
     idempotency_key,
 )
+from clusters.api.views.keyspace.base import KeysApiView
 from clusters.core.backups.key_comparison import ComparisonQuery
 
-_NO_STORE = {"Cache-Control": "no-store"}
 
-
-class Comparison(ClusterApiView):
+class Comparison(KeysApiView):
     """The keys that differ between a snapshot and a running cluster."""
-
-    reads_can_conflict = True
 
     @extend_schema(
         operation_id="compare_snapshot",
@@ -55,13 +52,11 @@ class Comparison(ClusterApiView):
             following = request.query_params.copy()
             following["after"], following["revision"] = found.next, str(found.revision)
             answer["next"] = f"{request.path}?{following.urlencode()}"
-        return Response(answer, headers=_NO_STORE)
+        return Response(answer)
 
 
-class Diff(ClusterApiView):
+class Diff(KeysApiView):
     """The values of one key in a snapshot and in a running cluster."""
-
-    reads_can_conflict = True
 
     @extend_schema(
         operation_id="diff_snapshot_key",
@@ -72,7 +67,7 @@ class Diff(ClusterApiView):
     def get(self, request: Request, name: str, snapshot_id: uuid.UUID) -> Response:
         params = parse_query(request, SnapshotDiffQuery)
         found = diff_snapshot_key(self.get_actor(), name, snapshot_id, **params)
-        return Response(serialize(SnapshotDiffAnswer, found), headers=_NO_STORE)
+        return Response(serialize(SnapshotDiffAnswer, found))
 
 
 class RestoreKeys(ClusterApiView):

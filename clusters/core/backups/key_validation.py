@@ -55,7 +55,8 @@ def _key_problems(prefix: str, keys: Sequence[str]) -> Iterator[Problem]:
     size = sum(len(key_from_text(key)) for key in keys)
     if len(keys) > MAX_CHOSEN_KEYS or size > MAX_CHOSEN_BYTES:
         text = say(
-            "Choose at most {count} keys with {size} KiB of names, or use a prefix.",
+            "Choose at most {count} keys, whose names total at most {size} KiB, or use "
+            "a prefix.",
             count=MAX_CHOSEN_KEYS,
             size=MAX_CHOSEN_BYTES // 1024,
         )

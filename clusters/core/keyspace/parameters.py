@@ -1,9 +1,26 @@
 """Validate the parameters of requests for keys. No message repeats a value."""
 
+import re
+from urllib.parse import parse_qsl
+
 from clusters.core.errors import Problem, SpecError
 from clusters.core.keyspace.encoding import key_from_text
 from clusters.core.keyspace.limits import MAX_KEY_BYTES, MAX_REVISION, MAX_VALUE_BYTES
 from clusters.core.text import Text, say
+
+_KEY_PARAMETERS = frozenset({"key", "prefix", "separator", "after"})
+_UNDECODED_BYTE = re.compile(r"[\udc80-\udcff]")
+
+
+def check_query_encoding(query_string: str) -> None:
+    """Refuse a key that is not UTF-8, which Django would decode to another key."""
+    for name, text in parse_qsl(query_string, errors="surrogateescape"):
+        if name in _KEY_PARAMETERS and _UNDECODED_BYTE.search(text):
+            message = say(
+                "This is not UTF-8. Write each such byte like {example}.",
+                example=r"\xff",
+            )
+            raise field_error(name, "invalid", message)
 
 
 def parse_prefix(text: str, field: str = "prefix") -> bytes:

@@ -8,15 +8,17 @@ from django.shortcuts import render
 from clusters.actions.keyspace.client import find_authorized
 from clusters.actions.submission import AccessLevel
 from clusters.core.errors import PanelError
+from clusters.core.keyspace.parameters import check_query_encoding
 from clusters.models.key_rules import require_key_writes_allowed
 from clusters.web.keyspace.errors import key_error_status
 from clusters.web.responses import error_context, get_actor
 
 
 def authorize_writes(request: HttpRequest, name: str) -> None:
-    """Refuse a viewer, and an external cluster that does not allow writing."""
+    """Refuse a viewer, a read-only external cluster, and a key that is not UTF-8."""
     cluster = find_authorized(get_actor(request), name, AccessLevel.CHANGE)
     require_key_writes_allowed(cluster)
+    check_query_encoding(request.META.get("QUERY_STRING", ""))
 
 
 def render_form(

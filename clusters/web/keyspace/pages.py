@@ -10,6 +10,7 @@ from django.urls import reverse
 from django.utils.translation import gettext_lazy as _
 
 from clusters.core.errors import BackendError, PanelError
+from clusters.core.keyspace.parameters import check_query_encoding
 from clusters.queries import ClusterPage
 from clusters.queries.key_access import key_writes_view
 from clusters.web.keyspace import key_page, listings
@@ -66,6 +67,7 @@ class KeysPage:
             "can_write": not is_viewer and key_writes_view(cluster.name).allowed,
         }
         try:
+            check_query_encoding(request.META.get("QUERY_STRING", ""))
             return context | self.read(request, cluster.name)
         except PanelError as error:
             is_cluster_state = isinstance(error, BackendError)

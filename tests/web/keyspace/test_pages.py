@@ -151,6 +151,29 @@ def test_an_earlier_revision_is_compared_and_put_back_until_compacted(visitor, e
     assert "was compacted" in gone.root.id("keys-failure").text
 
 
+def test_a_deleted_key_is_read_at_a_revision(visitor, etcd):
+    written = etcd.put("/gone", "old").header.revision
+    etcd.delete("/gone")
+    page = visitor.get(f"{BASE}key/", key="/gone")
+    assert page.root.one("head").one("title").text.startswith("/gone · shop")
+    assert "Show the current value" not in page.text
+    key, number = page.root.id("revision-form").all("input")
+    query = {key["name"]: key["value"], number["name"]: written}
+    assert visitor.get(f"{BASE}key/", **query).root.id("value-text").text == "old"
+
+
+def test_a_long_name_is_shortened_and_still_opens_its_key(visitor, etcd):
+    etcd.put("k" * 3000, "long")
+    page = follow(visitor, visitor.get(BASE).root, "k" * 199 + "…")
+    assert page.root.id("value-text").text == "long"
+
+
+def test_a_key_in_a_url_must_be_utf_8(visitor, etcd):
+    assert visitor.get(f"{BASE}key/?key=%FF").status == 422
+    assert visitor.post(f"{BASE}edit/?key=%FF", {"value": "x"}).status == 422
+    assert not list(etcd.get_all())
+
+
 def test_saving_an_unedited_value_alters_no_byte(visitor, etcd):
     for value in (b"", b"\n\n a \n", b"a\r\nb\r\n", b"a\rb\n", b"\0\xff", b"&amp;"):
         before = etcd.put("k", value).header.revision

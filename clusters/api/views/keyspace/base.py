@@ -9,15 +9,20 @@ from rest_framework.response import Response
 from clusters.api.errors import CONTENT_TYPE
 from clusters.api.responses.base import Answer, ProblemAnswer, serialize
 from clusters.api.views.changes import ClusterApiView
+from clusters.core.keyspace.parameters import check_query_encoding
 
 NEEDS_OPERATOR = "Needs the Operator role, and is recorded in the audit log."
 FORBIDDEN = {(403, CONTENT_TYPE): ProblemAnswer}
 
 
 class KeysApiView(ClusterApiView):
-    """Base view whose responses no cache may store."""
+    """Base view that has keys in its query, and whose responses no cache may store."""
 
     reads_can_conflict = True
+
+    def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
+        super().initial(request, *args, **kwargs)
+        check_query_encoding(request.META.get("QUERY_STRING", ""))
 
     def finalize_response(
         self, request: Request, response: Response, *args: Any, **kwargs: Any

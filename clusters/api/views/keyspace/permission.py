@@ -30,7 +30,7 @@ class KeyWrites(ClusterApiView):
 
     @extend_schema(
         operation_id="allow_key_writes",
-        summary="Allow or withdraw writing the keys of an external cluster",
+        summary="Make the keys of an external cluster writable or read-only",
         request=KeyWritesBody,
         responses=KeyWritesAnswer,
     )
