@@ -23,6 +23,7 @@ class AuditFilterQuery(StrictSerializer):
         "Only entries of the cluster with this UUID, or of all that had this name."
     )
     action = _text("Only this action (`snapshot.delete`) or subject (`snapshot`).")
+    target = _text("Only this key or other target; a final `*` makes it a prefix.")
     outcome = ChoiceField(
         choices=Outcome.values,
         default="",

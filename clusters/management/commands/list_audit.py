@@ -35,6 +35,7 @@ class Command(PanelCommand):
         add("--user", metavar="NAME", help=_("only those of this user"))
         add("--cluster", metavar="NAME", help=_("only those of this cluster"))
         add("--action", help=_("only this action, or all actions of a subject"))
+        add("--target", help=_("only this key or other target; end a prefix with *"))
         add("--outcome", help=_("only this outcome: %s") % ", ".join(Outcome.values))
         add("--interface", help=_("only this interface: %s") % ", ".join(INTERFACES))
         add("--since", metavar="DATE", help=_("the first day or time, in UTC"))

@@ -6,15 +6,21 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time
 
-from django.db.models import Q
+from django.db.models import F, Q, Value
+from django.db.models.functions import Left, Length
+from django.db.models.lookups import Exact
 
+from clusters.core.audit.redaction import MAX_TEXT_LENGTH, redact_text
 from clusters.core.errors import Problem, SpecError
 from clusters.core.text import say
 from clusters.models.audit import Outcome
 from clusters.models.operation import Via
 
-FILTER_NAMES = ("user", "cluster", "action", "outcome", "interface", "since", "until")
-MAX_FILTER_LENGTH = 150
+FILTER_NAMES = (
+    *("user", "cluster", "action", "target"),
+    *("outcome", "interface", "since", "until"),
+)
+MAX_FILTER_LENGTH = MAX_TEXT_LENGTH
 # The public names of the interfaces
 INTERFACES = {
     "web": Via.FORM,
@@ -30,11 +36,13 @@ class AuditFilter:
 
     `cluster` is a UUID, or a name, which also matches deleted clusters that had it.
     `action` is a full name, or only the subject before its dot.
+    `target` is a full name, or a prefix followed by `*`.
     """
 
     user: str = ""
     cluster: str = ""
     action: str = ""
+    target: str = ""
     outcome: str = ""
     interface: str = ""
     since: datetime | None = None
@@ -52,7 +60,17 @@ class AuditFilter:
             "at__lte": self.until,
             "cluster_id" if _is_uuid(self.cluster) else "cluster_name": self.cluster,
         }
-        return Q(**{name: value for name, value in lookups.items() if value})
+        condition = Q(**{name: value for name, value in lookups.items() if value})
+        return condition & _match_target(self.target) if self.target else condition
+
+
+def _match_target(pattern: str) -> Q:
+    """Match the target, and the deletions of a prefix that contains it."""
+    text = redact_text(pattern.removesuffix("*"))  # as entries store it
+    # Not `startswith`, which ignores case on SQLite.
+    stored = Left("target", Value(len(text))) if pattern.endswith("*") else F("target")
+    is_parent = Exact(F("target"), Left(Value(text), Length("target")))
+    return Q(Exact(stored, text)) | Q(is_parent, action="key.delete_prefix")
 
 
 def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:
@@ -62,6 +80,7 @@ def parse_filter(values: Mapping[str, str | None]) -> AuditFilter:
         user=given["user"],
         cluster=given["cluster"],
         action=given["action"],
+        target=given["target"],
         outcome=parse_choice("outcome", given["outcome"], Outcome.values),
         interface=parse_choice("interface", given["interface"], INTERFACES),
         since=_parse_time("since", given["since"], time.min),

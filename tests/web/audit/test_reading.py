@@ -105,6 +105,22 @@ def test_filters_select_entries(root, cluster):
         assert targets(read(root, **query)) == expected, query
 
 
+def test_the_target_filter_finds_a_key_or_a_prefix(root, manage):  # noqa: F811
+    for key in ("/app/a", "/app/ab", "/App/a", "/other"):
+        store(key, action="key.put")
+    for prefix in ("/app/", "/apps/"):
+        store(prefix, action="key.delete_prefix")
+    store("/", action="key.watch")
+
+    assert targets(read(root, target="/app/a")) == ["/app/", "/app/a"]
+    assert targets(read(root, target="/app/a*")) == ["/app/", "/app/ab", "/app/a"]
+    assert len(targets(read(root, target="*"))) == 7
+    table = Visitor(root).get("/audit/", target="/other").root.one("tbody")
+    assert len(table.all("tr")) == 1
+    listed = manage("list_audit", "--target", "/other", "--json").json()
+    assert [entry["target"] for entry in listed] == ["/other"]
+
+
 @pytest.mark.parametrize(
     "query", [{"since": "soon"}, {"until": "0001-01-01T00:00+09:00"}, {"outcome": "x"}]
 )

@@ -63,6 +63,8 @@ def test_a_newcomer_puts_a_first_key_that_the_panel_does_not_keep(
     assert etcd.get("/app/color")[0] == SECRET.encode()
     cookies = str(visitor.client.cookies)
     assert visitor.get(saved.redirect_url).root.id("value-text").text == SECRET
+    history = visitor.get(saved.redirect_url).root.id("history")
+    assert "key.put" in follow(visitor, history, "Audit log").root.one("tbody").text
     rows = [list(model._base_manager.values()) for model in apps.get_models()]
     assert SECRET not in f"{rows}{saved.headers}{cookies}{caplog.text}"
     assert SECRET not in str(dict(visitor.client.session))
