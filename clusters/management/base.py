@@ -17,7 +17,8 @@ from django.utils import translation
 from django.utils.translation import gettext as _
 
 from clusters.actions import Actor
-from clusters.actions.audit import record_refusal
+from clusters.actions.audit import record_refusal, subjects
+from clusters.actions.audit.entries import ClusterArgument
 from clusters.actions.submission import AccessLevel, authorize
 from clusters.actions.token_scope import TokenScope, require_token_scope
 from clusters.core.errors import (
@@ -133,8 +134,22 @@ class PanelCommand(BaseCommand):
             self.authorize(args)
         except PanelError as error:
             command = self.invoked_as.rpartition(" ")[2].replace("_", "-")
-            record_refusal(self.actor, "command.run", error.code, target=command)
+            cluster = self._find_cluster_for_audit(args)
+            record_refusal(
+                self.actor, "command.run", error.code, target=command, cluster=cluster
+            )
             raise
+
+    def _find_cluster_for_audit(self, args: Namespace) -> ClusterArgument:
+        try:
+            target = self._find_target(args)
+        except PanelError:
+            return None
+        if self.token_scope == TokenScope.OPERATION:
+            return subjects.operation({"operation_id": target}).cluster
+        if self.token_scope == TokenScope.SNAPSHOT:
+            return subjects.describe_snapshot(target).cluster
+        return target
 
     def run(self, args: Namespace) -> ExitCode:
         """Run the command and return its exit code."""

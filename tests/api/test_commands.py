@@ -7,6 +7,7 @@ from django.test import Client
 
 from clusters.api import command_stream
 from clusters.api.throttles import ChangeThrottle
+from clusters.models import AuditEntry
 
 
 def start(api, command, *arguments):
@@ -47,3 +48,11 @@ def test_concurrent_runs_are_limited(api, user, monkeypatch, own, others, status
     monkeypatch.setattr(command_stream, "RUNS", dict(enumerate(runs)))
 
     assert start(api, "list-clusters").status_code == status
+
+
+def test_mistyped_command_is_not_audited_as_denied(api):
+    start(api, "list-cluster")
+    start(api, "migrate")
+
+    entries = AuditEntry.objects.values_list("target", "outcome")
+    assert sorted(entries) == [("list-cluster", "rejected"), ("migrate", "denied")]

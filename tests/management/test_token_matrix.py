@@ -16,7 +16,7 @@ from django.core.management import call_command, get_commands, load_command_clas
 from clusters.actions.submission import AccessLevel
 from clusters.actions.token_scope import TokenScope
 from clusters.core.errors import PanelError
-from clusters.models import DiscoveryToken, Silence, Store
+from clusters.models import AuditEntry, DiscoveryToken, Silence, Store
 from tests import builders
 from tests.limited_tokens import OTHER, OWN, store_cluster, token_actor
 
@@ -160,3 +160,10 @@ def test_second_cluster_outside_the_limit_is_not_found(admin, other, name, clust
     arguments = f"{OWN} --prefix / --cluster {cluster}"
     output = run(token_actor(admin, clusters=[OWN]), name, arguments)
     assert output == f"cluster: There is no cluster named {cluster}.\n"
+
+
+@pytest.mark.parametrize("name", ["delete_cluster", "pin_snapshot", "retry_operation"])
+def test_refusal_is_audited_with_its_cluster(admin, other, name):
+    run(token_actor(admin, read_only=True), name, OTHER)
+    entry = AuditEntry.objects.get(action="command.run")
+    assert (entry.cluster_name, entry.cluster_id) == (OTHER, other.cluster.pk)

@@ -28,6 +28,7 @@ from clusters.management.remote.catalog import load_remote_command
 from clusters.management.remote.run import CommandRun
 from clusters.management.remote.terminal import TerminalSettings
 from clusters.management.terminal.interface import PROTOCOL
+from clusters.models.audit import Outcome
 from clusters.models.operation import Via
 
 JSON_LINES = "application/x-ndjson"
@@ -83,7 +84,11 @@ class Commands(_TokenView):
         try:
             command = load_remote_command(name)
         except PanelError as error:
-            record_refusal(actor, "command.run", error.code, target=name)
+            is_unknown = error.code == "no_such_command"
+            outcome = Outcome.REJECTED if is_unknown else Outcome.DENIED
+            record_refusal(
+                actor, "command.run", error.code, target=name, outcome=outcome
+            )
             raise
         if command.access not in _READS:
             throttle = CheckThrottle() if "--dry-run" in arguments else ChangeThrottle()
