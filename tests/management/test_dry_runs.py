@@ -6,6 +6,7 @@ from django.contrib.auth.models import User
 from clusters import actions
 from clusters.engine import sweep
 from clusters.models import Operation, Snapshot
+from clusters.queries.backups import dry_runs
 from tests.api.conftest import ApiClient
 from tests.engine.backups.test_restore import lose_members, write_keys
 
@@ -50,6 +51,14 @@ def test_a_restore_runs_the_steps_of_its_dry_run(manage, read_only_api):
     assert not Operation.objects.filter(kind="restore").exists()
     assert manage(*IN_PLACE, "--confirm", "a", "--wait").code == 0
     assert planned(plan) == steps_of("restore")
+
+
+def test_a_raised_revision_is_not_counted_as_lost_writes(manage, monkeypatch):
+    monkeypatch.setattr(dry_runs, "MARGIN", 5)  # the writes since the snapshot
+
+    plan = manage(*IN_PLACE, "--dry-run", "--json")
+
+    assert plan.json()["lost_revisions"] is None
 
 
 def test_a_dry_run_reports_what_would_refuse_the_restore(manage):

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from clusters.core.backups.revisions import MARGIN
 from clusters.core.errors import Problem
 from clusters.core.health.watermark import RevisionWatermark
 from clusters.core.operations.kinds import OPERATIONS
@@ -29,7 +30,8 @@ from clusters.queries.texts import translate
 class InPlacePreview(RestorePreview):
     """The cluster that a restore in place would change, as of its last health check.
 
-    `lost_revisions` is None if the cluster's revision is unknown or has gone back.
+    `lost_revisions` is None if the cluster's revision is unknown, has gone back, or was
+    raised by a restore since the snapshot.
     `steps` is empty if one of the `problems` cannot be accepted.
     """
 
@@ -48,8 +50,9 @@ def in_place_preview(cluster: Cluster, row: Snapshot) -> InPlacePreview:
     is_planned = all(problem.can_accept for problem in problems)
     request = {"snapshot": row.key}
     reached = RevisionWatermark.from_facts(observed_facts(cluster))
-    is_comparable = reached.revision >= row.revision and not reached.went_back
-    lost_revisions = reached.revision - row.revision if is_comparable else None
+    difference = reached.revision - row.revision
+    is_comparable = 0 <= difference < MARGIN and not reached.went_back
+    lost_revisions = difference if is_comparable else None
     has_tls = spec.tls.mode != TlsMode.OFF
     tls_note = say("The CAs and client certificates stay the same.")
     return InPlacePreview(
