@@ -16,7 +16,7 @@ from clusters.core.errors import ConflictError
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import wait_until
 from clusters.management.files import copy_file
-from clusters.management.snapshots import add_snapshot_argument
+from clusters.management.snapshots import add_snapshot_argument, snapshot_table
 from clusters.queries.lookup import find_snapshot
 
 # A large snapshot may have to be fetched over a slow connection.
@@ -37,6 +37,9 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         snapshot_id = find_snapshot(args.snapshot, scope=self.actor.scope)
+        if self.stderr.isatty() and not args.json:  # a name selects the newest one
+            for line in snapshot_table([queries.snapshot_row(snapshot_id)]):
+                self.stderr.write(line, style_func=str)
         if not actions.fetch_snapshot(self.actor, snapshot_id).is_here:
             if not args.json:
                 self.print_line(_("Copying it to the panel's disk first."))
