@@ -103,7 +103,7 @@ class OperationStartCommand(PanelCommand):
 
     def _continues_message(self, operation: Operation) -> str:
         return _("The operation continues. Check it with: %s") % (
-            self.command_line("show_cluster", operation.cluster_name)
+            self.command_line("show_operation", str(operation.pk), "--follow")
         )
 
     def _report_result(self, args: Namespace, progress: OperationProgress) -> ExitCode:

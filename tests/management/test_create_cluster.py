@@ -303,7 +303,7 @@ def test_timeout_leaves_the_operation_running(create):
     done = create("--wait", "--timeout", "0.3")
     assert done.code == 4
     assert "Not finished after 0.3 s; it is queued." in done.err
-    assert "manage.py show_cluster a" in done.err
+    assert f"manage.py show_operation {Operation.objects.get().pk} --follow" in done.err
     assert Operation.objects.get().state == "queued"
     result = create("--wait", "--timeout", "0.3", "--json", name="b")
     assert (result.code, result.json()["timed_out"]) == (4, True)

@@ -196,7 +196,9 @@ def test_snapshot_travels_in_both_directions(remote, tmp_path):
 
     with terminal() as (screen, stderr):
         name = remote.succeed("save-snapshot", taken["id"], ".", stderr=stderr).strip()
-        assert b"MB/s" in os.read(screen, 4096)
+        shown = os.read(screen, 4096).decode()
+    assert "MB/s" in shown
+    assert taken["id"][:8] in shown
     uploaded = remote.json("upload-snapshot", name, "--name", "copy")
 
     assert [path.name for path in tmp_path.iterdir()] == [name]
@@ -300,8 +302,9 @@ def test_ctrl_c_leaves_the_operation_running(rest, remote):
         done = finish(process)
 
     assert done.returncode == 130
-    assert "The operation continues. Check it with: etcdpanel show" in done.stderr
-    rest.succeeded(remote.json("list-operations")[0]["id"])
+    operation = remote.json("list-operations")[0]["id"]
+    assert f"with: etcdpanel show-operation {operation} --follow" in done.stderr
+    rest.succeeded(operation)
 
 
 def test_revoked_token_ends_a_following_command(rest, remote):
