@@ -66,6 +66,12 @@ class SnapshotKeys:
             rows.close()
             return self._parse(spans)
 
+    def count(self, start: bytes = b"") -> int:
+        """Return the number of keys from `start` on."""
+        query = "SELECT count(*) FROM keys WHERE key >= ? AND size > 0"
+        with _translate_errors():
+            return int(self._index.execute(query, (start,)).fetchone()[0])
+
     def close(self) -> None:
         self._steps.close()
         self._index.close()

@@ -108,9 +108,15 @@ class _KeyRestore:
             )
             writer = KeyWriter(live, self._selection, job.guard)
             start = self.progress.resume_at
+            # Chosen keys are few, so only a prefix gets a progress bar.
+            total = 0 if self._scope.keys else keys.count()
+            current = total and total - keys.count(start)
             for window in iter_windows(keys, live, self._scope, start):
                 self._restore_window(writer, window)
-                job.progress(self.progress.as_json())
+                current += sum(pair.stored is not None for pair in window.pairs)
+                job.progress(
+                    self.progress.as_json() | {"current": current, "total": total}
+                )
                 self._advanced_at = time.monotonic()
                 if self._must_stop():
                     return False

@@ -24,6 +24,7 @@ from clusters.core.text import say
 from clusters.engine import shutdown, wiring
 from clusters.engine.backups import key_comparison
 from clusters.engine.operations import dispatch
+from clusters.engine.operations.step_runner import StepRunner
 from clusters.engine.steps import restore_keys as restore_step
 from clusters.etcd.revision_keys import RevisionKeys
 from clusters.models import AuditEntry, Event, Operation, Place, StepRecord
@@ -174,6 +175,20 @@ def test_interrupted_restore_writes_each_key_once(keys, monkeypatch, fault):
     assert keys.finish(operation).explanation == "Restored 300 keys."
     assert keys.values() == numbered(300)
     assert {kv.version for kv in keys.stored().values()} == {1}
+
+
+def test_progress_counts_the_keys_of_the_snapshot(keys, monkeypatch):
+    keys.put(numbered(5))
+    keys.take_snapshot()
+    keys.delete("0001", "0004")
+    reported = []
+    monkeypatch.setattr(snapshot_keys, "_MAX_BATCH_KEYS", 2)
+    monkeypatch.setattr(
+        StepRunner, "_set_progress", lambda *args: reported.append(args[-1])
+    )
+    keys.restore()
+    pairs = [(each["current"], each["total"]) for each in reported]
+    assert pairs == [(2, 5), (4, 5), (5, 5)]
 
 
 def test_restore_that_ends_in_an_outage_counts_the_written_keys(keys, monkeypatch):
