@@ -48,7 +48,8 @@ def measure(_count: int) -> list[Outcome]:
             began = time.monotonic()
             assert _compare(api, path)["counts"]["unchanged"] == KEYS
             compared = time.monotonic() - began
-            client.delete_prefix("/big/")
+            for number in range(100):  # etcd times out deleting all keys at once
+                client.delete_prefix(f"/big/{number:02}")
             revision = client.put("marker", "1").header.revision
             body = {"prefix": "/big/", "revision": revision}
             restored, _ = api.timed(f"{path}restore-keys/", body)
