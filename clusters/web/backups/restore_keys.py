@@ -150,9 +150,13 @@ def _form_context(request: HttpRequest, name: str) -> dict[str, Any]:
         snapshot = queries.snapshot_row(get_snapshot(chosen).pk)
         if all(each.id != snapshot.id for each in choices):
             choices = (snapshot, *choices)
+    # After a delete, `before` is the last revision that has the deleted keys.
+    before = _parse_revision(request.GET, "before")
+    earlier = (each for each in choices if each.revision <= before)
     return {
         "name": name,
         "choices": choices,
+        "selected": snapshot or next(earlier, None),
         "snapshot": snapshot,
         "prefix": request.GET.get("prefix", ""),
     }
@@ -209,7 +213,7 @@ def _restore_context(
     return context
 
 
-def _parse_revision(values: QueryDict) -> int:
-    text = values.get("revision", "")
+def _parse_revision(values: QueryDict, name: str = "revision") -> int:
+    text = values.get(name, "")
     is_valid = text.isascii() and text.isdigit() and len(text) <= _MAX_REVISION_DIGITS
     return int(text) if is_valid else 0

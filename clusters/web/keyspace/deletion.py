@@ -13,6 +13,7 @@ from clusters.actions.keyspace.listing import count_prefix
 from clusters.actions.keyspace.values import read_value
 from clusters.core.errors import ConflictError
 from clusters.core.keyspace.limits import MAX_DELETED_KEYS
+from clusters.core.keyspace.results import WriteResult
 from clusters.queries.backups.snapshots import SnapshotRow
 from clusters.web.keyspace.errors import handle_key_errors
 from clusters.web.keyspace.forms import authorize_writes, render_form
@@ -33,12 +34,12 @@ def delete_key(request: HttpRequest, name: str) -> HttpResponse:
     if request.method == "POST":
         expected = number_param(request.POST, "mod_revision")
         try:
-            writes.delete_key(actor, name, key, mod_revision=expected)
+            done = writes.delete_key(actor, name, key, mod_revision=expected)
         except ConflictError as error:
             conflict = error
         else:
             messages.success(request, gettext("The key is deleted."))
-            return _redirect_to_parent(name, key)
+            return _redirect_to_parent(name, key, done)
     if not key:
         return redirect(prefix_url(name))
     stored = read_value(actor, name, key)
@@ -73,7 +74,7 @@ def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
                 "{count} key is deleted.", "{count} keys are deleted.", done.count
             )
             messages.success(request, message.replace("{count}", f"{done.count:,}"))
-            return _redirect_to_parent(name, prefix)
+            return _redirect_to_parent(name, prefix, done)
     if not prefix:  # deleting all keys is not offered here
         return redirect(prefix_url(name))
     found = count_prefix(actor, name, prefix)
@@ -88,8 +89,10 @@ def delete_prefix(request: HttpRequest, name: str) -> HttpResponse:
     return render_form(request, name, "keys/delete_prefix.html", context, conflict)
 
 
-def _redirect_to_parent(name: str, deleted: str) -> HttpResponse:
-    return redirect(prefix_url(name, parent_prefix(deleted), deleted=deleted))
+def _redirect_to_parent(name: str, deleted: str, done: WriteResult) -> HttpResponse:
+    """`before` is the last revision that has the deleted keys."""
+    parent, before = parent_prefix(deleted), done.revision - 1
+    return redirect(prefix_url(name, parent, deleted=deleted, before=before))
 
 
 def _latest_snapshot(name: str) -> SnapshotRow | None:

@@ -29,8 +29,8 @@ def parent_prefix(path: str) -> str:
     return path[: path.rfind("/", 0, len(path) - 1) + 1]
 
 
-def prefix_url(name: str, prefix: str = "", *, deleted: str = "") -> str:
-    given = {"prefix": prefix, "deleted": deleted}
+def prefix_url(name: str, prefix: str = "", **more: str | int) -> str:
+    given = {"prefix": prefix, **more}
     query = {parameter: value for parameter, value in given.items() if value}
     return reverse("cluster_keys", args=[name], query=query)
 

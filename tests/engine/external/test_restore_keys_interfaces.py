@@ -57,6 +57,14 @@ def test_pages_compare_and_restore(mistake, client):
     assert "the same keys and values" in client.get(url).text
 
 
+def test_page_preselects_the_last_snapshot_before_a_delete(mistake, client):
+    earlier = mistake.snapshot
+    mistake.take_snapshot()
+    url = reverse("restore_keys", args=["prod"])
+    page = client.get(url, {"before": mistake.snapshot.revision - 1})
+    assert f'value="{earlier.pk}" selected' in page.text
+
+
 def test_page_of_an_uploaded_snapshot_asks_for_the_cluster(mistake, client):
     Snapshot.objects.update(cluster_uuid=uuid.uuid4())
     url = reverse("snapshot_restore_keys", args=[mistake.snapshot.pk])

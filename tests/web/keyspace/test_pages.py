@@ -243,8 +243,15 @@ def test_deletes_remove_only_what_was_shown(visitor, etcd):
     page = visitor.get(submit(visitor, prefix_form).redirect_url)
     assert "3 keys are deleted." in page.text
     assert names(page) == ["ab"]
-    restore = page.root.id("undo-delete").one("a")["href"]
-    assert restore == "/clusters/shop/restore-keys/?prefix=/a/"
+    restore, _history = page.root.id("undo-delete").all("a")
+    before = etcd.get_response("/ab").header.revision - 1
+    assert restore["href"] == f"/clusters/shop/restore-keys/?prefix=/a/&before={before}"
+
+    deleted = follow(visitor, page.root, "Show the deleted keys")
+    assert names(deleted) == ["1", "2", "3"]
+    key = follow(visitor, deleted.root.one("tbody"), "3")
+    submit(visitor, follow(visitor, key.root, "Put this value back…"))
+    assert etcd.get("/a/3")[0] == b"new"
 
 
 def test_a_viewer_sees_names_leases_and_sizes_but_no_value(visitor, etcd, ann):
