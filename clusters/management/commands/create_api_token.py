@@ -27,7 +27,6 @@ class Command(PanelCommand):
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument(
             "--user",
-            default="",
             help=_("an active user, who will own the token (default, if remote: you)"),
         )
         parser.add_argument("--name", required=True, help=_("what the token is for"))
@@ -57,7 +56,7 @@ class Command(PanelCommand):
             self.actor,
             args.name,
             days=args.days,
-            username=args.user,
+            username=args.user or "",
             read_only=args.read_only,
             clusters=args.cluster,
         )
