@@ -61,7 +61,7 @@ def _save_account(
     is_new = account is None
     account = account or SocialAccount(user=_create_user(identity.name), **key)
     user: User = account.user
-    old = {} if is_new else _describe(user)
+    old = {} if is_new else _describe(account)
     # An account that an admin disabled stays disabled, whatever its groups are.
     is_enabled = user.is_active or account.extra_data.get("suspended", False)
     user.is_active = is_enabled and role is not None
@@ -69,18 +69,19 @@ def _save_account(
     groups = sorted(identity.groups & oidc.mapped_groups)
     account.extra_data = {"groups": groups, "suspended": is_enabled and role is None}
     account.save()
-    new = _describe(user)
+    new = _describe(account)
     if role is None:
         end_sessions(user)
         if revoked := ApiToken.objects.filter(user=user).delete()[0]:
             new["api_tokens_revoked"] = revoked
-    if new != old:
+    changed = {name for name in new if new[name] != old.get(name)}
+    if changed:
         record(
             replace(client, user=user),
             "user.create" if is_new else "user.change",
             target=user.username,
-            old=old,
-            new={**new, "provider": oidc.issuer, "groups": groups},
+            old={name: old[name] for name in changed & old.keys()},
+            new={name: new[name] for name in changed} | {"provider": oidc.issuer},
         )
     return user
 
@@ -100,8 +101,12 @@ def _set_role(user: User, role: UserRole) -> None:
     set_viewer(user, viewer=role == UserRole.VIEWER)
 
 
-def _describe(user: User) -> dict[str, object]:
-    return {"role": OLD_ROLES[role_of(user)], "is_active": user.is_active}
+def _describe(account: SocialAccount) -> dict[str, object]:
+    return {
+        "role": OLD_ROLES[role_of(account.user)],
+        "is_active": account.user.is_active,
+        "groups": account.extra_data.get("groups", []),
+    }
 
 
 def _no_group_error(oidc: OidcSettings) -> PanelError:

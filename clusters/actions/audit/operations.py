@@ -5,7 +5,7 @@ from typing import Any
 
 from clusters.actions.audit.context import CurrentAction, get_current_action
 from clusters.actions.audit.entries import ClusterReference, Requester, record
-from clusters.models import Operation
+from clusters.models import Operation, Snapshot
 from clusters.models.operation import OperationKind
 
 _ACTIONS: Mapping[str, str] = {
@@ -34,6 +34,8 @@ def record_operation(actor: Requester, operation: Operation) -> None:
     """Record the requested settings, beside the cluster's current ones."""
     action = get_current_action() or CurrentAction(get_action_name(operation.kind))
     request = {**operation.request, **action.details}
+    if "/" in str(request.get("snapshot")):  # a storage key; users know only the ID
+        request["snapshot"] = str(Snapshot.id_of(request["snapshot"]))
     new = _flatten({k: v for k, v in request.items() if k not in _OMITTED and v})
     if operation.kind != OperationKind.CREATE and "raise_revision" in request:
         new["raise_revision"] = request["raise_revision"]  # false is not its default

@@ -87,10 +87,11 @@ def describe_snapshot(snapshot_id: object) -> Subject:
     if row is None:
         return Subject(target=str(snapshot_id))
     cluster_id = None
-    with suppress(ValueError):  # a manifest may come from anywhere
-        cluster_id = uuid.UUID(row.cluster_uuid)
+    if not row.manifest.get("uploaded"):  # an upload's cluster never existed here
+        with suppress(ValueError):  # a manifest may come from anywhere
+            cluster_id = uuid.UUID(row.cluster_uuid)
     return Subject(
-        target=row.key,
+        target=str(row.pk),
         cluster=ClusterReference(row.cluster_name, cluster_id),
         settings={
             **_read(row, ("pinned", "wanted_here")),

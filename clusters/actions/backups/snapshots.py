@@ -139,7 +139,7 @@ def open_snapshot(actor: Actor, snapshot_id: uuid.UUID) -> SnapshotFile:
             ),
         )
     cluster = subjects.describe_snapshot(row.pk).cluster
-    record(actor, "snapshot.download", target=row.key, cluster=cluster)
+    record(actor, "snapshot.download", target=str(row.pk), cluster=cluster)
     # A destination's manifest may give any text as the cluster's name, such as a path.
     prefix = re.sub(r"[^A-Za-z0-9-]", "_", row.cluster_name)
     name = f"{prefix}-{row.key.rpartition('/')[2]}.db"

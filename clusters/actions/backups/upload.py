@@ -89,7 +89,7 @@ class Upload:
             record(
                 self._actor,
                 "snapshot.upload",
-                target=row.key,
+                target=str(row.pk),
                 cluster=subjects.describe_snapshot(row.pk).cluster,
                 new={"size": manifest.size, "sha256": manifest.sha256},
             )

@@ -94,9 +94,15 @@ def test_a_download_and_a_deletion_name_the_snapshot(ann, snapshot):
     actions.open_snapshot(make_actor(ann), snapshot.pk)
     actions.delete_snapshot(make_actor(ann), snapshot.pk)
     assert list(AuditEntry.objects.values_list("action", "target", "cluster_name")) == [
-        ("snapshot.delete", snapshot.key, "a"),
-        ("snapshot.download", snapshot.key, "a"),
+        ("snapshot.delete", str(snapshot.pk), "a"),
+        ("snapshot.download", str(snapshot.pk), "a"),
     ]
+
+
+def test_an_operation_names_its_snapshot_by_id(ann, snapshot):
+    actions.verify_snapshot(make_actor(ann), snapshot.pk)
+    entry = AuditEntry.objects.get()
+    assert entry.target == entry.new["snapshot"] == str(snapshot.pk)
 
 
 def test_repeats_add_no_entry(ann, create):

@@ -97,6 +97,7 @@ def test_each_login_sets_the_highest_role_of_the_groups(person):
         ("user.change", "admin", "operator"),
         ("user.change", "operator", "viewer"),
     ]
+    assert entries.last().old == {"role": "operator", "groups": ["developers"]}
     assert (
         AuditEntry.objects.filter(action="session.login", user_name="bo").count() == 3
     )
