@@ -80,9 +80,10 @@ def test_readme_intro_has_the_make_commands(command):
 def test_the_first_commands_have_no_placeholder_and_use_the_default_port():
     commands = FENCED.findall(README)[0]
     assert re.findall(r"[<>…#]", commands) == []
-    for text in (commands, (DOCS / "getting-started.md").read_text()):
-        for call in ("put hello world", "get hello"):
-            assert f"--endpoints=127.0.0.1:{FIRST_CLIENT_PORT} {call}\n" in text
+    guide = (DOCS / "getting-started.md").read_text()
+    for call in ("put hello world", "get hello"):
+        assert f"--endpoints=127.0.0.1:{FIRST_CLIENT_PORT} {call}\n" in commands
+        assert f"etcdpanel etcdctl demo {call}\n" in guide
 
 
 def test_readme_figures_match_the_performance_page():

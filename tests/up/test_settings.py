@@ -113,6 +113,7 @@ def test_documented_variables_match_those_that_are_read():
     read = set()
     for path in code:
         read |= set(re.findall(r'"(ETCDPANEL_[A-Z_]+)"', path.read_text()))
+    read -= {f"{name}_FILE" for name in read}  # explained once, for all secrets
     guide = (ROOT / "docs/reference/settings.md").read_text()
     explained = re.findall(r"^\| `(ETCDPANEL_[A-Z_]+)`", guide, re.MULTILINE)
 

@@ -2,6 +2,7 @@
 
 import ast
 import inspect
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -23,10 +24,36 @@ VIEWER_ACTIONS = {
     *("look_at_place", "look_at_store"),
     *("check_destination", "check_host", "check_store"),
     *("new_api_token", "read_auth", "revoke_api_token", "start_check"),
+    *("get_identity", "list_api_tokens", "find_api_token", "preview_restore_in_place"),
+    # The names of keys, without values
+    *("list_keys", "count_prefix", "list_leases", "measure_space", "watch_keys"),
 }
 # Command line only: anyone with shell access may do everything.
 COMMAND_ONLY_ACTIONS = {"create_token", "reconcile_once"}
 ACTION_NAMES = sorted(set(actions.__all__) - {"Actor", "Asker"} - COMMAND_ONLY_ACTIONS)
+# Actions that `clusters.actions` does not export, by module.
+MODULE_ACTIONS = {
+    "accounts.named_users": (
+        *("list_users", "show_user", "add_user", "update_user", "remove_user"),
+        "create_password_path",
+    ),
+    "accounts.token_listing": ("get_identity", "list_api_tokens", "find_api_token"),
+    "backups.key_comparison": ("compare_snapshot", "diff_snapshot_key"),
+    "backups.key_restore": ("preview_key_restore", "restore_keys"),
+    "backups.restore_dry_run": ("preview_restore_in_place",),
+    "keyspace.listing": ("list_keys", "count_prefix", "list_leases", "measure_space"),
+    "keyspace.values": ("read_value", "read_history", "diff_revisions"),
+    "keyspace.watch": ("watch_keys",),
+    "keyspace.writes": (
+        *("put_key", "delete_key", "delete_prefix"),
+        "set_key_writes_allowed",
+    ),
+}
+ACTIONS = {name: getattr(actions, name) for name in ACTION_NAMES} | {
+    name: getattr(import_module(f"clusters.actions.{module}"), name)
+    for module, names in MODULE_ACTIONS.items()
+    for name in names
+}
 # Other names that interfaces may import from the actions layer. None of them writes,
 # except the role setter that the admin site calls after Django's permission check.
 HELPERS = {
@@ -52,6 +79,9 @@ HELPERS = {
     "require_other_superuser",
     "require_token_scope",
     "set_viewer",
+    *(module.partition(".")[2] for module in MODULE_ACTIONS),
+    *("DEFAULT_DAYS", "DEFAULT_ROLE", "MAX_CLUSTERS"),
+    *("KeyWatcher", "find_authorized"),  # both check the role
     # Logging in; tests/web/accounts/ checks who may call them
     *("LOGIN", "admit_identity", "require_local_account", "CodesLockedError"),
     *("enable_second_factor", "verify_second_factor", "disable_second_factor"),
@@ -59,6 +89,7 @@ HELPERS = {
     # The audit log, for what never reaches an action
     *("record", "record_change", "record_refusal", "defer_refusals", "describe_user"),
     *(
+        "record_addition",
         "record_failed_login",
         "record_logout",
         "Subject",
@@ -76,23 +107,24 @@ def viewer(ann):
 
 def call_action(name, user):
     """Call an action with dummy arguments; authorization runs before they are read."""
-    action = getattr(actions, name)
+    action = ACTIONS[name]
     first, *others = inspect.signature(action).parameters.values()
-    assert first.name == "asker", f"{name} does not take the actor first"
+    expected = "asker" if name in ACTION_NAMES else "actor"
+    assert first.name == expected, f"{name} does not take the actor first"
     needed = [p for p in others if p.default is p.empty and p.kind is not p.VAR_KEYWORD]
     positional = [object() for p in needed if p.kind is not p.KEYWORD_ONLY]
     named = {p.name: object() for p in needed if p.kind is p.KEYWORD_ONLY}
     return action(make_actor(user), *positional, **named)
 
 
-@pytest.mark.parametrize("name", sorted(set(ACTION_NAMES) - VIEWER_ACTIONS))
+@pytest.mark.parametrize("name", sorted(set(ACTIONS) - VIEWER_ACTIONS))
 def test_viewer_is_rejected(name, viewer):
     with pytest.raises(PanelError) as refused:
         call_action(name, viewer)
     assert refused.value.code in {"only_looks", "superuser_needed"}
 
 
-@pytest.mark.parametrize("name", ACTION_NAMES)
+@pytest.mark.parametrize("name", ACTIONS)
 def test_disabled_user_is_rejected(name, ann):
     ann.is_active = False
     with pytest.raises(PanelError) as refused:
@@ -112,7 +144,7 @@ def test_interfaces_import_only_listed_actions_and_helpers():
     for interface in ("web", "api", "admin"):
         for path in (ROOT / interface).rglob("*.py"):
             for node in ast.walk(ast.parse(path.read_text())):
-                assert imported_action_names(node) <= {*ACTION_NAMES, *HELPERS}, path
+                assert imported_action_names(node) <= {*ACTIONS, *HELPERS}, path
 
 
 def imported_action_names(node):
