@@ -67,7 +67,9 @@ def test_a_cluster_outside_a_tokens_limits_is_a_refusal(ann):
     builders.cluster_row("a")
     builders.cluster_row("b", first_port=21_000)
     token = actions.create_token("ann", "ci", clusters=["a"])
-    Client(headers={"Authorization": f"Bearer {token}"}).get("/api/v1/clusters/b/")
+    client = Client(headers={"Authorization": f"Bearer {token}"})
+    for path in ("/api/v1/clusters/b/", "/api/v1/mistyped/"):
+        assert client.get(path).status_code == 404
     assert entries("token_name", "cluster_name", "outcome") == [("ci", "b", "denied")]
 
 
