@@ -24,6 +24,7 @@ def preview_restore_in_place(
     actor: Actor, snapshot_id: uuid.UUID | str, *, accept: Sequence[str] = ()
 ) -> InPlacePreview:
     """Return the plan and its unaccepted problems; raise the restore's conflicts."""
+    authorize(actor, AccessLevel.VIEW)
     row = get_snapshot(snapshot_id)
     if row.manifest.get("external"):
         raise manual_restore_error(row.cluster_name, str(row.pk))
