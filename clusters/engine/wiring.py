@@ -242,6 +242,11 @@ def connection_for(
     return EtcdConnection(access, channels)
 
 
+def is_simulated(host_kind: str) -> bool:
+    """Return whether members on this kind of host run no real etcd."""
+    return host_kind == HostKind.MEMORY
+
+
 def external_access(given: ConnectionSettings) -> Callable[[str], MemberAccess]:
     """Return a function that maps an external cluster's endpoint URL to its access."""
     host = Host.objects.filter(name=given.via).first() if given.via else None

@@ -46,6 +46,7 @@ def url(model, what, *args):
 def dump_rows():
     models = [model for model in apps.get_models() if model._meta.managed]
     kept = [model for model in models if model._meta.app_label in {"auth", "clusters"}]
+    kept.remove(apps.get_model("clusters.AuditEntry"))  # it records each refusal
     return {model: list(model.objects.order_by("pk").values()) for model in kept}
 
 

@@ -12,6 +12,7 @@ from clusters.core.errors import PanelError
 from clusters.core.text import say
 from clusters.models import (
     ApiToken,
+    AuditEntry,
     Channel,
     Check,
     Cluster,
@@ -118,7 +119,7 @@ ACTION_NAMES = (
     "set_heartbeat",
 )
 EXTERNAL_URL = "http://10.0.0.5:2379"
-UNMANAGED = {Host, ApiToken}
+UNMANAGED = {Host, ApiToken, AuditEntry}
 
 
 @pytest.fixture

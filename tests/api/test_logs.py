@@ -162,13 +162,17 @@ def test_number_of_readers_is_limited(shop, api, monkeypatch):
     assert api.get(PATH).status_code == 429
 
 
-def test_streams_that_are_requested_together_keep_to_the_limit(shop, api, monkeypatch):
+def test_streams_that_are_requested_together_keep_to_the_limit(shop, api):
     async def first_event(response):
         return await anext(response.streaming_content, None)
 
     response = api.client.get(f"/api/v1{PATH}", headers={"Accept": "text/event-stream"})
-    monkeypatch.setattr(log_stream, "MAX_READERS", 0)  # others have started meanwhile
-    assert async_to_sync(first_event)(response) is None
+    started_meanwhile = {object() for _ in range(log_stream.MAX_READERS)}
+    log_stream.OPEN_READERS.update(started_meanwhile)
+    try:
+        assert async_to_sync(first_event)(response) is None
+    finally:
+        log_stream.OPEN_READERS.difference_update(started_meanwhile)
 
 
 def test_host_of_an_absent_worker_fails_alone(worker, shop, api):

@@ -175,6 +175,7 @@ def test_the_card_says_how_a_container_reaches_the_cluster(visitor, docker):
         "endpoints",
         "inside",
         "put-get",
+        "panel-put-get",
         "urls",
         "joining",
     } | {

@@ -49,7 +49,7 @@ ALLOWED_COMMANDS = re.compile(
     r"(show|delete|disconnect|connect|snapshot|create|restore)_cluster"
     r"|accept_cluster_id|allow_(maintenance|key_writes)|schedule_snapshots"
     r"|list_.*(?<!certificates)"
-    r"|.*(connection|checkup|check_up|restore_commands)"
+    r"|.*(connection|checkup|check_up|restore_commands|client_access)"
 )
 
 
@@ -104,7 +104,8 @@ def stored_rows():
     return {
         model: list(model._base_manager.values())
         for model in models
-        if model.__name__ != "ApiToken"  # it records its last use
+        # A token records its last use, and the audit log each refusal.
+        if model.__name__ not in {"ApiToken", "AuditEntry"}
     }
 
 

@@ -9,7 +9,7 @@ from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.external.endpoint_errors import OTHER_CLUSTER
 from clusters.core.health import lost_keys
 from clusters.core.keyspace.errors import unavailable_error
-from clusters.core.spec import HostKind, Role
+from clusters.core.spec import Role
 from clusters.core.text import say
 from clusters.engine import wiring
 from clusters.models import CertificateAuthority, Cluster, Member
@@ -45,7 +45,7 @@ def prepare_session(cluster: Cluster) -> Callable[[bytes], "KeySession"]:
 
 def _managed(cluster: Cluster) -> list[GetAccess]:
     """Return the voters, those first that served at the last health check."""
-    if cluster.host_kind == HostKind.MEMORY:
+    if wiring.is_simulated(cluster.host_kind):
         text = say("The simulated cluster {name} has no keys.", name=cluster.name)
         raise ConflictError(text, code="cluster_has_no_keys")
     members = list(cluster.members.select_related("host", "observation"))
