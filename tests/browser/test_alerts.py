@@ -34,6 +34,6 @@ def test_the_header_fits_with_a_long_count(tab_with, locale):
     for number in range(100):
         store_alert(cluster=f"c{number}")
     page = tab_with(locale=locale).open("/alerts/rules/")
-    for width in (390, 768, 960):
+    for width in (360, 390, 420, 768, 960):
         page.set_viewport_size({"width": width, "height": 844})
         assert page.evaluate(OVERFLOW) <= 0, width
