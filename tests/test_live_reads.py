@@ -1,6 +1,8 @@
 """Live reads between readers and workers, over a real broker."""
 
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from functools import partial
 
@@ -10,6 +12,7 @@ from redis import Redis
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
 from clusters.live_reads import reader as reader_module
+from clusters.live_reads.protocol import Connection, MessageType
 from clusters.live_reads.reader import LiveReader
 from clusters.live_reads.server import MAX_READS_PER_HOST, LiveReadServer
 from tests.api.servers import Broker
@@ -150,6 +153,22 @@ def test_read_fails_if_the_workers_stay_busy(add_worker, reader, monkeypatch):
     monkeypatch.setattr(reader_module, "FIND_SECONDS", 0.0)
     monkeypatch.setattr(reader_module, "_FIND_RETRY_SECONDS", TIMEOUT)
     assert ask(reader).error.code == "workers_busy"
+
+
+def test_connection_can_be_closed_while_other_threads_send(broker):
+    connection, sent = Connection("panel"), []
+
+    def send_until_closed():
+        deadline = time.monotonic() + TIMEOUT
+        while time.monotonic() < deadline:
+            sent.append(connection.send("nobody", MessageType.PING))
+
+    with ThreadPoolExecutor() as threads:
+        senders = [threads.submit(send_until_closed) for _ in range(3)]
+        until(lambda: sent)
+        connection.close()
+        errors = [sender.exception() for sender in senders]
+    assert [str(error) for error in errors] == ["the connection is closed"] * 3
 
 
 def test_lost_connection_fails_open_reads_and_the_next_one_reconnects(

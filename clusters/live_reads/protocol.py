@@ -5,6 +5,7 @@ reader sends READ to the first that offered, which replies with RESULT, ERROR or
 """
 
 import json
+import threading
 import uuid
 from enum import StrEnum
 from typing import Any
@@ -50,6 +51,9 @@ class Connection:
         if url is None:
             raise RedisConnectionError("the broker is not Redis")
         self.address = uuid.uuid4().hex
+        # redis-py fails with an AttributeError if it is closed during a command.
+        self._lock = threading.Lock()
+        self._is_closed = False
         self._client = Redis.from_url(
             url,
             socket_timeout=TIMEOUT_SECONDS,
@@ -75,7 +79,11 @@ class Connection:
     def send(self, address: str, kind: MessageType, **content: Any) -> int:
         """Send a message, and return how many connections received it."""
         message = {**content, "type": kind, "sender": self.address}
-        count: Any = self._client.publish(self._prefix + address, json.dumps(message))
+        text = json.dumps(message)
+        with self._lock:
+            if self._is_closed:
+                raise RedisConnectionError("the connection is closed")
+            count: Any = self._client.publish(self._prefix + address, text)
         return int(count)
 
     def send_to_workers(self, kind: MessageType, **content: Any) -> int:
@@ -89,5 +97,7 @@ class Connection:
         return dict(json.loads(received["data"]))
 
     def close(self) -> None:
-        self._pubsub.close()
-        self._client.close()
+        with self._lock:
+            self._is_closed = True
+            self._pubsub.close()
+            self._client.close()
