@@ -101,6 +101,8 @@ def diff(request: HttpRequest, name: str) -> HttpResponse:
     """Show how one key's value differs, with a button that restores it."""
     actor, params = get_actor(request), request.GET
     snapshot_id = params.get("snapshot", "")
+    if not snapshot_id:
+        return redirect("restore_keys", name)
     found = diff_snapshot_key(actor, name, snapshot_id, params.get("key", ""))
     snapshot = queries.snapshot_row(get_snapshot(snapshot_id).pk)
     context = {
