@@ -104,7 +104,9 @@ def samples(root, docker, tmp_path):
         "form": list(FORMATS),
         "token_id": [tokens[0].pk],
         "key": [ApiToken.objects.get().token_key],
-        "snapshot_id": [store_snapshot(tmp_path, cluster_uuid=str(cluster.pk)).pk],
+        "snapshot_id": [
+            store_snapshot(tmp_path, cluster="demo", cluster_uuid=str(cluster.pk)).pk
+        ],
         "user_id": [other.pk],
         "id": [other.pk],
         "uidb64": [number],
