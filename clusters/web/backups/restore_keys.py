@@ -102,6 +102,7 @@ def diff(request: HttpRequest, name: str) -> HttpResponse:
     actor, params = get_actor(request), request.GET
     snapshot_id = params.get("snapshot", "")
     if not snapshot_id:
+        authorize(actor, AccessLevel.READ_VALUES)
         return redirect("restore_keys", name)
     found = diff_snapshot_key(actor, name, snapshot_id, params.get("key", ""))
     snapshot = queries.snapshot_row(get_snapshot(snapshot_id).pk)
