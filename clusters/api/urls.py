@@ -257,4 +257,4 @@ def _old_routes() -> Iterator[URLPattern]:
         yield path(old.format(**converters), route.callback, name=f"old_{route.name}")
 
 
-urlpatterns = [*_ROUTES, *_old_routes(), re_path(r"^.*$", NotFoundView.as_view())]
+urlpatterns = [*_ROUTES, *_old_routes(), re_path("^", NotFoundView.as_view())]

@@ -42,7 +42,9 @@ def test_unauthenticated_request_returns_401(db):
         assert response.headers["WWW-Authenticate"] == "Bearer"
 
 
-@pytest.mark.parametrize("path", ["/nowhere/", "/clusters", "/", "/clusters/a/b/"])
+@pytest.mark.parametrize(
+    "path", ["/nowhere/", "/clusters", "/", "/clusters/a/b/", "/clusters/a%0Ab/c/"]
+)
 def test_unknown_url_returns_a_404_problem(api, path):
     assert_problem(api.get(path), 404, "not_found")
     assert_problem(api.post(path, {}), 404, "not_found")

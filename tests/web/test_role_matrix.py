@@ -455,7 +455,7 @@ MATRIX = {
     "api/v1/prometheus/targets/": READ,
     "api/v1/schema/": READ,
     "api/v1/docs/": READ,
-    "api/v1/^.*$": dict.fromkeys(("get", *UNSAFE), VIEWER),
+    "api/v1/^": dict.fromkeys(("get", *UNSAFE), VIEWER),
 }
 # An old page path needs the same role as its current one.
 MATRIX |= {old: MATRIX[new] for old, new in RENAMED_PAGES.items()}
@@ -512,7 +512,7 @@ class RoleClient:
     def send(self, method, route, probe, parameters=None):
         values = SAMPLES | (parameters or {})
         path = re.sub(r"<(?:\w+:)?(\w+)>", lambda found: str(values[found[1]]), route)
-        path = "/" + path.replace("^.*$", "nothing") + probe.query
+        path = "/" + path.replace("^", "nothing") + probe.query
         client = self.program if is_for_programs(path) else self.browser
         if method in {"get", "post"} and not is_for_programs(path):
             return getattr(client, method)(path, probe.body)

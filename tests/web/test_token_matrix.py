@@ -76,7 +76,7 @@ REACH = {
     "api/v1/prometheus/targets/": FILTERED,
     "api/v1/schema/": FILTERED,
     "api/v1/docs/": FILTERED,
-    "api/v1/^.*$": CHECKED,
+    "api/v1/^": CHECKED,
 }
 # A viewer may manage their own tokens, but a read-only token may not.
 TOKEN_ROUTES = ("api/v1/api-tokens/", "api/v1/api-tokens/<str:key>/")

@@ -33,7 +33,7 @@ _SHOWN_PARAMETERS = frozenset(
     {"name", "member", "rule", "user_id", "snapshot_id", "operation_id", "object_id"}
 )
 _PARAMETER = re.compile(r"<(?:\w+:)?(\w+)>")
-_CATCH_ALL = ".*$"  # the end of the API's route for unknown URLs
+_CATCH_ALL = "api/v1/"  # the API's route for unknown URLs
 
 _request: ContextVar[HttpRequest | None] = ContextVar("request", default=None)
 
@@ -63,7 +63,7 @@ def _is_refusal(request: HttpRequest, response: HttpResponseBase) -> bool:
     if response.status_code == HTTPStatus.NOT_FOUND:
         # This is how a token is refused a cluster outside its limits.
         token, match = _get_token(request), request.resolver_match
-        is_known_route = match is not None and not match.route.endswith(_CATCH_ALL)
+        is_known_route = match is not None and match.route != _CATCH_ALL
         return is_known_route and token is not None and token.cluster_uuids is not None
     return response.status_code == HTTPStatus.FORBIDDEN
 

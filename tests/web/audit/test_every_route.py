@@ -42,7 +42,7 @@ from tests.web.test_role_matrix import (
 ROUTES = [route for route in ALL_ROUTES if route in MATRIX]
 # Routes that take an unsafe method and need no entry, as regular expressions.
 EXEMPT = {
-    r"healthz|api/v1/\^\.\*\$": "they answer every method and change nothing",
+    r"healthz|api/v1/\^": "they answer every method and change nothing",
     r"i18n/setlang/|theme/": "they set a cookie of the browser",
     r"api/v1/commands/.*": "it carries commands, which call the same actions",
     r".*/preview/": "dry runs",
