@@ -1,13 +1,22 @@
-"""Conversion of a database URL into Django's database settings."""
+"""Django's database settings from a URL, and the settings of PostgreSQL sessions."""
+
+import re
+from typing import Any
 
 import environ  # type: ignore[import-untyped]  # ships no types
+from django.db.backends.signals import connection_created
+from django.dispatch import receiver
 
 from etcdpanel import env
 
-IDLE_TRANSACTION_OPTION = "-c idle_in_transaction_session_timeout=30s"
-# Until small tables are analyzed, the planner overestimates the query of the cluster
-# list so much that it spends seconds compiling it.
-NO_JIT_OPTION = "-c jit=off"
+SESSION_SETTINGS = {
+    # A worker frozen in a transaction would keep its row locks, so PostgreSQL ends its
+    # session. By the time it resumes, it has lost its lease.
+    "idle_in_transaction_session_timeout": "30s",
+    # Until small tables are analyzed, the planner overestimates the query of the
+    # cluster list so much that it spends seconds compiling it.
+    "jit": "off",
+}
 
 
 def from_url(url: str) -> dict[str, object]:
@@ -25,18 +34,27 @@ def from_url(url: str) -> dict[str, object]:
         env.raise_invalid(
             "ETCDPANEL_DATABASE_URL must begin with sqlite:/// or postgres://"
         )
-    # A worker frozen in a transaction would keep its row locks, so PostgreSQL ends its
-    # session. By the time it resumes, it has lost its lease.
-    url_options = config.get("OPTIONS")
-    options = {
-        "options": f"{IDLE_TRANSACTION_OPTION} {NO_JIT_OPTION}",
-        **(url_options if isinstance(url_options, dict) else {}),
-    }
     # Each ASGI request has its own thread, so persistent connections would never be
     # reused. Health checks replace a connection that outlived a database restart.
-    return {
-        **config,
-        "OPTIONS": options,
-        "CONN_MAX_AGE": 0,
-        "CONN_HEALTH_CHECKS": True,
-    }
+    return {"OPTIONS": {}, **config, "CONN_MAX_AGE": 0, "CONN_HEALTH_CHECKS": True}
+
+
+@receiver(connection_created)
+def _configure_session(connection: Any, **_: object) -> None:
+    """Apply the session settings, except those that the URL's `options` name.
+
+    They are not sent as startup options, which poolers and proxies ignore or refuse.
+    """
+    if connection.vendor != "postgresql":
+        return
+    options = connection.settings_dict["OPTIONS"].get("options", "")
+    named = re.findall(r"(?:-c\s*|--)([\w-]+)=", options)
+    named = [name.lower().replace("-", "_") for name in named]
+    statements = [
+        f"SET {name} = '{value}'"
+        for name, value in SESSION_SETTINGS.items()
+        if name not in named
+    ]
+    if statements:
+        with connection.wrap_database_errors:
+            connection.connection.execute("; ".join(statements))

@@ -2,11 +2,13 @@ import os
 import re
 import subprocess
 import sys
+from contextlib import closing
+from urllib.parse import quote
 
-import psycopg
 import pytest
 from celery.app.defaults import NAMESPACES, flatten
 from django.core.exceptions import ImproperlyConfigured
+from django.db.utils import ConnectionHandler
 
 from etcdpanel import database, env, settings
 from etcdpanel.home import ROOT
@@ -215,17 +217,29 @@ def test_sqlite_waits_for_the_write_lock():
 
 
 @pytest.mark.parametrize(
-    ("name", "value"), [("idle_in_transaction_session_timeout", "30s"), ("jit", "off")]
+    ("options", "expected"),
+    [
+        ("", ("30s", "off", "4MB")),
+        ("-c work_mem=8MB", ("30s", "off", "8MB")),
+        ("-c JIT=on", ("30s", "on", "4MB")),
+        ("--idle-in-transaction-session-timeout=1min", ("1min", "off", "4MB")),
+    ],
 )
-def test_postgres_sessions_have_the_panels_settings(name, value):
-    server = dependencies.postgres_url()
-    with psycopg.connect(server, **database.from_url(server)["OPTIONS"]) as connection:
-        assert connection.execute(f"SHOW {name}").fetchone() == (value,)
+def test_postgres_sessions_have_the_panels_settings_unless_the_url_names_them(
+    options, expected, django_db_blocker
+):
+    url = dependencies.postgres_url() + (options and f"?options={quote(options)}")
+    session = ConnectionHandler({"default": database.from_url(url)})["default"]
+    names = ("idle_in_transaction_session_timeout", "jit", "work_mem")
+
+    with django_db_blocker.unblock(), closing(session), session.cursor() as cursor:
+        shown = tuple(cursor.execute(f"SHOW {name}").fetchone()[0] for name in names)
+
+    assert shown == expected
 
 
-def test_url_options_override_the_default_session_options():
-    url = "postgres://u:p@db/panel?options=-c%20work_mem%3D8MB"
-    assert database.from_url(url)["OPTIONS"]["options"] == "-c work_mem=8MB"
+def test_postgres_gets_no_startup_options_that_a_pooler_would_refuse():
+    assert "options" not in database.from_url("postgres://u:p@db/panel")["OPTIONS"]
 
 
 @pytest.mark.parametrize(
