@@ -82,15 +82,28 @@ admin.site.unregister(
 )
 
 
+class _AccessAdmin(AuditedAdmin):
+    """Changes need the Admin role: with them, staff could grant it to themselves."""
+
+    def has_add_permission(self, request: HttpRequest) -> bool:
+        return self.has_change_permission(request)
+
+    def has_change_permission(self, request: HttpRequest, obj: Any = None) -> bool:
+        return request.user.is_superuser
+
+    def has_delete_permission(self, request: HttpRequest, obj: Any = None) -> bool:
+        return self.has_change_permission(request)
+
+
 @admin.register(Group)
-class PanelGroupAdmin(AuditedAdmin, GroupAdmin):
+class PanelGroupAdmin(_AccessAdmin, GroupAdmin):
     """Django's group admin with plain select widgets."""
 
     filter_horizontal = ()
 
 
 @admin.register(User)
-class PanelUserAdmin(AuditedAdmin, UserAdmin):
+class PanelUserAdmin(_AccessAdmin, UserAdmin):
     """Django's user admin with the panel's role added."""
 
     form = UserForm

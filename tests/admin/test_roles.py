@@ -6,7 +6,7 @@ import pytest
 from django.apps import apps
 from django.contrib import admin
 from django.contrib.admin.utils import quote
-from django.contrib.auth.models import Permission, User
+from django.contrib.auth.models import Group, Permission, User
 from django.test import RequestFactory
 from django.urls import reverse
 
@@ -158,6 +158,26 @@ def test_the_last_superuser_can_not_be_deleted(root):
     assert "the last admin who can log in" in root.post(path, post="yes").text
     root.act(LIST, "delete_selected", root.user, post="yes")
     assert User.objects.filter(pk=root.user.pk).exists()
+
+
+def test_an_operator_with_every_permission_manages_no_user_or_group(staff, root):
+    sam = staff()
+    sam.user.user_permissions.set(Permission.objects.all())
+    group = Group.objects.create(name="oncall")
+    before = dump_rows()
+
+    assert save_user_form(sam, sam.user, is_superuser="on")[0].status == 403
+    password = {"password1": PASSWORD, "password2": PASSWORD}
+    path = reverse("admin:auth_user_password_change", args=[root.user.pk])
+    assert sam.post(path, usable_password="true", **password).status == 403
+    for model, row in ((User, root.user), (Group, group)):
+        assert sam.get(url(model, "changelist")).status == 200
+        assert sam.post(url(model, "add"), name="x", username="x").status == 403
+        for what in ("change", "delete"):
+            assert sam.post(url(model, what, row.pk), post="yes").status == 403
+        sam.act(url(model, "changelist"), "delete_selected", row, post="yes")
+
+    assert dump_rows() == before
 
 
 def test_staff_can_create_their_own_api_token(staff, root):
