@@ -2,7 +2,7 @@
 
 import csv
 
-from clusters.core.oidc import OidcSettings, is_secure_url
+from clusters.core.oidc import TOKEN_AUTH_METHODS, OidcSettings, is_secure_url
 from etcdpanel import env
 
 MAX_ISSUER_LENGTH = 200  # the column that stores it with each identity
@@ -23,6 +23,7 @@ def from_environment() -> OidcSettings | None:
         issuer=issuer.removesuffix("/.well-known/openid-configuration"),
         client_id=env.text("ETCDPANEL_OIDC_CLIENT_ID"),
         client_secret=env.secret("ETCDPANEL_OIDC_CLIENT_SECRET"),
+        token_auth_method=env.text("ETCDPANEL_OIDC_TOKEN_AUTH_METHOD").strip().lower(),
         name=env.text("ETCDPANEL_OIDC_NAME", default="OpenID Connect"),
         scopes=tuple(dict.fromkeys(["openid", *scopes.replace(",", " ").split()])),
         groups_claim=env.text("ETCDPANEL_OIDC_GROUPS_CLAIM", default="groups"),
@@ -33,6 +34,11 @@ def from_environment() -> OidcSettings | None:
     if not settings.client_id:
         env.raise_invalid(
             "ETCDPANEL_OIDC_CLIENT_ID must be set together with ETCDPANEL_OIDC_ISSUER"
+        )
+    if settings.token_auth_method not in {"", *TOKEN_AUTH_METHODS}:
+        env.raise_invalid(
+            "ETCDPANEL_OIDC_TOKEN_AUTH_METHOD must be "
+            f"{' or '.join(TOKEN_AUTH_METHODS)}, not {settings.token_auth_method!r}"
         )
     if not settings.mapped_groups:
         env.raise_invalid(

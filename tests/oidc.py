@@ -11,6 +11,7 @@ import requests
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from clusters.core.oidc import TOKEN_AUTH_METHODS
 from tests import dependencies
 from tests.ports import free_port
 from tests.up.panels import until
@@ -67,7 +68,7 @@ class Provider:
             "ETCDPANEL_OIDC_VIEWER_GROUPS": "staff",
         }
 
-    def register_panel(self, panel_url: str) -> None:
+    def register_panel(self, panel_url: str, methods=TOKEN_AUTH_METHODS) -> None:
         client = {
             "client_id": CLIENT_ID,
             "name": "etcdpanel",
@@ -75,7 +76,7 @@ class Provider:
             "client_secret": CLIENT_SECRET,
             "redirect_uri": [f"{panel_url}/accounts/oidc/callback/"],
             "authorization_type": ["code"],
-            "token_endpoint_auth_method": ["client_secret_post", "client_secret_basic"],
+            "token_endpoint_auth_method": list(methods),
             "scope": [],
             "enabled": True,
         }

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
 MAX_NAME_LENGTH = 130  # leaves room for a suffix within Django's 150 characters
+TOKEN_AUTH_METHODS = ("client_secret_basic", "client_secret_post")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -17,6 +18,7 @@ class OidcSettings:
     issuer: str
     client_id: str
     client_secret: str = field(repr=False)
+    token_auth_method: str = ""  # empty: either
     name: str
     scopes: tuple[str, ...]
     groups_claim: str
@@ -48,6 +50,22 @@ def read_identity(claims: Mapping[str, object], groups_claim: str) -> Identity:
         subject=subject,
         name=re.sub(r"[^\w.@+-]", "_", name)[:MAX_NAME_LENGTH],
         groups=_read_groups(claims, groups_claim),
+    )
+
+
+def has_group_overage(claims: Mapping[str, object], groups_claim: str) -> bool:
+    """Return whether the provider sent a reference to the groups instead of them.
+
+    This is a distributed claim (OpenID Connect Core 5.6.2), which Microsoft Entra ID
+    sends for a user with more than 200 groups.
+    """
+    references = claims.get("_claim_names")
+    return (
+        isinstance(references, Mapping)
+        and not references.keys().isdisjoint(
+            {groups_claim, groups_claim.partition(".")[0]}
+        )
+        and not _read_groups(claims, groups_claim)
     )
 
 

@@ -5,7 +5,7 @@ Imported at the first login with OpenID Connect, because it loads requests and P
 
 import secrets
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -26,7 +26,13 @@ from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest
 from django.urls import reverse
 
-from clusters.core.oidc import Identity, OidcSettings, is_secure_url, read_identity
+from clusters.core.oidc import (
+    Identity,
+    OidcSettings,
+    has_group_overage,
+    is_secure_url,
+    read_identity,
+)
 from clusters.queries.login_methods import get_public_url
 from clusters.web.accounts import oidc_errors as errors
 from clusters.web.accounts.id_token import validate_id_token
@@ -75,6 +81,8 @@ def complete_flow(request: HttpRequest, oidc: OidcSettings) -> CompletedFlow:
     with _translate_errors(oidc):
         claims = _fetch_claims(request, provider, state)
         identity = read_identity(claims, oidc.groups_claim)
+    if has_group_overage(claims, oidc.groups_claim):
+        raise errors.group_overage_error(oidc)
     return CompletedFlow(identity=identity, next_url=state["next"])
 
 
@@ -92,6 +100,7 @@ class _Provider(OpenIDConnectProvider):  # type: ignore[misc]  # allauth is unty
                 "server_url": oidc.issuer,
                 "scope": oidc.scopes,
                 "oauth_pkce_enabled": True,
+                "token_auth_method": oidc.token_auth_method,
             },
         )
         super().__init__(request, app=app)
@@ -123,6 +132,25 @@ class _Adapter(OpenIDConnectOAuth2Adapter):  # type: ignore[misc]  # allauth is 
             if not is_secure_url(config[name]):
                 raise OAuth2Error(f"The provider's {name} does not use https")
         return config
+
+    def get_access_token_data(
+        self, request: HttpRequest, app: SocialApp, client: Any, **options: str
+    ) -> Any:
+        """Exchange the code, with the other authentication method if one is refused.
+
+        The discovery document lists the provider's methods, but not which of them the
+        client is registered for. Providers do not agree on the error for a wrong one.
+        """
+        try:
+            return super().get_access_token_data(request, app, client, **options)
+        except OAuth2Error:
+            if not self._provider.oidc.token_auth_method:
+                client.basic_auth = not client.basic_auth
+                with suppress(OAuth2Error):  # the first error is reported
+                    return super().get_access_token_data(
+                        request, app, client, **options
+                    )
+            raise
 
     def _decode_id_token(self, _app: SocialApp, id_token: str) -> dict[str, Any]:
         config = self.openid_config

@@ -38,6 +38,21 @@ def refused_error(oidc: OidcSettings, reason: str) -> PanelError:
     )
 
 
+def group_overage_error(oidc: OidcSettings) -> PanelError:
+    return PanelError(
+        say(
+            "{provider} did not send your groups, usually because you are in too many. "
+            "Your account and API tokens are unchanged.",
+            provider=oidc.name,
+        ),
+        code="oidc_group_overage",
+        advice=say(
+            "Ask an admin to have it send only the groups that are assigned to this "
+            "application, or application roles."
+        ),
+    )
+
+
 def expired_error(public_url: str) -> PanelError:
     return PanelError(
         say(

@@ -13,14 +13,17 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from django.contrib.auth.models import User
 from django.contrib.auth.tokens import default_token_generator
 from django.contrib.sessions.models import Session
+from django.core.exceptions import ImproperlyConfigured
 from django.test import Client
 from django.urls import reverse
 from django.utils import timezone
 from django.utils.http import urlsafe_base64_encode
 
 from clusters import actions
+from clusters.core.oidc import TOKEN_AUTH_METHODS
 from clusters.models.audit import AuditEntry
 from clusters.models.roles import role_of
+from clusters.web.accounts import oidc_client
 from etcdpanel import oidc_settings
 from tests.oidc import oidc_provider
 from tests.ports import free_port
@@ -137,6 +140,44 @@ def test_losing_all_groups_ends_sessions_and_tokens_for_good(person, root):
     assert is_logged_in(person.log_in("admins"))
     assert not is_logged_in(earlier)
     assert script.get("/api/v1/clusters/").status_code == 401
+
+
+def test_a_group_overage_refuses_the_login_and_changes_nothing(person, monkeypatch):
+    earlier = person.log_in("oncall")
+    token = actions.create_token("bo", "script")
+    script = Client(headers={"Authorization": f"Bearer {token}"})
+    fetch_claims = oidc_client._fetch_claims
+
+    def send_a_reference(*args):  # as Microsoft Entra ID does above 200 groups
+        claims = fetch_claims(*args)
+        del claims["groups"]
+        return claims | {"_claim_names": {"groups": "src1"}}
+
+    monkeypatch.setattr(oidc_client, "_fetch_claims", send_a_reference)
+
+    assert not is_logged_in(person.log_in("oncall"))
+    assert "Glewlwyd did not send your groups" in person.page.text
+    assert AuditEntry.objects.latest("pk").code == "oidc_group_overage"
+    assert is_logged_in(earlier)
+    assert script.get("/api/v1/clusters/").status_code == 200
+
+
+@pytest.mark.parametrize("registered", TOKEN_AUTH_METHODS)
+@pytest.mark.parametrize("configured", ["", *TOKEN_AUTH_METHODS])
+def test_the_client_may_be_registered_for_either_method(
+    provider, person, settings, request, registered, configured
+):
+    request.addfinalizer(lambda: provider.register_panel(PANEL))
+    provider.register_panel(PANEL, [registered])
+    settings.PANEL_OIDC = replace(settings.PANEL_OIDC, token_auth_method=configured)
+
+    assert is_logged_in(person.log_in("staff")) == (configured in {"", registered})
+
+
+def test_an_unknown_method_is_refused(monkeypatch):
+    monkeypatch.setenv("ETCDPANEL_OIDC_TOKEN_AUTH_METHOD", "private_key_jwt")
+    with pytest.raises(ImproperlyConfigured, match="client_secret_basic or"):
+        oidc_settings.from_environment()
 
 
 def test_an_account_that_an_admin_disabled_stays_disabled(person, root):
