@@ -37,6 +37,8 @@ class MessageType(StrEnum):
     ERROR = "error"
     # Has no reply. The broker's count of receivers shows whether the worker is there.
     PING = "ping"
+    # From one web process to another, for a remote command. The reply is RESULT.
+    INPUT = "input"
 
 
 class Connection:
@@ -46,11 +48,13 @@ class Connection:
     open another. Any thread may send, but only one may receive.
     """
 
-    def __init__(self, installation: str, *, is_worker: bool = False) -> None:
+    def __init__(
+        self, installation: str, *, is_worker: bool = False, address: str = ""
+    ) -> None:
         url = broker_url()
         if url is None:
             raise RedisConnectionError("the broker is not Redis")
-        self.address = uuid.uuid4().hex
+        self.address = address or uuid.uuid4().hex
         # redis-py fails with an AttributeError if it is closed during a command.
         self._lock = threading.Lock()
         self._is_closed = False
