@@ -3,9 +3,11 @@
 Django would otherwise write the entire body to a file before authenticating the sender.
 """
 
+import asyncio
 import json
 import re
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from typing import Any
 
 Message = dict[str, Any]
@@ -13,6 +15,7 @@ Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]
 App = Callable[[dict[str, Any], Receive, Send], Awaitable[None]]
 
+LINGER_SECONDS = 5.0
 TOO_LARGE_PROBLEM = {
     "type": "urn:etcdpanel:problem:body_too_large",
     "title": "Request Entity Too Large",
@@ -26,6 +29,9 @@ TOO_LARGE_PROBLEM = {
 
 class BodyTooLargeError(Exception):
     """The request body exceeded the limit."""
+
+    def __init__(self, *, has_more: bool) -> None:
+        self.has_more = has_more
 
 
 class BodyLimitMiddleware:
@@ -49,12 +55,13 @@ class BodyLimitMiddleware:
             return
         limit = self._limit_of(scope["path"])
         if _content_length(scope) > limit:
-            await _send_too_large(scope, send, limit)
+            await _send_too_large(scope, drain_before_closing(receive, send), limit)
             return
         try:
             await self.app(scope, self._limit_receive(receive, limit), send)
-        except BodyTooLargeError:
-            await _send_too_large(scope, send, limit)
+        except BodyTooLargeError as error:
+            answer = drain_before_closing(receive, send) if error.has_more else send
+            await _send_too_large(scope, answer, limit)
 
     def _limit_of(self, path: str) -> int:
         for pattern, limit in self.exceptions.items():
@@ -70,10 +77,38 @@ class BodyLimitMiddleware:
             message = await receive()
             received += len(message.get("body", b""))
             if received > limit:
-                raise BodyTooLargeError
+                raise BodyTooLargeError(has_more=message.get("more_body", False))
             return message
 
         return counted
+
+
+def drain_before_closing(receive: Receive, send: Send) -> Send:
+    """Return a `send` for a response to a request whose body is still arriving.
+
+    Closing the connection at once would reset it: the client loses the response, and a
+    proxy marks this process as down. So the rest is read and discarded for a while.
+    """
+
+    async def answer(message: Message) -> None:
+        if message["type"] == "http.response.start":
+            headers = [*message["headers"], (b"connection", b"close")]
+            await send({**message, "headers": headers})
+        elif message.get("more_body"):
+            await send(message)
+        else:
+            await send({**message, "more_body": True})
+            await _drain(receive)
+            await send({"type": "http.response.body"})
+
+    return answer
+
+
+async def _drain(receive: Receive) -> None:
+    with suppress(TimeoutError):
+        async with asyncio.timeout(LINGER_SECONDS):
+            while (await receive()).get("more_body"):
+                pass
 
 
 def _content_length(scope: dict[str, Any]) -> int:
@@ -97,7 +132,6 @@ async def _send_too_large(scope: dict[str, Any], send: Send, limit: int) -> None
         (b"content-type", content_type),
         (b"content-length", str(len(content)).encode()),
         (b"cache-control", b"no-store"),
-        (b"connection", b"close"),
     ]
     await send({"type": "http.response.start", "status": 413, "headers": headers})
     await send({"type": "http.response.body", "body": content})

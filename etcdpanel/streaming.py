@@ -11,14 +11,11 @@ from typing import Any
 from django.core.exceptions import RequestDataTooBig
 from django.core.handlers.asgi import ASGIRequest
 
-from etcdpanel.body_limit import App, Message, Receive, Send
+from etcdpanel.body_limit import App, Message, Receive, Send, drain_before_closing
 
 _BODY = "etcdpanel.body"
 # A client that sends nothing for this long is considered gone.
 READ_TIMEOUT_SECONDS = 60.0
-# After rejecting an upload midway, keep reading briefly: closing the connection at once
-# would lose the response.
-LINGER_SECONDS = 5.0
 
 
 class StreamedBody:
@@ -73,15 +70,6 @@ class StreamedBody:
         self.is_finished = not message.get("more_body", False)
         return bytes(message.get("body", b""))
 
-    async def drain(self) -> None:
-        """Read and discard the rest of the body for a short time."""
-        try:
-            async with asyncio.timeout(LINGER_SECONDS):
-                while not self.is_finished:
-                    await self._receive_chunk()
-        except (TimeoutError, ConnectionResetError):
-            return
-
 
 class StreamedRequest(ASGIRequest):
     """A request that uses the streamed body in its scope, if there is one."""
@@ -109,19 +97,10 @@ class StreamedBodyMiddleware:
             await self.fallback(scope, receive, send)
             return
         body = StreamedBody(receive, self.max_read_bytes)
+        drain_and_close = drain_before_closing(receive, send)
 
         async def answer(message: Message) -> None:
-            if body.is_finished:
-                await send(message)
-            elif message["type"] == "http.response.start":
-                headers = [*message["headers"], (b"connection", b"close")]
-                await send({**message, "headers": headers})
-            elif message.get("more_body"):
-                await send(message)
-            else:
-                await send({**message, "more_body": True})
-                await body.drain()
-                await send({"type": "http.response.body"})
+            await (send if body.is_finished else drain_and_close)(message)
 
         await self.app({**scope, _BODY: body}, _empty_receive(), answer)
 

@@ -81,3 +81,18 @@ def test_body_within_the_limit_reaches_authentication(web):
     status, payload, _ = post(web, {"Content-Length": str(MIB)}, [body])
 
     assert (status, payload["code"]) == (401, "not_authenticated")
+
+
+@pytest.mark.parametrize("is_chunked", [False, True])
+def test_a_sender_that_reads_only_after_sending_gets_the_response(web, is_chunked):
+    """A proxy does so, and takes a reset connection for a failed server."""
+    part, headers = b"x" * MIB, {"Content-Length": str(16 * MIB)}
+    parts = [part] * 16
+    if is_chunked:
+        headers = {"Transfer-Encoding": "chunked"}
+        parts = [b"%x\r\n%s\r\n" % (len(each), each) for each in (*parts, b"")]
+
+    status, payload, sent = post(web, headers, parts)
+
+    assert sent == sum(map(len, parts))
+    assert (status, payload["code"]) == (413, "body_too_large")
