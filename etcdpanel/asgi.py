@@ -1,6 +1,7 @@
 """The ASGI application: Django with body size limits and trusted proxy headers."""
 
 import gc
+import logging
 import os
 from importlib import import_module
 from typing import Any
@@ -10,10 +11,11 @@ from django.urls import reverse
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from clusters.core.keyspace.limits import MAX_VALUE_BODY_BYTES
-from etcdpanel import settings
+from etcdpanel import logs, settings
 from etcdpanel.asgi_handler import SyncASGIHandler
 from etcdpanel.body_limit import BodyLimitMiddleware
 from etcdpanel.optional_imports import import_without
+from etcdpanel.static import collect_if_stale
 from etcdpanel.streaming import StreamedBodyMiddleware
 from etcdpanel.up.gate import wait_for_gate
 
@@ -28,6 +30,8 @@ import_without(
 )
 import_module(settings.ROOT_URLCONF)
 wait_for_gate()
+collect_if_stale(settings.HOME)
+logging.getLogger("uvicorn.access").addFilter(logs.mask_access_record)
 
 # Django's types are looser than uvicorn's for the same protocol.
 django_application: Any = SyncASGIHandler()

@@ -22,5 +22,9 @@ def log_to_stderr(**_: Any) -> None:
     logging.config.dictConfig(settings.LOGGING)
 
 
-if __name__ == "__main__":
+def main() -> None:
     app.Beat(quiet=True).run()
+
+
+if __name__ == "__main__":
+    main()

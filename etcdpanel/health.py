@@ -7,6 +7,7 @@ from django.db import DatabaseError, connection
 from django.http import HttpRequest, JsonResponse
 
 from etcdpanel import home
+from etcdpanel.static import has_static_files
 
 # With less free space, database and log writes start to fail.
 MIN_FREE_BYTES = 1024 * 1024
@@ -22,6 +23,8 @@ def healthz(_request: HttpRequest) -> JsonResponse:
             cursor.execute("SELECT 1 FROM django_migrations LIMIT 1")
     except DatabaseError:
         return JsonResponse({"status": "unavailable", "why": "database"}, status=503)
+    if not has_static_files():
+        return JsonResponse({"status": "unavailable", "why": "static"}, status=503)
     return JsonResponse({"status": "ok"})
 
 

@@ -28,6 +28,12 @@ PANEL_COMMANDS = {
     "stop": _("Stop the panel. Members keep running."),
     "demo-clean": _("Delete the cluster of the demo, then stop the panel."),
 }
+SERVER_COMMANDS = {
+    "prepare": _("Migrate the database, add the first user and collect static files."),
+    "web": _("Run one web process."),
+    "worker": _("Run one worker."),
+    "scheduler": _("Run the scheduler of periodic tasks."),
+}
 # They run without Django, whether the panel is local or remote.
 STANDALONE_COMMANDS = {
     "completion": _("Print the completion script for bash, zsh or fish."),
@@ -104,7 +110,7 @@ def render_help(program: str) -> str:
 def group_by_subject() -> dict[str, dict[str, str]]:
     """Map each subject to its commands' names and summaries."""
     found: dict[str, dict[str, str]] = {subject: {} for subject in SUBJECT_ORDER}
-    found["Panel"] = PANEL_COMMANDS
+    found["Panel"] = PANEL_COMMANDS | SERVER_COMMANDS
     without_django = LOGIN_COMMANDS | STANDALONE_COMMANDS
     for name, summary in (*without_django.items(), *iter_panel_commands()):
         found.setdefault(get_subject(name), {})[name] = summary

@@ -15,6 +15,7 @@ IS_PACKAGE = (PACKAGE / "templates").is_dir()
 TEMPLATES = (PACKAGE if IS_PACKAGE else ROOT) / "templates"
 
 LAUNCHER_COMMANDS = ("run", "demo", "stop", "demo-clean")
+SERVER_COMMANDS = ("prepare", "web", "worker", "scheduler")
 LOGIN_COMMANDS = ("login", "logout")
 
 

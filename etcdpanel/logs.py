@@ -8,6 +8,8 @@ from typing import Any
 NOISY_LOGGERS = ("celery.beat", "celery.app.trace", "celery.worker.strategy")
 # Control characters, line separators and the overrides of text direction
 _UNSAFE = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+# Whoever reads the token of an unused password link can set that user's password.
+_PASSWORD_LINK = re.compile(r"(/accounts/set-password/[^/\s]+/)[\w-]+")
 
 
 class EscapingFormatter(logging.Formatter):
@@ -17,7 +19,18 @@ class EscapingFormatter(logging.Formatter):
     """
 
     def format(self, record: logging.LogRecord) -> str:
-        return _UNSAFE.sub(_escape, super().format(record))
+        return _UNSAFE.sub(_escape, _mask(super().format(record)))
+
+
+def mask_access_record(record: logging.LogRecord) -> bool:
+    """Mask the path in a record of uvicorn's access log, which has its own format."""
+    if isinstance(record.args, tuple):
+        record.args = tuple(_mask(a) if isinstance(a, str) else a for a in record.args)
+    return True
+
+
+def _mask(text: str) -> str:
+    return _PASSWORD_LINK.sub(r"\1***", text)
 
 
 def _escape(found: re.Match[str]) -> str:

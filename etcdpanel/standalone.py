@@ -1,9 +1,10 @@
-"""Run the commands that need Django neither with a local nor with a remote panel."""
+"""Run the commands that bypass both Django's command line and a remote panel."""
 
+from etcdpanel.installation import SERVER_COMMANDS
 from etcdpanel.remote.selection import split_url_option
 
 
-def run_standalone(args: list[str]) -> int | None:
+def run_standalone(args: list[str]) -> int | None:  # noqa: PLR0911 (one for each)
     """Return the exit code, or None if `args` names another command."""
     if args[:1] == ["__complete"]:
         from etcdpanel.completion.main import print_candidates
@@ -21,5 +22,14 @@ def run_standalone(args: list[str]) -> int | None:
             from etcdpanel.etcdctl.main import main
 
             return main(arguments, url)
+        case ["help", command] if command.replace("_", "-") in SERVER_COMMANDS:
+            return run_standalone([command, "--help"])
+        # With a URL, the remote client refuses them.
+        case [word, *arguments] if url is None and (
+            (command := word.replace("_", "-")) in SERVER_COMMANDS
+        ):
+            from etcdpanel import server_commands
+
+            return server_commands.main(command, arguments)
         case _:
             return None

@@ -3,7 +3,8 @@
 from argparse import REMAINDER, ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Collection
 
-from etcdpanel.help_page import STANDALONE_COMMANDS, get_translator
+from etcdpanel.help_page import SERVER_COMMANDS, STANDALONE_COMMANDS, get_translator
+from etcdpanel.up.__main__ import add_address_options
 
 _ETCDCTL_EXAMPLES = """\
 Examples:
@@ -47,10 +48,17 @@ def build_completion_parser(shells: Collection[str]) -> ArgumentParser:
     return parser
 
 
-def _new_parser(name: str, examples: str) -> ArgumentParser:
+def build_server_parser(name: str) -> ArgumentParser:
+    parser = _new_parser(name)
+    if name == "web":
+        add_address_options(parser)
+    return parser
+
+
+def _new_parser(name: str, examples: str | None = None) -> ArgumentParser:
     return ArgumentParser(
         prog=f"etcdpanel {name}",
-        description=get_translator()(STANDALONE_COMMANDS[name]),
+        description=get_translator()((STANDALONE_COMMANDS | SERVER_COMMANDS)[name]),
         epilog=examples,
         formatter_class=RawDescriptionHelpFormatter,
         allow_abbrev=False,

@@ -1,11 +1,38 @@
-"""Static file middleware: WhiteNoise without streaming responses."""
+"""The static files of a web process: collected into its home, served by WhiteNoise."""
 
+import logging
 from typing import Any
 
+from django.contrib.staticfiles.storage import staticfiles_storage
+from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest, HttpResponse
 from whitenoise.middleware import (  # type: ignore[import-untyped]  # ships no types
     WhiteNoiseMiddleware,
 )
+
+from etcdpanel.home import Home
+from etcdpanel.up.prepare import collect_static, static_is_stale
+
+
+def collect_if_stale(home: Home) -> None:
+    """Collect the files unless this home has them; each machine has its own home."""
+    if not static_is_stale(home):
+        return
+    try:
+        home.create()
+        collect_static(home)
+    except (OSError, ImproperlyConfigured) as error:
+        # The REST API works without them.
+        logging.getLogger(__name__).warning("Could not collect static files: %s", error)
+
+
+def has_static_files() -> bool:
+    """Return whether pages can link to their files, which needs the manifest."""
+    try:
+        staticfiles_storage.url("admin/css/base.css")
+    except ValueError:
+        return False
+    return True
 
 
 class StaticFiles(WhiteNoiseMiddleware):  # type: ignore[misc]  # the same

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from difflib import get_close_matches
 
 from clusters.core.old_names import OLD_COMMANDS
-from etcdpanel.help_page import STANDALONE_COMMANDS
+from etcdpanel.help_page import SERVER_COMMANDS, STANDALONE_COMMANDS
 from etcdpanel.installation import LAUNCHER_COMMANDS, LOGIN_COMMANDS
 from etcdpanel.up.console import print_error
 
@@ -13,9 +13,8 @@ MAX_SUGGESTIONS = 5
 
 def report_unknown_command(program: str, command: str, known: Iterable[str]) -> None:
     current = (name.replace("_", "-") for name in known if name not in OLD_COMMANDS)
-    names = sorted(
-        [*LAUNCHER_COMMANDS, *LOGIN_COMMANDS, *STANDALONE_COMMANDS, *current]
-    )
+    own = (*LAUNCHER_COMMANDS, *SERVER_COMMANDS, *LOGIN_COMMANDS, *STANDALONE_COMMANDS)
+    names = sorted([*own, *current])
     print_error(f"Unknown command: {command}")
     if found := suggest_commands(command.replace("_", "-"), names):
         print_error(f"Did you mean {' or '.join(found)}?")

@@ -17,7 +17,11 @@ from etcdpanel import help_page
 from etcdpanel.completion.command_table import Argument, CommandEntry
 from etcdpanel.completion.scripts import SCRIPTS
 from etcdpanel.remote.login import build_login_parser, build_logout_parser
-from etcdpanel.standalone_parsers import build_completion_parser, build_etcdctl_parser
+from etcdpanel.standalone_parsers import (
+    build_completion_parser,
+    build_etcdctl_parser,
+    build_server_parser,
+)
 from etcdpanel.up.__main__ import build_parser
 
 _PATH_NAMES = {"FILE", "FOLDER", "PATH"}
@@ -36,6 +40,7 @@ def describe_commands() -> dict[str, CommandEntry]:
     old_names = [name.replace("_", "-") for name in OLD_COMMANDS]
     parsers = {
         **_find_subparsers(build_parser()),
+        **{name: build_server_parser(name) for name in help_page.SERVER_COMMANDS},
         "login": build_login_parser("etcdpanel"),
         "logout": build_logout_parser("etcdpanel"),
         "completion": build_completion_parser(SCRIPTS),

@@ -4,7 +4,12 @@ import os
 import sys
 from pathlib import Path
 
-from etcdpanel.installation import LAUNCHER_COMMANDS, ROOT, default_home
+from etcdpanel.installation import (
+    LAUNCHER_COMMANDS,
+    ROOT,
+    SERVER_COMMANDS,
+    default_home,
+)
 from etcdpanel.remote.errors import usage_error
 from etcdpanel.remote.target import Target, load_logins, normalize_url
 
@@ -12,6 +17,7 @@ COMMANDS_DIR = ROOT / "clusters/management/commands"
 # Besides these, the commands of Django and its apps stay local.
 LOCAL_COMMANDS = (
     *LAUNCHER_COMMANDS,
+    *SERVER_COMMANDS,
     *("reconcile", "createsuperuser", "changepassword", "help", "version"),
 )
 # After these commands, `--url` is not the panel's.

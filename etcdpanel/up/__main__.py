@@ -23,17 +23,25 @@ def build_parser() -> ArgumentParser:
         subparser = commands.add_parser(name, help=description, description=description)
         if name == "stop":
             continue
-        for option, variable in OPTIONS.items():
-            subparser.add_argument(f"--{option}", help=f"instead of {variable}")
+        add_address_options(subparser)
         if name == "run":
             subparser.add_argument("--report-to", type=int, help=SUPPRESS)
     return root_parser
 
 
-def dispatch(options: Namespace) -> None:
+def add_address_options(parser: ArgumentParser) -> None:
+    for option, variable in OPTIONS.items():
+        parser.add_argument(f"--{option}", help=f"instead of {variable}")
+
+
+def apply_address_options(options: Namespace) -> None:
     for option, variable in OPTIONS.items():
         if value := getattr(options, option, None):
             os.environ[variable] = value
+
+
+def dispatch(options: Namespace) -> None:
+    apply_address_options(options)
     match options.command:
         case "run":
             from etcdpanel.up.run import run

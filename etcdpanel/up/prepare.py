@@ -4,6 +4,7 @@ The only launcher module that uses Django. It runs in its own processes: `python
 etcdpanel.up.prepare database static`.
 """
 
+import fcntl
 import gc
 import hashlib
 import importlib.util
@@ -45,16 +46,22 @@ def static_is_stale(home: Home) -> bool:
         stored = (home.static / ".version").read_text(encoding="utf-8")
     except OSError:
         return True
-    return stored != static_version()
+    has_manifest = (home.static / "staticfiles.json").exists()
+    return stored != static_version() or not has_manifest
 
 
 def collect_static(home: Home) -> None:
     from django.core.management import call_command
 
-    version = static_version()
-    # Clear the files of older versions, which would otherwise accumulate.
-    call_command("collectstatic", interactive=False, clear=True, verbosity=0)
-    write_private(home.static / ".version", version)
+    # Web processes that share a home start at the same time.
+    with (home.run / "static.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not static_is_stale(home):
+            return
+        version = static_version()
+        # Clear the files of older versions, which would otherwise accumulate.
+        call_command("collectstatic", interactive=False, clear=True, verbosity=0)
+        write_private(home.static / ".version", version)
 
 
 def packages_version() -> int:

@@ -1,0 +1,147 @@
+"""The commands that run one process each, for systemd and Docker."""
+
+import signal
+import subprocess
+import sys
+from contextlib import ExitStack, suppress
+
+import pytest
+
+from etcdpanel.home import ROOT
+from etcdpanel.installation import SERVER_COMMANDS
+from etcdpanel.up.console import EXIT_BAD_SETTING
+from tests.api.servers import Broker
+from tests.ports import free_port
+from tests.prepared import prepared
+from tests.up.panels import TIMEOUT_SECONDS, Panel, until
+from tests.up.remote_client import RemoteClient
+
+ETCDPANEL = (str(ROOT / "manage.py"),)
+LINK = "/accounts/set-password/MQ/"
+TOKEN = "d0a1b2-0123456789abcdef"
+
+
+@pytest.fixture
+def panel(tmp_path):
+    """The environment of a panel whose database is ready. Nothing is started."""
+    made = Panel(prepared(tmp_path / "home"), free_port())
+    made.environment["DOCKER_HOST"] = "unix:///nonexistent/docker.sock"
+    done = run(made, "prepare")
+    assert done.returncode == 0, done.stderr
+    return made
+
+
+@pytest.fixture
+def start(panel, tmp_path):
+    """Return a function that starts a process outside the checkout."""
+    with ExitStack() as stack, (tmp_path / "log").open("a") as log:
+
+        def start_process(*words, **variables):
+            process = subprocess.Popen(
+                [sys.executable, *words],
+                env=panel.environment | variables,
+                cwd=tmp_path,
+                stdout=log,
+                stderr=log,
+            )
+            stack.enter_context(process)
+            stack.callback(process.terminate)
+            return process
+
+        yield start_process
+
+
+def run(panel, *arguments):
+    return subprocess.run(
+        [sys.executable, *ETCDPANEL, *arguments],
+        env=panel.environment,
+        capture_output=True,
+        text=True,
+        timeout=TIMEOUT_SECONDS,
+        check=False,
+    )
+
+
+def ask_health(panel):
+    with suppress(ConnectionError):
+        return panel.ask("/healthz")[:2]
+    return None
+
+
+def test_the_scheduler_sends_tasks_to_the_worker_and_both_stop(panel, start):
+    broker = Broker().start()
+    try:
+        processes = [
+            start(*ETCDPANEL, name, ETCDPANEL_REDIS_URL=broker.url)
+            for name in ("worker", "scheduler")
+        ]
+        until(panel.home.worker_heartbeat.exists)
+        for process in processes:
+            assert process.poll() is None
+            process.terminate()
+            assert process.wait(TIMEOUT_SECONDS) in {0, 1, -signal.SIGTERM}
+    finally:
+        broker.stop()
+
+
+def test_web_processes_collect_static_files_into_a_new_home(panel, start, tmp_path):
+    elsewhere = {
+        "ETCDPANEL_HOME": str(tmp_path / "new"),
+        "ETCDPANEL_DATABASE_URL": f"sqlite:///{panel.home.database}",
+    }
+    webs = [Panel(tmp_path / "new", free_port()) for _ in range(2)]
+    for web in webs:
+        start(*ETCDPANEL, "web", "--port", str(web.port), **elsewhere)
+
+    for web in webs:
+        assert until(lambda web=web: ask_health(web))[0] == 200
+        assert web.ask("/accounts/login/")[0] == 200
+        assert web.ask("/static/admin/css/base.css")[0] == 200
+
+
+def test_healthz_fails_if_static_files_cannot_be_collected(panel, start, tmp_path):
+    (tmp_path / "new").mkdir()
+    (tmp_path / "new/run").touch()  # unlike permissions, this also stops root
+    start(
+        *(*ETCDPANEL, "web"),
+        ETCDPANEL_HOME=str(tmp_path / "new"),
+        ETCDPANEL_DATABASE_URL=f"sqlite:///{panel.home.database}",
+    )
+
+    status, body = until(lambda: ask_health(panel))
+
+    assert (status, body) == (503, '{"status": "unavailable", "why": "static"}')
+    assert "Could not collect static files" in (tmp_path / "log").read_text()
+
+
+def test_plain_uvicorn_logs_no_token_of_a_password_link(panel, start, tmp_path):
+    uvicorn = ("-m", "uvicorn", "etcdpanel.asgi:application", "--app-dir", str(ROOT))
+    start(*uvicorn, "--port", str(panel.port), "--lifespan", "off")
+    until(lambda: ask_health(panel))
+
+    assert panel.ask(f"{LINK}{TOKEN}/")[0] == 200
+    assert panel.ask(f"{LINK}{TOKEN}/.")[0] == 404  # Django logs this one too
+
+    log = until((tmp_path / "log").read_text, holds=lambda log: " 404 " in log)
+    assert f'"GET {LINK}***/ HTTP/1.1" 200' in log
+    assert f"Not Found: {LINK}***/." in log
+    assert TOKEN not in log
+
+
+@pytest.mark.parametrize("name", ["prepare", "web", "worker", "scheduler"])
+def test_an_invalid_setting_prints_one_line(name, tmp_path):
+    done = run(Panel(tmp_path, 1, ETCDPANEL_HTTPS="yes"), name)
+
+    assert done.returncode == EXIT_BAD_SETTING
+    assert done.stderr == "ETCDPANEL_HTTPS must be True or False, not 'yes'\n"
+
+
+@pytest.mark.parametrize("name", SERVER_COMMANDS)
+def test_they_have_help_and_refuse_a_remote_panel(name, tmp_path):
+    client = RemoteClient(tmp_path)
+    assert client.succeed("help", name).startswith(f"usage: etcdpanel {name} ")
+
+    done = client.run("--url", "http://127.0.0.1:1", name)
+
+    assert done.returncode == 2
+    assert f"{name} runs only on the panel's machine." in done.stderr
