@@ -25,6 +25,7 @@ from tests.bench.figures import (
     machines,
     metrics,
     pages,
+    postgres_pages,
     preflight,
     processes,
     recovery,
@@ -68,6 +69,7 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "key-restore": key_restore.measure,
     "remote": remote.measure,
     "pages": pages.measure,
+    "pages-postgres": postgres_pages.measure,
     "idle": idle.measure,
     "limits": limits.measure,
 }

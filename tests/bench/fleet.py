@@ -179,7 +179,7 @@ def _log_in() -> str:
 
     client = Client()
     backend = "django.contrib.auth.backends.ModelBackend"
-    client.force_login(User.objects.create_user("bench"), backend)
+    client.force_login(User.objects.create_superuser("bench"), backend)
     return client.session.session_key
 
 

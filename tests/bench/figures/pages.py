@@ -30,31 +30,35 @@ Get = Callable[[str], float]
 
 def measure(count: int) -> list[Outcome]:
     many = int(os.environ.get("CLUSTERS") or MANY)
-    with _web(many) as large, _web(FEW) as small:
+    with web_process(many, HOSTS) as (_, large), web_process(FEW, HOSTS) as (_, small):
         return [
             of_ratios(
                 f"pages: {name}",
                 TARGET,
-                pairs.ratios_of(_compare(count, path, large, small)),
+                pairs.ratios_of(compare(count, path, large, small)),
                 [f"{many} clusters against {FEW}"],
             )
             for name, path in PAGES.items()
         ]
 
 
-def _compare(count: int, path: str, large: Get, small: Get) -> list[pairs.Pair]:
+def compare(
+    count: int, path: str, ours: Get, theirs: Get, requests: int = REQUESTS
+) -> list[pairs.Pair]:
     def timed(get: Get) -> pairs.Timed:
-        return statistics.median(get(path) for _ in range(REQUESTS)), {}
+        return statistics.median(get(path) for _ in range(requests)), {}
 
-    timed(large), timed(small)  # compiles the templates
-    return pairs.measure_pairs(count, lambda _: timed(large), lambda _: timed(small))
+    timed(ours), timed(theirs)  # compiles the templates
+    return pairs.measure_pairs(count, lambda _: timed(ours), lambda _: timed(theirs))
 
 
 @contextmanager
-def _web(clusters: int) -> Iterator[Get]:
+def web_process(
+    clusters: int, hosts: int, **environment: str
+) -> Iterator[tuple[Panel, Get]]:
     with scratch("pages") as folder:
-        panel = Panel(folder / "var", free_port())
-        fleet = Fleet(clusters=clusters, hosts=HOSTS, folder=str(folder))
+        panel = Panel(folder / "var", free_port(), **environment)
+        fleet = Fleet(clusters=clusters, hosts=hosts, folder=str(folder))
         cookie = {"Cookie": f"sessionid={fleet.seed(panel.environment)}"}
 
         def get(path: str) -> float:
@@ -77,6 +81,6 @@ def _web(clusters: int) -> Iterator[Get]:
         with subprocess.Popen(command, cwd=ROOT, env=panel.environment) as web:
             try:
                 until(is_up)
-                yield get
+                yield panel, get
             finally:
                 web.terminate()
