@@ -44,6 +44,8 @@ class Place(models.Model):
     next_try_at = models.DateTimeField(null=True, editable=False)
     owner = models.CharField(max_length=100, blank=True, editable=False)
     busy_until = models.DateTimeField(null=True, editable=False)
+    # The epoch that was last found recorded there.
+    epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
     created_by = models.ForeignKey(
         django_settings.AUTH_USER_MODEL,
         null=True,

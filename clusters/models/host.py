@@ -64,6 +64,8 @@ class Host(models.Model):
     created_at = models.DateTimeField(_("created"), auto_now_add=True)
     # When a user last asked for a check or an operation; both retry a rejected login.
     check_requested_at = models.DateTimeField(null=True, editable=False)
+    # The epoch that was last found recorded there.
+    epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
 
     class Meta:
         ordering: ClassVar = ["name"]

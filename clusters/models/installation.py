@@ -30,6 +30,12 @@ class Installation(models.Model):
     # The panel's own SSH key, generated on first use.
     ssh_key = models.TextField(default="", editable=False)
     encrypted_ssh_key = models.TextField(default="", editable=False)
+    # See core.epochs.PanelState.
+    epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
+    seen_epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
+    awaits_takeover = models.BooleanField(
+        default=False, db_default=False, editable=False
+    )
 
     class Meta:
         verbose_name = _("panel identity")

@@ -16,6 +16,7 @@ from django.utils.translation import gettext_lazy as _
 from clusters.core.operations.kinds import OPERATIONS, OperationRules
 from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
+from clusters.models.panel_state import require_active_panel
 
 
 class OperationState(models.TextChoices):
@@ -144,6 +145,8 @@ class Operation(models.Model):
 
     owner = models.CharField(_("owner"), max_length=120, blank=True)
     fence = models.PositiveBigIntegerField(_("fencing token"), default=0)
+    # The panel's epoch at the request; the operation does not outlast it
+    epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
     writes = models.PositiveBigIntegerField(default=0)
     lease_until = models.DateTimeField(_("lease expires"), null=True)
     next_run_at = models.DateTimeField(_("next run"), db_default=Now())
@@ -303,8 +306,8 @@ class Operation(models.Model):
     ) -> Self:
         """Create an operation; raise IntegrityError if another one is active.
 
-        `fields` names the actor and the interface. For an operation without a cluster
-        row, pass a name as `target`.
+        Raises ConflictError if the panel may not make changes. `fields` names the actor
+        and the interface. For an operation without a cluster row, pass a name as `of`.
         """
         cluster, name = (None, of) if isinstance(of, str) else (of, of.name)
         with transaction.atomic():
@@ -313,6 +316,7 @@ class Operation(models.Model):
                 cluster=cluster,
                 cluster_name=name,
                 request=dict(request),
+                epoch=require_active_panel().epoch,
                 **fields,
             )
 

@@ -12,6 +12,7 @@ from django.db import transaction
 from clusters.actions.audit.context import get_current_action, running_action
 from clusters.actions.audit.entries import ClusterArgument, Requester, Settings, record
 from clusters.actions.audit.refusals import record_refusal
+from clusters.core.epochs import needs_active_panel
 from clusters.core.errors import (
     BackendError,
     ConflictError,
@@ -23,6 +24,7 @@ from clusters.core.errors import (
 from clusters.live_reads import errors as live_read_errors
 from clusters.models import Cluster
 from clusters.models.audit import Outcome
+from clusters.models.panel_state import require_active_panel
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -59,7 +61,8 @@ def audited(
     """Record each PanelError of an action, which must have an `actor` parameter.
 
     `cluster` and `target` name parameters or their attributes, such as `request.name`.
-    If they have to be looked up, pass `describe` instead.
+    If they have to be looked up, pass `describe` instead. While the panel may not make
+    changes, every action is refused unless `core.epochs` exempts it.
     """
 
     def describe_by_name(arguments: Arguments) -> Subject:
@@ -75,6 +78,8 @@ def audited(
             arguments = _bind(function, args, kwargs)
             name = action if isinstance(action, str) else action(arguments)
             try:
+                if needs_active_panel(name):
+                    require_active_panel()
                 with running_action(name):
                     return function(*args, **kwargs)
             except PanelError as error:

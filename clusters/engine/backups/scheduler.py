@@ -237,6 +237,6 @@ def _start_operation(
                 via=Via.PANEL,
             )
             Event.first(operation, LogLine(code=f"{kind}_due", text=reason))
-    except IntegrityError:  # another operation is active
+    except (IntegrityError, ConflictError):  # busy, or the panel makes no changes
         return False
     return True

@@ -8,6 +8,7 @@ from django.db import IntegrityError, transaction
 from django.db.models.functions import Now
 from django.utils import timezone
 
+from clusters.core.errors import ConflictError
 from clusters.core.health.status import MemberStatus
 from clusters.core.members.replacement import replace_problems
 from clusters.core.members.validation import ObservedMembers, get_restart_order
@@ -41,6 +42,8 @@ def start_automatic_operation(
             Event.first(operation, *lines)
     except IntegrityError:  # another operation is active
         _cancel_automatic_snapshot(cluster)
+        return False
+    except ConflictError:  # the panel may not make changes
         return False
     return True
 

@@ -1,0 +1,65 @@
+"""Make a restored or superseded panel the one that makes changes."""
+
+import secrets
+
+from django.db import transaction
+from django.utils import timezone
+
+from clusters.actions.audit import audited, record
+from clusters.actions.enqueue import enqueue_host_checks, enqueue_snapshot_maintenance
+from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.core.epochs import PanelState
+from clusters.models import Installation, Operation, Place, TlsDelivery
+from clusters.models.operation import ACTIVE_STATES
+from clusters.models.panel_state import get_panel_state
+
+_ACTION = "panel.take_over"
+_MICROSECONDS = 1_000_000
+
+
+@transaction.atomic
+def mark_restored() -> None:
+    """Stop all changes until an admin takes over. Call it before any worker starts.
+
+    The leases in a restored database belong to the workers of another panel.
+    """
+    Installation.objects.filter(pk=Installation.mark()).update(awaits_takeover=True)
+    active = Operation.objects.filter(state__in=ACTIVE_STATES)
+    active.update(owner="", lease_until=None, rung_at=None)
+    Place.objects.update(owner="", busy_until=None, listed_at=None, next_try_at=None)
+
+
+@audited(_ACTION)
+def take_over(actor: Actor) -> PanelState:
+    """Give the panel a new epoch, unless it makes changes already. Idempotent.
+
+    Workers record it on each host and destination before they change anything there.
+    They end the operations of earlier epochs; a paused one waits for a user as before.
+    """
+    authorize(actor, AccessLevel.MANAGE_HOSTS)
+    with transaction.atomic():
+        Installation.objects.select_for_update().first()
+        before = get_panel_state()
+        if before.may_make_changes:
+            return before
+        epoch = _choose_epoch(before)
+        Installation.objects.update(epoch=epoch, awaits_takeover=False)
+        paused = Operation.objects.filter(state__in=ACTIVE_STATES)
+        paused.exclude(paused_at=None).update(epoch=epoch)
+        Place.objects.update(listed_at=None, next_try_at=None)
+        TlsDelivery.objects.filter(failures__gt=0).update(due_at=timezone.now())
+        old = {"status": before.status.value, "epoch": before.epoch}
+        record(actor, _ACTION, old=old, new={"status": "active", "epoch": epoch})
+        transaction.on_commit(enqueue_host_checks)
+        transaction.on_commit(enqueue_snapshot_maintenance)
+    return get_panel_state()
+
+
+def _choose_epoch(state: PanelState) -> int:
+    """Return an epoch above all that the panel has seen.
+
+    The time also puts it above those that it has not seen, on hosts that are down. The
+    random part separates two panels whose clocks are behind.
+    """
+    above = max(state.epoch, state.seen_epoch) + 1 + secrets.randbelow(_MICROSECONDS)
+    return max(above, int(timezone.now().timestamp() * _MICROSECONDS))
