@@ -7,6 +7,15 @@ from typing import Any
 
 from clusters.core.names import LABEL
 
+# In place of a panel's ID in a listing: the objects of all panels.
+ANY_INSTALLATION = "*"
+
+
+def is_created_by(labels: Mapping[str, str], installation: str) -> bool:
+    """Return whether the labels name this panel, or any for ANY_INSTALLATION."""
+    found = labels.get(f"{LABEL}.installation")
+    return found is not None and installation in {found, ANY_INSTALLATION}
+
 
 def object_labels(
     *, installation: str, cluster: str, operation: str, fence: int

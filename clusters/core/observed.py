@@ -36,6 +36,14 @@ class ObservedObject:
     name: str
     labels: Mapping[str, str] = field(default_factory=dict)
 
+    @property
+    def installation(self) -> str:
+        return self.labels.get(f"{LABEL}.installation", "")
+
+    @property
+    def cluster(self) -> str:
+        return self.labels.get(f"{LABEL}.cluster", "")
+
     def belongs_to(self, installation: str, cluster: str) -> bool:
         return (
             self.labels.get(f"{LABEL}.installation") == installation
@@ -115,6 +123,16 @@ class Orphan:
     kind: str = OrphanKind.INSTANCE.value
 
 
+@dataclass(frozen=True, kw_only=True, slots=True, order=True)
+class ForeignMember:
+    """A member that this panel does not manage. `panel` is the ID in its labels."""
+
+    cluster: str
+    panel: str
+    name: str
+    is_running: bool
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class HostFacts:
     """A host's capabilities, or the `reason` it is unusable and the fix (`cure`).
@@ -141,6 +159,7 @@ class HostFacts:
     host_key: str = ""
     jump_host_key: str = ""
     orphans: tuple[Orphan, ...] = ()
+    foreign_members: tuple[ForeignMember, ...] = ()
     code: str = ""
     reason: Text = NOTHING
     cure: Text = NOTHING
@@ -153,8 +172,11 @@ class HostFacts:
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
         texts = {name: Text.from_json(stored.get(name)) for name in ("reason", "cure")}
         lists = {name: tuple(stored.get(name, ())) for name in ("versions", "pullable")}
-        orphans = tuple(Orphan(**row) for row in stored.get("orphans", ()))
-        return cls(**{**stored, **texts, **lists, "orphans": orphans})
+        rows = {
+            name: tuple(kind(**row) for row in stored.get(name, ()))
+            for name, kind in (("orphans", Orphan), ("foreign_members", ForeignMember))
+        }
+        return cls(**{**stored, **texts, **lists, **rows})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

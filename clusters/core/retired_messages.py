@@ -37,6 +37,7 @@ RETIRED = (
     say("Start the other members first, or recover the cluster."),
     say("Start {names} first. If that is impossible, recover the cluster."),
     say("Give {host} its address {address} back, or replace the member."),
+    say("Remove or rename the container that uses it, or choose another cluster name."),
     say("The member is serving."),
     say("All restarted members are serving again."),
 )

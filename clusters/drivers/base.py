@@ -3,6 +3,8 @@
 `find_*` only read, except that they finish a removal whose worker was killed. Every
 other method is one call to the host; the engine observes before and after it. Methods
 raise BackendError when the host refuses and Unavailable when it does not answer.
+
+Listings take a panel's ID as `installation`, or ANY_INSTALLATION for all panels.
 """
 
 import re

@@ -7,6 +7,7 @@ from dataclasses import asdict
 from django.core.management.base import CommandParser
 from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
+from django.utils.translation import pgettext
 
 from clusters import queries
 from clusters.core.errors import Problem, SpecError
@@ -97,7 +98,7 @@ def print_host(command: PanelCommand, args: Namespace, host: HostPage) -> None:
         command.print_json(host_json(host))
         return
     facts = [(label, value) for label, value in _list_facts(host) if value]
-    for line in (*format_table(facts), *_list_members(host)):
+    for line in (*format_table(facts), *_list_members(host), *_list_foreign(host)):
         command.print_line(line)
     for line in _list_problems(command, host):
         command.print_line()
@@ -140,6 +141,20 @@ def _list_members(host: HostPage) -> list[str]:
         return []
     rows = [(m.cluster, m.name, translate_code(m.status)) for m in host.member_list]
     return ["", *format_table([(_("CLUSTER"), _("NAME"), _("STATUS")), *rows])]
+
+
+def _list_foreign(host: HostPage) -> list[str]:
+    if not host.foreign_members:
+        return []
+    states = {
+        True: pgettext("member", "running"),
+        False: pgettext("member", "not running"),
+    }
+    rows = [
+        (m.cluster, m.name, states[m.is_running], m.panel) for m in host.foreign_members
+    ]
+    header = (_("CLUSTER"), _("NAME"), _("STATUS"), _("PANEL"))
+    return ["", _("Members of other panels"), *format_table([header, *rows])]
 
 
 def _list_problems(command: PanelCommand, host: HostPage) -> Iterator[str]:

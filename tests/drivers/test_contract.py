@@ -7,6 +7,7 @@ import pytest
 
 from clusters.core.errors import BackendError
 from clusters.core.health.diagnosis import explain_log
+from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.names import LABEL
 from clusters.core.observed import RunState
 from clusters.core.spec import HostKind
@@ -252,6 +253,8 @@ def test_labels_of_other_installations_are_visible(site, member):
     assert volume.belongs_to("another-panel", site.spec.name)
     mine = site.driver.find_all(INSTALLATION)
     assert instance.name not in [seen.name for seen in mine]
+    assert instance.id in [seen.id for seen in site.driver.find_all(ANY_INSTALLATION)]
+    assert volume.id in [seen.id for seen in site.driver.find_volumes(ANY_INSTALLATION)]
     site.driver.remove_instance(instance.id)
 
 

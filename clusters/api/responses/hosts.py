@@ -83,6 +83,15 @@ class HostMemberAnswer(Answer):
     peer_port = IntegerField()
 
 
+class ForeignMemberAnswer(Answer):
+    """A member that another panel manages or has managed."""
+
+    cluster = CharField()
+    name = CharField()
+    panel = CharField(help_text="ID of the panel that created its cluster.")
+    is_running = BooleanField()
+
+
 class RetainedDataAnswer(Answer):
     """A volume of a former member, or from before a restore."""
 
@@ -103,6 +112,9 @@ class HostDetailAnswer(HostAnswer):
     """A host with its members and warnings."""
 
     member_list = HostMemberAnswer(many=True, help_text="The first 200 members.")
+    foreign_members = ForeignMemberAnswer(
+        many=True, help_text="The first 200 members of other panels."
+    )
     retained_data = RetainedDataAnswer(many=True)
     warnings = HostWarningAnswer(many=True)
     since = DateTimeField(allow_null=True, help_text="When its current state began.")

@@ -76,10 +76,7 @@ _ERROR_PATTERNS = (
         pattern=r"name \"?/?(?P<name>[\w.-]+)\"? (?:is already in use|already exists)",
         code="name_taken",
         text=say("The name {name} is already in use on the engine.", name=""),
-        advice=say(
-            "Remove or rename the container that uses it, or choose another "
-            "cluster name."
-        ),
+        advice=say("Choose another cluster name."),
     ),
     ErrorPattern(
         pattern=r"no such image: (?P<reference>\S+)",

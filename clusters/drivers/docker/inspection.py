@@ -8,6 +8,7 @@ import docker.errors
 from clusters.core.etcd.images import split_reference
 from clusters.core.hosts.container import DATA_DIR, FILES_DIR
 from clusters.core.hosts.instance_config import InstanceConfig
+from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.names import LABEL
 from clusters.core.observed import (
     HostFacts,
@@ -224,7 +225,8 @@ class DockerInspector:
 
 
 def _installation_filter(installation: str) -> dict[str, list[str]]:
-    return {"label": [f"{LABEL}.installation={installation}"]}
+    value = "" if installation == ANY_INSTALLATION else f"={installation}"
+    return {"label": [f"{LABEL}.installation{value}"]}
 
 
 def _prefer_digest(reference: str) -> str:

@@ -82,7 +82,6 @@ _INHERITED_VARIABLES = (
     "ETCD_UNSUPPORTED_ARCH",
 )
 _FILES_FOLDER = "discovery"
-_OWNER_LABEL = f"{LABEL}.installation"
 
 
 class ProcessDriver:
@@ -170,14 +169,14 @@ class ProcessDriver:
 
     def find_all(self, installation: str) -> tuple[ObservedInstance, ...]:
         with translate_os_errors(self._root):
-            owned = self._instances.with_label(_OWNER_LABEL, installation)
+            owned = self._instances.created_by(installation)
             return tuple(
                 self._observe_instance(name, metadata) for name, metadata in owned
             )
 
     def find_volumes(self, installation: str) -> tuple[ObservedObject, ...]:
         with translate_os_errors(self._root):
-            owned = self._volumes.with_label(_OWNER_LABEL, installation)
+            owned = self._volumes.created_by(installation)
             return tuple(
                 ObservedObject(id=n, name=n, labels=metadata["labels"])
                 for n, metadata in owned

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from clusters.core.errors import BackendError
+from clusters.core.labels import is_created_by
 from clusters.core.text import say
 from clusters.disk import read_json, sync_folder, write_json
 from clusters.drivers import fence
@@ -70,12 +71,10 @@ class FolderStore:
             if metadata := self.read_metadata(name):
                 yield name, metadata
 
-    def with_label(
-        self, label: str, value: str
-    ) -> Iterator[tuple[str, dict[str, Any]]]:
-        """Yield the name and metadata of each folder whose label has this value."""
+    def created_by(self, installation: str) -> Iterator[tuple[str, dict[str, Any]]]:
+        """Yield the name and metadata of each folder that this panel created."""
         for name, metadata in self.iter_metadata():
-            if metadata.get("labels", {}).get(label) == value:
+            if is_created_by(metadata.get("labels", {}), installation):
                 yield name, metadata
 
     def create(

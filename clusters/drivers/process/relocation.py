@@ -64,7 +64,5 @@ def _is_original_running(
     original = instances.with_root(old_root / instances.path(name).parent.name)
     # Another panel may be using that path by now; its members do not count.
     owner = instances.read_metadata(name).get("labels", {}).get(_OWNER_LABEL, "")
-    member_paths = [
-        original.path(other) for other, _ in original.with_label(_OWNER_LABEL, owner)
-    ]
+    member_paths = [original.path(other) for other, _ in original.created_by(owner)]
     return any(control.get_status(path).process for path in member_paths)

@@ -8,7 +8,7 @@ from clusters.core.etcd.images import image_version
 from clusters.core.etcd.releases import Version
 from clusters.core.hosts import systemd_layout as layout
 from clusters.core.hosts.instance_config import InstanceConfig
-from clusters.core.names import LABEL
+from clusters.core.labels import is_created_by
 from clusters.core.observed import (
     HostFacts,
     ObservedImage,
@@ -42,8 +42,6 @@ from clusters.drivers.systemd.releases import Installed, MachineReleases
 from clusters.drivers.systemd.restore import Restorer
 from clusters.drivers.systemd.shell import RemoteShell
 from clusters.etcd.wal import Position
-
-_OWNER_LABEL = f"{LABEL}.installation"
 
 
 class SystemdDriver(PathProbeMixin):
@@ -79,8 +77,8 @@ class SystemdDriver(PathProbeMixin):
     ) -> tuple[tuple[ObservedInstance, ...], tuple[ObservedObject, ...]]:
         units, folders = listing.list_objects(self.shell)
         return (
-            tuple(u for u in units if u.labels.get(_OWNER_LABEL) == installation),
-            tuple(f for f in folders if f.labels.get(_OWNER_LABEL) == installation),
+            tuple(u for u in units if is_created_by(u.labels, installation)),
+            tuple(f for f in folders if is_created_by(f.labels, installation)),
         )
 
     def find_named(

@@ -8,15 +8,16 @@ from django.db.models import Q, QuerySet
 
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.duplicates import mark_duplicate
+from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.observed import HostFacts
 from clusters.core.spec import HostKind
 from clusters.drivers.base import Driver
 from clusters.engine import wiring
 from clusters.engine.health import stale_members
 from clusters.engine.health.threads import network_call
-from clusters.engine.hosts import orphans
+from clusters.engine.hosts import orphans, other_panels
 from clusters.engine.hosts.listings import Listing, list_host
-from clusters.models import Host, Installation, Observation
+from clusters.models import Host, Observation
 
 _PINS = ("host_key", "jump_host_key")
 
@@ -31,18 +32,18 @@ def observe_host(
     if host.engine_id and not host.members.exists():
         host.engine_id = ""  # no members there: accept any engine
     driver = wiring.driver_for(host)
-    installation = Installation.mark()
     with network_call():
         facts = replace(driver.facts(), repository=wiring.repository_of(host))
-        listing = lister(driver, installation) if facts.usable else None
+        listing = lister(driver, ANY_INSTALLATION) if facts.usable else None
     if not _if_unchanged(host).exists():
         return facts
     facts = _store_identity(host, facts)
     if facts.usable:
+        listing, foreign = other_panels.split_listing(listing)
         remaining = orphans.remove_safe_orphans(
             orphans.find_orphans(host, listing), host, driver
         )
-        facts = replace(facts, orphans=remaining)
+        facts = replace(facts, orphans=remaining, foreign_members=foreign)
         stale_members.remove_stale_members(host, driver, listing)
     else:
         facts = _with_last_address(host, facts)

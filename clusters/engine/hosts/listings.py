@@ -1,7 +1,7 @@
-"""List the panel's objects on a host once, for all checks of a round."""
+"""List the panels' objects on a host once, for all checks of a round."""
 
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -14,11 +14,18 @@ _MAX_AHEAD_SECONDS = 15.0
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Listing:
-    """The instances, volumes and networks of this installation on one host, by ID."""
+    """The instances, volumes and networks on one host, by ID."""
 
     instances: Mapping[str, ObservedInstance]
     volumes: Mapping[str, ObservedObject]
     networks: Mapping[str, ObservedObject]
+
+    def select(self, is_wanted: Callable[[ObservedObject], bool]) -> "Listing":
+        return Listing(
+            instances={i.id: i for i in self.instances.values() if is_wanted(i)},
+            volumes={v.id: v for v in self.volumes.values() if is_wanted(v)},
+            networks={n.id: n for n in self.networks.values() if is_wanted(n)},
+        )
 
 
 def list_host(driver: Driver, installation: str) -> Listing | None:

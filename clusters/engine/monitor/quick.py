@@ -18,6 +18,7 @@ from django.db.models.functions import Now
 
 from clusters.core.etcd.access import Credentials
 from clusters.core.health.status import FROZEN, ClusterState
+from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.observed import (
     NO_ANSWER,
     ObservedCluster,
@@ -221,9 +222,7 @@ def _are_hosts_unchanged(
     now = due.start.time
     oldest = max(now - max_age, due.start.last_full_check)
     for name, driver in drivers.items():
-        listing = listings.get(
-            name, driver, observed.installation, now=now, oldest=oldest
-        )
+        listing = listings.get(name, driver, ANY_INSTALLATION, now=now, oldest=oldest)
         host = observed.hosts[name]
         if listing is None or not _is_unchanged(due.spec, host, listing, driver):
             return False

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from clusters.core.errors import BackendError
 from clusters.core.etcd.images import full_reference
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.names import LABEL
+from clusters.core.hosts.name_conflicts import name_conflict_advice
 from clusters.core.observed import HostFacts, ObservedHost, ObservedObject
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import Text, say
@@ -129,12 +129,9 @@ def _name_conflict(host: str, kind: Text, observed: ObservedObject) -> Finding:
             kind=kind,
             name=observed.name,
             id=observed.id[:12],
-            owner=observed.labels.get(f"{LABEL}.cluster") or "-",
+            owner=observed.cluster or "-",
         ),
-        say(
-            "Choose another cluster name, or remove it yourself if you no longer need "
-            "it."
-        ),
+        name_conflict_advice(observed),
     )
 
 

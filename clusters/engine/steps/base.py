@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 from typing import Any
 
 from clusters.core.findings import Finding, FindingLevel
-from clusters.core.names import LABEL
+from clusters.core.hosts.name_conflicts import name_conflict_advice
 from clusters.core.observed import ObservedObject
 from clusters.core.outcome import Done, Failed, Outcome
 from clusters.core.text import Text, say
@@ -41,7 +41,7 @@ class StepHandler:
 
 def name_conflict_failure(kind: Text, observed: ObservedObject) -> Failed:
     """Return the failure for a name held by a foreign object, which is left alone."""
-    owner = observed.labels.get(f"{LABEL}.cluster")
+    owner = observed.cluster
     owner_text = (
         say("the cluster {name} of another panel", name=owner)
         if owner
@@ -56,10 +56,7 @@ def name_conflict_failure(kind: Text, observed: ObservedObject) -> Failed:
             id=observed.id[:12],
             whose=owner_text,
         ),
-        advice=say(
-            "Choose another cluster name, or remove it yourself if you no longer need "
-            "it."
-        ),
+        advice=name_conflict_advice(observed),
     )
 
 

@@ -7,6 +7,7 @@ from datetime import datetime
 from clusters.core.health.status import MemberStatus
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.fields import HOST_FIELDS, SECRET_FIELDS
+from clusters.core.observed import ForeignMember, HostFacts
 from clusters.core.text import Text, say
 from clusters.models import Host, Member
 from clusters.queries.health.cluster_warnings import host_warnings
@@ -52,6 +53,7 @@ class HostPage(HostView):
     warnings: tuple[HostWarning, ...]
     settings: Mapping[str, str]
     since: datetime | None = None
+    foreign_members: tuple[ForeignMember, ...] = ()
 
     @property
     def lacks_panel_key(self) -> bool:
@@ -80,6 +82,9 @@ def host_page(name: str) -> HostPage:
         ),
         settings=_stored_settings(row),
         since=row.observation.since if view.seen_at else None,
+        foreign_members=HostFacts.from_json(row.observation.facts).foreign_members
+        if view.seen_at
+        else (),
     )
 
 

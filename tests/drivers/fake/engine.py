@@ -7,7 +7,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from clusters.core.etcd.images import image_version
-from clusters.core.names import LABEL
+from clusters.core.labels import is_created_by
 from clusters.core.spec import ANY_ADDRESS
 from tests.drivers.fake import tls
 from tests.drivers.fake.discovery import uses_discovery
@@ -59,26 +59,25 @@ class Engine(VersionLayer):
         return instance and _describe_instance(instance)
 
     def find_all(self, installation: str) -> list[dict[str, Any]]:
-        mine = f"{LABEL}.installation"
         found = self.instances.values()
         return [
-            _describe_instance(i) for i in found if i.labels.get(mine) == installation
+            _describe_instance(i)
+            for i in found
+            if is_created_by(i.labels, installation)
         ]
 
     def find_volumes(self, installation: str) -> list[dict[str, Any]]:
-        mine = f"{LABEL}.installation"
         return [
             {"id": name, "name": name, "labels": volume.labels}
             for name, volume in self.volumes.items()
-            if volume.labels.get(mine) == installation
+            if is_created_by(volume.labels, installation)
         ]
 
     def find_networks(self, installation: str) -> list[dict[str, Any]]:
-        mine = f"{LABEL}.installation"
         return [
             {"id": network.id, "name": network.name, "labels": network.labels}
             for network in self.networks.values()
-            if network.labels.get(mine) == installation
+            if is_created_by(network.labels, installation)
         ]
 
     def instance_config(self, instance_id: str) -> dict[str, Any]:
