@@ -5,6 +5,7 @@ from typing import Any
 from asgiref.sync import sync_to_async
 from django.core.handlers.asgi import ASGIHandler
 
+from clusters.limits import request_scope
 from etcdpanel.streaming import StreamedRequest
 
 
@@ -17,6 +18,10 @@ class SyncASGIHandler(ASGIHandler):
 
     request_class = StreamedRequest
     _middleware_chain: Any
+
+    async def handle(self, *arguments: Any, **options: Any) -> None:
+        with request_scope():
+            await super().handle(*arguments, **options)
 
     def load_middleware(self, *_: bool, **__: bool) -> None:
         """Load synchronous middleware; a live stream holds no thread either way."""

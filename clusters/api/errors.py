@@ -17,6 +17,7 @@ from rest_framework.settings import api_settings
 from clusters.core.errors import (
     ConflictError,
     IdempotencyError,
+    LimitError,
     NotFoundError,
     PanelError,
     SpecError,
@@ -167,6 +168,11 @@ def _key_reused(error: IdempotencyError) -> ProblemDetails:
     return _from_panel_error(422, error)
 
 
+def _limit_reached(error: LimitError) -> ProblemDetails:
+    retry_after = {"Retry-After": str(error.retry_seconds)}
+    return replace(_from_panel_error(429, error), headers=retry_after)
+
+
 def _panel_error(error: PanelError) -> ProblemDetails:
     match error.code:
         case code if code in _UNAVAILABLE_CODES:
@@ -255,6 +261,7 @@ _CONVERTERS: tuple[tuple[type[Exception], Callable[[Any], ProblemDetails]], ...]
     (ConflictError, _conflict),
     (NotFoundError, _not_found),
     (IdempotencyError, _key_reused),
+    (LimitError, _limit_reached),
     (PanelError, _panel_error),
     (exceptions.ValidationError, _validation_error),
     (exceptions.APIException, _api_exception),

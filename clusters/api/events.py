@@ -3,7 +3,7 @@
 import uuid
 from typing import Any
 
-from django.http import HttpResponse, StreamingHttpResponse
+from django.http import HttpResponse
 from django.http.response import HttpResponseBase
 from django.utils.translation import gettext_lazy as _
 from drf_spectacular.types import OpenApiTypes
@@ -21,12 +21,14 @@ from clusters.api.requests.operations import EventsQuery
 from clusters.api.responses.base import serialize_many
 from clusters.api.responses.operations import LineAnswer
 from clusters.api.schema import page_serializer
-from clusters.api.stream import LISTENER, stream_events
+from clusters.api.stream import stream_events
+from clusters.api.streaming import EVENT_STREAM, STREAM_HEADERS, stream_response
+from clusters.core.text import say
+from clusters.limits import Limit
 
-MAX_STREAMS = 1000
-EVENT_STREAM = "text/event-stream"
-# Stop proxies from caching, compressing or buffering a stream.
-STREAM_HEADERS = {"Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no"}
+STREAMS = Limit(
+    what=say("operation streams"), per_user=500, total=1000, retry_seconds=10
+)
 
 
 class EventStreamRenderer(BaseRenderer):
@@ -84,15 +86,11 @@ class Events(ApiView):
     def _stream(
         self, request: Request, operation_id: uuid.UUID, after: int
     ) -> HttpResponseBase:
-        if LISTENER.count >= MAX_STREAMS:
-            raise exceptions.Throttled(wait=10)
         after = _last_event_id(request, after)
         if request.method == "HEAD":
             return HttpResponse(content_type=EVENT_STREAM, headers=STREAM_HEADERS)
         content = stream_events(operation_id, after, StreamAccess(request))
-        return StreamingHttpResponse(
-            content, content_type=EVENT_STREAM, headers=STREAM_HEADERS
-        )
+        return stream_response(STREAMS.acquire(request.user.pk), content)
 
 
 def _last_event_id(request: Request, after: int) -> int:

@@ -9,18 +9,19 @@ from clusters.api.responses.base import serialize
 from clusters.api.responses.keyspace import KeyEventsAnswer
 from clusters.api.stream_cache import format_event
 from clusters.core.errors import PanelError, Unavailable
+from clusters.core.text import say
+from clusters.limits import Limit
 from clusters.queries.texts import translate
 
-# Of one web process. Each watch occupies one of a worker's 32 reads.
-MAX_WATCHERS = 10
-OPEN_WATCHERS: set[KeyWatcher] = set()
+# Streams and one-off reads; each has a thread here, and one in a worker.
+WATCHES = Limit(what=say("key watches"), per_user=10, total=30, retry_seconds=10)
 
 
 class KeyStream(PollingStream):
     """One client's watch. It outlasts an outage of the cluster or of the workers."""
 
     def __init__(self, watcher: KeyWatcher, access: StreamAccess) -> None:
-        super().__init__(watcher, OPEN_WATCHERS, MAX_WATCHERS)
+        super().__init__(watcher)
         self._watcher, self._access = watcher, access
         # The revision or the error code that the client has last received
         self._sent: int | str | None = None

@@ -10,18 +10,19 @@ from clusters.api.responses.base import serialize
 from clusters.api.responses.logs import LogsAnswer
 from clusters.api.stream_cache import format_event
 from clusters.core.errors import PanelError
+from clusters.core.text import say
+from clusters.limits import Limit
 from clusters.queries.texts import translate
 
-# Streams and one-off reads of one web process; each has a thread.
-MAX_READERS = 20
-OPEN_READERS: set[LogReader] = set()
+# Streams and one-off reads; each has a thread.
+LOG_READERS = Limit(what=say("log readers"), per_user=20, total=50, retry_seconds=10)
 
 
 class LogStream(PollingStream):
     """One client's stream."""
 
     def __init__(self, reader: LogReader, access: StreamAccess) -> None:
-        super().__init__(reader, OPEN_READERS, MAX_READERS)
+        super().__init__(reader)
         self._reader = reader
         self._access = access
         self._sent: LogBatch | None = None

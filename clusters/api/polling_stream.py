@@ -8,9 +8,9 @@ import asyncio
 import logging
 import time
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import Any, Protocol
+from typing import Protocol
 
 from asgiref.sync import sync_to_async
 from django.db import DatabaseError, InterfaceError, close_old_connections, connections
@@ -29,21 +29,17 @@ class Reader(Protocol):
 
 
 class PollingStream(ABC):
-    """One client's stream. Its reader is in `open_readers`, which holds `limit`."""
+    """One client's stream."""
 
-    def __init__(self, reader: Reader, open_readers: set[Any], limit: int) -> None:
-        self._source, self._open_readers, self._limit = reader, open_readers, limit
+    def __init__(self, reader: Reader) -> None:
+        self._source = reader
         self._language = translation.get_language() or "en"
         self._sent_at = time.monotonic()
         self._is_done = False
 
-    async def events(self) -> AsyncIterator[bytes]:
+    async def events(self) -> AsyncGenerator[bytes, None]:
         """Yield events until the client, its access or the cluster is gone."""
-        # Concurrent requests can all pass the view's check before any stream starts.
-        if len(self._open_readers) >= self._limit:
-            return  # the client reconnects, and gets 429
         thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="polling-stream")
-        self._open_readers.add(self._source)
         try:
             yield b"retry: %d\n\n" % RECONNECT_MS
             await sync_to_async(close_old_connections)()
@@ -52,7 +48,7 @@ class PollingStream(ABC):
                 if event := await asyncio.wrap_future(poll):
                     yield event
         finally:
-            thread.submit(self._close)  # after a poll that is still running
+            thread.submit(self._source.close)  # after a poll that is still running
             thread.shutdown(wait=False)
 
     @abstractmethod
@@ -78,7 +74,3 @@ class PollingStream(ABC):
     def _end(self, code: str, message: str) -> bytes:
         self._is_done = True
         return format_event("end", {"code": code, "message": message})
-
-    def _close(self) -> None:
-        self._open_readers.discard(self._source)
-        self._source.close()

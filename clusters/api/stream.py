@@ -8,7 +8,7 @@ import asyncio
 import logging
 import time
 import uuid
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import Any
@@ -41,7 +41,7 @@ log = logging.getLogger(__name__)
 
 async def stream_events(
     operation_id: uuid.UUID, after: int, access: StreamAccess
-) -> AsyncIterator[bytes]:
+) -> AsyncGenerator[bytes, None]:
     """Yield events after line `after` until the operation ends or access is lost."""
     yield b"retry: %d\n\n" % RECONNECT_MS
     # Release the request's database connection so the stream does not hold it.

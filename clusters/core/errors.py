@@ -5,6 +5,7 @@
 - ConflictError: another operation holds the cluster, or the form is stale
 - NotFoundError: the object does not exist or is not visible to the user
 - IdempotencyError: the same key came with a different request
+- LimitError: the user, or all users together, are at a limit; worth retrying
 - BackendError: a host, a discovery service or etcd rejected the call
 - Unavailable: a BackendError for an unreachable backend; worth retrying
 """
@@ -13,7 +14,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from clusters.core.text import NOTHING, Text
+from clusters.core.text import NOTHING, Text, say
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -71,6 +72,14 @@ class NotFoundError(PanelError):
 
 class IdempotencyError(PanelError):
     """An idempotency key was used before, for another request."""
+
+
+class LimitError(PanelError):
+    """Too much of something is in use at once; it was refused and changed nothing."""
+
+    def __init__(self, text: Text, *, retry_seconds: int) -> None:
+        self.retry_seconds = retry_seconds
+        super().__init__(text, code="throttled", advice=say("Try again in a moment."))
 
 
 class BackendError(PanelError):

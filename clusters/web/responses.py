@@ -13,6 +13,7 @@ from clusters.actions import Actor
 from clusters.core.errors import (
     ConflictError,
     IdempotencyError,
+    LimitError,
     NotFoundError,
     PanelError,
     SpecError,
@@ -29,6 +30,7 @@ _STATUS: tuple[tuple[type[PanelError], int], ...] = (
     (ConflictError, 409),
     (IdempotencyError, 409),
     (SpecError, INVALID),
+    (LimitError, 429),
 )
 _FORBIDDEN = 403
 

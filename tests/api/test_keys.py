@@ -332,7 +332,7 @@ def test_a_watch_of_a_discovery_store_ends_with_the_operator_role(
 
 
 def test_watches_are_limited(keys, monkeypatch):
-    monkeypatch.setattr(key_stream, "MAX_WATCHERS", 0)
+    monkeypatch.setattr(key_stream.WATCHES, "total", 0)
     assert keys.send("GET", "watch/")[0] == 429
 
 

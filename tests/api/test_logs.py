@@ -8,7 +8,6 @@ from contextlib import closing
 from http.client import HTTPConnection
 
 import pytest
-from asgiref.sync import async_to_sync
 from django.core.management import call_command
 from django.db import OperationalError, connection
 from django.test import Client
@@ -23,6 +22,7 @@ from clusters.core.logs.request import MAX_NEW_LINES, MAX_SCANNED_LINES, MAX_TAI
 from clusters.drivers.process import log_reader
 from clusters.engine import routing, wiring
 from clusters.engine.logs import keeping
+from clusters.limits import request_scope
 from clusters.models import ApiToken, Member, MemberLog, Restriction
 from clusters.models.operation import Via
 from tests import builders
@@ -166,21 +166,22 @@ def test_missing_worker_or_broker_is_named(shop, api):
 
 
 def test_number_of_readers_is_limited(shop, api, monkeypatch):
-    monkeypatch.setattr(log_stream, "MAX_READERS", 0)
+    monkeypatch.setattr(log_stream.LOG_READERS, "total", 0)
     assert api.get(PATH).status_code == 429
 
 
-def test_streams_that_are_requested_together_keep_to_the_limit(shop, api):
-    async def first_event(response):
-        return await anext(response.streaming_content, None)
+def test_a_stream_counts_before_it_starts_and_until_its_request_ends(
+    shop, api, monkeypatch
+):
+    def open_stream():
+        headers = {"Accept": "text/event-stream"}
+        return api.client.get(f"/api/v1{PATH}", headers=headers)
 
-    response = api.client.get(f"/api/v1{PATH}", headers={"Accept": "text/event-stream"})
-    started_meanwhile = {object() for _ in range(log_stream.MAX_READERS)}
-    log_stream.OPEN_READERS.update(started_meanwhile)
-    try:
-        assert async_to_sync(first_event)(response) is None
-    finally:
-        log_stream.OPEN_READERS.difference_update(started_meanwhile)
+    monkeypatch.setattr(log_stream.LOG_READERS, "per_user", 1)
+    with request_scope():
+        unread = open_stream()
+        assert (unread.status_code, open_stream().status_code) == (200, 429)
+    assert len(log_stream.LOG_READERS) == 0
 
 
 def test_host_of_an_absent_worker_fails_alone(worker, shop, api):

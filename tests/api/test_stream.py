@@ -431,7 +431,7 @@ def test_head_request_opens_no_stream(api, log):
 
 
 def test_too_many_streams_return_429(api, log, monkeypatch):
-    monkeypatch.setattr("clusters.api.events.MAX_STREAMS", 0)
+    monkeypatch.setattr("clusters.api.events.STREAMS.total", 0)
 
     response = api.get(f"{log.path}/events/", Accept="text/event-stream")
 

@@ -2,27 +2,25 @@
 
 from contextlib import closing
 
-from django.http import HttpResponse, StreamingHttpResponse
+from django.http import HttpResponse
 from django.http.response import HttpResponseBase
 from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import OpenApiParameter, OpenApiResponse, extend_schema
-from rest_framework import exceptions
 from rest_framework.renderers import JSONRenderer
 from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters.actions.logs.reader import LogReader, authorize_logs
 from clusters.actions.token_scope import TokenScope
-from clusters.api import log_stream
 from clusters.api.authentication import StreamAccess
 from clusters.api.base import ApiView, parse_query
 from clusters.api.errors import CONTENT_TYPE
-from clusters.api.events import EVENT_STREAM, STREAM_HEADERS, EventStreamRenderer
+from clusters.api.events import EventStreamRenderer
+from clusters.api.log_stream import LOG_READERS, LogStream
 from clusters.api.requests.logs import LogsQuery
 from clusters.api.responses.base import ProblemAnswer, serialize
 from clusters.api.responses.logs import LogsAnswer
-
-_RETRY_SECONDS = 10
+from clusters.api.streaming import EVENT_STREAM, STREAM_HEADERS, stream_response
 
 
 class Logs(ApiView):
@@ -62,22 +60,10 @@ class Logs(ApiView):
         params = parse_query(request, LogsQuery)
         params["cursor"] = request.headers.get("Last-Event-ID") or params["cursor"]
         reader = LogReader(actor, name, params)
-        if len(log_stream.OPEN_READERS) >= log_stream.MAX_READERS:
-            raise exceptions.Throttled(wait=_RETRY_SECONDS)
         if request.accepted_renderer.media_type != EVENT_STREAM:
-            return _read_once(reader)
+            with LOG_READERS.acquire(request.user.pk), closing(reader):
+                return Response(serialize(LogsAnswer, reader.read()))
         if request.method == "HEAD":
             return HttpResponse(content_type=EVENT_STREAM, headers=STREAM_HEADERS)
-        events = log_stream.LogStream(reader, StreamAccess(request)).events()
-        return StreamingHttpResponse(
-            events, content_type=EVENT_STREAM, headers=STREAM_HEADERS
-        )
-
-
-def _read_once(reader: LogReader) -> Response:
-    log_stream.OPEN_READERS.add(reader)
-    try:
-        with closing(reader):
-            return Response(serialize(LogsAnswer, reader.read()))
-    finally:
-        log_stream.OPEN_READERS.discard(reader)
+        events = LogStream(reader, StreamAccess(request)).events()
+        return stream_response(LOG_READERS.acquire(request.user.pk), events)

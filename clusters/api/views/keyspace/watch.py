@@ -2,27 +2,25 @@
 
 from contextlib import closing
 
-from django.http import HttpResponse, StreamingHttpResponse
+from django.http import HttpResponse
 from django.http.response import HttpResponseBase
 from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import OpenApiParameter, OpenApiResponse, extend_schema
 from rest_framework import exceptions
 from rest_framework.renderers import JSONRenderer
 from rest_framework.request import Request
-from rest_framework.response import Response
 
-from clusters.actions.keyspace.watch import KeyWatcher, watch_keys
-from clusters.api import key_stream
+from clusters.actions.keyspace.watch import watch_keys
 from clusters.api.authentication import StreamAccess
 from clusters.api.base import parse_query
 from clusters.api.errors import CONTENT_TYPE
-from clusters.api.events import EVENT_STREAM, STREAM_HEADERS, EventStreamRenderer
+from clusters.api.events import EventStreamRenderer
+from clusters.api.key_stream import WATCHES, KeyStream
 from clusters.api.requests.keyspace import KeyWatchQuery
 from clusters.api.responses.base import ProblemAnswer
 from clusters.api.responses.keyspace import KeyEventsAnswer
+from clusters.api.streaming import EVENT_STREAM, STREAM_HEADERS, stream_response
 from clusters.api.views.keyspace.base import FORBIDDEN, KeysApiView, respond
-
-_RETRY_SECONDS = 10
 
 
 class Watch(KeysApiView):
@@ -57,8 +55,6 @@ class Watch(KeysApiView):
     )
     def get(self, request: Request, name: str) -> HttpResponseBase:
         query = parse_query(request, KeyWatchQuery)
-        if len(key_stream.OPEN_WATCHERS) >= key_stream.MAX_WATCHERS:
-            raise exceptions.Throttled(wait=_RETRY_SECONDS)
         watcher = watch_keys(
             self.get_actor(),
             name,
@@ -67,13 +63,12 @@ class Watch(KeysApiView):
             with_values=query["values"],
         )
         if request.accepted_renderer.media_type != EVENT_STREAM:
-            return _read_once(watcher)
+            with WATCHES.acquire(request.user.pk), closing(watcher):
+                return respond(KeyEventsAnswer, watcher.poll())
         if request.method == "HEAD":
             return HttpResponse(content_type=EVENT_STREAM, headers=STREAM_HEADERS)
-        events = key_stream.KeyStream(watcher, StreamAccess(request)).events()
-        return StreamingHttpResponse(
-            events, content_type=EVENT_STREAM, headers=STREAM_HEADERS
-        )
+        events = KeyStream(watcher, StreamAccess(request)).events()
+        return stream_response(WATCHES.acquire(request.user.pk), events)
 
 
 def _last_event_id(request: Request) -> int:
@@ -81,12 +76,3 @@ def _last_event_id(request: Request) -> int:
     if not query.is_valid():
         raise exceptions.ValidationError({"Last-Event-ID": query.errors["revision"]})
     return int(query.validated_data["revision"])
-
-
-def _read_once(watcher: KeyWatcher) -> Response:
-    key_stream.OPEN_WATCHERS.add(watcher)
-    try:
-        with closing(watcher):
-            return respond(KeyEventsAnswer, watcher.poll())
-    finally:
-        key_stream.OPEN_WATCHERS.discard(watcher)

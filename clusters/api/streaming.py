@@ -1,0 +1,35 @@
+"""Streaming responses, which count against a limit for as long as they are open."""
+
+from collections.abc import AsyncGenerator, Mapping
+from contextlib import aclosing
+from typing import Any, AnyStr
+
+from django.http import StreamingHttpResponse
+
+from clusters.limits import Slot
+
+EVENT_STREAM = "text/event-stream"
+# Stop proxies from caching, compressing or buffering a stream.
+STREAM_HEADERS = {"Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no"}
+
+
+def stream_response(
+    slot: Slot,
+    content: AsyncGenerator[Any, None],
+    content_type: str = EVENT_STREAM,
+    headers: Mapping[str, str] = STREAM_HEADERS,
+) -> StreamingHttpResponse:
+    """Return a response that holds the slot until it ends or its client is gone."""
+    slot.release_with_request()
+    return StreamingHttpResponse(
+        _holding(slot, content), content_type=content_type, headers=headers
+    )
+
+
+async def _holding(
+    slot: Slot, content: AsyncGenerator[AnyStr, None]
+) -> AsyncGenerator[AnyStr, None]:
+    with slot:
+        async with aclosing(content):
+            async for chunk in content:
+                yield chunk
