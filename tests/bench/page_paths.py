@@ -1,7 +1,7 @@
 """`python -m tests.bench.page_paths`: print the pages of a `Fleet`'s panel as JSON.
 
-A page is a route of the web interface that answers an Admin's GET with 200. The others
-are forms' targets, need an object that a fleet lacks, or read through a worker.
+A page is a route of the web interface that answers an Admin's GET with 200. Pages that
+wait for a worker are left out, because none runs.
 """
 
 import json
@@ -9,6 +9,7 @@ import logging
 import os
 import re
 import sys
+from logging.handlers import BufferingHandler
 
 import django
 
@@ -32,12 +33,19 @@ def list_pages() -> list[str]:
         known = values | {"name": "engine-0" if route[:6] == "hosts/" else "fleet-0"}
         return "/" + _PARAMETER.sub(lambda found: str(known.get(found[1])), route)
 
+    unsent = BufferingHandler(sys.maxsize)
+    logging.getLogger("clusters.actions.enqueue").addHandler(unsent)
+
+    def is_page(path: str) -> bool:
+        unsent.flush()
+        return client.get(path).status_code == 200 and not unsent.buffer
+
     paths = dict.fromkeys(fill(str(each.pattern)) for each in urlpatterns)
-    return [path for path in paths if client.get(path).status_code == 200]
+    return list(filter(is_page, paths))
 
 
 if __name__ == "__main__":
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "etcdpanel.settings")
     django.setup()
-    logging.disable(logging.ERROR)
+    logging.getLogger().handlers = [logging.NullHandler()]
     json.dump(list_pages(), sys.stdout)
