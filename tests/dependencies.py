@@ -225,6 +225,22 @@ def machines_bed(engine_name: str = "old") -> Bed:
     return bed
 
 
+def server_bed() -> Bed:
+    """Return the test bed for machines that have nginx, PostgreSQL and Redis."""
+    image = _image("old", "etcdpanel-server:1", "production")
+    return Bed(_testbed_dir(), engine("old"), image)
+
+
+def nginx_image() -> str:
+    return _image("old", "nginx:stable", "production")
+
+
+def wheels_dir() -> Path:
+    """Return the folder with a wheel for each line of requirements.txt."""
+    found = _testbed_file("wheels/.built")
+    return require(found, "no wheels", _install_command("production")).parent
+
+
 def _testbed_file(name: str) -> Path | None:
     path = _testbed_dir() / name
     return path if path.exists() else None

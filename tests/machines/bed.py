@@ -48,6 +48,7 @@ class Bed:
 
     folder: Path
     engine_url: str
+    image: str = IMAGE
 
     @property
     def sets(self) -> Path:

@@ -4,7 +4,7 @@ import json
 import shutil
 from pathlib import Path
 
-from tests.machines.bed import IMAGE, Bed, execute
+from tests.machines.bed import Bed, execute
 
 DOCKER_PORT = 2376
 SET_LABEL = "etcdpanel-testbed.machines"
@@ -54,4 +54,4 @@ def create_container(
             f"--volume={bed.new_engine}:/usr/local/sbin:ro",
             "--env=DOCKER_API_VERSION=1.44",  # Debian's client is too old by default
         ]
-    bed.docker("create", f"--name={name}", *words, IMAGE)
+    bed.docker("create", f"--name={name}", *words, bed.image)

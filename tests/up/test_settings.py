@@ -95,8 +95,8 @@ def test_default_dns_image_is_the_tested_one(tmp_path):
     assert OFFLINE["ETCDPANEL_DNS_IMAGE"].endswith(f"/{dependencies.COREDNS}")
 
 
-def test_install_guide_names_the_production_variables():
-    guide = (ROOT / "docs/guides/install.md").read_text()
+def test_production_guide_names_the_production_variables():
+    guide = (ROOT / "docs/guides/production.md").read_text()
 
     assert {name for name in PRODUCTION if name not in guide} == set()
 
