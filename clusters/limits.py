@@ -5,7 +5,7 @@ docs/reference/limits.md lists them.
 """
 
 import threading
-from collections.abc import Hashable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
@@ -115,8 +115,7 @@ class Slot:
 
         A streaming response needs this: its client may leave before the stream starts.
         """
-        if (cleanup := _request_cleanup.get()) is not None:
-            cleanup.callback(self.release)
+        call_after_request(self.release)
 
     def __enter__(self) -> Self:
         return self
@@ -125,9 +124,15 @@ class Slot:
         self.release()
 
 
+def call_after_request(callback: Callable[[], object]) -> None:
+    """Call it when the current request's response is sent or its client is gone."""
+    if (cleanup := _request_cleanup.get()) is not None:
+        cleanup.callback(callback)
+
+
 @contextmanager
 def request_scope() -> Iterator[None]:
-    """Mark the lifetime of a request, for `Slot.release_with_request`."""
+    """Mark the lifetime of a request, for `call_after_request`."""
     with ExitStack() as cleanup:
         cleanup.callback(_request_cleanup.reset, _request_cleanup.set(cleanup))
         yield

@@ -10,38 +10,64 @@ from functools import partial
 from asgiref.sync import sync_to_async
 from django.db import close_old_connections
 
-from clusters.actions import Actor
+from clusters.api.command_relay import InputRelay, RunInput
+from clusters.core.text import say
+from clusters.limits import Limit, Slot, call_after_request
 from clusters.management.remote.run import CommandRun
 
-# Each run has a thread and a database connection.
-MAX_RUNS = 32
-MAX_RUNS_PER_USER = 16
+# Each has a thread, but no database connection while it waits.
+COMMANDS = Limit(what=say("remote commands"), per_user=16, total=64, retry_seconds=10)
+# Each has a thread until another web process has confirmed it.
+INPUTS = Limit(what=say("inputs to remote commands"), per_user=32, total=128)
 PING_SECONDS = 2.0
 PING = b'{"event": "ping"}\n'
-BUSY = b'{"event": "busy"}\n'
 RUNS: dict[uuid.UUID, CommandRun] = {}
 
 
-def has_capacity(actor: Actor) -> bool:
-    runs = list(RUNS.values())
-    own = sum(run.actor.user == actor.user for run in runs)
-    return len(runs) < MAX_RUNS and own < MAX_RUNS_PER_USER
+def _deliver(given: RunInput) -> bool:
+    """Pass input to a run of this process; only the token that started it can."""
+    run = RUNS.get(uuid.UUID(hex=given.run_id))
+    if run is None or run.token_id != given.token_id:
+        return False
+    if given.input == "reply":
+        run.channel.reply(given.id, given.value, given.error)
+    elif given.input == "interrupt":
+        run.channel.interrupt()
+    else:
+        run.channel.is_output_closed = True
+    return True
 
 
-async def stream_run(run: CommandRun) -> AsyncIterator[bytes]:
+RELAY = InputRelay(_deliver)
+
+
+def stream_run(run: CommandRun) -> AsyncIterator[bytes]:
+    """Return the stream that runs the command; raise LimitError if too many run.
+
+    The slot is held until the thread ends, which can be long after the client has left.
+    """
+    slot = COMMANDS.acquire(getattr(run.actor.user, "pk", None))
+    thread = threading.Thread(
+        target=_execute, args=[run, slot], name="command", daemon=True
+    )
+
+    def release_unless_started() -> None:
+        if thread.ident is None:
+            slot.release()
+
+    call_after_request(release_unless_started)
+    return _events(run, thread)
+
+
+async def _events(run: CommandRun, thread: threading.Thread) -> AsyncIterator[bytes]:
     """Start the command, and yield its events until it ends or the client is gone."""
-    # Concurrent requests can all pass the view's check before any stream starts.
-    if not has_capacity(run.actor):
-        yield BUSY
-        return
     changed = asyncio.Event()
     channel = run.channel
     channel.on_change = partial(
         asyncio.get_running_loop().call_soon_threadsafe, changed.set
     )
-    thread = threading.Thread(target=_execute, args=[run], name="command", daemon=True)
-    RUNS[run.id] = run
     try:
+        RELAY.listen()
         thread.start()
         await sync_to_async(close_old_connections)()
         while True:
@@ -57,12 +83,12 @@ async def stream_run(run: CommandRun) -> AsyncIterator[bytes]:
                 yield PING
     finally:
         channel.close()
-        if thread.ident is None:  # the system refused another thread
+
+
+def _execute(run: CommandRun, slot: Slot) -> None:
+    with slot:
+        RUNS[run.id] = run
+        try:
+            run.execute()
+        finally:
             del RUNS[run.id]
-
-
-def _execute(run: CommandRun) -> None:
-    try:
-        run.execute()
-    finally:
-        del RUNS[run.id]

@@ -38,6 +38,7 @@ _UNAVAILABLE_CODES = (
     "token_not_ready",
     "database_unavailable",
     "live_read_failed",
+    "web_process_unreachable",
     *live_read_errors.CODES,
     *keyspace_errors.UNAVAILABLE_CODES,
 )

@@ -4,8 +4,8 @@ import base64
 import json
 import signal
 import sys
+import threading
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from http.client import HTTPException, HTTPResponse
 from typing import Any
 from urllib.parse import quote
@@ -19,6 +19,14 @@ from etcdpanel.remote.requests import RequestHandler
 
 MAX_EVENT_BYTES = 16 << 20
 MAX_COLUMNS = 10_000
+# Pauses before an input is sent again, which another web process may then take
+RETRY_SECONDS = (0.0, 0.5, 1.0, 2.0, 4.0)
+_RETRIED_CODES = (
+    "connection_lost",
+    "panel_unreachable",
+    "database_unavailable",
+    "throttled",
+)
 Event = dict[str, Any]
 
 
@@ -93,7 +101,7 @@ class RemoteCommand:
                     self._answer(event)
                 case "exit":
                     return int(event["code"])
-                case "busy":
+                case "busy":  # from an earlier panel
                     raise ClientError(
                         "The panel is running too many commands.",
                         "Try again in a moment.",
@@ -112,7 +120,7 @@ class RemoteCommand:
             stream.flush()
         if not self._is_output_closed and self._terminal.is_output_closed():
             self._is_output_closed = True
-            self._notify("output_closed")
+            self._send({"input": "output_closed"})
 
     def _answer(self, request: Event) -> None:
         reply: dict[str, Any] = {"input": "reply", "id": request["id"]}
@@ -130,11 +138,7 @@ class RemoteCommand:
             return
         finally:
             self._is_answering = False
-        try:
-            self._send(reply)
-        except ClientError as error:
-            if error.code != "no_such_run" or not self._is_interrupted:
-                raise
+        self._send(reply)
 
     def _receive_file(self) -> Iterator[bytes]:
         for event in self._events:
@@ -155,11 +159,29 @@ class RemoteCommand:
 
     def _interrupt(self) -> None:
         self._is_interrupted = True
-        self._notify("interrupt")
-
-    def _notify(self, change: str) -> None:
-        with suppress(ClientError):  # the stream shows that the command has ended
-            self._send({"input": change})
+        try:
+            self._post({"input": "interrupt"})
+        except ClientError as error:
+            if error.code != "no_such_run":  # else the stream shows how it ended
+                raise KeyboardInterrupt from error  # disconnecting also ends it
 
     def _send(self, body: dict[str, Any]) -> None:
+        """Send an input, again after a failure; the command ignores a duplicate."""
+        pauses = list(RETRY_SECONDS)
+        may_have_ended = body["input"] != "reply"
+        while True:
+            try:
+                self._post(body)
+            except ClientError as error:
+                may_have_ended |= self._is_interrupted
+                if error.code == "no_such_run" and may_have_ended:
+                    return  # the stream shows how the command ended
+                if error.code not in _RETRIED_CODES or not pauses:
+                    raise
+                may_have_ended = True  # if only the response was lost
+                threading.Event().wait(pauses.pop(0))
+            else:
+                return
+
+    def _post(self, body: dict[str, Any]) -> None:
         self._connection.request("POST", f"{self._run_id}/input/", body).close()

@@ -16,6 +16,7 @@ from etcdpanel.remote.target import Target, is_loopback
 TIMEOUT_SECONDS = 60.0
 MAX_BODY_BYTES = 1 << 20
 _BAD_INPUT_STATUSES = (400, 403, 413)
+_GATEWAY_STATUSES = (502, 503, 504)
 
 
 class Connection:
@@ -114,6 +115,13 @@ class Connection:
             )
         problem = _read_json(response)
         code = problem.get("code")
+        if not isinstance(code, str) and response.status in _GATEWAY_STATUSES:
+            return ClientError(
+                f"The proxy at {self.url} got no response from the panel (HTTP "
+                f"{response.status}).",
+                "Check that the panel's web processes are running.",
+                code="panel_unreachable",
+            )
         if not isinstance(code, str):
             return self.no_panel_error(response.status)
         if code == "not_found":

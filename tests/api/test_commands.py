@@ -1,13 +1,23 @@
 """The limits of the route that runs commands. tests/up/test_remote.py runs them."""
 
-from types import SimpleNamespace
+from contextlib import ExitStack
+from dataclasses import replace
 
 import pytest
 from django.test import Client
 
 from clusters.api import command_stream
+from clusters.api.command_stream import COMMANDS
 from clusters.api.throttles import ChangeThrottle
+from clusters.limits import request_scope
 from clusters.models import AuditEntry
+
+
+@pytest.fixture
+def commands(monkeypatch):
+    """The limit, without the slots of other tests' streams."""
+    monkeypatch.setattr(command_stream, "COMMANDS", replace(COMMANDS))
+    return command_stream.COMMANDS
 
 
 def start(api, command, *arguments):
@@ -37,17 +47,25 @@ def test_only_changes_count_toward_the_rate_limit(api, monkeypatch):
 @pytest.mark.parametrize(
     ("own", "others", "status"),
     [
-        (command_stream.MAX_RUNS_PER_USER, 0, 429),
-        (0, command_stream.MAX_RUNS_PER_USER, 200),
-        (0, command_stream.MAX_RUNS, 429),
+        (COMMANDS.per_user, 0, 429),
+        (0, 2 * COMMANDS.per_user, 200),
+        (0, COMMANDS.total, 429),
     ],
 )
-def test_concurrent_runs_are_limited(api, user, monkeypatch, own, others, status):
-    users = [user] * own + [None] * others
-    runs = [SimpleNamespace(actor=SimpleNamespace(user=each)) for each in users]
-    monkeypatch.setattr(command_stream, "RUNS", dict(enumerate(runs)))
+def test_concurrent_runs_are_limited(api, user, commands, own, others, status):
+    with ExitStack() as slots:
+        for each in [user.pk] * own + [None] * others:
+            slots.enter_context(commands.acquire(each))
 
-    assert start(api, "list-clusters").status_code == status
+        assert start(api, "list-clusters").status_code == status
+
+
+def test_client_that_leaves_before_the_stream_starts_frees_its_slot(api, commands):
+    with request_scope():
+        response = start(api, "list-clusters")
+        assert len(commands) == 1
+
+    assert (response.status_code, len(commands)) == (200, 0)
 
 
 def test_mistyped_command_is_not_audited_as_denied(api):

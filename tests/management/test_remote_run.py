@@ -1,6 +1,7 @@
 """A remote command whose token, cluster or database changes while it runs."""
 
 import json
+import uuid
 
 import pytest
 from django.contrib.auth.models import User
@@ -29,7 +30,7 @@ def run_instead(actor, body):
     command = load_remote_command("set-credentials")
     command.run = lambda _args: body(command)
     argv = ["etcdpanel", "set-credentials", "shop"]
-    run = remote_run.CommandRun(command, actor, argv, TerminalSettings())
+    run = remote_run.CommandRun(uuid.uuid4(), command, actor, argv, TerminalSettings())
     run.execute()
     events = list(map(json.loads, run.channel.take().splitlines()))
     errors = "".join(event["text"] for event in events if event["event"] == "stderr")

@@ -13,7 +13,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 
 from clusters.pki.certificates import Subject, create_ca, issue
-from etcdpanel.remote import selection
+from etcdpanel.remote import client, selection
 from etcdpanel.remote.connection import Connection
 from etcdpanel.remote.dispatch import run_remotely
 from etcdpanel.remote.errors import ClientError
@@ -26,6 +26,8 @@ SAVED = Target("http://127.0.0.1:1", "saved")
 OTHER_URL = "http://127.0.0.2:1"
 START = {"event": "start", "id": "run"}
 EXIT = {"event": "exit", "code": 0}
+BAD_GATEWAY = (502, ["Bad Gateway"])
+NO_SUCH_RUN = (404, [{"code": "no_such_run"}])
 
 
 class ScriptedPanel(BaseHTTPRequestHandler):
@@ -35,6 +37,8 @@ class ScriptedPanel(BaseHTTPRequestHandler):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         self.server.received.append(body)
         status, lines = (204, []) if "input" in body else self.server.script
+        if "input" in body and self.server.failures:
+            status, lines = self.server.failures.pop(0)
         self.send_response(status)
         self.send_header("Content-Type", "application/x-ndjson")
         self.send_header("Location", "/elsewhere/")
@@ -57,7 +61,7 @@ def _machine_without_a_panel(monkeypatch, tmp_path):
 @pytest.fixture
 def server(monkeypatch):
     with ThreadingHTTPServer(("127.0.0.1", free_port()), ScriptedPanel) as started:
-        started.received = []
+        started.received, started.failures = [], []
         monkeypatch.setenv("ETCDPANEL_URL", f"http://127.0.0.1:{started.server_port}")
         monkeypatch.setenv("ETCDPANEL_TOKEN", "token")
         thread = threading.Thread(target=started.serve_forever, args=[0.01])
@@ -250,6 +254,27 @@ def test_ctrl_c_just_before_a_prompt_does_not_wait_for_input(server, monkeypatch
 
     assert code == 130
     assert server.received[1:] == [{"input": "interrupt"}]
+
+
+@pytest.mark.parametrize(
+    ("failures", "code", "inputs"),
+    [
+        ([BAD_GATEWAY], 0, 2),
+        ([BAD_GATEWAY, NO_SUCH_RUN], 0, 2),  # the first reply arrived and ended the run
+        ([BAD_GATEWAY] * 3, 1, 3),
+        ([NO_SUCH_RUN], 1, 1),
+    ],
+)
+def test_reply_is_repeated_after_a_failure_of_the_proxy(
+    server, monkeypatch, failures, code, inputs
+):
+    monkeypatch.setattr(client, "RETRY_SECONDS", (0, 0))
+    server.failures += failures
+    asked = request("inspect", path="a.db")
+
+    assert run(server, "upload-snapshot a.db", START, asked, EXIT) == code
+
+    assert server.received[1:] == [server.received[1]] * inputs
 
 
 def test_large_file_is_sent_in_chunks_that_fit_a_request(server, tmp_path):

@@ -18,6 +18,7 @@ from clusters.actions.token_scope import TokenScope
 from clusters.api import command_stream
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.base import ApiView
+from clusters.api.command_relay import RunInput
 from clusters.api.events import STREAM_HEADERS
 from clusters.api.requests.commands import CommandInputBody, RunCommandBody
 from clusters.api.responses.commands import CommandLineAnswer
@@ -25,14 +26,13 @@ from clusters.api.throttles import ChangeThrottle, CheckThrottle
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from clusters.core.text import say
 from clusters.management.remote.catalog import load_remote_command
-from clusters.management.remote.run import CommandRun
+from clusters.management.remote.run import CommandRun, release_database_connection
 from clusters.management.remote.terminal import TerminalSettings
 from clusters.management.terminal.interface import PROTOCOL
 from clusters.models.audit import Outcome
 from clusters.models.operation import Via
 
 JSON_LINES = "application/x-ndjson"
-_RETRY_SECONDS = 10
 _READS = (AccessLevel.VIEW, AccessLevel.READ_LOGS, AccessLevel.READ_VALUES)
 
 
@@ -66,8 +66,7 @@ class Commands(_TokenView):
             "command needs the same role as its route. The response has one JSON "
             "object per line, whose `event` is `start` (with the run's `id`), "
             "`stdout` or `stderr` (with `text`), `ping`, `request` (for input or a "
-            "file), `chunk`, `end_of_file`, and last `exit` (with `code`). A single "
-            "`busy` means that too many commands are running."
+            "file), `chunk`, `end_of_file`, and last `exit` (with `code`)."
         ),
         request=RunCommandBody,
         responses={
@@ -94,10 +93,10 @@ class Commands(_TokenView):
             throttle = CheckThrottle() if "--dry-run" in arguments else ChangeThrottle()
             if not throttle.allow_request(request, self):
                 raise exceptions.Throttled(wait=throttle.wait())
-        if not command_stream.has_capacity(actor):
-            raise exceptions.Throttled(wait=_RETRY_SECONDS)
         settings = TerminalSettings(**given.get("terminal", {}))
-        run = CommandRun(command, actor, [given["program"], name, *arguments], settings)
+        argv = [given["program"], name, *arguments]
+        run_id = command_stream.RELAY.new_run_id()
+        run = CommandRun(run_id, command, actor, argv, settings)
         return StreamingHttpResponse(
             command_stream.stream_run(run),
             content_type=JSON_LINES,
@@ -116,18 +115,15 @@ class CommandInput(_TokenView):
         responses={204: None},
     )
     def post(self, request: Request, run_id: uuid.UUID) -> Response:
-        run = command_stream.RUNS.get(run_id)
-        if run is None or run.actor.token != request.auth:
-            raise NotFoundError(say("This command is not running."), code="no_such_run")
         body = CommandInputBody(data=request.data)
         body.is_valid(raise_exception=True)
-        given = body.validated_data
-        if given["input"] == "reply":
-            run.channel.reply(given["id"], given["value"], given["error"])
-        elif given["input"] == "interrupt":
-            run.channel.interrupt()
-        else:
-            run.channel.is_output_closed = True
+        token_id = str(getattr(request.auth, "pk", ""))
+        given = RunInput(run_id=run_id.hex, token_id=token_id, **body.validated_data)
+        release_database_connection()  # another web process may take seconds to answer
+        with command_stream.INPUTS.acquire(request.user.pk):
+            is_running = command_stream.RELAY.send(given)
+        if not is_running:
+            raise NotFoundError(say("This command is not running."), code="no_such_run")
         return Response(status=status.HTTP_204_NO_CONTENT)
 
 

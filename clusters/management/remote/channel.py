@@ -11,9 +11,13 @@ IDLE_TIMEOUT_SECONDS = 900.0
 
 
 class Channel:
-    """A bounded buffer of events for the client, and the client's latest input."""
+    """A bounded buffer of events for the client, and the client's latest input.
 
-    def __init__(self) -> None:
+    The command's thread calls `before_wait` whenever it may have to wait.
+    """
+
+    def __init__(self, before_wait: Callable[[], None]) -> None:
+        self._before_wait = before_wait
         # Called from any thread when there is something to take, or the channel closes.
         self.on_change: Callable[[], object] = lambda: None
         self.is_closed = False
@@ -29,6 +33,8 @@ class Channel:
     def send(self, event: str, **fields: Any) -> None:
         """Queue an event, waiting while the client is behind; drop it if closed."""
         line = json.dumps({"event": event, **fields}).encode() + b"\n"
+        if len(self._buffer) >= MAX_BUFFERED_BYTES:  # only this thread adds to it
+            self._before_wait()
         with self._changed:
             self._wait_for(lambda: len(self._buffer) < MAX_BUFFERED_BYTES)
             if not self.is_closed:
@@ -47,6 +53,7 @@ class Channel:
         return self._reply is not None
 
     def await_reply(self) -> dict[str, Any]:
+        self._before_wait()
         with self._changed:
             self._wait_for(lambda: self.has_reply or self._is_interrupted)
             self.pause(0)
@@ -54,6 +61,7 @@ class Channel:
 
     def pause(self, seconds: float) -> None:
         """Wait; raise KeyboardInterrupt once per interrupt, and always if closed."""
+        self._before_wait()
         with self._changed:
             if self._changed.wait_for(
                 lambda: self._is_interrupted or self.is_closed, seconds

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from django.core.management.base import OutputWrapper
 from django.core.management.color import color_style, no_style
-from django.db import InterfaceError, OperationalError, connections
+from django.db import InterfaceError, OperationalError, connection, connections
 from django.db.models import Q
 from django.utils import timezone, translation
 from django.utils.translation import gettext as _
@@ -31,19 +31,27 @@ log = logging.getLogger(__name__)
 ACCESS_CHECK_SECONDS = 1.0
 
 
+def release_database_connection() -> None:
+    """Close this thread's connection; the next query opens another."""
+    if not connection.in_atomic_block:
+        connection.close()
+
+
 class CommandRun:
     """Runs a command as a token's actor, and sends its output to `channel`."""
 
     def __init__(
         self,
+        run_id: uuid.UUID,
         command: PanelCommand,
         actor: Actor,
         argv: Sequence[str],
         settings: TerminalSettings,
     ) -> None:
-        self.id = uuid.uuid4()
+        self.id = run_id
         self.actor = actor
-        self.channel = Channel()
+        self.token_id = str(getattr(actor.token, "pk", ""))
+        self.channel = Channel(before_wait=release_database_connection)
         self._command = command
         self._argv = list(argv)
         self._settings = settings
@@ -118,7 +126,7 @@ class CommandRun:
         """Reload the command's actor, and return whether it still has access."""
         unexpired = Q(expiry=None) | Q(expiry__gt=timezone.now())
         tokens = ApiToken.objects.select_related("user__restriction").filter(unexpired)
-        token = tokens.filter(pk=getattr(self.actor.token, "pk", None)).first()
+        token = tokens.filter(pk=self.token_id).first()
         if token is None:
             return False
         command = self._command
