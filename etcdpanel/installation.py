@@ -13,9 +13,10 @@ ROOT = PACKAGE.parent
 # A built package contains the templates; a checkout has them at the top level.
 IS_PACKAGE = (PACKAGE / "templates").is_dir()
 TEMPLATES = (PACKAGE if IS_PACKAGE else ROOT) / "templates"
+DEPLOY_FILES = PACKAGE / "deploy"  # `deploy` in a checkout links to it
 
 LAUNCHER_COMMANDS = ("run", "demo", "stop", "demo-clean")
-SERVER_COMMANDS = ("prepare", "web", "worker", "scheduler")
+SERVER_COMMANDS = ("prepare", "web", "worker", "scheduler", "write-deploy-files")
 LOGIN_COMMANDS = ("login", "logout")
 
 

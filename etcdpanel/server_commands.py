@@ -2,7 +2,9 @@
 
 import os
 from argparse import Namespace
+from pathlib import Path
 
+from etcdpanel.deploy_files import write_deploy_files
 from etcdpanel.installation import ROOT
 from etcdpanel.standalone_parsers import build_server_parser
 from etcdpanel.up.__main__ import apply_address_options
@@ -12,6 +14,8 @@ from etcdpanel.up.process_specs import UVICORN_ARGUMENTS
 
 def main(command: str, arguments: list[str]) -> int:
     options = build_server_parser(command).parse_args(arguments)
+    if command == "write-deploy-files":
+        return write_deploy_files(Path(options.folder))
     return _run_process(command, options)
 
 

@@ -52,13 +52,20 @@ def build_server_parser(name: str) -> ArgumentParser:
     parser = _new_parser(name)
     if name == "web":
         add_address_options(parser)
+    elif name == "write-deploy-files":
+        _ = get_translator()
+        parser.description = _(
+            "Write the systemd, nginx and Compose files to a folder."
+        )
+        parser.add_argument("folder", metavar="FOLDER", help=_("a new or empty folder"))
     return parser
 
 
 def _new_parser(name: str, examples: str | None = None) -> ArgumentParser:
+    summary = (STANDALONE_COMMANDS | SERVER_COMMANDS).get(name)
     return ArgumentParser(
         prog=f"etcdpanel {name}",
-        description=get_translator()((STANDALONE_COMMANDS | SERVER_COMMANDS)[name]),
+        description=summary and get_translator()(summary),
         epilog=examples,
         formatter_class=RawDescriptionHelpFormatter,
         allow_abbrev=False,

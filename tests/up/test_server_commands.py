@@ -145,3 +145,24 @@ def test_they_have_help_and_refuse_a_remote_panel(name, tmp_path):
 
     assert done.returncode == 2
     assert f"{name} runs only on the panel's machine." in done.stderr
+
+
+def test_deploy_files_are_written_but_never_overwritten(tmp_path):
+    def read(folder):
+        files = (path for path in folder.rglob("*") if path.is_file())
+        return {str(path.relative_to(folder)): path.read_bytes() for path in files}
+
+    panel, folder = Panel(tmp_path / "home", 1), tmp_path / "new/files"
+
+    assert run(panel, "write-deploy-files", folder).returncode == 0
+    assert read(folder) == read(ROOT / "deploy")
+    assert not panel.home.path.exists()
+
+    (folder / "compose.yaml").unlink()
+    (folder / "nginx/etcdpanel.conf").write_text("edited")
+    edited = read(folder)
+    again = run(panel, "write-deploy-files", folder)
+    assert (again.returncode, read(folder)) == (2, edited)
+    assert again.stderr.endswith(" exists. Name a new or empty folder.\n")
+    in_a_file = run(panel, "write-deploy-files", folder / "nginx/etcdpanel.conf")
+    assert in_a_file.stderr.endswith(": File exists.\n")

@@ -18,7 +18,7 @@ build_wheels() {
   # Debian's Python, as on the machine.
   /usr/bin/python3 -m venv "$TMPDIR/pip"
   "$TMPDIR/pip/bin/pip" wheel --disable-pip-version-check --no-deps --wheel-dir "$folder" \
-    --require-hashes --requirement "$repo/requirements.txt" >"$bed/log/wheels.log" 2>&1 ||
+    --use-pep517 --require-hashes --requirement "$repo/requirements.txt" >"$bed/log/wheels.log" 2>&1 ||
     die "pip wheel failed: $(tail -n 5 "$bed/log/wheels.log")"
   echo "$stamp" >"$folder/.built"
 }
