@@ -3,14 +3,15 @@
 import secrets
 
 from django.db import transaction
+from django.db.models.functions import Now
 from django.utils import timezone
 
 from clusters.actions.audit import audited, record
 from clusters.actions.enqueue import enqueue_host_checks, enqueue_snapshot_maintenance
 from clusters.actions.submission import AccessLevel, Actor, authorize
-from clusters.core.epochs import PanelState
+from clusters.core.epochs import CODES, PanelState
 from clusters.models import Installation, Operation, Place, TlsDelivery
-from clusters.models.operation import ACTIVE_STATES
+from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS, Via
 from clusters.models.panel_state import get_panel_state
 
 _ACTION = "panel.take_over"
@@ -41,18 +42,26 @@ def take_over(actor: Actor) -> PanelState:
         Installation.objects.select_for_update().first()
         before = get_panel_state()
         if before.may_make_changes:
+            record(actor, _ACTION)
             return before
         epoch = _choose_epoch(before)
         Installation.objects.update(epoch=epoch, awaits_takeover=False)
         paused = Operation.objects.filter(state__in=ACTIVE_STATES)
         paused.exclude(paused_at=None).update(epoch=epoch)
-        Place.objects.update(listed_at=None, next_try_at=None)
-        TlsDelivery.objects.filter(failures__gt=0).update(due_at=timezone.now())
+        _resume_background_work()
         old = {"status": before.status.value, "epoch": before.epoch}
         record(actor, _ACTION, old=old, new={"status": "active", "epoch": epoch})
         transaction.on_commit(enqueue_host_checks)
         transaction.on_commit(enqueue_snapshot_maintenance)
     return get_panel_state()
+
+
+def _resume_background_work() -> None:
+    """End the retry delays of the work that was refused meanwhile."""
+    automatic = Operation.objects.filter(via=Via.PANEL, kind__in=READ_ONLY_KINDS)
+    automatic.filter(code__in=CODES).delete()
+    Place.objects.update(listed_at=None, next_try_at=None)
+    TlsDelivery.objects.filter(failures__gt=0).update(due_at=Now())
 
 
 def _choose_epoch(state: PanelState) -> int:

@@ -38,6 +38,7 @@ from clusters.api.views import (
     snapshot_upload,
     snapshots,
     stores,
+    takeover,
 )
 from clusters.api.views.discovery_url import NewDiscoveryUrl, NewDiscoveryUrlAlias
 from clusters.api.views.not_found import NotFoundView
@@ -220,6 +221,7 @@ _ROUTES = [
     path("hosts/<str:name>/", hosts.HostDetail.as_view(), name="host"),
     path("hosts/<str:name>/check/", hosts.CheckHost.as_view(), name="check_host"),
     path("hosts/<str:name>/drain/", drain.DrainHost.as_view(), name="drain_host"),
+    path("takeover/", takeover.PanelTakeover.as_view(), name="takeover"),
     path("ssh-key/", hosts.SshKey.as_view(), name="ssh_key"),
     path(
         "hosts/<str:name>/accept-engine/",

@@ -13,6 +13,8 @@ from clusters.core.names import LABEL
 from clusters.core.text import NOTHING, Text, say
 
 AWAITING_CODE, SUPERSEDED_CODE = "awaiting_takeover", "panel_superseded"
+EARLIER_EPOCH_CODE = "earlier_epoch"
+CODES = (AWAITING_CODE, SUPERSEDED_CODE, EARLIER_EPOCH_CODE)
 
 _EPOCH_LABEL = f"{LABEL}.epoch"
 _NUMBER = re.compile(r"[0-9]{1,18}")  # fits a 64-bit column
@@ -89,12 +91,13 @@ class PanelState:
         if self.has_seen_higher:
             return say(
                 "Use the other panel, and stop this one. If the other one is lost, "
-                "restore its newest backup, or run as an admin: etcdpanel take-over"
+                "restore its newest backup, or run as an admin: "
+                "etcdpanel take-over-panel"
             )
         if self.awaits_takeover:
             return say(
                 "Stop the previous panel if it still runs. Then run as an admin: "
-                "etcdpanel take-over"
+                "etcdpanel take-over-panel"
             )
         return NOTHING
 

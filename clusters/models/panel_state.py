@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import F, Q, QuerySet
 
 from clusters.core.epochs import PanelState
 from clusters.core.errors import ConflictError
@@ -29,6 +29,13 @@ def require_active_panel() -> PanelState:
     if not state.may_make_changes:
         raise ConflictError(state.cause, code=state.code, advice=state.advice)
     return state
+
+
+def inactive_installation() -> QuerySet[Installation]:
+    """Select the panel's row unless it may make changes, for use as a subquery."""
+    return Installation.objects.filter(
+        Q(awaits_takeover=True) | Q(seen_epoch__gt=F("epoch"))
+    )
 
 
 @compiled_once

@@ -21,6 +21,7 @@ from clusters.queries.alerts.listing import AlertCounts, alert_counts
 from clusters.queries.exports import Export
 from clusters.queries.provisioning.previews import PlannedStep
 from clusters.queries.step_titles import format_step
+from clusters.queries.takeover import takeover_notice
 from clusters.queries.texts import translate
 from clusters.web import labels
 from clusters.web.accounts.preferences import THEMES, get_theme
@@ -340,6 +341,12 @@ def nav_section(context: template.Context) -> str:
 @register.simple_tag(takes_context=True)
 def current_alert_counts(context: template.Context) -> AlertCounts:
     return context.get("alert_counts") or alert_counts()
+
+
+@register.simple_tag(takes_context=True, name="takeover_notice")
+def current_takeover_notice(context: template.Context) -> str:
+    counts = context.get("alert_counts")
+    return "" if counts and not counts.is_panel_inactive else takeover_notice()
 
 
 @register.simple_tag

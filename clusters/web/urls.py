@@ -3,7 +3,7 @@
 from django.urls import path
 
 from clusters.core.members.cluster_actions import CLUSTER_ACTIONS
-from clusters.web import exports, operations
+from clusters.web import exports, operations, takeover
 from clusters.web.accounts import account, preferences, users
 from clusters.web.alerts import urls as alerts
 from clusters.web.audit.pages import audit_log
@@ -58,6 +58,7 @@ urlpatterns = [
         "users/<int:user_id>/password/", users.new_password_link, name="user_password"
     ),
     path("users/<int:user_id>/delete/", users.delete, name="user_delete"),
+    path("takeover/", takeover.show, name="takeover"),
     path("hosts/", hosts.host_list, name="hosts"),
     # Not below hosts/, where any word can be the name of a host.
     path("add-host/", host_changes.add, name="add_host"),

@@ -18,7 +18,7 @@ def test_a_panel_that_was_never_restored_has_nothing_to_take_over():
     state = take_over(ACTOR)
 
     assert (state.status, state.epoch) == ("active", 0)
-    assert not AuditEntry.objects.exists()
+    assert not AuditEntry.objects.get().new
 
 
 def test_a_restored_panel_refuses_changes_until_it_takes_over():
@@ -26,7 +26,7 @@ def test_a_restored_panel_refuses_changes_until_it_takes_over():
     with pytest.raises(ConflictError) as refused:
         actions.add_host(ACTOR, "more", "process")
     assert refused.value.code == "awaiting_takeover"
-    assert "etcdpanel take-over" in str(refused.value.advice)
+    assert "etcdpanel take-over-panel" in str(refused.value.advice)
     assert not Host.objects.filter(name="more").exists()
 
     state = take_over(ACTOR)

@@ -33,7 +33,7 @@ READS = {
     *("list_snapshots", "list_destinations", "show_restore_commands"),
     *("list_certificates", "show_certificates", "show_ca", "show_auth"),
     *("list_alerts", "list_alert_rules", "list_silences", "export_prometheus"),
-    *("list_stores", "list_discovery_tokens", "whoami", "list_audit"),
+    *("list_stores", "list_discovery_tokens", "whoami", "list_audit", "show_takeover"),
     "export_client_access",  # its action gives a viewer no certificate
 }
 OWN_TOKENS = {"create_api_token", "list_api_tokens", "revoke_api_token"}
@@ -43,7 +43,7 @@ ADMIN = {
     *("test_channel", "replace_channel_secret", "list_deliveries"),
     *("set_heartbeat", "show_heartbeat", "remove_heartbeat", "approve_destination"),
     *("add_user", "change_user", "delete_user", "list_users", "show_user"),
-    *("set_role", "create_password_link"),
+    *("set_role", "create_password_link", "take_over_panel"),
 }
 # What a token that is limited to clusters may run without naming one of them
 FILTERED = {

@@ -69,6 +69,7 @@ REACH = {
     "api/v1/destinations/*": REFUSED,
     "api/v1/hosts/*": REFUSED,
     "api/v1/ssh-key/": REFUSED,
+    "api/v1/takeover/": REFUSED,
     "api/v1/discovery/*": REFUSED,
     "new": REFUSED,
     "new/": REFUSED,

@@ -32,6 +32,8 @@ class RuleName(StrEnum):
     CERTIFICATE_EXPIRING = "certificate_expiring"
     OPERATION_FAILED = "operation_failed"
     OPERATION_PAUSED = "operation_paused"
+    PANEL_SUPERSEDED = "panel_superseded"
+    AWAITING_TAKEOVER = "awaiting_takeover"
     NEEDS_ATTENTION = "needs_attention"
 
 
@@ -168,6 +170,8 @@ _DEFAULTS = (
     ),
     _warning(RuleName.OPERATION_FAILED, say("Operation failed"), 0, repeat=_DAY),
     _warning(RuleName.OPERATION_PAUSED, say("Operation left paused"), 30 * _MINUTE),
+    _critical(RuleName.PANEL_SUPERSEDED, say("Panel superseded"), 0),
+    _warning(RuleName.AWAITING_TAKEOVER, say("Panel awaits takeover"), 5 * _MINUTE),
     _warning(
         RuleName.NEEDS_ATTENTION, say("Needs attention"), 5 * _MINUTE, repeat=_DAY
     ),

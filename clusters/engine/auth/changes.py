@@ -25,6 +25,7 @@ from clusters.etcd.auth_store import AuthStore
 from clusters.models import AuthEvent, AuthObservation, Cluster, LoginTrial
 from clusters.models.auth import blocking_operation, known_clients, unconfirmed_error
 from clusters.models.credentials import LoginLostError, encrypt_login
+from clusters.models.panel_state import require_active_panel
 
 _PASSWORD_BYTES = 32
 
@@ -94,6 +95,7 @@ def _require_current(request: LoginTrial, change: AuthChange) -> None:
     """Stop if the requester has given up, or an operation such as a restore began."""
     if not request.is_still_running():
         raise unconfirmed_error()
+    require_active_panel()
     if operation := blocking_operation(request.target, change.kind):
         raise ConflictError(
             say(

@@ -9,10 +9,11 @@ from datetime import datetime, timedelta
 from django.db import InterfaceError, OperationalError
 from django.utils import timezone
 
-from clusters.backups.destination import SnapshotDestination
 from clusters.backups.destination_errors import UNSUPPORTED
+from clusters.backups.epoch_records import EpochDestination
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
+from clusters.engine import epochs
 from clusters.engine.backups.copier import (
     DAMAGED_COPY_CODES,
     SnapshotCopier,
@@ -28,6 +29,7 @@ from clusters.engine.lease.owner import current_owner, is_dead
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Place, PlaceCopy, Snapshot
 from clusters.models.encryption import DecryptionError
+from clusters.models.panel_state import get_panel_state, may_make_changes
 
 log = logging.getLogger(__name__)
 
@@ -62,14 +64,16 @@ def _is_due(destination: Place, now: datetime) -> bool:
         return True
     if destination.next_try_at is not None and destination.next_try_at > now:
         return False
+    if _is_listing_stale(destination) or pending_downloads(destination).exists():
+        return True
+    state = get_panel_state()
     work = (
-        pending_downloads(destination),
         pending_uploads(destination),
         pending_deletions(destination),
         unwritten_pins(destination),
     )
-    return (
-        _is_listing_stale(destination)
+    return state.may_make_changes and (
+        destination.epoch < state.epoch
         or any(queryset.exists() for queryset in work)
         or has_pending_keys(destination)
     )
@@ -161,6 +165,7 @@ class _Sync:
 
     A failed part does not stop the next; the first error is raised at the end. An
     earlier failure stays on the destination until a copy succeeds or all work is done.
+    A panel that may not make changes stops after the index.
     """
 
     def __init__(
@@ -203,12 +208,15 @@ class _Sync:
             raise self._errors[0]
         _record_success(destination)
 
-    def _update(self, files: SnapshotDestination, copier: SnapshotCopier) -> None:
+    def _update(self, files: EpochDestination, copier: SnapshotCopier) -> None:
         began = timezone.now()
+        may_write = self._may_write(files)
         # Before the snapshots, so that none is offered for a restore without its keys.
         index_keys(self._destination, files)
         copier.index.refresh()
         _update_destination(self._destination, listed_at=began)
+        if not may_write:
+            return
         with self._collect_errors():
             files.clean_up()
         with self._collect_errors():
@@ -225,8 +233,17 @@ class _Sync:
                 return
             for row in rows:
                 self._copy(copier, row)
+                if not self._may_write(files):  # a backlog can take hours
+                    return
             with self._collect_errors():  # a revocation must not wait for a backlog
                 write_keys(self._destination, files)
+
+    def _may_write(self, files: EpochDestination) -> bool:
+        """Read the epoch, record the panel's, and return whether it makes changes."""
+        if epochs.read_destination_epoch(self._destination, files):
+            with self._collect_errors():  # deletions must still free a full disk
+                epochs.record_at_destination(self._destination, files)
+        return may_make_changes()
 
     def _next_round(self) -> list[Snapshot]:
         """Return each cluster's newest missing snapshot, smallest first."""
@@ -274,7 +291,7 @@ class _Sync:
             _record_failure(self._destination, error)
 
 
-def _open(destination: Place) -> SnapshotDestination:
+def _open(destination: Place) -> EpochDestination:
     try:
         secrets = destination.secrets
     except DecryptionError as error:
@@ -289,10 +306,12 @@ def _open(destination: Place) -> SnapshotDestination:
                 "this destination and add it again."
             ),
         ) from error
-    files = SnapshotDestination(
+    files = EpochDestination(
         destination.address, secrets, checksums=not destination.rejects_checksums
     )
     is_known = PlaceCopy.objects.filter(place=destination).exists()
+    # Setting up an empty destination would be a change.
+    is_known = is_known or not may_make_changes()
     identity = files.initialize(secrets.passphrase, is_known=is_known)
     if identity != secrets.identity:  # it decrypts the copies from now on
         destination.seal_secrets(replace(secrets, identity=identity, passphrase=""))

@@ -8,9 +8,10 @@ from clusters.core.discovery_config import StoreProtocol
 from clusters.core.errors import BackendError
 from clusters.core.network.urls import parse_url
 from clusters.core.spec import ANY_ADDRESS
-from clusters.engine import routing, wiring
+from clusters.engine import epochs, routing, wiring
 from clusters.models import DiscoveryToken, Store
 from clusters.models.discovery_token import TokenState
+from clusters.models.panel_state import may_make_changes
 
 
 def process_token(token_id: uuid.UUID) -> None:
@@ -22,7 +23,7 @@ def process_token(token_id: uuid.UUID) -> None:
         return
     if token.state == TokenState.ASKED:
         _create_token(token, token.store)
-    elif token.state == TokenState.BURNT:
+    elif token.state == TokenState.BURNT and may_make_changes():
         _delete_keys(token, token.store)
 
 
@@ -34,6 +35,7 @@ def _create_token(token: DiscoveryToken, store: Store) -> None:
         address = v2_url(_get_external_url(store, token.reached_as), key)
         key = discovery_url_path(address)
     try:
+        epochs.require_active()
         wiring.registry_of(store).write_size(key, token.size)
     except BackendError as error:
         _finish_request(token, state=TokenState.REFUSED, problem=error.text.as_json())

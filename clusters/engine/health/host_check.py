@@ -12,12 +12,13 @@ from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.observed import HostFacts
 from clusters.core.spec import HostKind
 from clusters.drivers.base import Driver
-from clusters.engine import wiring
+from clusters.engine import epochs, wiring
 from clusters.engine.health import stale_members
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts import orphans, other_panels
 from clusters.engine.hosts.listings import Listing, list_host
-from clusters.models import Host, Observation
+from clusters.models import Host, Installation, Observation
+from clusters.models.panel_state import get_panel_state
 
 _PINS = ("host_key", "jump_host_key")
 
@@ -39,7 +40,11 @@ def observe_host(
         return facts
     facts = _store_identity(host, facts)
     if facts.usable:
-        listing, foreign = other_panels.split_listing(listing)
+        state = get_panel_state()
+        panel = state.installation or Installation.mark()
+        listing, foreign = other_panels.split_listing(listing, panel)
+        if listing is not None:
+            listing = epochs.observe_host_epoch(host, driver, listing, state)
         remaining = orphans.remove_safe_orphans(
             orphans.find_orphans(host, listing), host, driver
         )

@@ -34,7 +34,7 @@ from clusters.models.step import StepState
 # answers or fails, because it may have members that the definition lacks.
 OTHER_HOST_SECONDS = 2.0
 
-_CHANGES_HOST = {
+CHANGES_HOST = {
     StepKind.CREATE_MEMBER,
     StepKind.START_MEMBER,
     StepKind.STOP_MEMBER,
@@ -72,7 +72,7 @@ class DefinitionGuard:
 
     def check_step(self, step: Step) -> None:
         """Check a host that did not respond earlier, before first changing it."""
-        if step.kind not in _CHANGES_HOST:
+        if step.kind not in CHANGES_HOST:
             return
         host = step.host
         with self._lock:

@@ -17,6 +17,7 @@ from clusters.core.names import LABEL
 from clusters.core.observed import ObservedInstance, RunState
 from clusters.core.operations.kinds import select_kinds
 from clusters.drivers.base import Driver
+from clusters.engine import epochs
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts import left_behind, provenance
 from clusters.engine.hosts.listings import Listing
@@ -61,7 +62,7 @@ def remove_stale_members(host: Host, driver: Driver, listing: Listing | None) ->
     remaining = [
         member.volume
         for member in stale
-        if member.instance and not _try_remove(member, member.instance, driver)
+        if member.instance and not _try_remove(member, member.instance, host, driver)
     ]
     enabled = host.superseded.filter(state__in=NOT_DISABLED)
     enabled.exclude(volume__in=remaining).update(state=SupersededState.UNREAD)
@@ -95,6 +96,7 @@ def _stop_if_left_behind(
     try:
         volume = _get_volume(driver, instance)
         if left_behind.leaves_behind(recovery, host.name, volume):
+            epochs.confirm_host(host.name, driver)
             with network_call():
                 driver.stop_instance(instance.id)
             log.warning("Stopped the old member %s during a recovery.", instance.name)
@@ -203,15 +205,18 @@ def _record(host: Host, member: _StaleMember, *, has_volume: bool) -> None:
 
 
 def _try_remove(
-    member: _StaleMember, instance: ObservedInstance, driver: Driver
+    member: _StaleMember, instance: ObservedInstance, host: Host, driver: Driver
 ) -> bool:
     """Remove a stale instance by ID, which spares one created concurrently."""
     cluster = member.cluster
     if cluster is not None and (cluster.hands_off or _may_be_relocating(cluster)):
         return False
     try:
+        epochs.confirm_host(host.name, driver)
         with network_call():
             driver.remove_instance(instance.id)
+    except epochs.InactivePanelError:
+        return False
     except BackendError as error:
         log.warning("The old member %s was not removed: %s", instance.name, error)
         return False

@@ -25,7 +25,7 @@ from clusters.core.spec import ClusterSpec
 from clusters.core.text import say
 from clusters.drivers.base import Driver, OfflineSnapshotSpec
 from clusters.drivers.restore_support import data_damaged_error
-from clusters.engine import wiring
+from clusters.engine import epochs, wiring
 from clusters.engine.health.threads import network_call
 from clusters.engine.snapshot_catalog.catalog import SnapshotCatalog
 from clusters.models import Host, Installation, Snapshot, SupersededMember
@@ -59,7 +59,9 @@ def read_superseded_data(host: Host) -> None:
             continue
         unread = host.superseded.filter(pk=row.pk, state=SupersededState.UNREAD)
         try:
-            _read(row, wiring.driver_for(host), wiring.repository_of(host))
+            driver = wiring.driver_for(host)
+            epochs.confirm_host(host.name, driver)  # it starts a temporary member
+            _read(row, driver, wiring.repository_of(host))
         except BackendError as error:
             log.warning("The volume %s on %s was not read: %s", row, host, error)
             unread.update(error=error.text.as_json())

@@ -20,7 +20,7 @@ from clusters.core.members.adoption import (
 from clusters.core.observed import ObservedInstance, ObservedObject, RunState
 from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.drivers.base import Driver, ListingDriver
-from clusters.engine import wiring
+from clusters.engine import epochs, wiring
 from clusters.engine.hosts import provenance
 from clusters.engine.probes import probe_members
 from clusters.models import Cluster, Host, Installation
@@ -106,10 +106,11 @@ class Inventory:
         host: Host,
         installation: str,
         instances: Iterable[ObservedInstance],
-        volumes: Iterable[ObservedObject],
+        volumes: Collection[ObservedObject],
     ) -> None:
         name = self.spec.name
         self._hosts[host.name] = host
+        epochs.note_listed_epoch(host, volumes)
         self.instances += [
             (host.name, observed)
             for observed in instances
@@ -165,7 +166,7 @@ class Inventory:
 
 def _list_host(
     driver: Driver, installation: str
-) -> tuple[Iterable[ObservedInstance], Iterable[ObservedObject]]:
+) -> tuple[Iterable[ObservedInstance], Collection[ObservedObject]]:
     if isinstance(driver, ListingDriver):
         return driver.find_objects(installation)
     return driver.find_all(installation), driver.find_volumes(installation)

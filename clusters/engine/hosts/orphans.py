@@ -19,6 +19,7 @@ from clusters.core.observed import (
     RunState,
 )
 from clusters.drivers.base import Driver
+from clusters.engine import epochs
 from clusters.engine.hosts.listings import Listing
 from clusters.models import Cluster, Host, Observation, Operation
 from clusters.models.clock import database_now
@@ -89,12 +90,13 @@ def remove_safe_orphans(
         for orphan in orphans
         if datetime.fromisoformat(orphan.since) >= before
         or orphan.state != RunState.CREATED
-        or not _try_remove(orphan, driver)
+        or not _try_remove(orphan, host, driver)
     )
 
 
-def _try_remove(orphan: Orphan, driver: Driver) -> bool:
+def _try_remove(orphan: Orphan, host: Host, driver: Driver) -> bool:
     try:
+        epochs.confirm_host(host.name, driver)
         observed = driver.find_instance(orphan.name)
         if (
             observed is None
@@ -103,6 +105,8 @@ def _try_remove(orphan: Orphan, driver: Driver) -> bool:
         ):
             return False
         driver.remove_instance(observed.id)
+    except epochs.InactivePanelError:
+        return False
     except BackendError as error:
         log.warning("The orphan %s was not removed: %s", orphan.name, error)
         return False

@@ -2,19 +2,17 @@
 
 from clusters.core.observed import ForeignMember, ObservedObject, RunState
 from clusters.engine.hosts.listings import Listing
-from clusters.models import Installation
 
 # They are stored with every check of the host.
 MAX_FOREIGN_MEMBERS = 200
 
 
 def split_listing(
-    listing: Listing | None,
+    listing: Listing | None, panel: str
 ) -> tuple[Listing | None, tuple[ForeignMember, ...]]:
     """Return the objects that this panel manages, and the members of other panels."""
     if listing is None:
         return None, ()
-    panel = Installation.mark()
 
     def is_own(observed: ObservedObject) -> bool:
         return observed.installation == panel

@@ -17,6 +17,7 @@ from clusters.engine.lease.liveness import LivenessLock
 from clusters.engine.lease.owner import current_owner, is_alive
 from clusters.engine.lease.takeover import release_if_abandoned
 from clusters.engine.operations import transitions
+from clusters.engine.operations.epoch_guard import require_current_epoch
 from clusters.engine.operations.journal import Journal
 from clusters.engine.operations.planning import freeze_plan
 from clusters.engine.operations.step_runner import StepRunner
@@ -93,6 +94,7 @@ def _work(journal: Journal) -> None:
     if journal.operation.crashes >= MAX_CRASHES:
         transitions.end_after_crashes(journal)
         return
+    require_current_epoch(journal.operation)
     if lost_keys.is_blocked(journal.operation):  # a rollback would need the keys too
         transitions.end_outdated(journal, lost_keys.FAILURE)
         return
@@ -100,7 +102,10 @@ def _work(journal: Journal) -> None:
         transitions.end_outdated(journal, rejection)
         return
     guard = DefinitionGuard(journal.operation)
-    guard.check()
+    try:
+        guard.check()
+    finally:  # its listings may show a higher epoch, which explains any difference
+        require_current_epoch(journal.operation)
     if journal.operation.plan is None:
         freeze_plan(journal)
     elif journal.operation.plan_version != PLAN_VERSION:

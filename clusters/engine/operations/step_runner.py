@@ -12,7 +12,7 @@ from django.db.models import QuerySet
 from clusters.core.observed import MemberReport
 from clusters.core.operations.advice import TRY_AGAIN
 from clusters.core.outcome import Failed, NotYet, Outcome
-from clusters.core.plan import StepKind
+from clusters.core.plan import Step, StepKind
 from clusters.core.plan.definition import apply_step
 from clusters.core.plan.discovery import DNS_IMAGE, DNS_PIN
 from clusters.core.text import Text, say
@@ -23,6 +23,7 @@ from clusters.engine.health.outdated_definition import DefinitionGuard
 from clusters.engine.job import Backends, Job
 from clusters.engine.operations import log_lines, transitions
 from clusters.engine.operations.definition import get_planned_spec
+from clusters.engine.operations.epoch_guard import confirm_step, require_current_epoch
 from clusters.engine.operations.executor import HANDLERS, execute_step
 from clusters.engine.operations.journal import (
     Journal,
@@ -260,13 +261,14 @@ class StepRunner:
             connection.close()
 
     def _job(self, record: StepRecord) -> Job:
+        unconfirmed = [record.to_step()]
         return Job(
             spec=self.spec,
             step=record.to_step(),
             backends=self.backends,
             operation=str(self.journal.operation.pk),
             fence=self.journal.operation.fence,
-            guard=lambda: self._guard(record),
+            guard=lambda: self._guard(record, unconfirmed),
             stop=self.stopping.is_set,
             progress=lambda numbers: self._set_progress(record, numbers),
             images=self._images(),
@@ -281,7 +283,11 @@ class StepRunner:
             skips=find_skips(self.journal.operation, self.records),
         )
 
-    def _guard(self, record: StepRecord) -> None:
+    def _guard(self, record: StepRecord, unconfirmed: list[Step]) -> None:
+        """Raise unless the change may be made; ask the host once in each attempt."""
+        if unconfirmed:
+            confirm_step(self.journal.operation, unconfirmed.pop(), self.backends)
+        require_current_epoch(self.journal.operation)
         if not self.spec.is_managed:
             require_still_permitted(self.journal.operation)
         self.definition.check_step(record.to_step())

@@ -12,6 +12,7 @@ from typing import Any
 from django.db.models import F, Q
 from django.db.models.functions import Now
 
+from clusters.core import epochs
 from clusters.core.external.maintenance import describe_result
 from clusters.core.health.write_blockers import WRITES_BLOCKED
 from clusters.core.observed import MemberReport
@@ -277,7 +278,8 @@ def _build_end_entry(
         cancel_open_steps(row)
         token_lifecycle.release_token(row, state)
         discard_new_members(row)
-        discard_unused_authorities(row)
+        if problem is None or problem.code not in epochs.CODES:
+            discard_unused_authorities(row)  # another panel may have put them to use
         release_unused_ports(row)
         # The delivery job follows the definition again, which may have changed.
         deliveries = TlsDelivery.objects.filter(member__cluster__operations=row)

@@ -18,6 +18,7 @@ from clusters.engine.snapshot_catalog.stale_schedules import mark_stale_schedule
 from clusters.models import Cluster, Operation, Place, Snapshot, SnapshotSchedule
 from clusters.models.folder_identity import require_folder
 from clusters.models.operation import ACTIVE_STATES
+from clusters.models.panel_state import may_make_changes
 from clusters.models.snapshot_capacity import (
     SnapshotsByCluster,
     get_available_bytes,
@@ -143,6 +144,8 @@ class SnapshotCatalog:
         self.folder.uploads.clean_up()
         self._remove_partial_files()
         self.index()
+        if not may_make_changes():
+            return
         self._apply_pending_changes()  # frees a full disk before anything is written
         self._read_protections()
         mark_stale_schedules(self.folder.root)

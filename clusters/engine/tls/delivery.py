@@ -23,7 +23,7 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.core.text import say
 from clusters.core.tls.files import CLIENT_CA_FILE, PEER_CA_FILE, SERVER_FILE
 from clusters.core.tls_state import TlsState
-from clusters.engine import routing, wiring
+from clusters.engine import epochs, routing, wiring
 from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import unknown_cas
 from clusters.engine.health.threads import network_call
@@ -253,10 +253,11 @@ def _write(
     if target.operation or TlsState.from_json(row.state).trusted == state.trusted:
         # An operation may start the member with other CAs at any moment.
         del files[CLIENT_CA_FILE], files[PEER_CA_FILE]
+    driver = wiring.driver_for(row.member.host)
+    epochs.confirm_host(row.member.host.name, driver)
     if not _unchanged(row).update(version=F("version") + 1):
         return False
     row.version += 1
-    driver = wiring.driver_for(row.member.host)
     with network_call():
         driver.put_files(instance.id, files)
     return record_write(row, state, files)

@@ -7,7 +7,8 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from django.db.models import Case, Count, Q, QuerySet, When
+from django.db.models import Case, Count, Exists, IntegerField, Max, Q, QuerySet, When
+from django.db.models.functions import Cast
 
 from clusters.core.alerts.rules import RULES, RuleName, Severity
 from clusters.core.errors import NotFoundError
@@ -15,6 +16,7 @@ from clusters.core.text import say
 from clusters.models import Alert, Cluster
 from clusters.models.alert import AlertState
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
+from clusters.models.panel_state import inactive_installation
 from clusters.queries.alerts.paging import newest_first
 from clusters.queries.texts import translate, translate_stored
 
@@ -130,6 +132,8 @@ class AlertCounts:
     warning: int
     silenced: int
     pending: int
+    # Read along with the counts, which saves the cluster list a query.
+    is_panel_inactive: bool = False
 
     @property
     def firing(self) -> int:
@@ -143,7 +147,9 @@ class AlertCounts:
 def alert_counts(selection: AlertFilter | None = None) -> AlertCounts:
     """Count the current alerts in one query."""
     firing = Q(state=AlertState.FIRING, is_silenced=False)
+    inactive = Cast(Exists(inactive_installation()), IntegerField())
     counts = _select(selection or AlertFilter()).aggregate(
+        is_panel_inactive=Max(inactive, default=inactive),
         critical=Count("pk", filter=firing & Q(severity=Severity.CRITICAL)),
         warning=Count("pk", filter=firing & Q(severity=Severity.WARNING)),
         silenced=Count("pk", filter=Q(state=AlertState.FIRING, is_silenced=True)),

@@ -57,6 +57,12 @@ _CONDITIONS = {
         "An operation failed and has not been dismissed."
     ),
     RuleName.OPERATION_PAUSED: gettext_noop("An operation is paused."),
+    RuleName.PANEL_SUPERSEDED: gettext_noop(
+        "Another copy of this panel has taken over."
+    ),
+    RuleName.AWAITING_TAKEOVER: gettext_noop(
+        "This panel was restored, and no admin has taken over."
+    ),
     RuleName.NEEDS_ATTENTION: gettext_noop(
         "A cluster has a warning that no other rule covers."
     ),

@@ -15,6 +15,7 @@ from clusters.queries.alerts.conditions import (
     outages,
     performance,
     space,
+    takeover,
     warnings,
 )
 from clusters.queries.alerts.conditions.context import Context
@@ -37,6 +38,7 @@ COSTLY_SOURCES = (
     Source(certificates.find_expiring_certificates, certificates.RULES),
     Source(warnings.find_warning_conditions, warnings.RULES),
     Source(operations.find_operation_conditions, operations.RULES),
+    Source(takeover.find_inactive_panel, takeover.RULES),
 )
 # One error, as from a row that was deleted between two queries, raises no alert.
 _FAILURE_HOLD_SECONDS = 30

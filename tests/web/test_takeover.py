@@ -1,0 +1,82 @@
+"""Pages and REST while the panel makes no changes, and the ways to take over."""
+
+from http import HTTPStatus
+
+import pytest
+
+from clusters.actions.takeover import mark_restored
+from clusters.core.epochs import needs_active_panel
+from clusters.models import Host, Installation
+from clusters.models.panel_state import get_panel_state
+from tests.web.audit.test_every_route import (  # noqa: F401 (fixtures)
+    ROUTES,
+    changing_calls,
+    parameters,
+    root,
+    send,
+)
+from tests.web.test_role_matrix import is_for_programs
+
+# Logins and passwords are not actions.
+ACCOUNT_ROUTES = ("accounts/",)
+
+
+@pytest.mark.guarantee
+def test_no_route_changes_a_host_cluster_or_destination(root, parameters):  # noqa: F811
+    mark_restored()
+    refused, problems = set(), {}
+    for method, route, probe in changing_calls(ROUTES):
+        if route.startswith(ACCOUNT_ROUTES):
+            continue
+        result = send(root, method, route, probe, parameters)
+        done = [e.action for e in result.entries if e.outcome == "succeeded"]
+        if any(map(needs_active_panel, done)) or (result.has_written and not done):
+            problems[method, route] = f"it changed rows: {done}"
+        for entry in (e for e in result.entries if e.code == "awaiting_takeover"):
+            refused.add(entry.action.partition(".")[0])
+            if is_for_programs(f"/{route}") and result.status != HTTPStatus.CONFLICT:
+                problems[method, route] = result.status
+
+    assert not problems
+    assert refused >= {
+        *("cluster", "member", "host", "destination", "snapshot", "operation"),
+        *("key", "etcd_auth", "certificate", "store", "discovery_token"),
+    }
+
+
+def test_every_page_leads_an_admin_to_the_takeover(admin_client):
+    assert "/takeover/" not in admin_client.get("/hosts/").text
+    mark_restored()
+    for path in ("/", "/hosts/"):
+        assert "restored from a backup" in admin_client.get(path).text
+    assert "Take over</button>" in admin_client.get("/takeover/").text
+
+    page = admin_client.post("/takeover/", follow=True).text
+
+    assert f"epoch is {get_panel_state().epoch}." in page
+    assert "Take over</button>" not in page
+    assert "/takeover/" not in admin_client.get("/hosts/").text
+
+
+def test_an_operator_is_told_to_ask_an_admin(client, ann):
+    client.force_login(ann)
+    mark_restored()
+
+    assert "Only an admin can take over." in client.get("/takeover/").text
+    assert client.post("/takeover/").status_code == HTTPStatus.FORBIDDEN
+    assert get_panel_state().awaits_takeover
+
+
+def test_rest_names_the_host_with_the_higher_epoch_and_the_next_step(admin_client):
+    Installation.objects.filter(pk=Installation.mark()).update(seen_epoch=7)
+    Host.objects.create(name="m1", kind="process", epoch=7)
+
+    refusal = admin_client.delete("/api/v1/hosts/m1/")
+    before = admin_client.get("/api/v1/takeover/").json()
+    after = admin_client.post("/api/v1/takeover/").json()
+
+    assert (refusal.status_code, refusal.json()["code"]) == (409, "panel_superseded")
+    assert "etcdpanel take-over-panel" in refusal.text
+    assert (before["status"], after["status"]) == ("superseded", "active")
+    assert [row["name"] for row in before["hosts"] if row["is_higher"]] == ["m1"]
+    assert "m1" in [row["name"] for row in after["hosts"] if row["is_pending"]]
