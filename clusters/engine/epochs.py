@@ -4,8 +4,8 @@ On a host, the record is an empty volume, so the listing of each host check incl
 """
 
 import logging
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Callable, Iterable
+from contextlib import AbstractContextManager, nullcontext, suppress
 from typing import TYPE_CHECKING
 
 from django.db.models import QuerySet
@@ -14,8 +14,6 @@ from clusters.core.epochs import PanelState, epoch_in, record_labels, record_nam
 from clusters.core.errors import BackendError
 from clusters.core.observed import ObservedObject
 from clusters.drivers.base import Driver
-from clusters.engine.health.threads import network_call
-from clusters.engine.hosts.listings import Listing
 from clusters.models import Host, Installation, Place
 from clusters.models.panel_state import get_panel_state
 
@@ -23,6 +21,9 @@ if TYPE_CHECKING:  # slow to import
     from clusters.backups.epoch_records import EpochDestination
 
 log = logging.getLogger(__name__)
+
+# Surrounds the calls to a host, so that a health check can free its database slot.
+Waiting = Callable[[], AbstractContextManager[object]]
 
 
 class InactivePanelError(BackendError):
@@ -40,27 +41,30 @@ def require_active() -> PanelState:
     return state
 
 
-def confirm_host(name: str, driver: Driver) -> None:
+def confirm_host(name: str, driver: Driver, waiting: Waiting = nullcontext) -> None:
     """Raise BackendError unless the panel may change this host at this moment."""
     state = require_active()
-    found = record_on_host(name, driver, state)
+    with waiting():
+        found = record_on_host(name, driver, state)
     if found > state.epoch:
         _store(Host.objects.filter(name=name), found)
         require_active()
 
 
 def observe_host_epoch(
-    host: Host, driver: Driver, listing: Listing, state: PanelState
-) -> Listing:
-    """Store or raise the epoch in a host's listing, and return the other objects."""
-    found = _find_epoch(listing.volumes.values())
+    host: Host,
+    driver: Driver,
+    volumes: Iterable[ObservedObject],
+    state: PanelState,
+    waiting: Waiting,
+) -> None:
+    """Store or raise the epoch among this installation's volumes on a host."""
+    found = _find_epoch(volumes)
     if found < state.epoch and state.may_make_changes:
-        with suppress(BackendError):  # the next check tries again
+        with suppress(BackendError), waiting():  # the next check tries again
             found = record_on_host(host.name, driver, state)
     if found != host.epoch or found > max(state.epoch, state.seen_epoch):
         _store(Host.objects.filter(pk=host.pk), found)
-    name = record_name(state.installation)
-    return listing.select(lambda observed: observed.name != name)
 
 
 def note_listed_epoch(host: Host, volumes: Iterable[ObservedObject]) -> None:
@@ -96,17 +100,16 @@ def record_on_host(host: str, driver: Driver, state: PanelState) -> int:
     it, and another worker may be writing too.
     """
     name = record_name(state.installation)
-    with network_call():
-        volume = driver.find_volume(name)
-        if (found := epoch_in(volume.labels) if volume else 0) >= state.epoch:
-            return found
-        try:
-            if volume is not None:
-                driver.remove_volume(name)
-            driver.create_volume(name, record_labels(state.installation, state.epoch))
-        except BackendError as error:
-            log.warning("The epoch was not recorded on %s: %s", host, error)
-        volume = driver.find_volume(name)
+    volume = driver.find_volume(name)
+    if (found := epoch_in(volume.labels) if volume else 0) >= state.epoch:
+        return found
+    try:
+        if volume is not None:
+            driver.remove_volume(name)
+        driver.create_volume(name, record_labels(state.installation, state.epoch))
+    except BackendError as error:
+        log.warning("The epoch was not recorded on %s: %s", host, error)
+    volume = driver.find_volume(name)
     return epoch_in(volume.labels) if volume else 0
 
 

@@ -9,8 +9,6 @@ from clusters.core.errors import ConflictError
 from clusters.models.compiled import compiled_once
 from clusters.models.installation import Installation
 
-_FIELDS = ("epoch", "seen_epoch", "awaits_takeover")
-
 
 def get_panel_state() -> PanelState:
     for row in _read_state():
@@ -40,4 +38,6 @@ def inactive_installation() -> QuerySet[Installation]:
 
 @compiled_once
 def _read_state() -> QuerySet[Installation, Any]:
-    return Installation.objects.filter(only=True).values("id", *_FIELDS)
+    return Installation.objects.filter(only=True).values(
+        "id", "epoch", "seen_epoch", "awaits_takeover"
+    )

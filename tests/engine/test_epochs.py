@@ -335,7 +335,9 @@ def test_backups_and_deletions_resume_only_after_the_takeover(
     old = Snapshot.objects.get()
     actions.delete_snapshot(ACTOR, old.pk)
     actions.change_schedule(ACTOR, "a", {"hours": 1})
-    Snapshot.objects.update(taken_at=timezone.now() - timedelta(days=1))
+    yesterday = timezone.now() - timedelta(days=1)
+    Snapshot.objects.update(taken_at=yesterday)
+    Operation.objects.filter(kind="snapshot").update(created_at=yesterday)
     stop_changes()
     before = contents(vault)
 

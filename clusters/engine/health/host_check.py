@@ -6,6 +6,7 @@ from dataclasses import replace
 from django.db import transaction
 from django.db.models import Q, QuerySet
 
+from clusters.core.epochs import record_name
 from clusters.core.hosts.access import Authentication
 from clusters.core.hosts.duplicates import mark_duplicate
 from clusters.core.labels import ANY_INSTALLATION
@@ -44,7 +45,9 @@ def observe_host(
         panel = state.installation or Installation.mark()
         listing, foreign = other_panels.split_listing(listing, panel)
         if listing is not None:
-            listing = epochs.observe_host_epoch(host, driver, listing, state)
+            volumes = listing.volumes.values()
+            epochs.observe_host_epoch(host, driver, volumes, state, network_call)
+            listing = listing.select(lambda found: found.name != record_name(panel))
         remaining = orphans.remove_safe_orphans(
             orphans.find_orphans(host, listing), host, driver
         )

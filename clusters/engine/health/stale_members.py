@@ -96,7 +96,7 @@ def _stop_if_left_behind(
     try:
         volume = _get_volume(driver, instance)
         if left_behind.leaves_behind(recovery, host.name, volume):
-            epochs.confirm_host(host.name, driver)
+            epochs.confirm_host(host.name, driver, network_call)
             with network_call():
                 driver.stop_instance(instance.id)
             log.warning("Stopped the old member %s during a recovery.", instance.name)
@@ -212,7 +212,7 @@ def _try_remove(
     if cluster is not None and (cluster.hands_off or _may_be_relocating(cluster)):
         return False
     try:
-        epochs.confirm_host(host.name, driver)
+        epochs.confirm_host(host.name, driver, network_call)
         with network_call():
             driver.remove_instance(instance.id)
     except epochs.InactivePanelError:

@@ -60,7 +60,8 @@ def read_superseded_data(host: Host) -> None:
         unread = host.superseded.filter(pk=row.pk, state=SupersededState.UNREAD)
         try:
             driver = wiring.driver_for(host)
-            epochs.confirm_host(host.name, driver)  # it starts a temporary member
+            # Reading starts a temporary member.
+            epochs.confirm_host(host.name, driver, network_call)
             _read(row, driver, wiring.repository_of(host))
         except BackendError as error:
             log.warning("The volume %s on %s was not read: %s", row, host, error)

@@ -254,7 +254,7 @@ def _write(
         # An operation may start the member with other CAs at any moment.
         del files[CLIENT_CA_FILE], files[PEER_CA_FILE]
     driver = wiring.driver_for(row.member.host)
-    epochs.confirm_host(row.member.host.name, driver)
+    epochs.confirm_host(row.member.host.name, driver, network_call)
     if not _unchanged(row).update(version=F("version") + 1):
         return False
     row.version += 1
