@@ -39,6 +39,9 @@ CELERY_BROKER_TRANSPORT_OPTIONS = {
 # A worker waits for its broker indefinitely.
 CELERY_BROKER_CONNECTION_RETRY_ON_STARTUP = True
 CELERY_BROKER_CONNECTION_MAX_RETRIES = None
+CELERY_WORKER_CONSUMER = "etcdpanel.consumer:Consumer"
+# Also while Redis refuses commands: out of memory, or read-only after a failover.
+CELERY_BROKER_CHANNEL_ERROR_RETRY = True
 # Publishers retry for at most 0.3 s; after that, the sweep enqueues the task.
 CELERY_TASK_PUBLISH_RETRY_POLICY = {
     "max_retries": 2,

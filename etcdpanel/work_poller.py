@@ -123,6 +123,8 @@ class WorkPoller:
         except OperationalError as error:
             log.warning("The broker does not answer: %s", error)
             self._fallback.start()
+        except Exception:  # nothing would start this thread again
+            log.exception("The work poller failed; it tries again.")
 
 
 def run_without_forking(poll: Callable[[], None]) -> None:

@@ -207,3 +207,12 @@ def test_forked_child_can_take_the_poll_lock():
     if not (child := os.fork()):
         os._exit(0 if work_poller._fork_lock.acquire(timeout=60) else 1)
     assert os.waitpid(child, 0)[1] == 0
+
+
+def test_poller_continues_after_an_unexpected_error(silent, monkeypatch):
+    poll = Mock(side_effect=RuntimeError("unexpected"))
+    monkeypatch.setattr(work_poller.tasks, "enqueue_health_checks", lambda: None)
+    monkeypatch.setattr(work_poller.tasks, "enqueue_operations", poll)
+    silent.start()
+    until(lambda: poll.call_count > 1)
+    silent.stop()
