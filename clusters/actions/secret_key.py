@@ -35,7 +35,7 @@ def rotate_secret_key(actor: Actor) -> ReencryptionReport:
             raise _no_new_key_error()
         record(actor, "panel.rotate_secret_key")
         return reencrypt_all(current, older)
-    with translate_os_errors(key_file.parent), _while_stopped():
+    with translate_os_errors(key_file.parent), while_stopped():
         record(actor, "panel.rotate_secret_key")  # first: files have no rollback
         return reencrypt_all(*_replace_key(key_file))
 
@@ -53,7 +53,7 @@ def _replace_key(key_file: Path) -> tuple[str, list[str]]:
 
 
 @contextmanager
-def _while_stopped() -> Iterator[None]:
+def while_stopped() -> Iterator[None]:
     """Hold the home's lock; a running panel could not read values under the new key."""
     lock_file: Path = settings.PANEL_LOCK_FILE
     lock_file.parent.mkdir(mode=0o700, exist_ok=True)

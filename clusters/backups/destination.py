@@ -3,7 +3,8 @@
 The layout matches the panel's own folder: CLUSTER-UUID/TIME-rREVISION.db and .json,
 with `.age` appended if encrypted. `etcdpanel.json` marks the location as a destination.
 The manifest is written last, so a copy without one is unfinished. A cluster's TLS keys
-are in CLUSTER-UUID/tls-keys.age, which exists only in encrypted form.
+are in CLUSTER-UUID/tls-keys.age, which exists only in encrypted form. Archives of a
+panel are in panel-UUID/NUMBER-TIME.archive.
 """
 
 import json
@@ -34,6 +35,7 @@ from clusters.backups.object_stores import (
     open_bucket_store,
     open_folder_store,
 )
+from clusters.core.backups import panel_archives
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
 from clusters.core.backups.manifest import KEY, Manifest
 from clusters.core.errors import BackendError
@@ -53,8 +55,9 @@ _ABANDONED_AFTER = timedelta(days=1)
 # Matches only names that the panel creates; other files on the disk or bucket are not
 # its own. In a folder, the client writes to NAME#1 and then renames the file.
 _OWN_FILE = re.compile(
-    r"(?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
-    r"(?P<ending>\.(db|json)(\.age)?)(?P<unfinished>#\d+)?"
+    r"((?P<key>[^/]+/\d{4}-\d\d-\d\dT[\d-]{8}Z-r\d[-\w]*)"
+    rf"(?P<ending>\.(db|json)(\.age)?)|{panel_archives.NAME.pattern})"
+    r"(?P<unfinished>#\d+)?"
 )
 
 
@@ -203,16 +206,7 @@ class SnapshotDestination:
     ) -> None:
         """Upload a snapshot. If reading `chunks` fails, nothing is left behind."""
         name = f"{manifest.key}{self._suffix(_DATA_SUFFIX)}"
-        with translate_store_errors():
-            obstore.put(
-                self._uploads,
-                name,
-                iter(self._encrypt_if_enabled(chunks)),
-                use_multipart=True,
-                chunk_size=max(_MIN_PART_BYTES, manifest.size // _MAX_PARTS),
-                max_concurrency=2,
-            )
-        self._sync(name)
+        self._upload(name, self._encrypt_if_enabled(chunks), manifest.size)
         self._write_manifest(manifest.key, {**manifest.as_json(), "copied_by": panel})
 
     def pin(self, key: str, *, pinned: bool) -> None:
@@ -222,15 +216,7 @@ class SnapshotDestination:
 
     def read_chunks(self, key: str) -> Generator[bytes]:
         """Stream a snapshot's data, decrypted if necessary."""
-        with translate_store_errors():
-            try:
-                found = obstore.get(self._store, f"{key}{self._suffix(_DATA_SUFFIX)}")
-            except (obstore_errors.NotFoundError, FileNotFoundError) as error:
-                text = say("The copy {name} no longer exists.", name=key)
-                raise BackendError(text, code="copy_missing") from error
-        stream = _with_translated_errors(
-            map(bytes, found.stream(min_chunk_size=_READ_BYTES))
-        )
+        stream = self._download(key, self._suffix(_DATA_SUFFIX))
         return decrypt_stream(stream, self._identity) if self._identity else stream
 
     def remove(self, key: str) -> None:
@@ -261,6 +247,50 @@ class SnapshotDestination:
 
     def remove_keys(self, cluster_uuid: str) -> None:
         self._delete(f"{cluster_uuid}/{_TLS_KEYS_FILE}")
+
+    def archives(self) -> list[panel_archives.StoredArchive]:
+        """Return the archives of all panels, oldest first."""
+        return panel_archives.parse_archives(self._list_files())
+
+    def archive_keys(self) -> tuple[str, bytes]:
+        """Return the key that encrypts archives, and its file with the passphrase."""
+        if not self._identity:
+            text = say("The copies at this destination are not encrypted.")
+            raise BackendError(text, code="place_open")
+        return self._identity, self._read_locked_identity()
+
+    def save_archive(self, name: str, chunks: Iterable[bytes], size: int) -> None:
+        """Upload an archive, which is encrypted already."""
+        self._upload(name, chunks, size)
+
+    def read_archive(self, name: str) -> Generator[bytes]:
+        return self._download(name, "")
+
+    def remove_archive(self, name: str) -> None:
+        self._delete(name)
+
+    def _upload(self, name: str, chunks: Iterable[bytes], size: int) -> None:
+        with translate_store_errors():
+            obstore.put(
+                self._uploads,
+                name,
+                iter(chunks),
+                use_multipart=True,
+                chunk_size=max(_MIN_PART_BYTES, size // _MAX_PARTS),
+                max_concurrency=2,
+            )
+        self._sync(name)
+
+    def _download(self, key: str, suffix: str) -> Generator[bytes]:
+        with translate_store_errors():
+            try:
+                found = obstore.get(self._store, f"{key}{suffix}")
+            except (obstore_errors.NotFoundError, FileNotFoundError) as error:
+                text = say("The copy {name} no longer exists.", name=key)
+                raise BackendError(text, code="copy_missing") from error
+        return _with_translated_errors(
+            map(bytes, found.stream(min_chunk_size=_READ_BYTES))
+        )
 
     def _delete(self, name: str) -> None:
         with (
@@ -332,6 +362,9 @@ class SnapshotDestination:
                     "Remove this destination and add it again with its passphrase."
                 ),
             )
+        return unlock_identity(self._read_locked_identity(), passphrase)
+
+    def _read_locked_identity(self) -> bytes:
         locked = self._read_small(_KEY_FILE)
         if locked is None:
             text = say(
@@ -339,7 +372,7 @@ class SnapshotDestination:
                 file=_KEY_FILE,
             )
             raise BackendError(text, code="place_key_missing")
-        return unlock_identity(locked, passphrase)
+        return locked
 
     def _read_small(self, name: str, limit: int = _MAX_MANIFEST_BYTES) -> bytes | None:
         with translate_store_errors():

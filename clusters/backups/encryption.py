@@ -10,7 +10,7 @@ import os
 import threading
 from collections.abc import Callable, Generator, Iterable
 from io import BufferedReader, RawIOBase
-from typing import BinaryIO
+from typing import IO, BinaryIO
 
 import pyrage
 from pyrage import x25519
@@ -61,6 +61,17 @@ def encrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     )
 
 
+def encrypt_to_file(chunks: Iterable[bytes], identity: str, file: IO[bytes]) -> None:
+    """Encrypt in the calling thread, so that `chunks` may read from the database."""
+    recipient = x25519.Identity.from_str(identity).to_public()
+    source, sink = ChunkReader(chunks), _CheckedWriter(file)
+    try:
+        pyrage.encrypt_io(BufferedReader(source, _CHUNK_SIZE), sink, [recipient])
+    finally:
+        if error := source.error or sink.error:
+            raise error
+
+
 def decrypt_stream(chunks: Iterable[bytes], identity: str) -> Generator[bytes]:
     """Decrypt a stream; raise BackendError if it is damaged or has another key."""
     key = x25519.Identity.from_str(identity)
@@ -82,8 +93,8 @@ def _pipe_through(
     chunks: Iterable[bytes], transform: Callable[[BinaryIO, BinaryIO], None]
 ) -> Generator[bytes]:
     """Run the file-to-file `transform` in a thread and yield its output."""
-    errors: list[Exception] = []
-    source = _ChunkReader(chunks)
+    errors: list[BaseException] = []
+    source = ChunkReader(chunks)
     read_fd, write_fd = os.pipe()
 
     def run() -> None:
@@ -106,13 +117,13 @@ def _pipe_through(
         worker.join()
 
 
-class _ChunkReader(RawIOBase):
+class ChunkReader(RawIOBase):
     """A readable file object over an iterable of byte chunks."""
 
     def __init__(self, chunks: Iterable[bytes]) -> None:
         self._chunks = iter(chunks)
         self._pending = memoryview(b"")
-        self.error: Exception | None = None  # the original, unwrapped error
+        self.error: BaseException | None = None  # the original, unwrapped error
 
     def readable(self) -> bool:
         return True
@@ -123,10 +134,25 @@ class _ChunkReader(RawIOBase):
                 self._pending = memoryview(next(self._chunks))
             except StopIteration:
                 return 0
-            except Exception as error:
+            except BaseException as error:
                 self.error = error
                 raise
         size = min(len(buffer), len(self._pending))
         buffer[:size] = self._pending[:size]
         self._pending = self._pending[size:]
         return size
+
+
+class _CheckedWriter(RawIOBase):
+    """Writes to a file and keeps the original error, which the age library wraps."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self._file = file
+        self.error: BaseException | None = None
+
+    def write(self, data: bytes) -> int:  # type: ignore[override]  # a buffer
+        try:
+            return self._file.write(data)
+        except BaseException as error:
+            self.error = error
+            raise

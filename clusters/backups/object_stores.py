@@ -13,6 +13,7 @@ from obstore.store import LocalStore, S3Store
 
 from clusters.backups.destination_errors import translate_store_errors
 from clusters.core.backups.destinations import DestinationAddress, DestinationSecrets
+from clusters.core.backups.panel_archives import FOLDER_PREFIX
 from clusters.core.errors import BackendError
 from clusters.core.text import say
 from clusters.disk import translate_os_errors
@@ -117,7 +118,8 @@ def list_folder_files(root: Path) -> dict[str, datetime]:
             with translate_os_errors(folder):
                 found.update(_files_in(folder))
         except BackendError:
-            if _is_uuid(folder.name):  # a cluster's copies must not count as gone
+            # The copies of a cluster or of the panel must not count as gone.
+            if _is_uuid(folder.name.removeprefix(FOLDER_PREFIX)):
                 raise
     return found
 

@@ -1,12 +1,18 @@
-"""Print backup destinations and wait for a worker to sync one."""
+"""Parse and print backup destinations, and wait for a worker to sync one."""
 
 import time
+from argparse import Namespace
 from collections.abc import Callable, Sequence
+from typing import Any
 
+from django.core.management.base import CommandParser
 from django.template.defaultfilters import filesizeformat
 from django.utils.translation import gettext as _
 
 from clusters import queries
+from clusters.core.backups.destination_fields import DESTINATION_FIELDS
+from clusters.management.arguments import add_argument, parse_fields
+from clusters.management.files import read_text_file
 from clusters.management.stores import usable_label
 from clusters.management.tables import format_table
 from clusters.management.terminal.current import current_terminal
@@ -15,6 +21,38 @@ from clusters.queries.backups.destinations import clusters_without_key_copy
 
 SYNC_TIMEOUT_SECONDS = 60.0
 _POLL_SECONDS = 0.2
+# Secrets come from files because `ps` shows arguments.
+_FILE_FIELDS = ("secret_key", "passphrase", "ca")
+_OPTION_FIELDS = {
+    name: row
+    for name, row in DESTINATION_FIELDS.items()
+    if name not in {*_FILE_FIELDS, "address"}
+}
+
+
+def add_access_arguments(parser: CommandParser) -> None:
+    """Add the options that locate a bucket and give access to it."""
+    for row in _OPTION_FIELDS.values():
+        add_argument(parser, row)
+    for flag, help_text in (
+        ("--secret-key-file", _("file with the secret access key")),
+        ("--ca-file", _("CA certificate (PEM)")),
+    ):
+        parser.add_argument(flag, default="", metavar="FILE", help=help_text)
+
+
+def read_destination_values(args: Namespace) -> dict[str, Any]:
+    """Return the value of each field of a destination, except its name."""
+    from_files = {name: read_file_option(args, name) for name in _FILE_FIELDS}
+    return parse_fields(args, _OPTION_FIELDS) | {"address": args.address} | from_files
+
+
+def read_file_option(args: Namespace, name: str) -> str:
+    path = getattr(args, f"{name}_file")
+    if not path:
+        return ""
+    content = read_text_file(path, field=f"{name}-file".replace("_", "-"))
+    return content if name == "ca" else content.rstrip("\r\n")
 
 
 def destination_table(destinations: Sequence[DestinationRow]) -> list[str]:

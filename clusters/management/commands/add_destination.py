@@ -11,19 +11,17 @@ from clusters import actions
 from clusters.actions.submission import AccessLevel
 from clusters.core.backups.destination_fields import DESTINATION_FIELDS
 from clusters.core.backups.destinations import build_destination_request
-from clusters.management.arguments import add_argument, parse_fields
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import (
+    add_access_arguments,
     destination_table,
     disk_warnings,
+    read_destination_values,
     wait_for_sync,
 )
-from clusters.management.files import read_text_file
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.queries.texts import translate
 
-# Secrets come from files because `ps` shows arguments.
-_FILE_FIELDS = ("secret_key", "passphrase", "ca")
 # A passphrase cannot be changed, so such a destination would never work.
 _PASSPHRASE_CODES = {"passphrase_wrong", "passphrase_missing", "place_open"}
 
@@ -43,25 +41,16 @@ class Command(PanelCommand):
         parser.add_argument(
             "address", help=translate(DESTINATION_FIELDS["address"].help)
         )
-        for name, row in DESTINATION_FIELDS.items():
-            if name not in {*_FILE_FIELDS, "address"}:
-                add_argument(parser, row)
-        for flag, help_text in (
-            ("--secret-key-file", _("file with the secret access key")),
-            ("--ca-file", _("CA certificate (PEM)")),
-            ("--passphrase-file", _("file with the passphrase that encrypts copies")),
-        ):
-            parser.add_argument(flag, default="", metavar="FILE", help=help_text)
+        add_access_arguments(parser)
+        parser.add_argument(
+            "--passphrase-file",
+            default="",
+            metavar="FILE",
+            help=_("file with the passphrase that encrypts copies"),
+        )
 
     def run(self, args: Namespace) -> ExitCode:
-        plain = {
-            n: row for n, row in DESTINATION_FIELDS.items() if n not in _FILE_FIELDS
-        }
-        values = parse_fields(
-            args, {n: row for n, row in plain.items() if n != "address"}
-        )
-        values |= {"name": args.name, "address": args.address}
-        values |= {name: _read_file_option(args, name) for name in _FILE_FIELDS}
+        values = read_destination_values(args) | {"name": args.name}
         if not values["passphrase"] and (warning := unencrypted_copies_warning()):
             self.print_error(warning)
         destination = wait_for_sync(
@@ -90,11 +79,3 @@ class Command(PanelCommand):
         if destination.reason and not args.json:
             self.print_error(f"{destination.reason} {destination.cure}".rstrip())
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED
-
-
-def _read_file_option(args: Namespace, name: str) -> str:
-    path = getattr(args, f"{name}_file")
-    if not path:
-        return ""
-    content = read_text_file(path, field=f"{name}-file".replace("_", "-"))
-    return content if name == "ca" else content.rstrip("\r\n")
