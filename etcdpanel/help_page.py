@@ -62,7 +62,8 @@ SUBJECTS = {
     _("Users"): {"api", "role", "user", "users", "password", "audit", "factor"},
     _("Discovery"): {"discovery", "store", "stores"},
     _("Backups"): {
-        *("snapshot", "snapshots", "destination", "destinations", "restore", "recover"),
+        *("snapshot", "snapshots", "destination", "destinations"),
+        *("backup", "restore", "recover"),,
         *("panel", "takeover"),
     },
     _("Hosts and operations"): {

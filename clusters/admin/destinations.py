@@ -24,7 +24,14 @@ class DestinationAdmin(ReadOnlyAdmin):
     )
     fields = (
         *("name", "address", "is_encrypted", "approved_for_keys"),
-        *("looked_at", "why", "todo", "created_by", "created_at"),
+        *(
+            "approved_for_archives",
+            "looked_at",
+            "why",
+            "todo",
+            "created_by",
+            "created_at",
+        ),
     )
     actions = ("look", "approve", "withdraw")
 

@@ -182,6 +182,11 @@ _ROUTES = [
         name="place_approval",
     ),
     path(
+        "destinations/<str:name>/archive-approval/",
+        destinations.ArchiveApproval.as_view(),
+        name="place_archive_approval",
+    ),
+    path(
         "destinations/<str:name>/check/",
         destinations.SyncDestination.as_view(),
         name="look_at_place",

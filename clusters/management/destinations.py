@@ -93,12 +93,18 @@ def disk_warnings(destinations: Sequence[DestinationRow]) -> list[str]:
 
 
 def key_notes(destinations: Sequence[DestinationRow]) -> list[str]:
-    """Name the destinations approved for CA keys, and the clusters without a copy."""
+    """Name the approved destinations, and the clusters without a copy of their keys."""
     approved = _("%(name)s is approved for CA keys. Clusters with keys: %(count)s.")
     lines = [
         approved % {"name": destination.name, "count": destination.key_copies}
         for destination in destinations
         if destination.approved_for_keys
+    ]
+    approved = _("%(name)s is approved for panel archives. Archives: %(count)s.")
+    lines += [
+        approved % {"name": destination.name, "count": destination.archives}
+        for destination in destinations
+        if destination.approved_for_archives
     ]
     if names := ", ".join(clusters_without_key_copy()):
         lines.append(_("No destination has the current CA keys of: %s.") % names)

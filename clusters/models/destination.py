@@ -29,6 +29,22 @@ class Place(models.Model):
     approved_for_keys = models.BooleanField(
         _("approved for CA keys"), default=False, db_default=False, editable=False
     )
+    # An admin allowed archives of the panel to be stored there.
+    approved_for_archives = models.BooleanField(
+        _("approved for panel archives"),
+        default=False,
+        db_default=False,
+        editable=False,
+    )
+    # That approval was withdrawn, and the archives are still to be deleted.
+    archives_withdrawn = models.BooleanField(
+        default=False, db_default=False, editable=False
+    )
+    # The number of this panel's archives there, and the time of the newest.
+    archive_count = models.PositiveIntegerField(default=0, db_default=0, editable=False)
+    archived_at = models.DateTimeField(null=True, editable=False)
+    # The `name` of the last upload, its `digest` and its unfinished `operations`.
+    last_archive = models.JSONField(null=True, editable=False)
     # A folder on the same file system as the panel's own snapshots.
     on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)
     # The server refused SHA-256 checksums on uploads, so every copy is read back.

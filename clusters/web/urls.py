@@ -196,6 +196,11 @@ urlpatterns = [
         destinations.approval,
         name="place_approval",
     ),
+    path(
+        "destinations/<slug:name>/archive-approval/",
+        destinations.archive_approval,
+        name="place_archive_approval",
+    ),
     path("destinations/<slug:name>/check/", destinations.sync, name="place_look"),
     path("destinations/<slug:name>/remove/", destinations.remove, name="place_remove"),
     path("clusters/<slug:name>/undo-restore/", restore.undo, name="undo_restore"),

@@ -94,3 +94,17 @@ def test_only_an_admin_decides_about_a_destination_for_keys(api, offsite, user):
     assert api.send("PATCH", path, KEY).status_code == 403
     assert api.send("DELETE", f"{path}?confirm=offsite").status_code == 403
     assert Place.objects.get().secrets.access_key == "id"
+
+
+def test_only_an_admin_decides_about_a_destination_for_archives(api, offsite, user):
+    path, body = "/destinations/offsite/", {"approved": True}
+    assert api.send("PUT", f"{path}archive-approval/", body).status_code == 403
+    user.is_superuser = True
+    user.save()
+    approved = api.send("PUT", f"{path}archive-approval/", body).json()
+    assert (approved["approved_for_archives"], approved["archives"]) == (True, 0)
+
+    user.is_superuser = False
+    user.save()
+    assert api.send("PATCH", path, KEY).status_code == 403
+    assert api.send("DELETE", f"{path}?confirm=offsite").status_code == 403

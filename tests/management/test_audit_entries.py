@@ -31,6 +31,7 @@ EXEMPT = {
     *("list_channels", "list_deliveries", "show_heartbeat"),
     *("list_users", "show_user", "list_api_tokens"),
     "reconcile",  # it continues operations that have their entries
+    "restore_panel",  # it needs an empty database: see test_panel_archives.py
 }
 CHANGING = sorted({*COMMANDS, *LOCAL} - EXEMPT)
 # These reach their audited action only after a worker has examined the cluster. They
@@ -50,6 +51,7 @@ ARGUMENTS = {
     "add_destination": "b /backups/b --passphrase-file key.txt",
     "add_host": "b --kind process --worker b",
     "add_user": "b",
+    "backup_panel": "panel.archive --passphrase-file key.txt",
     "change_connection": "external --endpoints 127.0.0.1:9",
     "connect_cluster": "b --endpoints 127.0.0.1:9",
     "create_cluster": "b",

@@ -58,3 +58,6 @@ def test_destination_is_approved_for_keys_only_if_encrypted(manage, db):
     assert "nas is approved for CA keys" in manage("approve_destination", "nas").out
     withdrawn = manage("approve_destination", "nas", "--withdraw", "--json").json()
     assert withdrawn["approved_for_keys"] is False
+    archives = manage("approve_destination", "nas", "--archives").out
+    assert "nas is approved for panel archives" in archives
+    assert "approved for CA keys" not in archives

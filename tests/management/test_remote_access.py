@@ -20,7 +20,13 @@ from clusters.models.operation import Via
 from clusters.models.roles import Restriction
 from tests.builders import cluster_row
 
-LOCAL = {"reconcile", "rotate_secret_key", "reset_second_factor"}
+LOCAL = {
+    "reconcile",
+    "rotate_secret_key",
+    "reset_second_factor",
+    "backup_panel",
+    "restore_panel",
+}
 COMMANDS = sorted(
     {name for name, app in get_commands().items() if app == "clusters"}
     - OLD_COMMANDS.keys()

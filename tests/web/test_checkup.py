@@ -49,7 +49,8 @@ def test_rest_lists_items_with_their_fixes_and_what_was_not_checked(cluster, api
     response = api.get(f"{API}checkup/")
     found = items(response)
     assert set(found) == {
-        *("release_unsupported", "even_size", "no_tls", "no_offsite_backup")
+        *("release_unsupported", "even_size", "no_tls", "no_offsite_backup"),
+        "no_panel_archive",
     }
     assert found["even_size"]["commands"] == ["etcdpanel resize-cluster shop 3"]
     assert all(resolve(item["link"]) for item in found.values())

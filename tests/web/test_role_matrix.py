@@ -202,6 +202,7 @@ MATRIX = {
     "destinations/<slug:name>/key/": FORM,
     "destinations/<slug:name>/check/": {"post": VIEWER},
     "destinations/<slug:name>/key-approval/": USERS,
+    "destinations/<slug:name>/archive-approval/": USERS,
     "destinations/<slug:name>/remove/": FORM,
     "clusters/<slug:name>/undo-restore/": FORM,
     "clusters/<slug:name>/recover/": FORM,
@@ -424,6 +425,7 @@ MATRIX = {
         "delete": Probe(OPERATOR, query="?confirm=a"),
     },
     "api/v1/destinations/<str:name>/key-approval/": {"put": ADMIN},
+    "api/v1/destinations/<str:name>/archive-approval/": {"put": ADMIN},
     "api/v1/places/<str:name>/look/": {"post": VIEWER},
     "api/v1/clusters/<str:name>/undo-restore/": {
         "post": Probe(OPERATOR, {"confirm": "a"})

@@ -135,7 +135,8 @@ def destination(arguments: Arguments) -> Subject:
         location |= {"endpoint": where.endpoint, "region": where.region}
     return Subject(
         target=name,
-        settings=location | _read(row, ("is_encrypted", "approved_for_keys")),
+        settings=location
+        | _read(row, ("is_encrypted", "approved_for_keys", "approved_for_archives")),
         hidden=_read(row, ("sealed_secrets",)),
     )
 

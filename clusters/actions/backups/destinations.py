@@ -24,7 +24,7 @@ from clusters.core.backups.destinations import (
 )
 from clusters.core.backups.manifest import FOLDER
 from clusters.core.errors import NotFoundError, PanelError, Problem, SpecError
-from clusters.core.text import say
+from clusters.core.text import Text, say
 from clusters.models import Place, Snapshot
 from clusters.models.encryption import DecryptionError
 from clusters.queries.backups.destinations import (
@@ -118,24 +118,55 @@ def approve_destination(actor: Actor, name: str, *, approved: bool = True) -> Pl
         return _sync_now(destination)
 
 
+@audited_change("destination.approve_archives", subjects.destination)
+def approve_archives(actor: Actor, name: str, *, approved: bool = True) -> Place:
+    """Allow an encrypted destination to store panel archives, or have them deleted."""
+    authorize_archive_approval(actor)
+    destination = find_destination(name)
+    if approved and not destination.is_encrypted:
+        text = say(
+            "{name} is not encrypted, so it cannot store panel archives. Add a "
+            "destination with a passphrase.",
+            name=destination.name,
+        )
+        raise SpecError([Problem(field="approved", code="not_encrypted", text=text)])
+    changed = Place.objects.filter(
+        pk=destination.pk, approved_for_archives=not approved
+    )
+    changed.update(approved_for_archives=approved, archives_withdrawn=not approved)
+    return _sync_now(destination)
+
+
 def authorize_key_approval(actor: Actor) -> None:
     """Raise PanelError unless the actor may decide where CA keys are stored."""
+    text = say("Only an admin can approve or change a destination for CA keys.")
+    _require_admin(actor, text)
+
+
+def authorize_archive_approval(actor: Actor) -> None:
+    """Raise PanelError unless the actor may decide where panel archives are stored."""
+    text = say("Only an admin can approve or change a destination for panel archives.")
+    _require_admin(actor, text)
+
+
+def _require_admin(actor: Actor, refusal: Text) -> None:
     try:
         authorize(actor, AccessLevel.MANAGE_HOSTS)
     except PanelError as error:
         if error.code != "superuser_needed":
             raise
-        text = say("Only an admin can approve or change a destination for CA keys.")
-        raise PanelError(text, code=error.code) from error
+        raise PanelError(refusal, code=error.code) from error
 
 
 def _find_to_change(actor: Actor, name: str) -> Place:
-    """Return a destination; only an admin may stop the updates of its key files."""
+    """Return a destination; only an admin may stop the updates of keys and archives."""
     authorize(actor)
     destination = find_destination(name)
     is_withdrawing = destination.key_copies.filter(is_withdrawn=True).exists()
     if destination.approved_for_keys or is_withdrawing:
         authorize_key_approval(actor)
+    if destination.approved_for_archives or destination.archives_withdrawn:
+        authorize_archive_approval(actor)
     return destination
 
 

@@ -49,6 +49,14 @@ class KeyApprovalBody(StrictSerializer):
     )
 
 
+class ArchiveApprovalBody(StrictSerializer):
+    """The approval of a destination for panel archives."""
+
+    approved = StrictBooleanField(
+        help_text="False withdraws the approval and deletes the archives there."
+    )
+
+
 class SnapshotDeleteQuery(StrictSerializer):
     """Accepted warnings about the snapshot's copies."""
 

@@ -79,6 +79,13 @@ class PlaceAnswer(Answer):
         help_text="An admin approved it for the clusters' CA keys."
     )
     key_copies = IntegerField(help_text="Number of clusters whose CA keys it stores.")
+    approved_for_archives = BooleanField(
+        help_text="An admin approved it for archives of the panel."
+    )
+    archives = IntegerField(help_text="Number of this panel's archives there.")
+    archived_at = DateTimeField(
+        allow_null=True, help_text="When the newest archive was written."
+    )
     on_panel_disk = BooleanField(
         help_text="A folder on the same file system as the panel's own snapshots."
     )

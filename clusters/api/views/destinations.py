@@ -10,11 +10,16 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from clusters import actions, queries
-from clusters.actions.backups.destinations import authorize_key_approval
+from clusters.actions.backups.destinations import (
+    approve_archives,
+    authorize_archive_approval,
+    authorize_key_approval,
+)
 from clusters.actions.token_scope import TokenScope
 from clusters.api.base import ApiView, page_response, parse_query
 from clusters.api.requests.base import NoQuery
 from clusters.api.requests.destinations import (
+    ArchiveApprovalBody,
     KeyApprovalBody,
     KeyBody,
     PlaceBody,
@@ -117,6 +122,28 @@ class KeyApproval(ApiView):
         body = KeyApprovalBody(data=request.data)
         body.is_valid(raise_exception=True)
         actions.approve_destination(self.get_actor(), name, **body.validated_data)
+        return Response(serialize(PlaceAnswer, queries.destination_row(name)))
+
+
+class ArchiveApproval(ApiView):
+    """A destination's approval for archives of the panel."""
+
+    http_method_names = ("put",)
+
+    @extend_schema(
+        operation_id="approve_destination_for_archives",
+        summary="Approve an encrypted destination for panel archives",
+        description="Requires the Admin role. The panel's database and keys are then "
+        "stored there, daily and after changes.",
+        request=ArchiveApprovalBody,
+        responses=PlaceAnswer,
+    )
+    def put(self, request: Request, name: str) -> Response:
+        authorize_archive_approval(self.get_actor())
+        parse_query(request, NoQuery)
+        body = ArchiveApprovalBody(data=request.data)
+        body.is_valid(raise_exception=True)
+        approve_archives(self.get_actor(), name, **body.validated_data)
         return Response(serialize(PlaceAnswer, queries.destination_row(name)))
 
 

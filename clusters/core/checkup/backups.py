@@ -1,4 +1,4 @@
-"""The rule that a recent snapshot is both verified and stored off-site."""
+"""The rules that a verified snapshot and a panel archive are stored off-site."""
 
 from clusters.core.checkup.exposure import is_exposed
 from clusters.core.checkup.facts import ClusterFacts
@@ -14,6 +14,8 @@ from clusters.core.text import Text, say
 
 # Or two snapshot intervals, if that is longer.
 MAX_AGE_DAYS = 7
+# One is written daily.
+MAX_ARCHIVE_AGE_DAYS = 2
 
 
 def check_backups(facts: ClusterFacts) -> Results:
@@ -36,6 +38,31 @@ def check_backups(facts: ClusterFacts) -> Results:
         evidence=tuple(lines),
         fix=fix,
         subject=(backups.newest_verified,),
+    )
+
+
+def check_panel_archive(facts: ClusterFacts) -> Results:
+    """Warn only once archives have stopped, since `backup-panel` may be in use."""
+    newest = facts.backups.newest_archive
+    if (newest or 0) > facts.now - MAX_ARCHIVE_AGE_DAYS * DAY:
+        return
+    evidence = say(
+        "No destination outside the panel's disk has an archive of the panel. If its "
+        "machine is lost, so are its users, hosts and CAs."
+    )
+    if newest:
+        date = facts.format_date(newest)
+        evidence = say("The newest archive is from {date}.", date=date)
+    text = say("As an admin, approve an encrypted destination for panel archives.")
+    command = "etcdpanel approve-destination NAME --archives"
+    if facts.backups.approved_for_archives:
+        text, command = say("Check the destinations."), "etcdpanel list-destinations"
+    yield Item(
+        severity=Severity.WARNING if newest else Severity.INFO,
+        title=say("The panel has no recent off-site archive"),
+        evidence=(evidence,),
+        fix=Fix(text=text, action="list_destinations", commands=(command,)),
+        subject=(newest,),
     )
 
 

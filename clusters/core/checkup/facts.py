@@ -24,7 +24,8 @@ class BackupFacts:
     """The off-site destinations, and when the newest snapshots there were taken.
 
     `failure` is the cause and the advice if the last attempt to take one failed.
-    `unusable` has the cause for each destination that fails.
+    `unusable` has the cause for each destination that fails. `approved_for_archives`
+    and `newest_archive` are about archives of the panel itself.
     """
 
     destinations: int = 0
@@ -34,6 +35,8 @@ class BackupFacts:
     newest_verified: float | None = None
     unusable: tuple[Text, ...] = ()
     failure: tuple[Text, Text] | None = None
+    approved_for_archives: bool = False
+    newest_archive: float | None = None
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

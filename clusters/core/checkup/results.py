@@ -32,6 +32,7 @@ class ItemCode(StrEnum):
     NO_TLS = "no_tls"
     NO_AUTHENTICATION = "no_authentication"
     NO_OFFSITE_BACKUP = "no_offsite_backup"
+    NO_PANEL_ARCHIVE = "no_panel_archive"
 
 
 class Severity(StrEnum):

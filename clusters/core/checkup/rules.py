@@ -51,6 +51,7 @@ RULES = {
         say("Authentication beyond loopback"), exposure.check_authentication
     ),
     ItemCode.NO_OFFSITE_BACKUP: Rule(say("Off-site backup"), backups.check_backups),
+    ItemCode.NO_PANEL_ARCHIVE: Rule(say("Panel archive"), backups.check_panel_archive),
 }
 # A managed discovery store holds only short-lived keys, for members that have no
 # certificates yet.
@@ -80,6 +81,8 @@ def _applies(code: ItemCode, facts: ClusterFacts) -> bool:
         # The panel renews a managed member's with its server certificate.
         has_tls = any(url.startswith("https:") for url in facts.peer_urls)
         return has_tls and not facts.is_managed
+    if code == ItemCode.NO_PANEL_ARCHIVE:
+        return facts.is_managed and not facts.is_store
     if code in _ONLY_WITH_TLS:
         dialed = facts.endpoints or facts.client_urls
         return any(url.startswith("https:") for url in dialed)

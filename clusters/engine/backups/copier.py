@@ -72,7 +72,7 @@ class SnapshotCopier:
                 return
             manifest = replace(Manifest.from_json(row.manifest), pinned=row.pinned)
             self._catalog.folder.discard_partial(row.key)
-            chunks = _verify_checksum(self._files.read_chunks(row.key), manifest.sha256)
+            chunks = verify_checksum(self._files.read_chunks(row.key), manifest.sha256)
             self._catalog.folder.save(
                 manifest, self._pace.wrap(chunks), self._pace.check
             )
@@ -129,7 +129,7 @@ class SnapshotCopier:
     def _read_back(self, copy: PlaceCopy, manifest: Manifest) -> None:
         """Read a copy back: a server may accept an upload but store other bytes."""
         try:
-            downloaded = _verify_checksum(
+            downloaded = verify_checksum(
                 self._files.read_chunks(manifest.key), manifest.sha256
             )
             for _chunk in self._pace.wrap(downloaded):
@@ -165,7 +165,7 @@ def _lock_folder(folder: Path) -> Iterator[None]:
         os.close(handle)
 
 
-def _verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
+def verify_checksum(chunks: Iterable[bytes], sha256: str) -> Iterator[bytes]:
     """Yield the chunks, then raise BackendError if their SHA-256 differs."""
     digest = hashlib.sha256()
     for chunk in chunks:

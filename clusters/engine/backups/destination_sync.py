@@ -14,6 +14,7 @@ from clusters.backups.epoch_records import EpochDestination
 from clusters.core.errors import BackendError
 from clusters.core.text import quote, say
 from clusters.engine import epochs
+from clusters.engine.backups.archive_sync import ArchiveSync, has_pending_archive
 from clusters.engine.backups.copier import (
     DAMAGED_COPY_CODES,
     SnapshotCopier,
@@ -76,6 +77,7 @@ def _is_due(destination: Place, now: datetime) -> bool:
         destination.epoch < state.epoch
         or any(queryset.exists() for queryset in work)
         or has_pending_keys(destination)
+        or has_pending_archive(destination)
     )
 
 
@@ -161,7 +163,7 @@ def _sync_with_fallback(
 
 
 class _Sync:
-    """One sync: downloads first, then the index, TLS keys, deletions, pins, uploads.
+    """One sync: downloads, then the index, keys, archives, deletions, pins, uploads.
 
     A failed part does not stop the next; the first error is raised at the end. An
     earlier failure stays on the destination until a copy succeeds or all work is done.
@@ -201,19 +203,25 @@ class _Sync:
         )
         interrupter = Interrupter(lambda: self._must_go() or newly_wanted.exists())
         with interrupter.polling():
+            home = self._catalog.folder.root.parent
             self._update(
-                files, SnapshotCopier(destination, files, self._catalog, interrupter)
+                files,
+                SnapshotCopier(destination, files, self._catalog, interrupter),
+                ArchiveSync(destination, files, interrupter, home),
             )
         if self._errors:
             raise self._errors[0]
         _record_success(destination)
 
-    def _update(self, files: EpochDestination, copier: SnapshotCopier) -> None:
+    def _update(
+        self, files: EpochDestination, copier: SnapshotCopier, archives: ArchiveSync
+    ) -> None:
         began = timezone.now()
         may_write = self._may_write(files)
         # Before the snapshots, so that none is offered for a restore without its keys.
         index_keys(self._destination, files)
         copier.index.refresh()
+        archives.index()
         _update_destination(self._destination, listed_at=began)
         if not may_write:
             return
@@ -221,6 +229,8 @@ class _Sync:
             files.clean_up()
         with self._collect_errors():
             write_keys(self._destination, files)
+        with self._collect_errors():
+            archives.update()
         if not self._destination.failures and not self._errors:
             # `add-destination` does not wait for the copies.
             _record_success(self._destination)
@@ -237,6 +247,8 @@ class _Sync:
                     return
             with self._collect_errors():  # a revocation must not wait for a backlog
                 write_keys(self._destination, files)
+            with self._collect_errors():
+                archives.update()
 
     def _may_write(self, files: EpochDestination) -> bool:
         """Read the epoch, record the panel's, and return whether it makes changes."""

@@ -1,4 +1,4 @@
-"""Approve a backup destination for TLS keys from the command line."""
+"""Approve a backup destination for TLS keys or panel archives from the command line."""
 
 from argparse import Namespace
 from dataclasses import asdict
@@ -8,28 +8,38 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from clusters import actions
+from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.submission import AccessLevel
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import destination_table, key_notes, wait_for_sync
+from clusters.queries.backups.destinations import passphrase_entered_by
 
 
 class Command(PanelCommand):
-    """Waits for a worker to write or delete the key files."""
+    """Waits for a worker to write or delete the files."""
 
-    help = gettext_noop("Approve an encrypted destination for the clusters' CA keys.")
-    examples = ("offsite", "offsite --withdraw")
+    help = gettext_noop(
+        "Approve an encrypted destination for CA keys or panel archives."
+    )
+    examples = ("offsite", "offsite --withdraw", "offsite --archives")
     access = AccessLevel.MANAGE_HOSTS
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("name", help=_("name of the destination"))
         parser.add_argument(
+            "--archives",
+            action="store_true",
+            help=_("for archives of the panel, instead of CA keys"),
+        )
+        parser.add_argument(
             "--withdraw",
             action="store_true",
-            help=_("withdraw the approval and delete the keys there"),
+            help=_("withdraw the approval and delete the keys or archives there"),
         )
 
     def run(self, args: Namespace) -> ExitCode:
-        actions.approve_destination(self.actor, args.name, approved=not args.withdraw)
+        approve = approve_archives if args.archives else actions.approve_destination
+        approve(self.actor, args.name, approved=not args.withdraw)
         destination = wait_for_sync(args.name)
         if args.json:
             self.print_json(asdict(destination))
@@ -37,6 +47,10 @@ class Command(PanelCommand):
             self.print_table(destination_table([destination]))
             for line in key_notes([destination]):
                 self.print_line(line)
+            user = passphrase_entered_by(args.name)
+            if user and args.archives and not args.withdraw:
+                entered = _("The passphrase was entered by %(user)s.")
+                self.print_line(entered % {"user": user})
         if destination.reason and not args.json:
             self.print_error(f"{destination.reason} {destination.cure}".rstrip())
         return ExitCode.DONE if destination.usable is not False else ExitCode.FAILED

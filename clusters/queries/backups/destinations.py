@@ -10,6 +10,7 @@ from clusters.core.errors import NotFoundError, Problem
 from clusters.core.text import say
 from clusters.core.tls_state import TlsMode
 from clusters.models import Cluster, Host, KeyCopy, Place, Snapshot
+from clusters.models.audit import AuditEntry, Outcome
 from clusters.models.machines import machine_key
 from clusters.queries.texts import translate_stored
 
@@ -19,7 +20,8 @@ class DestinationRow:
     """One backup destination.
 
     `usable` is None until the first sync; `waiting` counts snapshots not yet copied.
-    `key_copies` counts the clusters whose CA keys it stores.
+    `key_copies` counts the clusters whose CA keys it stores, and `archives` the
+    archives of this panel.
     """
 
     name: str
@@ -41,6 +43,9 @@ class DestinationRow:
     approved_for_keys: bool = False
     key_copies: int = 0
     created_by: str = ""
+    approved_for_archives: bool = False
+    archives: int = 0
+    archived_at: datetime | None = None
 
 
 def destination_list() -> tuple[DestinationRow, ...]:
@@ -49,6 +54,17 @@ def destination_list() -> tuple[DestinationRow, ...]:
 
 def destination_row(name: str) -> DestinationRow:
     return _row(find_destination(name))
+
+
+def passphrase_entered_by(name: str) -> str:
+    """Name who added a destination, also if that was a local or a deleted user."""
+    destination = find_destination(name)
+    if destination.created_by:
+        return destination.created_by.get_username()
+    entries = AuditEntry.objects.filter(
+        action="destination.add", target=destination.name, outcome=Outcome.SUCCEEDED
+    )
+    return entries.values_list("user_name", flat=True).first() or ""
 
 
 def is_on_one_machine(cluster: str) -> bool:
@@ -125,6 +141,9 @@ def _row(destination: Place) -> DestinationRow:
         is_encrypted=destination.is_encrypted,
         on_panel_disk=destination.on_panel_disk,
         approved_for_keys=destination.approved_for_keys,
+        approved_for_archives=destination.approved_for_archives,
+        archives=destination.archive_count,
+        archived_at=destination.archived_at,
         key_copies=destination.key_copies.filter(
             Q(is_written=True) | Q(is_withdrawn=True)
         ).count(),

@@ -97,7 +97,11 @@ def _backups(cluster: Cluster) -> BackupFacts:
     newest = {str(cluster.pk): found["newest"]}
     failed = snapshot_failures([cluster], newest).get(cluster.pk)
     places = list(Place.objects.filter(on_panel_disk=False).order_by("name"))
+    approved = [one for one in places if one.approved_for_archives]
+    archived = [one.archived_at.timestamp() for one in approved if one.archived_at]
     return BackupFacts(
+        approved_for_archives=bool(approved),
+        newest_archive=max(archived, default=None),
         failure=describe_failure(failed) if failed else None,
         destinations=len(places),
         unusable=tuple(describe_failing_destination(one) for one in places if one.code),

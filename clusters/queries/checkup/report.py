@@ -26,6 +26,7 @@ _SEVERITY_LABELS = {
 _PAGES = {
     **{name: (one.url_name, one.label) for name, one in ACTION_BY_COMMAND.items()},
     "add_destination": ("place_new", say("Add a destination…")),
+    "list_destinations": ("places", say("Open the destinations")),
     "enable_auth": ("cluster_security", say("Open the Security tab")),
     "finish_tls": ("cluster_security", say("Open the Security tab")),
     "list_certificates": ("cluster_security", say("Open the Security tab")),
@@ -149,5 +150,5 @@ def _item_view(
 
 def _link(name: str, action: str) -> tuple[str, str]:
     url_name, label = _PAGES[action]
-    arguments = [] if action == "add_destination" else [name]
+    arguments = [] if action in {"add_destination", "list_destinations"} else [name]
     return reverse(url_name, args=arguments), translate(label)

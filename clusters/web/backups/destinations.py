@@ -1,5 +1,6 @@
 """Pages to list, add, change and remove backup destinations."""
 
+from collections.abc import Callable
 from http import HTTPStatus
 from uuid import UUID
 
@@ -14,9 +15,14 @@ from django.views.decorators.http import (
 )
 
 from clusters import actions, queries
-from clusters.actions.backups.destinations import authorize_key_approval
+from clusters.actions.backups.destinations import (
+    approve_archives,
+    authorize_archive_approval,
+    authorize_key_approval,
+)
 from clusters.actions.submission import authorize
 from clusters.core.errors import SpecError
+from clusters.queries.backups.destinations import passphrase_entered_by
 from clusters.queries.backups.external import unencrypted_copies_warning
 from clusters.web.backups.destination_forms import (
     FOLDER,
@@ -131,16 +137,34 @@ def remove(request: HttpRequest, name: str) -> HttpResponse:
 def approval(request: HttpRequest, name: str) -> HttpResponse:
     """Explain the approval for CA keys, and give or withdraw it."""
     authorize_key_approval(get_actor(request))
-    context: dict[str, object] = {"place": queries.destination_row(name)}
+    template = "destinations/approval.html"
+    return _approval_page(request, name, template, actions.approve_destination)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@handle_panel_errors
+def archive_approval(request: HttpRequest, name: str) -> HttpResponse:
+    """Explain the approval for panel archives, and give or withdraw it."""
+    authorize_archive_approval(get_actor(request))
+    template = "destinations/archive_approval.html"
+    return _approval_page(request, name, template, approve_archives)
+
+
+def _approval_page(
+    request: HttpRequest, name: str, template: str, approve: Callable[..., object]
+) -> HttpResponse:
+    context: dict[str, object] = {
+        "place": queries.destination_row(name),
+        "entered_by": passphrase_entered_by(name),
+    }
     choice = request.POST.get("approved")
     if choice not in {"yes", "no"}:
-        return render(request, "destinations/approval.html", context)
+        return render(request, template, context)
     try:
-        actions.approve_destination(get_actor(request), name, approved=choice == "yes")
+        approve(get_actor(request), name, approved=choice == "yes")
     except SpecError as error:
         context["wrong"] = error_context(error)["what"]
-        status = error_status(error)
-        return render(request, "destinations/approval.html", context, status=status)
+        return render(request, template, context, status=error_status(error))
     messages.success(request, _("Saved. Updating the destination now."))
     return redirect("places")
 

@@ -44,7 +44,9 @@ def checkup(evidence=None, **given):
         version="3.6.17",
         members=members(),
         client_urls=("https://127.0.0.1:2379",),
-        backups=BackupFacts(destinations=1, newest_verified=NOW - DAY),
+        backups=BackupFacts(
+            destinations=1, newest_verified=NOW - DAY, newest_archive=NOW - DAY
+        ),
         evidence=replace(EVIDENCE, **evidence or {}),
     )
     return run_checkup(replace(sound, **given))
@@ -72,10 +74,13 @@ def test_a_sound_cluster_passes_every_rule():
     assert set(RULES) == set(ItemCode)
 
 
-def test_a_new_loopback_cluster_gets_one_suggestion():
+def test_a_new_loopback_cluster_gets_only_suggestions():
     result = checkup(created_at=NOW, backups=BackupFacts(), client_urls=(LOCAL,))
     assert "ca_expiring" not in result.passed
-    assert severities(result) == {"no_offsite_backup": "info"}
+    assert severities(result) == {
+        "no_offsite_backup": "info",
+        "no_panel_archive": "info",
+    }
 
 
 @pytest.mark.parametrize(
@@ -322,3 +327,10 @@ def test_a_failing_destination_does_not_lower_the_backup_item():
     result = checkup(backups=failing, is_managed=False, created_at=NOW)
     item = result.items[ItemCode.NO_OFFSITE_BACKUP]
     assert (item.severity, item.evidence) == ("warning", failing.unusable)
+
+
+def test_archives_that_have_stopped_are_a_warning():
+    backups = BackupFacts(approved_for_archives=True, newest_archive=NOW - 3 * DAY)
+    item = checkup(backups=backups).items["no_panel_archive"]
+    assert item.severity == "warning"
+    assert item.fix.commands == ("etcdpanel list-destinations",)

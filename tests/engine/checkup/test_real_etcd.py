@@ -78,7 +78,8 @@ def test_managed_cluster_is_fixed_by_the_proposed_actions(process_host, finish):
     assert finish(actions.create_cluster(ACTOR, request)).state == "succeeded"
     fresh = report_when("shop", lambda report: not report.unchecked)
     assert [(i.code, i.severity) for i in fresh.items] == [
-        ("no_offsite_backup", "info")
+        ("no_offsite_backup", "info"),
+        ("no_panel_archive", "info"),
     ]
     assert collect_due() == 0
 
@@ -98,7 +99,8 @@ def test_managed_cluster_is_fixed_by_the_proposed_actions(process_host, finish):
         etcd.put("other", "releases the compacted pages")
     report_when("shop", has("fragmentation"))
     run("defragment")
-    report_when("shop", lambda report: codes(report.items) == {"no_offsite_backup"})
+    remaining = {"no_offsite_backup", "no_panel_archive"}
+    report_when("shop", lambda report: codes(report.items) == remaining)
 
 
 def test_external_cluster_with_many_risks_is_only_read(db, tmp_path):

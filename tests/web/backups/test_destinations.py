@@ -165,3 +165,20 @@ def test_an_admin_approves_an_encrypted_destination_for_keys(visitor, ann):
     Place.objects.update(is_encrypted=False)
     assert "cannot store CA keys" in visitor.post(path, approved="yes").text
     assert not Place.objects.get().approved_for_keys
+
+
+def test_an_admin_approves_a_destination_for_panel_archives(visitor, ann):
+    ann.is_superuser = True
+    ann.save()
+    visitor.post("/destinations/new/", **FOLDER, passphrase="correct horse")
+    Place.objects.update(created_by=None)  # as after the user is deleted
+    path = "/destinations/nas/archive-approval/"
+    assert path in visitor.get("/destinations/").html
+    assert "The passphrase was entered by ann." in visitor.get(path).text
+    assert visitor.post(path, approved="yes").redirect_url == "/destinations/"
+    assert "approved for panel archives" in visitor.get("/destinations/").text
+    assert not Place.objects.get().approved_for_keys
+    visitor.post(path, approved="no")
+    Place.objects.update(is_encrypted=False)
+    assert "cannot store panel archives" in visitor.post(path, approved="yes").text
+    assert not Place.objects.get().approved_for_archives

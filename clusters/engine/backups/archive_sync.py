@@ -1,0 +1,182 @@
+"""Keep a current archive of the panel at each destination that is approved for it."""
+
+import hashlib
+import json
+import tempfile
+from contextlib import closing
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import IO
+
+from allauth.mfa.models import Authenticator
+from allauth.socialaccount.models import SocialAccount
+from django.contrib.auth.models import Group, User
+from django.db.models import Model
+from django.utils import timezone
+
+from clusters import models
+from clusters.backups.destination import SnapshotDestination
+from clusters.backups.panel_archive import read_chunks, write_archive
+from clusters.core.backups.panel_archives import (
+    TIME_FORMAT,
+    StoredArchive,
+    expired_archives,
+    next_name,
+)
+from clusters.core.errors import BackendError
+from clusters.disk import translate_os_errors
+from clusters.engine.backups.copier import verify_checksum
+from clusters.engine.backups.interruption import Interrupted, Interrupter
+from clusters.models import Installation, Operation, Place
+from clusters.models.database_dump import dump_database
+from clusters.models.encryption import known_keys
+from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS
+from clusters.models.panel_state import may_make_changes
+
+INTERVAL = timedelta(days=1)
+
+
+def _all_except(model: type[Model], *volatile: str) -> tuple[type[Model], list[str]]:
+    fields = model._meta.concrete_fields  # noqa: SLF001 (Django's public API)
+    return model, [field.attname for field in fields if field.name not in volatile]
+
+
+# A change to one of these columns makes a new archive due.
+_WATCHED = (
+    _all_except(models.Host, "check_requested_at"),
+    _all_except(models.Cluster, "next_check_at"),
+    _all_except(models.ExternalCluster, "listed_members"),
+    _all_except(models.Member),
+    _all_except(models.Store),
+    _all_except(models.CertificateAuthority),
+    _all_except(models.MemberCertificate),
+    _all_except(models.ClientCertificate),
+    _all_except(User, "last_login"),
+    _all_except(User.groups.through),
+    _all_except(User.user_permissions.through),
+    _all_except(Group.permissions.through),
+    _all_except(models.Restriction),
+    _all_except(Authenticator, "last_used_at"),
+    _all_except(SocialAccount, "last_login", "extra_data"),
+    _all_except(models.ApiToken, "last_used"),
+    (Installation, ["encrypted_ssh_key", "epoch"]),
+    (Place, ["name", "sealed_secrets", "approved_for_keys", "approved_for_archives"]),
+)
+
+
+def has_pending_archive(destination: Place) -> bool:
+    """Return whether an archive must be written, or the withdrawn ones deleted."""
+    if destination.archives_withdrawn:
+        return may_make_changes()
+    if not (destination.approved_for_archives and may_make_changes()):
+        return False
+    last, written_at = destination.last_archive, destination.archived_at
+    if not last or not written_at or abs(timezone.now() - written_at) >= INTERVAL:
+        return True
+    # An archive with an unfinished operation would restore a state that has passed.
+    has_ended = not set(last["operations"]) <= set(_active_operations())
+    return has_ended or last["digest"] != _digest()
+
+
+class ArchiveSync:
+    """This panel's archives at one destination. Those of other panels stay."""
+
+    def __init__(
+        self,
+        destination: Place,
+        files: SnapshotDestination,
+        interrupter: Interrupter,
+        scratch: Path,
+    ) -> None:
+        self._rows = Place.objects.filter(pk=destination.pk)
+        self._files = files
+        self._pace = interrupter
+        self._scratch = scratch
+
+    def index(self) -> None:
+        """Record what is there. If the last upload is not the newest, one is due."""
+        row = self._rows.get()
+        if not (row.approved_for_archives or row.archive_count):
+            return
+        archives = self._list()
+        written_at, last = None, None
+        if archives:
+            written_at = datetime.strptime(archives[-1].time, TIME_FORMAT).replace(
+                tzinfo=UTC
+            )
+            if archives[-1].name == (row.last_archive or {}).get("name"):
+                last = row.last_archive
+        self._rows.update(
+            archive_count=len(archives), archived_at=written_at, last_archive=last
+        )
+
+    def update(self) -> None:
+        """Write an archive if one is due, or delete all after a withdrawal."""
+        row = self._rows.get()
+        if not has_pending_archive(row):
+            return
+        if row.archives_withdrawn:
+            self._remove(self._list())
+            self._rows.update(archives_withdrawn=False)
+        else:
+            self._write()
+        self.index()
+
+    def _write(self) -> None:
+        # Read before the dump, so that a change in between causes another archive.
+        state = {"operations": _active_operations(), "digest": _digest()}
+        time = timezone.now().strftime(TIME_FORMAT)
+        with (
+            translate_os_errors(self._scratch),
+            tempfile.TemporaryFile(dir=self._scratch) as file,
+            closing(dump_database({"secret_keys": known_keys()})) as records,
+        ):
+            # A slow upload would otherwise keep the database's snapshot open.
+            write_archive(file, records, *self._files.archive_keys())
+            if not (self._rows.get().approved_for_archives and may_make_changes()):
+                return
+            name = next_name(Installation.mark(), self._list(), time)
+            self._upload(name, file)
+        if may_make_changes():
+            self._remove(expired_archives(self._list()))
+        self._rows.update(last_archive=state | {"name": name})
+
+    def _upload(self, name: str, file: IO[bytes]) -> None:
+        """Upload and read back: a restore takes the newest archive."""
+        size, digest = file.tell(), hashlib.sha256()
+        file.seek(0)
+        for chunk in read_chunks(file):
+            digest.update(chunk)
+        file.seek(0)
+        self._files.save_archive(name, self._pace.wrap(read_chunks(file)), size)
+        try:
+            stored = verify_checksum(self._files.read_archive(name), digest.hexdigest())
+            for _chunk in self._pace.wrap(stored):
+                pass
+        except (BackendError, Interrupted):
+            self._files.remove_archive(name)
+            raise
+
+    def _remove(self, archives: list[StoredArchive]) -> None:
+        for archive in archives:
+            self._pace.check()
+            self._files.remove_archive(archive.name)
+
+    def _list(self) -> list[StoredArchive]:
+        panel = Installation.mark()
+        return [found for found in self._files.archives() if found.panel == panel]
+
+
+def _active_operations() -> list[str]:
+    active = Operation.objects.filter(state__in=ACTIVE_STATES)
+    changing = active.exclude(kind__in=READ_ONLY_KINDS)
+    return [str(pk) for pk in changing.values_list("pk", flat=True)]
+
+
+def _digest() -> str:
+    digest = hashlib.sha256()
+    for model, columns in _WATCHED:
+        rows = model._base_manager.order_by("pk")  # noqa: SLF001 (Django's public API)
+        values = list(rows.values_list(*columns))
+        digest.update(json.dumps(values, default=str).encode())
+    return digest.hexdigest()
