@@ -63,7 +63,7 @@ SUBJECTS = {
     _("Discovery"): {"discovery", "store", "stores"},
     _("Backups"): {
         *("snapshot", "snapshots", "destination", "destinations"),
-        *("backup", "restore", "recover"),,
+        *("backup", "restore", "recover"),
         *("panel", "takeover"),
     },
     _("Hosts and operations"): {

@@ -141,7 +141,7 @@ def _dump_table(table: Table) -> Iterator[Any]:
         else f.attname
         for f in fields
     ]
-    rows = models.QuerySet(table.model).order_by(table.pk.attname)
+    rows: models.QuerySet[Any] = models.QuerySet(table.model).order_by(table.pk.attname)
     for row in rows.values_list(*columns).iterator(_BATCH_ROWS):
         yield [_encode(value) for value in row]
 

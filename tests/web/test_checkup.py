@@ -97,7 +97,7 @@ def test_commands_show_dismiss_and_restore(cluster):
     assert "etcdpanel enable-tls shop" in run("show_checkup", "shop")
     for item in json.loads(run("show_checkup", "shop", "--json"))["items"]:
         run("dismiss_checkup", "shop", item["code"])
-    assert run("show_checkup", "shop", "--check").count("Dismissed by") == 4
+    assert run("show_checkup", "shop", "--check").count("Dismissed by") == 5
     run("dismiss_checkup", "shop", "no_tls", "--restore")
     with pytest.raises(SystemExit, match="5"):
         run("show_checkup", "shop", "--check")

@@ -28,8 +28,7 @@ class Command(PanelCommand):
     help = gettext_noop("Restore the panel from an archive, into an empty database.")
     examples = (
         "panel.archive --passphrase-file passphrase.txt",
-        "/mnt/nas/etcd --passphrase-file passphrase.txt --take-over",
-        "s3://etcd --access-key ID --secret-key-file key --passphrase-file pass.txt",
+        "/mnt/nas --passphrase-file pass.txt --take-over",
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
