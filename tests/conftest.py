@@ -1,6 +1,7 @@
 """Fixtures and settings shared by all tests."""
 
 import gc
+import signal
 
 import pytest
 from django.contrib import admin
@@ -11,6 +12,10 @@ from hypothesis import settings as hypothesis_settings
 from tests import builders
 
 pytest_plugins = ("tests.sampling", "tests.time_limits", "tests.database")
+
+# A shell starts background jobs with SIGINT ignored, and child processes inherit that.
+if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:
+    signal.signal(signal.SIGINT, signal.default_int_handler)
 
 # Some tests are parametrized from the admin site, which normally loads with the URLs.
 admin.autodiscover()

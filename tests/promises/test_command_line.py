@@ -58,15 +58,7 @@ def test_exit_code_for_a_timeout(create):
     assert done.code == CODES["timed_out"]
 
 
-@pytest.fixture
-def default_sigint():
-    """Restore the default SIGINT handler, which background runs may have disabled."""
-    before = signal.signal(signal.SIGINT, signal.default_int_handler)
-    yield
-    signal.signal(signal.SIGINT, before)
-
-
-def test_exit_code_for_an_interrupt(create, worker, default_sigint):
+def test_exit_code_for_an_interrupt(create, worker):
     class Impatient(io.StringIO):
         """Stream that raises SIGINT on write."""
 
