@@ -19,9 +19,9 @@ from clusters.api import command_stream
 from clusters.api.authentication import BearerAuthentication
 from clusters.api.base import ApiView
 from clusters.api.command_relay import RunInput
-from clusters.api.events import STREAM_HEADERS
 from clusters.api.requests.commands import CommandInputBody, RunCommandBody
 from clusters.api.responses.commands import CommandLineAnswer
+from clusters.api.streaming import STREAM_HEADERS
 from clusters.api.throttles import ChangeThrottle, CheckThrottle
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from clusters.core.text import say
