@@ -33,6 +33,7 @@ SERVER_COMMANDS = {
     "web": _("Run one web process."),
     "worker": _("Run one worker."),
     "scheduler": _("Run the scheduler of periodic tasks."),
+    "write-deploy-files": _("Write the systemd, nginx and Compose files to a folder."),
 }
 # They run without Django, whether the panel is local or remote.
 STANDALONE_COMMANDS = {

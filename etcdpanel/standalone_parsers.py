@@ -54,9 +54,6 @@ def build_server_parser(name: str) -> ArgumentParser:
         add_address_options(parser)
     elif name == "write-deploy-files":
         _ = get_translator()
-        parser.description = _(
-            "Write the systemd, nginx and Compose files to a folder."
-        )
         parser.add_argument("folder", metavar="FOLDER", help=_("a new or empty folder"))
     return parser
 

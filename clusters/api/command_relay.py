@@ -113,12 +113,13 @@ def _forward(address: str, encrypted: str) -> bool:
             with closing(Connection(_NAMESPACE)) as broker:
                 is_sent = True  # also if the broker fails before it answers
                 is_sent = bool(broker.send(address, MessageType.INPUT, data=encrypted))
-                if is_sent and (answer := broker.receive(_CONFIRM_SECONDS)):
-                    # An earlier attempt can have ended the run; its stream shows how.
-                    return bool(answer["result"]) or may_have_arrived
+                answer = broker.receive(_CONFIRM_SECONDS) if is_sent else None
         except BROKER_ERRORS as error:
             log.debug("The broker of command input failed: %s", error)
-            failure = _broker_error()
+            answer, failure = None, _broker_error()
+        if answer:
+            # An earlier attempt can have ended the run; its stream shows how.
+            return bool(answer["result"]) or may_have_arrived
         may_have_arrived |= is_sent
         if time.monotonic() >= deadline:
             raise failure
