@@ -38,6 +38,7 @@ MODULE_ACTIONS = {
         "create_password_path",
     ),
     "accounts.token_listing": ("get_identity", "list_api_tokens", "find_api_token"),
+    "backups.destinations": ("approve_archives",),
     "backups.key_comparison": ("compare_snapshot", "diff_snapshot_key"),
     "backups.key_restore": ("preview_key_restore", "restore_keys"),
     "backups.restore_dry_run": ("preview_restore_in_place",),
@@ -48,6 +49,7 @@ MODULE_ACTIONS = {
         *("put_key", "delete_key", "delete_prefix"),
         "set_key_writes_allowed",
     ),
+    "takeover": ("take_over",),
 }
 ACTIONS = {name: getattr(actions, name) for name in ACTION_NAMES} | {
     name: getattr(import_module(f"clusters.actions.{module}"), name)
@@ -73,6 +75,7 @@ HELPERS = {
     "Upload",
     "UserRequest",
     "authorize",
+    "authorize_archive_approval",
     "authorize_logs",
     "build_store_cluster_request",
     "get_active_superuser_ids",
