@@ -88,9 +88,7 @@ class MemoryDriver:
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
         config = self._call("instance_config", instance_id)
-        for name in ("flags", "aliases", "name_servers"):
-            config[name] = tuple(config[name])
-        return InstanceConfig(**config)
+        return InstanceConfig(**{**config, "flags": tuple(config["flags"])})
 
     def holds_data(self, instance_id: str) -> bool:
         return bool(self._call("holds_data", instance_id))

@@ -15,7 +15,6 @@ from clusters.core.spec import SafetySnapshot
 from clusters.core.text import say
 from clusters.models import ExternalCluster, Operation
 from clusters.models.operation import OperationKind
-from clusters.models.takeovers import find_new_manager, require_not_taken_over
 
 
 def is_disconnect(actor: Actor, name: str) -> bool:
@@ -23,8 +22,7 @@ def is_disconnect(actor: Actor, name: str) -> bool:
     earlier = Operation.objects.filter(actor_name=actor.name, idempotency_key=actor.key)
     if actor.key and (repeated := earlier.first()):
         return repeated.kind == OperationKind.DISCONNECT
-    is_external = ExternalCluster.objects.filter(cluster__name=name).exists()
-    return is_external or bool(find_new_manager(name))
+    return ExternalCluster.objects.filter(cluster__name=name).exists()
 
 
 @audited("cluster.disconnect", cluster="name")
@@ -38,8 +36,7 @@ def disconnect_cluster(
 ) -> Operation:
     """Delete the endpoints and credentials, and keep the snapshots.
 
-    The cluster is only contacted with `snapshot`, for a final one. It may also be one
-    that another panel has taken over.
+    The cluster is only contacted with `snapshot`, for a final one.
     """
     authorize(actor)
     if confirm != name:
@@ -52,10 +49,8 @@ def disconnect_cluster(
     def submit() -> Operation:
         cluster = find_cluster(name)
         require_generation(cluster, generation)
-        if cluster.is_managed and not cluster.taken_over_by:  # created meanwhile
+        if cluster.is_managed:  # created since the request began
             raise concurrent_change_error(name)
-        if snapshot:
-            require_not_taken_over(name)
         running = get_active_operation(name)
         return start_preempting(actor, kind, cluster, request, running)
 

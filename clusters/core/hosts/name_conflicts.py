@@ -9,8 +9,7 @@ def name_conflict_advice(observed: ObservedObject) -> Text:
     if observed.installation:
         return say(
             "Choose another name. It is part of the cluster {cluster}, which may be in "
-            "use. If its panel is lost, an admin can run: etcdpanel take-over-cluster "
-            "{cluster}",
+            "use: the host's page lists the members of all panels.",
             cluster=observed.cluster,
         )
     return say(

@@ -1,1 +1,0 @@
-"""Finding a cluster that another panel created, and its CA keys."""
