@@ -18,8 +18,6 @@ from clusters.queries.texts import translate
 MAX_NAME_LENGTH = 60
 MAX_UNKNOWN_FIELDS = 20
 MAX_LABEL_LENGTH = 2000
-# Of a mapping. It allows for removing all labels of a cluster while adding as many.
-MAX_ENTRIES = 200
 
 
 class StrictSerializer(serializers.Serializer[Any]):
@@ -97,33 +95,7 @@ class StrictBooleanField(serializers.BooleanField):
         return data
 
 
-class BoundedListField(serializers.ListField):
-    """A list whose length is checked before its items."""
-
-    def __init__(self, *, max_length: int, **options: Any) -> None:
-        super().__init__(max_length=max_length, **options)
-        self._most = max_length
-
-    def to_internal_value(self, data: Any) -> list[Any]:
-        if isinstance(data, list) and len(data) > self._most:
-            self.fail("max_length", max_length=self._most)
-        return super().to_internal_value(data)
-
-
-class BoundedDictField(serializers.DictField):
-    """A mapping whose size is checked before its entries."""
-
-    default_error_messages: ClassVar[dict[str, Any]] = {
-        "max_length": serializers.ListField.default_error_messages["max_length"]
-    }
-
-    def to_internal_value(self, data: Any) -> dict[str, Any]:
-        if isinstance(data, Mapping) and len(data) > MAX_ENTRIES:
-            self.fail("max_length", max_length=MAX_ENTRIES)
-        return super().to_internal_value(data)
-
-
-class StringListField(BoundedListField):
+class StringListField(serializers.ListField):
     """A short list of strings."""
 
     def __init__(self, max_item_length: int = 100, **options: Any) -> None:
@@ -132,7 +104,7 @@ class StringListField(BoundedListField):
         )
 
 
-class IntegerListField(BoundedListField):
+class IntegerListField(serializers.ListField):
     """A short list of integers."""
 
     def __init__(self, **options: Any) -> None:
@@ -158,7 +130,7 @@ class OptionValueField(serializers.Field[Any, Any, Any, Any]):
         return value
 
 
-class OptionsField(BoundedDictField):
+class OptionsField(serializers.DictField):
     """etcd options, with names and values normalized from any accepted spelling."""
 
     default_error_messages: ClassVar = {
@@ -197,8 +169,8 @@ _FIELDS: Mapping[FieldKind, type[serializers.Field[Any, Any, Any, Any]]] = {
     FieldKind.FLAG: StrictBooleanField,
     FieldKind.TEXTS: StringListField,
     FieldKind.NUMBERS: IntegerListField,
-    FieldKind.ALIASES: BoundedDictField,
-    FieldKind.LABELS: BoundedDictField,
+    FieldKind.ALIASES: serializers.DictField,
+    FieldKind.LABELS: serializers.DictField,
     FieldKind.CERTIFICATES: StrictCharField,
     FieldKind.PRIVATE_KEY: StrictCharField,
 }

@@ -1,1 +1,0 @@
-"""Django's PostgreSQL backend, with a limit on the connections of a web process."""
