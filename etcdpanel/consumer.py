@@ -5,7 +5,7 @@ from typing import Any
 from celery.worker import consumer
 
 
-class Consumer(consumer.Consumer):  # type: ignore[misc, name-defined]  # no stub
+class Consumer(consumer.Consumer):
     """Treats the use of a closed connection as a lost connection.
 
     A task that runs while Redis restarts keeps its message on the old connection. Kombu
@@ -22,5 +22,6 @@ class Consumer(consumer.Consumer):  # type: ignore[misc, name-defined]  # no stu
 
     def on_connection_error_after_connected(self, exc: Exception) -> None:
         # While Celery closes the connection, it tolerates only the errors listed there.
-        self.connection.connection_errors = self.connection_errors
+        connection: Any = self.connection
+        connection.connection_errors = self.connection_errors
         super().on_connection_error_after_connected(exc)
