@@ -18,6 +18,7 @@ from clusters.api.views import (
     checks,
     checkup,
     cluster_metrics,
+    cluster_takeover,
     clusters,
     commands,
     credentials,
@@ -61,6 +62,11 @@ _ROUTES = [
     *keyspace.routes(),
     *commands.routes(),
     path("clusters/<str:name>/adopt/", clusters.Adopt.as_view(), name="adopt_members"),
+    path(
+        "clusters/<str:name>/take-over/",
+        cluster_takeover.TakeOverCluster.as_view(),
+        name="take_over_cluster",
+    ),
     path(
         "clusters/<str:name>/accept-id/", clusters.AcceptId.as_view(), name="accept_id"
     ),

@@ -88,7 +88,9 @@ class MemoryDriver:
 
     def instance_config(self, instance_id: str) -> InstanceConfig:
         config = self._call("instance_config", instance_id)
-        return InstanceConfig(**{**config, "flags": tuple(config["flags"])})
+        for name in ("flags", "aliases", "name_servers"):
+            config[name] = tuple(config[name])
+        return InstanceConfig(**config)
 
     def holds_data(self, instance_id: str) -> bool:
         return bool(self._call("holds_data", instance_id))

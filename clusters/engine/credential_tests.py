@@ -15,6 +15,7 @@ from clusters.engine import routing
 from clusters.engine.auth import changes
 from clusters.engine.auth.members import connect_to_serving_member
 from clusters.engine.external.examination import examine_cluster
+from clusters.engine.takeover.search import survey_cluster
 from clusters.models import Cluster, LoginTrial
 from clusters.models.compiled import compiled_once
 from clusters.models.credential_test import LIFETIME, CredentialTestState
@@ -41,7 +42,9 @@ def run_credential_test(trial_id: uuid.UUID) -> None:
     request = pending.filter(pk=trial_id).first()
     if request is None:
         return
-    if request.cluster is None:
+    if "takeover" in request.change:
+        _survey(request)
+    elif request.cluster is None:
         _test_settings(request)
     elif not request.change:
         _test_credentials(request)
@@ -86,6 +89,17 @@ def _test_settings(request: LoginTrial) -> None:
     try:
         found = examine_cluster(request.to_settings(), expected_id)
     except BackendError as error:
+        request.end(CredentialTestState.REFUSED, error_to_json(error))
+    else:
+        request.end(CredentialTestState.KEPT, result=found.as_json())
+
+
+def _survey(request: LoginTrial) -> None:
+    if not request.begin():
+        return
+    try:
+        found = survey_cluster(request.change["takeover"], request.change["panel"])
+    except PanelError as error:
         request.end(CredentialTestState.REFUSED, error_to_json(error))
     else:
         request.end(CredentialTestState.KEPT, result=found.as_json())

@@ -243,6 +243,7 @@ def _repair_if_needed(cluster: Cluster, observed: ObservedCluster) -> bool:
     lacks_keys = bool(cluster.tls) and (
         are_keys_lost(cluster) or Observation.has_unknown_cas(cluster)
     )
+    is_watched_only |= bool(cluster.taken_over_by)
     if is_watched_only or lacks_keys or Observation.outdated(cluster):
         return False
     spec = cluster.to_spec()

@@ -25,6 +25,7 @@ from clusters.core.etcd.access import Credentials, MemberAccess
 from clusters.core.etcd.credentials import EtcdLogin
 from clusters.core.external.settings import ConnectionSettings
 from clusters.core.hosts.access import SshAccess
+from clusters.core.labels import ANY_INSTALLATION
 from clusters.core.observed import HostFacts
 from clusters.core.request import StoreCandidate
 from clusters.core.spec import (
@@ -124,12 +125,12 @@ def get_worker_identity() -> WorkerIdentity:
 def has_member_data(host: Host, clusters: Iterable[Cluster]) -> bool:
     """Return whether this home has a volume of these clusters on a process host."""
     driver = _driver(os.getpid(), host.kind, _DriverKey(host.name, "", "", ""))
-    installation, names = Installation.mark(), [cluster.name for cluster in clusters]
+    owners = [(cluster.owner_label, cluster.name) for cluster in clusters]
     try:
-        volumes = driver.find_volumes(installation)
+        volumes = driver.find_volumes(ANY_INSTALLATION)
     except BackendError:
         return False
-    return any(v.belongs_to(installation, name) for v in volumes for name in names)
+    return any(v.belongs_to(*owner) for v in volumes for owner in owners)
 
 
 def driver_for(host: Host) -> Driver:
@@ -179,7 +180,8 @@ def build_backends(spec: ClusterSpec) -> Backends:
     names = {*spec.hosts, *(old.host for old in spec.old_data)}
     found = {host.name: host for host in _read_hosts(frozenset(names))}
     drivers = {name: driver_for(host) for name, host in found.items()}
-    login = _get_credentials(spec.name)
+    sealed_login, installation = next(iter(_read_access(spec.name)), ("", ""))
+    login = _get_credentials(sealed_login)
     context = _build_discovery_context(spec, found)
     load_authorities = functools.cache(lambda: tuple(_read_authorities(spec.name)))
 
@@ -199,7 +201,7 @@ def build_backends(spec: ClusterSpec) -> Backends:
         etcd=connect,
         discovery=_discovery(spec, context.access, drivers),
         discovery_context=context,
-        installation=Installation.mark(),
+        installation=installation or Installation.mark(),
         facts=_facts(found.values()),
         repositories={name: repository_of(host) for name, host in found.items()},
         bootstrap_limit=timedelta(seconds=settings.PANEL_BOOTSTRAP_SECONDS),
@@ -218,9 +220,9 @@ def _read_authorities(cluster_name: str) -> QuerySet[CertificateAuthority]:
 
 
 @compiled_once
-def _read_sealed_login(cluster_name: str) -> QuerySet[Cluster, str]:
+def _read_access(cluster_name: str) -> QuerySet[Cluster, tuple[str, str]]:
     rows = Cluster.objects.filter(name=cluster_name)
-    return rows.values_list("sealed_login", flat=True)
+    return rows.values_list("sealed_login", "installation")
 
 
 def connection_for(
@@ -257,13 +259,13 @@ def external_access(given: ConnectionSettings) -> Callable[[str], MemberAccess]:
     return functools.partial(endpoint_access, given, ssh_for(host) if host else None)
 
 
-def _get_credentials(cluster_name: str) -> EtcdLogin | None:
+def _get_credentials(sealed_login: str) -> EtcdLogin | None:
     """Return the cluster's credentials; None if unset or undecryptable.
 
     A lost key is reported where credentials are needed; everything else continues.
     """
     try:
-        return decrypt_login(next(iter(_read_sealed_login(cluster_name)), ""))
+        return decrypt_login(sealed_login)
     except LoginLostError:
         return None
 

@@ -143,15 +143,18 @@ def _list_members(host: HostPage) -> list[str]:
     return ["", *format_table([(_("CLUSTER"), _("NAME"), _("STATUS")), *rows])]
 
 
+def running_label(*, is_running: bool) -> str:
+    if is_running:
+        return pgettext("member", "running")
+    return pgettext("member", "not running")
+
+
 def _list_foreign(host: HostPage) -> list[str]:
     if not host.foreign_members:
         return []
-    states = {
-        True: pgettext("member", "running"),
-        False: pgettext("member", "not running"),
-    }
     rows = [
-        (m.cluster, m.name, states[m.is_running], m.panel) for m in host.foreign_members
+        (m.cluster, m.name, running_label(is_running=m.is_running), m.panel)
+        for m in host.foreign_members
     ]
     header = (_("CLUSTER"), _("NAME"), _("STATUS"), _("PANEL"))
     return ["", _("Members of other panels"), *format_table([header, *rows])]
@@ -174,5 +177,11 @@ def _list_problems(command: PanelCommand, host: HostPage) -> Iterator[str]:
     if host.can_accept_engine:
         accept = command.command_line("change_host", host.name, "--accept-engine")
         yield _("To accept it:") + f"\n  {accept}"
+    if host.foreign_members:
+        take = command.command_line("take_over_cluster", "NAME", "--dry-run")
+        yield (
+            _("If their panel is lost, an admin can take a cluster over:")
+            + f"\n  {take}"
+        )
     for warning in host.warnings:
         yield f"{warning.what} {warning.do}"

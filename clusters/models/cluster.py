@@ -26,6 +26,7 @@ from clusters.core.tls_state import TlsState
 from clusters.models.compiled import compiled_once
 from clusters.models.credentials import decrypt_login
 from clusters.models.host import Host
+from clusters.models.installation import Installation
 
 
 class Cluster(models.Model):
@@ -82,6 +83,16 @@ class Cluster(models.Model):
     # and volumes (`objects`), and the volumes of members with unknown IDs
     # (`unidentified`)
     adopted = models.JSONField(default=dict, blank=True, editable=False)
+    # After a takeover: the ID of the panel that created it, which stays in all its
+    # labels, and the epoch of this panel's record (core.takeover.records)
+    installation = models.CharField(
+        max_length=36, default="", db_default="", editable=False
+    )
+    epoch = models.PositiveBigIntegerField(default=0, db_default=0, editable=False)
+    # The ID of the panel that has taken it over from this one
+    taken_over_by = models.CharField(
+        max_length=36, default="", db_default="", editable=False
+    )
     replace_after = models.PositiveSmallIntegerField(
         _("replace lost members after (minutes)"),
         null=True,
@@ -148,6 +159,11 @@ class Cluster(models.Model):
     def is_managed(self) -> bool:
         """Return False for an external cluster, whose settings are in `external`."""
         return HostKind(self.host_kind).capabilities.managed
+
+    @property
+    def owner_label(self) -> str:
+        """Return the panel ID in the labels of the cluster's objects."""
+        return self.installation or Installation.mark()
 
     @property
     def login(self) -> EtcdLogin | None:

@@ -38,7 +38,8 @@ class LoginTrial(models.Model):
 
     Without `cluster`, it is a test of an external cluster's connection settings, which
     are in `sealed_login`. `change` then has the cluster ID that they must lead to
-    (0 for any), and `result` is the Examination.
+    (0 for any), and `result` is the Examination. If `change` has `takeover` instead, it
+    is a search for another panel's cluster of that name, and `result` is the Survey.
     """
 
     id = models.UUIDField(_("ID"), primary_key=True, default=uuid.uuid4, editable=False)
@@ -91,6 +92,10 @@ class LoginTrial(models.Model):
     def of_settings(cls, settings: ConnectionSettings, expected_id: int = 0) -> Self:
         sealed = encrypt_fields(asdict(settings))
         return cls(sealed_login=sealed, change={"expected_id": as_hex(expected_id)})
+
+    @classmethod
+    def of_takeover(cls, name: str, panel: str) -> Self:
+        return cls(change={"takeover": name, "panel": panel})
 
     def to_settings(self) -> ConnectionSettings:
         """Return the settings to test; DecryptionError if the secret key differs."""

@@ -82,24 +82,38 @@ def store_copy(
 
 
 def install_backup(cluster: Cluster, backup: KeyBackup) -> None:
-    """Replace the CAs of a cluster that has not started yet."""
-    from clusters.pki.inspection import chain_expiry
-
+    """Replace the CAs of a cluster that has just been stored."""
     cluster.authorities.all().delete()
     for keys in backup.authorities:
-        private = {"client": keys.client_key, "peer": keys.peer_key}
-        authority = CertificateAuthority.objects.create(
-            cluster=cluster,
-            generation=keys.generation,
-            client_certificate=keys.client_certificate,
-            peer_certificate=keys.peer_certificate,
-            encrypted_keys=encrypt_fields(private),
-            is_supplied=keys.is_supplied,
-            expires_at=chain_expiry(keys.client_certificate + keys.peer_certificate),
-        )
+        authority = build_authority(keys)
+        authority.cluster = cluster
+        authority.save()
         import_records(authority, keys.issued)
     cluster.tls = backup.state.as_json()
     cluster.save(update_fields=["tls"])
+
+
+def build_authority(keys: AuthorityKeys) -> CertificateAuthority:
+    """Return an unsaved row without a cluster."""
+    from clusters.pki.inspection import chain_expiry
+
+    private = {"client": keys.client_key, "peer": keys.peer_key}
+    return CertificateAuthority(
+        generation=keys.generation,
+        client_certificate=keys.client_certificate,
+        peer_certificate=keys.peer_certificate,
+        encrypted_keys=encrypt_fields(private),
+        is_supplied=keys.is_supplied,
+        expires_at=chain_expiry(keys.client_certificate + keys.peer_certificate),
+    )
+
+
+def saved_backups() -> Iterator[tuple[KeyCopy, KeyBackup]]:
+    """Yield the copies at all destinations with their contents, the newest first."""
+    copies = KeyCopy.objects.filter(is_withdrawn=False).select_related("place")
+    for copy in copies.order_by("-saved_at"):
+        with suppress(TlsKeysLostError):
+            yield copy, copy.backup
 
 
 def import_records(

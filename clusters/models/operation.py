@@ -17,6 +17,7 @@ from clusters.core.operations.kinds import OPERATIONS, OperationRules
 from clusters.core.plan import PLAN_VERSION, StepKind
 from clusters.models.cluster import Cluster
 from clusters.models.panel_state import require_active_panel
+from clusters.models.takeovers import require_not_taken_over
 
 
 class OperationState(models.TextChoices):
@@ -310,6 +311,8 @@ class Operation(models.Model):
         and the interface. For an operation without a cluster row, pass a name as `of`.
         """
         cluster, name = (None, of) if isinstance(of, str) else (of, of.name)
+        if kind != OperationKind.DISCONNECT:
+            require_not_taken_over(name)
         with transaction.atomic():
             return cls.objects.create(
                 kind=kind,

@@ -234,6 +234,8 @@ WARNINGS: Mapping[str, LazyText] = {
     "no_snapshots": _("the cluster gets no backups"),
     "login_untested": _("the credentials are saved without a test"),
     "machine_unverified": _("the address may lead to another machine"),
+    "host_missing": _("the cluster is taken over without these members"),
+    "member_list_unknown": _("the cluster may have more members"),
     "host_has_data": _("the retained data is given up"),
     "superseded_may_serve": _("the old members may still accept writes"),
     "image_release_untold": _("the image may contain another version of etcd"),

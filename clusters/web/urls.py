@@ -29,6 +29,7 @@ from clusters.web.clusters import (
     server_names,
     tabs,
 )
+from clusters.web.clusters import takeover as cluster_takeover
 from clusters.web.compose import import_cluster
 from clusters.web.discovery import create_store, stores, tokens
 from clusters.web.external import connection
@@ -147,6 +148,11 @@ urlpatterns = [
         name="cluster_maintenance",
     ),
     path("clusters/<slug:name>/adopt/", adoption.adopt_members, name="adopt_members"),
+    path(
+        "clusters/<slug:name>/take-over/",
+        cluster_takeover.take_over,
+        name="take_over_cluster",
+    ),
     path("clusters/<slug:name>/accept-id/", detail.accept_id, name="accept_id"),
     path("hosts/<slug:name>/accept-engine/", hosts.accept_engine, name="accept_engine"),
     path("clusters/<slug:name>/snapshots/take/", snapshots.take, name="snapshot_take"),

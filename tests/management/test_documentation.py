@@ -173,6 +173,7 @@ def test_command_list_is_complete():
         "stop_member",
         "sync_members",
         "take_member_back",
+        "take_over_cluster",
         "take_over_panel",
         "test_channel",
         "undo_restore",

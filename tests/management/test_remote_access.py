@@ -45,6 +45,7 @@ READS = {
 OWN_TOKENS = {"create_api_token", "list_api_tokens", "revoke_api_token"}
 ADMIN = {
     *("add_host", "change_host", "remove_host", "drain_host", "replace_ssh_key"),
+    "take_over_cluster",
     *("add_channel", "change_channel", "remove_channel", "list_channels"),
     *("test_channel", "replace_channel_secret", "list_deliveries"),
     *("set_heartbeat", "show_heartbeat", "remove_heartbeat", "approve_destination"),

@@ -168,6 +168,7 @@ MATRIX = {
     "clusters/<slug:name>/checkup/<slug:code>/dismiss/": POST,
     "clusters/<slug:name>/checkup/<slug:code>/restore/": POST,
     "clusters/<slug:name>/adopt/": POST,
+    "clusters/<slug:name>/take-over/": {"get": ADMIN, "post": ADMIN},
     "clusters/<slug:name>/accept-id/": POST,
     "clusters/<slug:name>/maintenance/": FORM,
     "clusters/<slug:name>/ca.crt": READ,
@@ -308,6 +309,7 @@ MATRIX = {
     "api/v1/clusters/<str:name>/checkup/<str:code>/dismiss/": POST,
     "api/v1/clusters/<str:name>/checkup/<str:code>/restore/": POST,
     "api/v1/clusters/<str:name>/adopt/": POST,
+    "api/v1/clusters/<str:name>/take-over/": {"post": ADMIN},
     "api/v1/clusters/<str:name>/accept-id/": POST,
     "api/v1/clusters/<str:name>/maintenance/": {
         "get": VIEWER,

@@ -48,6 +48,7 @@ REACH = {
     "api/v1/clusters/": {"get": FILTERED, "post": REFUSED},
     "api/v1/clusters/import/": REFUSED,
     "api/v1/clusters/<str:name>/": TARGET,
+    "api/v1/clusters/<str:name>/take-over/": REFUSED,
     "api/v1/external-clusters/": REFUSED,
     "api/v1/operations/": FILTERED,
     "api/v1/operations/<uuid:operation_id>/": TARGET,

@@ -21,10 +21,13 @@ from clusters.core.errors import (
     PanelError,
     SpecError,
 )
+from clusters.core.names import is_dns_label
+from clusters.core.takeover.records import changes_cluster
 from clusters.live_reads import errors as live_read_errors
 from clusters.models import Cluster
 from clusters.models.audit import Outcome
 from clusters.models.panel_state import require_active_panel
+from clusters.models.takeovers import require_not_taken_over
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -80,6 +83,8 @@ def audited(
             try:
                 if needs_active_panel(name):
                     require_active_panel()
+                if changes_cluster(name):
+                    _require_own_cluster((describe or describe_by_name)(arguments))
                 with running_action(name):
                     return function(*args, **kwargs)
             except PanelError as error:
@@ -146,6 +151,12 @@ def record_change(
 def record_addition(actor: Requester, action: str, added: Subject) -> None:
     """Record the settings of a new row."""
     record_change(actor, action, Subject(), added)
+
+
+def _require_own_cluster(subject: Subject) -> None:
+    name = getattr(subject.cluster, "name", subject.cluster)
+    if isinstance(name, str) and is_dns_label(name):
+        require_not_taken_over(name)
 
 
 def _subtract(settings: Settings, other: Settings) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from clusters.core.spec import SafetySnapshot
 from clusters.core.text import say
 from clusters.models import ExternalCluster, Operation
 from clusters.models.operation import OperationKind
+from clusters.models.takeovers import find_new_manager, require_not_taken_over
 
 
 def is_disconnect(actor: Actor, name: str) -> bool:
@@ -22,7 +23,8 @@ def is_disconnect(actor: Actor, name: str) -> bool:
     earlier = Operation.objects.filter(actor_name=actor.name, idempotency_key=actor.key)
     if actor.key and (repeated := earlier.first()):
         return repeated.kind == OperationKind.DISCONNECT
-    return ExternalCluster.objects.filter(cluster__name=name).exists()
+    is_external = ExternalCluster.objects.filter(cluster__name=name).exists()
+    return is_external or bool(find_new_manager(name))
 
 
 @audited("cluster.disconnect", cluster="name")
@@ -36,7 +38,8 @@ def disconnect_cluster(
 ) -> Operation:
     """Delete the endpoints and credentials, and keep the snapshots.
 
-    The cluster is only contacted with `snapshot`, for a final one.
+    The cluster is only contacted with `snapshot`, for a final one. It may also be one
+    that another panel has taken over.
     """
     authorize(actor)
     if confirm != name:
@@ -49,8 +52,10 @@ def disconnect_cluster(
     def submit() -> Operation:
         cluster = find_cluster(name)
         require_generation(cluster, generation)
-        if cluster.is_managed:  # created since the request began
+        if cluster.is_managed and not cluster.taken_over_by:  # created meanwhile
             raise concurrent_change_error(name)
+        if snapshot:
+            require_not_taken_over(name)
         running = get_active_operation(name)
         return start_preempting(actor, kind, cluster, request, running)
 

@@ -56,15 +56,20 @@ def adopt_members(actor: Actor, name: str, *, fingerprint: str = "") -> Cluster:
         if has_unknown_ca(outdated.spec):
             spec = with_stand_in_cas(outdated.spec, _ensure_stand_in_cas(cluster))
             outdated = replace(outdated, spec=spec)
-        members = outdated.spec.members
-        PortLease.objects.filter(member__cluster=cluster).delete()
-        cluster.members.exclude(name__in=[member.name for member in members]).delete()
-        for ordinal, member in enumerate(members):
-            _lease_ports(_save_member(cluster, member, ordinal))
-        _save_cluster(cluster, outdated)
-        observed = Q(cluster=cluster) | Q(member__cluster=cluster)
-        Observation.objects.filter(observed).delete()
+        store_definition(cluster, outdated)
     return cluster
+
+
+def store_definition(cluster: Cluster, found: OutdatedDefinition) -> None:
+    """Replace the cluster's definition, in the caller's transaction."""
+    members = found.spec.members
+    PortLease.objects.filter(member__cluster=cluster).delete()
+    cluster.members.exclude(name__in=[member.name for member in members]).delete()
+    for ordinal, member in enumerate(members):
+        _lease_ports(_save_member(cluster, member, ordinal))
+    _save_cluster(cluster, found)
+    observed = Q(cluster=cluster) | Q(member__cluster=cluster)
+    Observation.objects.filter(observed).delete()
 
 
 def _get_confirmed_differences(

@@ -33,6 +33,7 @@ from clusters.core.errors import (
     SpecError,
 )
 from clusters.core.hosts.default_host import with_default_host
+from clusters.core.names import is_dns_label
 from clusters.core.provisioning.builder import build_spec
 from clusters.core.request import ClusterRequest
 from clusters.core.spec import ClusterSpec, SafetySnapshot
@@ -48,6 +49,7 @@ from clusters.models import (
 )
 from clusters.models.authorities import create_authority
 from clusters.models.operation import OperationKind
+from clusters.models.takeovers import find_new_manager
 from clusters.models.unused_authorities import restore_revocations
 from clusters.queries.discovery.resources import discovery_resources
 from clusters.queries.hosts.candidates import host_candidates
@@ -114,7 +116,9 @@ def _try_create(actor: Actor, request: ClusterRequest, previewed: str) -> Operat
 
 def _get_delete_action_name(arguments: Arguments) -> str:
     is_external = subjects.connection(arguments).settings
-    return "cluster.disconnect" if is_external else "cluster.delete"
+    name = str(arguments["name"])
+    is_taken_over = is_dns_label(name) and find_new_manager(name)
+    return "cluster.disconnect" if is_external or is_taken_over else "cluster.delete"
 
 
 @audited(_get_delete_action_name, cluster="name")

@@ -28,19 +28,23 @@ class InstanceConfig:
     memory: str = ""
     cpus: str = ""
     labels: Mapping[str, str] = field(default_factory=dict)
+    aliases: tuple[str, ...] = ()
+    name_servers: tuple[str, ...] = ()
+
+    def flag(self, name: str) -> str:
+        """Return the value of a flag such as `--name`; "" if it is not set."""
+        return dict(flag.partition("=")[::2] for flag in self.flags).get(name, "")
 
     @property
     def peer_url(self) -> str:
         """Return the URL that the member advertises to its peers; "" for a proxy."""
-        values = dict(flag.partition("=")[::2] for flag in self.flags)
-        return values.get("--initial-advertise-peer-urls", "")
+        return self.flag("--initial-advertise-peer-urls")
 
     @property
     def tls_mode(self) -> TlsMode:
-        values = dict(flag.partition("=")[::2] for flag in self.flags)
-        if "--cert-file" not in values:
+        if not self.flag("--cert-file"):
             return TlsMode.OFF
-        has_http = "http://" in values.get("--listen-client-urls", "")
+        has_http = "http://" in self.flag("--listen-client-urls")
         return TlsMode.MIXED if has_http else TlsMode.ON
 
     @property

@@ -9,7 +9,8 @@ def name_conflict_advice(observed: ObservedObject) -> Text:
     if observed.installation:
         return say(
             "Choose another name. It is part of the cluster {cluster}, which may be in "
-            "use: the host's page lists the members of all panels.",
+            "use. If its panel is lost, an admin can run: etcdpanel take-over-cluster "
+            "{cluster}",
             cluster=observed.cluster,
         )
     return say(

@@ -80,8 +80,12 @@ class OutdatedDefinition:
         stored = facts.get("outdated")
         if not stored or stored["generation"] != generation:
             return None
+        return cls.from_json(stored)
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> Self:
         return cls(
-            generation=generation,
+            generation=stored["generation"],
             spec=ClusterSpec.from_json(stored["spec"]),
             cluster_id=stored["cluster_id"],
             differences=tuple(map(Text.from_json, stored["differences"])),
@@ -105,6 +109,10 @@ def describe_differences(
     yield from _setting_differences(_settings(defined), _settings(running))
     if has_unknown_ca(running):
         yield UNKNOWN_CA
+    yield from describe_unused_volumes(running)
+
+
+def describe_unused_volumes(running: ClusterSpec) -> Iterator[Text]:
     if running.old_data:
         yield say(
             "Unused volumes are deleted {days} days after the adoption: {names}.",

@@ -35,6 +35,7 @@ from clusters.core.recommendations.requests import (
     build_cancel_request,
     build_request,
 )
+from clusters.core.takeover import records
 from clusters.core.text import NOTHING, Text, say
 
 # These are recommended with the reason why the candidates before them were refused.
@@ -118,6 +119,10 @@ def needs_action(state: str, code: str) -> bool:
 
 
 def _candidates(situation: ClusterSituation) -> Iterator[RecommendedAction]:
+    if situation.code == records.CODE:
+        yield RecommendedAction(
+            offer=ActionKind.NOTHING, words=say("Use the other panel")
+        )
     if situation.code == lost_keys.CODE:
         yield RecommendedAction(
             offer=ActionKind.NOTHING, words=say("Restore the previous secret key")

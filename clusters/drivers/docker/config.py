@@ -18,7 +18,8 @@ def parse_instance_config(
     peer = host["PortBindings"][f"{PEER_PORT}/tcp"][0]
     mounts = {mount["Destination"]: mount for mount in container["Mounts"]}
     networks = container["NetworkSettings"].get("Networks") or {}
-    fixed = networks.get(host["NetworkMode"], {}).get("IPAMConfig") or {}
+    network = networks.get(host["NetworkMode"], {})
+    fixed = network.get("IPAMConfig") or {}
     inherited = (image.get("Config") or {}).get("Labels") or {}
     return InstanceConfig(
         volume=mounts[DATA_DIR]["Name"],
@@ -29,6 +30,8 @@ def parse_instance_config(
         images=(*(image.get("RepoTags") or ()), *(image.get("RepoDigests") or ())),
         network=host["NetworkMode"],
         address=fixed.get("IPv4Address", ""),
+        aliases=tuple(network.get("Aliases") or ()),
+        name_servers=tuple(host.get("Dns") or ()),
         memory=normalize_memory(str(host.get("Memory", 0))),
         cpus=f"{host['NanoCpus'] / 10**9:g}" if host.get("NanoCpus") else "",
         labels={

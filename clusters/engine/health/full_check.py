@@ -75,6 +75,7 @@ from clusters.engine.health.peer_connections import read_active_peers
 from clusters.engine.health.pool import deactivate
 from clusters.engine.health.quota import propose_quota
 from clusters.engine.health.results import CheckResult, CheckStart
+from clusters.engine.health.taken_over import observe_taken_over
 from clusters.engine.health.threads import network_call
 from clusters.engine.health.unresponsive import diagnose_unresponsive_member
 from clusters.engine.hosts import inspection
@@ -134,6 +135,9 @@ def observe_cluster(
         cluster.refresh_from_db()
     if not cluster.is_managed:
         observe_external(cluster, start)
+        return NO_HOSTS
+    if cluster.taken_over_by:
+        observe_taken_over(cluster, start)
         return NO_HOSTS
     members = _members(cluster)
     spec = cluster.to_spec(members)

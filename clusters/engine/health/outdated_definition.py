@@ -22,13 +22,16 @@ from clusters.core.observed import MemberReport, ObservedCluster, RunState
 from clusters.core.outcome import Failed
 from clusters.core.plan import Step, StepKind
 from clusters.core.spec import ClusterSpec, MemberSpec
+from clusters.core.takeover import records
 from clusters.core.text import Text
 from clusters.engine.health import unknown_cas
 from clusters.engine.health.cluster_id import get_expected_cluster_id
 from clusters.engine.hosts import provenance
 from clusters.engine.hosts.inventory import Inventory
 from clusters.models import Cluster, Operation, StepRecord
+from clusters.models.operation import OperationKind
 from clusters.models.step import StepState
+from clusters.models.takeovers import find_new_manager
 
 # The time that a create waits for unrelated hosts. Other operations wait until a host
 # answers or fails, because it may have members that the definition lacks.
@@ -61,6 +64,15 @@ class UnknownCasError(OutdatedError):
         self.failure = unknown_cas.FAILURE
 
 
+class TakenOverError(OutdatedError):
+    """Another panel manages the cluster now."""
+
+    def __init__(self, name: str, manager: str) -> None:
+        super().__init__()
+        advice = records.advice_for(name, manager)
+        self.failure = Failed(code=records.CODE, why=records.CAUSE, advice=advice)
+
+
 class DefinitionGuard:
     """Compares the definition with the hosts whenever an operation is claimed."""
 
@@ -72,6 +84,7 @@ class DefinitionGuard:
 
     def check_step(self, step: Step) -> None:
         """Check a host that did not respond earlier, before first changing it."""
+        self._raise_if_taken_over()
         if step.kind not in CHANGES_HOST:
             return
         host = step.host
@@ -87,16 +100,24 @@ class DefinitionGuard:
     def check(self, required: str = "") -> None:
         """Raise OutdatedError if the operation must not continue."""
         operation = self._operation
+        self._raise_if_taken_over()
         cluster = Cluster.objects.filter(operations=operation).first()
         if cluster is None or operation.kind in ALWAYS_ALLOWED:
             return
         limit = OTHER_HOST_SECONDS if operation.rules.rolls_back else None
         inventory = Inventory(cluster, required, limit)
+        inventory.sync_takeover_records()
+        self._raise_if_taken_over()
         if self._is_suspect(inventory):
             self._raise_if_outdated(inventory)
         if not required:
             self._raise_if_cas_unknown(inventory)
         self._checked.update(inventory.hosts)
+
+    def _raise_if_taken_over(self) -> None:
+        name, kind = self._operation.cluster_name, self._operation.kind
+        if kind != OperationKind.DISCONNECT and (manager := find_new_manager(name)):
+            raise TakenOverError(name, manager)
 
     def _raise_if_cas_unknown(self, inventory: Inventory) -> None:
         operation, spec = self._operation, inventory.spec

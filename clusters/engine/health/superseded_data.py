@@ -82,7 +82,7 @@ def _read(row: SupersededMember, driver: Driver, repository: str) -> None:
     require_folder(catalog.folder.root)
     spec = ClusterSpec.from_json((row.operation.plan or {})["spec"])
     labels = object_labels(
-        installation=Installation.mark(),
+        installation=row.cluster.owner_label if row.cluster else Installation.mark(),
         cluster=spec.name,
         operation=str(row.operation.pk),
         fence=row.operation.fence,

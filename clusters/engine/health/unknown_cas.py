@@ -21,7 +21,7 @@ from clusters.engine import wiring
 from clusters.engine.health.results import CheckResult
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts.inventory import Inventory
-from clusters.models import Cluster, DroppedAuthority, Host, Installation, Observation
+from clusters.models import Cluster, DroppedAuthority, Host, Observation
 
 FAILURE = Failed(
     code=unknown_cas.CODE, why=unknown_cas.CAUSE, advice=unknown_cas.ADVICE
@@ -73,11 +73,13 @@ def is_issuer_known(cluster: Cluster, spec: ClusterSpec, certificate: str) -> bo
     return any(is_issued_by(certificate, ca) for ca in _known_issuers(cluster, spec))
 
 
-def read_stored_certificate(spec: ClusterSpec, member: MemberSpec, host: Host) -> str:
+def read_stored_certificate(
+    cluster: Cluster, spec: ClusterSpec, member: MemberSpec, host: Host
+) -> str:
     """Return the server certificate in a member's files; "" if missing or damaged."""
     from clusters.pki.inspection import describe
 
-    driver, installation = wiring.driver_for(host), Installation.mark()
+    driver, installation = wiring.driver_for(host), cluster.owner_label
     with network_call():
         instance = driver.find_instance(spec.instance(member))
         if instance is None or not instance.belongs_to(installation, spec.name):
@@ -137,7 +139,9 @@ def _read_certificates(
                 found = etcd.served_certificate(name, "client", _HANDSHAKE_SECONDS)
         if not found and name in on_hosts:
             with suppress(BackendError):
-                found = read_stored_certificate(spec, member, hosts[member.host])
+                found = read_stored_certificate(
+                    cluster, spec, member, hosts[member.host]
+                )
         if found:
             yield found
 

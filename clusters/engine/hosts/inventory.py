@@ -22,8 +22,9 @@ from clusters.core.spec import ClusterSpec, MemberSpec
 from clusters.drivers.base import Driver, ListingDriver
 from clusters.engine import epochs, wiring
 from clusters.engine.hosts import provenance
+from clusters.engine.hosts.takeover_records import note_takeover, record_takeover
 from clusters.engine.probes import probe_members
-from clusters.models import Cluster, Host, Installation
+from clusters.models import Cluster, Host
 
 
 class Inventory:
@@ -44,6 +45,8 @@ class Inventory:
         self.spec = cluster.to_spec()
         self.instances: list[tuple[str, ObservedInstance]] = []
         self._volumes: list[tuple[str, ObservedObject]] = []
+        # All volumes with the cluster's panel ID, by host; some are records.
+        self.host_volumes: dict[str, Collection[ObservedObject]] = {}
         self._hosts: dict[str, Host] = {}
         hosts = Host.objects.filter(kind=cluster.host_kind).order_by("name")
         usable = Q(observation=None) | Q(observation__status="usable")
@@ -61,6 +64,13 @@ class Inventory:
     def hosts(self) -> Collection[str]:
         """Return the names of the hosts that responded."""
         return self._hosts.keys()
+
+    def sync_takeover_records(self) -> None:
+        """Notice a takeover by another panel, or else record this panel's own."""
+        for volumes in self.host_volumes.values():
+            note_takeover(self.cluster, volumes)
+        for host in self.host_volumes.keys() & set(self.spec.hosts):
+            record_takeover(self.cluster, self._driver(host), self.host_volumes[host])
 
     def inspect(self) -> FoundResources:
         """Read the settings of every instance, and probe those that run."""
@@ -83,7 +93,7 @@ class Inventory:
         self, hosts: Sequence[Host], required: str, other_host_seconds: float | None
     ) -> None:
         """List the hosts in parallel, and add the listings that arrive in time."""
-        installation = Installation.mark()
+        installation = self.cluster.owner_label
         threads = ThreadPoolExecutor(max_workers=max(len(hosts), 1))
         listings = {
             host: threads.submit(_list_host, wiring.driver_for(host), installation)
@@ -110,7 +120,9 @@ class Inventory:
     ) -> None:
         name = self.spec.name
         self._hosts[host.name] = host
-        epochs.note_listed_epoch(host, volumes)
+        self.host_volumes[host.name] = volumes
+        if not self.cluster.installation:  # else they have another panel's epoch
+            epochs.note_listed_epoch(host, volumes)
         self.instances += [
             (host.name, observed)
             for observed in instances

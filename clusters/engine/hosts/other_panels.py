@@ -1,21 +1,60 @@
 """Tell this panel's objects on a host from those of other panels."""
 
+import logging
+from collections.abc import Iterable
+
+from django.db.models import Q
+
+from clusters.core.errors import BackendError
+from clusters.core.names import is_dns_label
 from clusters.core.observed import ForeignMember, ObservedObject, RunState
+from clusters.core.takeover.records import TakeoverRecord, newest_records
+from clusters.drivers.base import Driver
 from clusters.engine.hosts.listings import Listing
+from clusters.engine.hosts.takeover_records import note_takeover, record_takeover
+from clusters.models import Cluster
+from clusters.models.panel_state import may_make_changes
+
+log = logging.getLogger(__name__)
 
 # They are stored with every check of the host.
 MAX_FOREIGN_MEMBERS = 200
 
 
-def split_listing(
-    listing: Listing | None, panel: str
+def review_listing(
+    driver: Driver, listing: Listing | None, panel: str
 ) -> tuple[Listing | None, tuple[ForeignMember, ...]]:
-    """Return the objects that this panel manages, and the members of other panels."""
+    """Return the objects that this panel manages, and the members of other panels.
+
+    The host's records of takeovers are read and brought up to date first.
+    """
     if listing is None:
         return None, ()
+    volumes = listing.volumes.values()
+    records = newest_records(volumes)
+    used = {
+        (o.installation, o.cluster) for o in (*listing.instances.values(), *volumes)
+    }
+    involved = Q(epoch__gt=0) | Q(name__in=[r.cluster for r in records.values()])
+    is_shared = records or any(installation != panel for installation, _ in used)
+    clusters = {
+        (cluster.installation or panel, cluster.name): cluster
+        for cluster in (Cluster.objects.filter(involved) if is_shared else ())
+    }
+    for key, cluster in clusters.items():
+        note_takeover(cluster, volumes)
+        if key in used:
+            record_takeover(cluster, driver, volumes)
+    ended = (r for key, r in records.items() if key not in used and key not in clusters)
+    _remove_records(driver, [record for record in ended if record.manager == panel])
 
     def is_own(observed: ObservedObject) -> bool:
-        return observed.installation == panel
+        key = (observed.installation, observed.cluster)
+        if key in clusters:
+            return not clusters[key].taken_over_by
+        is_given_up = key in records and records[key].manager != panel
+        is_record = TakeoverRecord.from_volume(observed) is not None
+        return observed.installation == panel and not (is_given_up or is_record)
 
     foreign = sorted(
         ForeignMember(
@@ -25,6 +64,16 @@ def split_listing(
             is_running=instance.state == RunState.RUNNING,
         )
         for instance in listing.instances.values()
-        if instance.member and not is_own(instance)
+        if instance.member and is_dns_label(instance.cluster) and not is_own(instance)
     )
     return listing.select(is_own), tuple(foreign[:MAX_FOREIGN_MEMBERS])
+
+
+def _remove_records(driver: Driver, records: Iterable[TakeoverRecord]) -> None:
+    """Remove this panel's records of clusters that it has deleted."""
+    for record in records:
+        try:
+            if may_make_changes():
+                driver.remove_volume(record.name)
+        except BackendError as error:
+            log.warning("The record %s was not removed: %s", record.name, error)

@@ -13,7 +13,7 @@ from clusters.drivers.logs import LogRequest
 from clusters.engine import wiring
 from clusters.engine.hosts.inspection import UNREACHABLE_CODES
 from clusters.engine.logs.history import LogHistory
-from clusters.models import Host, Installation, Member
+from clusters.models import Host, Member
 
 # Read beyond the tail, because a stack trace is one entry of many lines.
 _EXTRA_LINES = 200
@@ -36,7 +36,7 @@ def prepare_log_read(params: Mapping[str, Any]) -> Callable[[], dict[str, Any]]:
     history = LogHistory(member, params["cursor"], params["tail"])
     request = LogRequest(
         name=member.cluster.to_spec([member]).instance(member.to_spec()),
-        installation=Installation.mark(),
+        installation=member.cluster.owner_label,
         cursor=history.position.cursor if history.position else None,
         limit=MAX_SCANNED_LINES if is_search else params["tail"] + _EXTRA_LINES,
     )

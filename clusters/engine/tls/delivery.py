@@ -28,8 +28,9 @@ from clusters.engine.error_isolation import isolate_errors
 from clusters.engine.health import unknown_cas
 from clusters.engine.health.threads import network_call
 from clusters.engine.hosts.inventory import Inventory
+from clusters.engine.hosts.takeover_records import note_takeover
 from clusters.engine.tls.files import CHECK_INTERVAL, record_write
-from clusters.models import Installation, Observation, Operation, TlsDelivery
+from clusters.models import Observation, Operation, TlsDelivery
 from clusters.models.member_files import member_files
 from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS
 
@@ -67,7 +68,8 @@ def due_deliveries(overdue_by: timedelta = timedelta()) -> QuerySet[TlsDelivery]
     )
     is_claimed = Q(lease_until__range=(Now(), Now() + 2 * LEASE))
     own = TlsDelivery.objects.exclude(routing.on_foreign_host("member__cluster"))
-    return own.filter(is_due).exclude(is_claimed)
+    managed = own.filter(member__cluster__taken_over_by="")
+    return managed.filter(is_due).exclude(is_claimed)
 
 
 def deliver_due(overdue_by: timedelta = timedelta()) -> None:
@@ -201,7 +203,7 @@ def _has_unknown_issuer(
     is_running = instance.state == RunState.RUNNING
     found = _served_certificate(row, target) if is_running else ""
     found = found or unknown_cas.read_stored_certificate(
-        target.spec, target.member, row.member.host
+        cluster, target.spec, target.member, row.member.host
     )
     if not found or unknown_cas.is_issuer_known(cluster, target.spec, found):
         return False
@@ -236,7 +238,8 @@ def _is_confirmed(row: TlsDelivery) -> bool:
 
 
 def _find_instance(row: TlsDelivery, target: _Target) -> ObservedInstance | None:
-    driver, installation = wiring.driver_for(row.member.host), Installation.mark()
+    driver = wiring.driver_for(row.member.host)
+    installation = row.member.cluster.owner_label
     with network_call():
         found = driver.find_instance(target.spec.instance(target.member))
     return found if found and found.belongs_to(installation, target.spec.name) else None
@@ -255,7 +258,12 @@ def _write(
         del files[CLIENT_CA_FILE], files[PEER_CA_FILE]
     driver = wiring.driver_for(row.member.host)
     epochs.confirm_host(row.member.host.name, driver, network_call)
-    if not _unchanged(row).update(version=F("version") + 1):
+    cluster = row.member.cluster
+    installation = cluster.owner_label
+    with network_call():  # after a long outage, this may precede the host's check
+        volumes = driver.find_volumes(installation)
+    note_takeover(cluster, volumes)
+    if cluster.taken_over_by or not _unchanged(row).update(version=F("version") + 1):
         return False
     row.version += 1
     with network_call():

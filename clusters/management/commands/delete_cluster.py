@@ -42,9 +42,9 @@ class Command(DisconnectCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        if cluster_connection(args.name):
-            return self.disconnect(args)
         removal = queries.preview_removal(args.name)
+        if removal.is_taken_over or cluster_connection(args.name):
+            return self.disconnect(args)
         question = _("Type %s to delete all this: ")
         confirm = read_confirmation(
             self, args, removal.name, question, _removal_lines(removal)

@@ -6,13 +6,14 @@ from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from clusters import queries
 from clusters.management.base import ExitCode
 from clusters.management.external.disconnect import DisconnectCommand
 from clusters.queries.external.connection_choices import require_connection
 
 
 class Command(DisconnectCommand):
-    """Refuses a managed cluster, so it can never delete data."""
+    """Refuses a cluster that this panel manages, so it can never delete data."""
 
     help = gettext_noop("Disconnect an external cluster. It keeps running.")
     examples = ("k8s", "k8s --confirm k8s --wait")
@@ -28,5 +29,6 @@ class Command(DisconnectCommand):
         super().add_arguments(parser)
 
     def run(self, args: Namespace) -> ExitCode:
-        require_connection(args.name)
+        if not queries.preview_removal(args.name).is_taken_over:
+            require_connection(args.name)
         return self.disconnect(args)

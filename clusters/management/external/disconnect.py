@@ -27,6 +27,8 @@ class DisconnectCommand(OperationStartCommand):
                 "The external cluster %s is only disconnected: it keeps running with "
                 "all its data, and its snapshots are kept."
             )
+            if removal.is_taken_over:
+                message = _("%s keeps running: another panel manages it.")
             self.print_line(message % removal.name)
         question = _("Type %s to disconnect it: ")
         operation = disconnect_cluster(

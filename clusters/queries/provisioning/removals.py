@@ -38,6 +38,8 @@ class RemovalView:
     unreachable: tuple[str, ...] = ()
     in_units: bool = False
     old_data: tuple[OldData, ...] = ()
+    # Another panel manages it, so that it is only disconnected.
+    is_taken_over: bool = False
 
 
 def preview_removal(name: str) -> RemovalView:
@@ -62,6 +64,7 @@ def preview_removal(name: str) -> RemovalView:
         unreachable=_unreachable_hosts(spec),
         in_units=spec.capabilities.units,
         old_data=spec.old_data,
+        is_taken_over=bool(cluster.taken_over_by),
     )
 
 

@@ -109,11 +109,12 @@ def delete(request: HttpRequest, name: str) -> HttpResponse:
     """List what will be deleted, and delete it once the name is typed."""
     if request.method != "POST":
         authorize(get_actor(request))
-        running = queries.preview_removal(name).running
+        removal = queries.preview_removal(name)
+        running = removal.running
         is_creating = running is not None and running.kind == "create"
         snapshot = not is_creating and request.GET.get("snapshot") != "off"
         snapshot = snapshot and cluster_connection(name) is None  # its data stays
-        initial = {"key": uuid4(), "snapshot": snapshot}
+        initial = {"key": uuid4(), "snapshot": snapshot and not removal.is_taken_over}
         return _render_confirmation(request, name, DeleteForm(initial=initial))
     form = DeleteForm(request.POST)
     form.is_valid()
@@ -181,7 +182,7 @@ def _render_confirmation(
         "conflict": conflict,
         "kept": snapshot_total,
     }
-    if connection := cluster_connection(name):
+    if (connection := cluster_connection(name)) or removal.is_taken_over:
         context["connection"] = connection
         return render(request, "external/disconnect.html", context, status=status)
     context["has_generated_password"] = cluster_credentials(name).user == PANEL_USER

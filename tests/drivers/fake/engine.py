@@ -83,6 +83,7 @@ class Engine(VersionLayer):
     def instance_config(self, instance_id: str) -> dict[str, Any]:
         instance = self.wanted(instance_id)
         same = ("volume", "flags", "version", "network", "address")
+        same += ("aliases", "name_servers")
         return {name: getattr(instance, name) for name in same} | {
             "bind_address": instance.ports[CLIENT][0],
             "client_port": instance.ports[CLIENT][1],

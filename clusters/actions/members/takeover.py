@@ -1,0 +1,179 @@
+"""Take over a running cluster that another panel created."""
+
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+
+from django.db import IntegrityError, transaction
+from django.utils import timezone
+
+from clusters.actions.acceptance import require_accepted
+from clusters.actions.audit import audited, record
+from clusters.actions.enqueue import enqueue_credentials_test, enqueue_host_checks
+from clusters.actions.members.adoption import store_definition
+from clusters.actions.submission import (
+    AccessLevel,
+    Actor,
+    authorize,
+    concurrent_change_error,
+)
+from clusters.actions.worker_requests import ask_worker
+from clusters.core.error_json import error_from_json
+from clusters.core.errors import ConflictError, Problem, SpecError
+from clusters.core.names import is_dns_label
+from clusters.core.spec import ClusterSpec
+from clusters.core.takeover.records import epoch_at
+from clusters.core.takeover.survey import Survey, refusal
+from clusters.core.text import quote, say
+from clusters.models import (
+    Cluster,
+    Host,
+    Installation,
+    LoginTrial,
+    PortLease,
+    SnapshotSchedule,
+    TlsDelivery,
+)
+from clusters.models.credential_test import CredentialTestState
+from clusters.models.key_backups import install_backup, saved_backups
+from clusters.queries.provisioning.names import is_taken
+
+_ACTION = "cluster.take_over"
+# For a worker to begin; `ask_worker` then waits for its result.
+MAX_WAIT_SECONDS = 15.0
+_MAX_ID_LENGTH = 36
+
+
+def survey_takeover(actor: Actor, name: str, *, panel: str = "") -> Survey:
+    """Have a worker search the hosts for the cluster; nothing is changed.
+
+    `panel` is the ID in its labels, or the beginning of it.
+    """
+    authorize(actor, AccessLevel.MANAGE_HOSTS)
+    if not is_dns_label(name):
+        text = say("“{name}” is not the name of a cluster.", name=quote(name, 60))
+        raise refusal("name_invalid", text)
+    _require_free_name(name)
+    request = LoginTrial.of_takeover(name, panel[:_MAX_ID_LENGTH])
+    answer = ask_worker(request, enqueue_credentials_test, MAX_WAIT_SECONDS)
+    if answer.state == CredentialTestState.KEPT:
+        found = Survey.from_json(answer.result)
+        conflicts = _find_port_conflicts(found.definition.spec)
+        return replace(found, problems=(*conflicts, *found.problems))
+    if answer.problem:
+        raise error_from_json(answer.problem)
+    raise ConflictError(
+        say("No worker responded in time."),
+        code="no_worker_answer",
+        advice=say("Try again."),
+    )
+
+
+@audited(_ACTION, cluster="name")
+def take_over_cluster(
+    actor: Actor,
+    name: str,
+    *,
+    confirm: str,
+    panel: str = "",
+    accept: Collection[str] = (),
+) -> Survey:
+    """Store the cluster as its members describe it. `confirm` must be its name.
+
+    No member is restarted. Workers then record the takeover on its hosts, and give the
+    members of a TLS cluster new certificates: the panel lacks the keys of the old ones.
+    """
+    authorize(actor, AccessLevel.MANAGE_HOSTS)
+    if confirm != name:
+        text = say("Type {name} to confirm the takeover.", name=name[:60])
+        raise refusal("not_confirmed", text, "confirm")
+    found = survey_takeover(actor, name, panel=panel)
+    require_accepted(actor, found.problems, accept)
+    spec = found.definition.spec
+    try:
+        with transaction.atomic():
+            cluster = _save(actor, found)
+            new = {
+                "panel": found.installation,
+                "members": [f"{m.name} ({m.host})" for m in spec.members],
+                "version": spec.version,
+                "tls": spec.has_certificates,
+                "accepted": sorted({problem.code for problem in found.problems}),
+            }
+            record(actor, _ACTION, cluster=cluster, new=new)
+            transaction.on_commit(enqueue_host_checks)
+    except (IntegrityError, Host.DoesNotExist) as error:
+        raise concurrent_change_error(name) from error
+    return found
+
+
+def _require_free_name(name: str) -> None:
+    if is_taken(name):
+        text = say(
+            "This panel already has a cluster or a discovery store named {name}, and a "
+            "takeover cannot rename one. If it is the same cluster, disconnect it "
+            "first.",
+            name=name,
+        )
+        raise refusal("name_taken", text)
+
+
+def _find_port_conflicts(spec: ClusterSpec) -> Iterator[Problem]:
+    """Yield the ports that were given to another cluster while a member was down."""
+    for member in spec.members:
+        ports = (member.client_port, member.peer_port)
+        leases = PortLease.objects.filter(host__name=member.host, port__in=ports)
+        for lease in leases.select_related("member__cluster")[:1]:
+            text = say(
+                "{name} needs port {port} on {host}, which {other} of the cluster "
+                "{cluster} has. Move that member to another host first.",
+                name=member.name,
+                port=lease.port,
+                host=member.host,
+                other=lease.member.name,
+                cluster=lease.member.cluster.name,
+            )
+            yield Problem(field="name", code="port_in_use", text=text)
+
+
+def _save(actor: Actor, found: Survey) -> Cluster:
+    spec, now = found.definition.spec, timezone.now()
+    # Lock the hosts to serialize port allocation.
+    list(Host.objects.filter(name__in=spec.hosts).order_by("pk").select_for_update())
+    _require_free_name(spec.name)
+    if conflicts := list(_find_port_conflicts(spec)):
+        raise SpecError(conflicts)
+    is_own = found.installation == Installation.mark()
+    cluster = Cluster.objects.create(
+        name=spec.name,
+        size=spec.size,
+        bootstrap=spec.bootstrap,
+        host_kind=spec.host_kind,
+        token=spec.token,
+        ticket=spec.ticket.as_json() if spec.ticket.domain else {},
+        installation="" if is_own else found.installation,
+        epoch=max(epoch_at(now.timestamp()), found.epoch + 1),
+        created_by=actor.user,
+    )
+    if found.key_copy is not None:
+        _install_keys(cluster, found.key_copy)
+    store_definition(cluster, found.definition)
+    SnapshotSchedule.objects.create(cluster=cluster)
+    for row in cluster.members.all():
+        member = spec.member(row.name)
+        row.aliases = list(member.aliases)
+        if member.is_stopped:
+            row.stopped_at, row.stopped_by = now, actor.name
+        row.save()
+        if (state := spec.tls_of(member)).has_certificates:
+            TlsDelivery.mark_pending([row.pk], state=state.as_json())
+    return cluster
+
+
+def _install_keys(cluster: Cluster, copy_id: int) -> None:
+    """Install the CAs, with the revocations of every other copy of them."""
+    backups = {copy.pk: backup for copy, backup in saved_backups()}
+    if copy_id not in backups:  # its destination was just removed
+        raise concurrent_change_error(cluster.name)
+    backup = backups[copy_id].with_records_of(backups.values())
+    cluster.server_names = list(backup.server_names)
+    install_backup(cluster, backup)

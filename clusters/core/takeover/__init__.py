@@ -1,0 +1,1 @@
+"""Taking over a cluster that another panel created."""

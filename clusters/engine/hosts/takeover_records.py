@@ -1,0 +1,65 @@
+"""Read and write the records that say which panel manages a cluster."""
+
+import logging
+from collections.abc import Collection
+
+from django.db.models import F
+
+from clusters.core.errors import BackendError
+from clusters.core.observed import ObservedObject
+from clusters.core.takeover.records import TakeoverRecord, epoch_at, newest_records
+from clusters.drivers.base import Driver
+from clusters.models import Cluster, Installation
+from clusters.models.panel_state import may_make_changes
+
+log = logging.getLogger(__name__)
+
+
+def note_takeover(cluster: Cluster, volumes: Collection[ObservedObject]) -> None:
+    """Mark the cluster if a host's volumes show that another panel has taken it over.
+
+    The mark is permanent: the host with the record may be down at the next check.
+    """
+    records = newest_records(volumes)
+    if cluster.taken_over_by or not records:
+        return
+    record = records.get((cluster.owner_label, cluster.name))
+    if (
+        record is not None
+        and record.epoch > (cluster.epoch or epoch_at(cluster.created_at.timestamp()))
+        and record.manager not in {"", Installation.mark()}
+    ):
+        log.warning("The panel %s has taken over %s.", record.manager, cluster.name)
+        Cluster.objects.filter(pk=cluster.pk).update(
+            taken_over_by=record.manager,
+            generation=F("generation") + 1,
+            next_check_at=None,
+        )
+        cluster.taken_over_by = record.manager
+
+
+def record_takeover(
+    cluster: Cluster, driver: Driver, volumes: Collection[ObservedObject]
+) -> None:
+    """Record on a host that this panel has taken the cluster over. Idempotent.
+
+    A failure is only logged, since the next check of the host tries again.
+    """
+    if not cluster.epoch or cluster.taken_over_by:
+        return
+    own = TakeoverRecord(
+        epoch=cluster.epoch,
+        manager=Installation.mark(),
+        installation=cluster.owner_label,
+        cluster=cluster.name,
+    )
+    found = newest_records(volumes).get((own.installation, own.cluster))
+    if (found and found.epoch >= own.epoch) or not may_make_changes():
+        return
+    try:
+        driver.create_volume(own.name, own.labels)
+        if found is not None:
+            driver.remove_volume(found.name)
+    except BackendError as error:
+        if error.code != "name_taken":  # by another worker
+            log.warning("The takeover of %s was not recorded: %s", cluster.name, error)

@@ -1,0 +1,1 @@
+"""Finding a cluster that another panel created, and its CA keys."""

@@ -1,0 +1,125 @@
+"""The panel that still runs after a takeover changes nothing, and says why."""
+
+import pytest
+
+from clusters import actions, queries
+from clusters.actions.tls.client_certificates import issue_certificate
+from clusters.core.errors import ConflictError
+from clusters.core.takeover.records import TakeoverRecord
+from clusters.engine import sweep
+from clusters.engine.tls import delivery
+from clusters.models import Installation, Member, TlsDelivery
+from clusters.queries import ChangeRequest
+from tests.engine.change_helpers import assert_healthy
+from tests.engine.conftest import ACTOR
+from tests.engine.health.test_outdated_definition import back_up
+from tests.engine.takeover.conftest import changes, observe, start_new_panel, take_over
+
+pytestmark = pytest.mark.guarantee
+
+
+def lose_cluster():
+    """Have a new panel take `a` over; return its ID and its database."""
+    old = start_new_panel()
+    take_over()
+    observe()
+    manager, new = Installation.mark(), back_up()
+    old.put_back()
+    return manager, new
+
+
+def restart():
+    request = ChangeRequest(kind="restart", member="etcd1")
+    return actions.change_members(ACTOR, "a", request)
+
+
+def test_it_stops_for_that_cluster_only(cluster, create, finish, world):
+    assert finish(create("b")).state == "succeeded"
+    manager, _ = lose_cluster()
+    world.crash("a-etcd2")
+    calls = changes(world)
+
+    page = observe()
+
+    assert (page.verdict.state, page.verdict.code) == ("unknown", "taken_over")
+    assert manager in page.verdict.do
+    assert page.next_act.offer == "nothing"
+    assert sweep.check_clusters() == 0
+    for request in (
+        lambda: actions.take_snapshot(ACTOR, "a"),
+        lambda: actions.adopt_members(ACTOR, "a"),
+        lambda: issue_certificate(ACTOR, "a", name="app"),
+        restart,
+    ):
+        with pytest.raises(ConflictError) as refused:
+            request()
+        assert refused.value.code == "taken_over"
+    assert changes(world) == calls
+    assert finish(actions.take_snapshot(ACTOR, "b")).state == "succeeded"
+
+
+def test_an_operation_stops_before_the_next_check_of_a_host(cluster, finish, world):
+    lose_cluster()
+    calls = changes(world)
+
+    done = finish(restart())
+
+    assert (done.state, done.code, changes(world)) == ("rejected", "taken_over", calls)
+
+
+def test_it_delivers_no_certificates_even_before_a_host_check(form, world):
+    cluster = form(tls=True)
+    record = TakeoverRecord(
+        epoch=10**17, manager="another", installation=cluster.owner_label, cluster="a"
+    )
+    world.add_volume(record.name, record.labels)
+    calls = changes(world)
+
+    TlsDelivery.mark_pending(Member.objects.values_list("pk", flat=True))
+    delivery.deliver_due()
+
+    assert changes(world) == calls
+
+
+def test_a_delete_only_disconnects_and_leaves_no_orphans(cluster, finish, world):
+    lose_cluster()
+    observe()
+    calls = changes(world)
+
+    done = finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+
+    sweep.check_hosts()
+    page = queries.host_page("world")
+    assert (done.kind, done.state, changes(world)) == ("disconnect", "succeeded", calls)
+    assert (len(page.foreign_members), page.orphans) == (3, ())
+
+
+def test_it_can_take_the_cluster_back(cluster, finish, change):
+    _, new = lose_cluster()
+    observe()
+    finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+
+    take_over()
+
+    observe()
+    assert change("restart", member="etcd1").state == "succeeded"
+    assert_healthy(3)
+    new.put_back()
+    assert observe().verdict.code == "taken_over"
+
+
+def test_the_record_does_not_apply_to_a_new_cluster_of_that_name(
+    cluster, create, finish
+):
+    _, new = lose_cluster()
+    observe()
+    finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+    old = back_up()
+    new.put_back()
+    assert finish(actions.delete_cluster(ACTOR, "a", confirm="a")).state == "succeeded"
+    old.put_back()
+
+    assert finish(create()).state == "succeeded"
+
+    observe()
+    assert_healthy(3)
