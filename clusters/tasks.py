@@ -30,6 +30,7 @@ from clusters.models import (
     Operation,
     Store,
 )
+from clusters.models.credential_test import REQUEST_EXPIRES
 
 # A health check that no worker took within this many seconds is dropped.
 WATCH_EXPIRES = 10
@@ -50,6 +51,7 @@ def run_operation(operation_id: str) -> None:
 
 @shared_task
 def run_check(check_id: str) -> None:
+    """Run a host check that a web process of an earlier release has enqueued."""
     if not check_runner.run_check(uuid.UUID(check_id)):
         for row in Check.objects.filter(pk=check_id):
             _forward(run_check, check_id, routing.find_host_of_spec(row.spec))
@@ -203,13 +205,14 @@ def enqueue_operations() -> None:
 
 
 def enqueue_pending_requests() -> None:
-    """Enqueue checks, tokens and credential tests whose message was lost (rare)."""
-    for check_id in sweep.get_pending_checks():
-        run_check.delay(str(check_id))
+    """Enqueue tokens and credential tests whose message was lost (rare).
+
+    Reads have no message: see `engine.read_requests`.
+    """
     for token_id in sweep.get_pending_tokens():
-        settle_token.delay(str(token_id))
-    for trial_id in credential_tests.get_pending_credential_tests():
-        settle_login.delay(str(trial_id))
+        settle_token.apply_async((str(token_id),), expires=REQUEST_EXPIRES)
+    for trial_id in credential_tests.claim_lost_messages():
+        settle_login.apply_async((str(trial_id),), expires=REQUEST_EXPIRES)
 
 
 def enqueue_health_checks() -> None:

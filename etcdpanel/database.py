@@ -36,7 +36,13 @@ def from_url(url: str) -> dict[str, object]:
         )
     # Each ASGI request has its own thread, so persistent connections would never be
     # reused. Health checks replace a connection that outlived a database restart.
-    return {"OPTIONS": {}, **config, "CONN_MAX_AGE": 0, "CONN_HEALTH_CHECKS": True}
+    return {
+        "OPTIONS": {},
+        **config,
+        "ENGINE": "etcdpanel.limited_postgresql",
+        "CONN_MAX_AGE": 0,
+        "CONN_HEALTH_CHECKS": True,
+    }
 
 
 @receiver(connection_created)

@@ -13,6 +13,7 @@ from clusters.actions.notifications.heartbeat import request_heartbeat
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
+from clusters.engine.read_requests import ReadRequestJob
 from clusters.notifications.sender import send
 from etcdpanel import notifier
 
@@ -34,10 +35,11 @@ class Job(NamedTuple):
 
 
 def create_jobs() -> list[Job]:
-    scraper = Scraper()
+    scraper, requests = Scraper(), ReadRequestJob()
     return [
         # One call serves until the connection to the broker fails.
-        Job("live-reads", 1.0, LiveReadJob().run, hung_after=math.inf),
+        Job("live-reads", 1.0, LiveReadJob(requests.notify).run, hung_after=math.inf),
+        Job("read-requests", 0.02, requests.tick),
         Job("scraper", scraper.tick_seconds, scraper.tick),
         Job("alerts", evaluation.TICK_SECONDS, evaluation.Evaluator().tick),
         Job("notifications", notifier.TICK_SECONDS, notifier.Notifier().tick),

@@ -5,7 +5,7 @@ from contextlib import suppress
 from clusters.actions.acceptance import require_accepted
 from clusters.actions.audit import audited, record
 from clusters.actions.audit.decorators import Arguments
-from clusters.actions.enqueue import enqueue_credentials_test
+from clusters.actions.enqueue import announce_read, enqueue_credentials_test
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize, require_idle
@@ -116,8 +116,10 @@ def _request_from_worker(
     if change.password:
         login = EtcdLogin(user=change.name, password=change.password)
         request.sealed_login = encrypt_login(login)
-    withdraw = change.kind != ChangeKind.READ
-    found = ask_worker(request, enqueue_credentials_test, seconds, withdraw=withdraw)
+    if change.kind == ChangeKind.READ:
+        found = ask_worker(request, announce_read, seconds, withdraw=False)
+    else:
+        found = ask_worker(request, enqueue_credentials_test, seconds)
     if found.state == CredentialTestState.KEPT:
         return AuthState.from_json(found.result)
     error = _find_error(found)

@@ -8,11 +8,17 @@ the engine into each web process, a third of its startup time.
 import logging
 import threading
 import uuid
+from collections.abc import Callable
+from contextlib import closing
+from functools import partial
 
 from celery import current_app
 from kombu.exceptions import OperationalError
 
 from clusters import log_notifications
+from clusters.live_reads.protocol import BROKER_ERRORS, Connection, MessageType
+from clusters.models import Installation
+from clusters.models.credential_test import REQUEST_EXPIRES
 
 log = logging.getLogger(__name__)
 
@@ -21,6 +27,8 @@ SEND_TIMEOUT_SECONDS = 0.3
 # A hung broker can block this many threads; further messages are dropped.
 MAX_SENDER_THREADS = 4
 _sender_slots = threading.BoundedSemaphore(MAX_SENDER_THREADS)
+# These must run however late: nothing else deletes the keys of a revoked token.
+_WITHOUT_EXPIRY = ("run_operation", "settle_token")
 
 
 def enqueue_operation(operation_id: uuid.UUID) -> None:
@@ -40,8 +48,10 @@ def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
     return _enqueue("watch_cluster", cluster_id)
 
 
-def enqueue_preflight(check_id: uuid.UUID) -> None:
-    _enqueue("run_check", check_id)
+def announce_read(_request_id: uuid.UUID) -> None:
+    """Tell the workers that a read is waiting in the database. Nothing is queued."""
+    if log_notifications.broker_url() is not None:
+        _send_briefly(partial(_publish_stored, Installation.mark()), "a read")
 
 
 def enqueue_store_check(store_id: int) -> None:
@@ -67,25 +77,35 @@ def has_external_broker() -> bool:
 
 
 def _enqueue(task: str, *args: uuid.UUID | int) -> bool:
-    name = f"clusters.tasks.{task}"
+    name, str_args = f"clusters.tasks.{task}", tuple(map(str, args))
+    options = {} if task in _WITHOUT_EXPIRY else {"expires": REQUEST_EXPIRES}
+    send = partial(current_app.send_task, name, str_args, **options)
+    return _send_briefly(send, f"{name} {str_args}")
+
+
+def _send_briefly(send: Callable[[], object], subject: str) -> bool:
     if not _sender_slots.acquire(blocking=False):
-        log.warning("The broker is unresponsive: %s %s was not enqueued", name, args)
+        log.warning("The broker is unresponsive: %s was not enqueued", subject)
         return False
     failed = threading.Event()
-    str_args = tuple(str(subject) for subject in args)
     sender = threading.Thread(
-        target=_send_task, args=(name, str_args, failed), name="bell", daemon=True
+        target=_send, args=(send, subject, failed), name="bell", daemon=True
     )
     sender.start()
     sender.join(SEND_TIMEOUT_SECONDS)
     return not failed.is_set()
 
 
-def _send_task(name: str, args: tuple[str, ...], failed: threading.Event) -> None:
+def _send(send: Callable[[], object], subject: str, failed: threading.Event) -> None:
     try:
-        current_app.send_task(name, args)
-    except OperationalError as error:
+        send()
+    except (OperationalError, *BROKER_ERRORS) as error:
         failed.set()
-        log.warning("The broker did not take %s %s: %s", name, args, error)
+        log.warning("The broker did not take %s: %s", subject, error)
     finally:
         _sender_slots.release()
+
+
+def _publish_stored(installation: str) -> None:
+    with closing(Connection(installation)) as connection:
+        connection.send_to_workers(MessageType.STORED)

@@ -3,22 +3,19 @@
 Web requests never contact members themselves.
 """
 
-import threading
-import time
 import uuid
 from collections.abc import Callable
 from functools import partial
 
 from django.db import transaction
-from django.db.models import QuerySet
 
 from clusters.actions.lookup import cluster_not_found_error
+from clusters.actions.waiting import count_waiting_read, wait_until
 from clusters.models import LoginTrial
 from clusters.models.credential_test import CredentialTestState
 
 # For a change that a worker has begun; with the wait before, below the row's lifetime.
 MAX_RUNNING_SECONDS = 40.0
-_POLL_SECONDS = 0.05
 
 
 def ask_worker(
@@ -33,15 +30,17 @@ def ask_worker(
     An unanswered request is withdrawn, since nobody would learn of a late result. One
     that only reads may stay, for the worker to store what it finds.
     """
-    with transaction.atomic():
-        request.save()
-        transaction.on_commit(partial(enqueue, request.pk))
     rows = LoginTrial.objects.filter(pk=request.pk)
     waiting = rows.filter(state=CredentialTestState.ASKED)
-    _wait_while(waiting, seconds)
-    if withdraw:
-        waiting.update(state=CredentialTestState.REFUSED)
-    _wait_while(rows.filter(state=CredentialTestState.RUNNING), MAX_RUNNING_SECONDS)
+    running = rows.filter(state=CredentialTestState.RUNNING)
+    with count_waiting_read():
+        with transaction.atomic():
+            request.save()
+            transaction.on_commit(partial(enqueue, request.pk))
+        wait_until(lambda: not waiting.exists(), seconds)
+        if withdraw:
+            waiting.update(state=CredentialTestState.REFUSED)
+        wait_until(lambda: not running.exists(), MAX_RUNNING_SECONDS)
     found = rows.first()
     if found is None and request.cluster is None:  # expired
         return request
@@ -50,9 +49,3 @@ def ask_worker(
     if found.state != CredentialTestState.ASKED:
         rows.delete()
     return found
-
-
-def _wait_while(rows: QuerySet[LoginTrial], seconds: float) -> None:
-    deadline = time.monotonic() + seconds
-    while rows.exists() and time.monotonic() < deadline:
-        threading.Event().wait(_POLL_SECONDS)

@@ -22,7 +22,7 @@ def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
         return HttpResponse(f"{detail}\n", status=400, content_type=PLAIN_TEXT)
     if not request.path_info.startswith(API_ROOT):
         return defaults.bad_request(request, exception)
-    return _problem_response(
+    return problem_response(
         ProblemDetails(status=400, code="bad_request", detail=detail)
     )
 
@@ -32,12 +32,12 @@ def server_error(request: HttpRequest) -> HttpResponse:
     if not request.path_info.startswith(API_ROOT):
         return defaults.server_error(request)
     error = sys.exc_info()[1]
-    return _problem_response(
+    return problem_response(
         to_problem(error if isinstance(error, Exception) else Exception())
     )
 
 
-def _problem_response(problem: ProblemDetails) -> JsonResponse:
+def problem_response(problem: ProblemDetails) -> JsonResponse:
     request_id = uuid.uuid4().hex
     return JsonResponse(
         problem.as_json(request_id),

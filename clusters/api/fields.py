@@ -18,6 +18,8 @@ from clusters.queries.texts import translate
 MAX_NAME_LENGTH = 60
 MAX_UNKNOWN_FIELDS = 20
 MAX_LABEL_LENGTH = 2000
+# Of a mapping. It allows for removing all labels of a cluster while adding as many.
+MAX_ENTRIES = 200
 
 
 class StrictSerializer(serializers.Serializer[Any]):
@@ -95,7 +97,33 @@ class StrictBooleanField(serializers.BooleanField):
         return data
 
 
-class StringListField(serializers.ListField):
+class BoundedListField(serializers.ListField):
+    """A list whose length is checked before its items."""
+
+    def __init__(self, *, max_length: int, **options: Any) -> None:
+        super().__init__(max_length=max_length, **options)
+        self._most = max_length
+
+    def to_internal_value(self, data: Any) -> list[Any]:
+        if isinstance(data, list) and len(data) > self._most:
+            self.fail("max_length", max_length=self._most)
+        return super().to_internal_value(data)
+
+
+class BoundedDictField(serializers.DictField):
+    """A mapping whose size is checked before its entries."""
+
+    default_error_messages: ClassVar[dict[str, Any]] = {
+        "max_length": serializers.ListField.default_error_messages["max_length"]
+    }
+
+    def to_internal_value(self, data: Any) -> dict[str, Any]:
+        if isinstance(data, Mapping) and len(data) > MAX_ENTRIES:
+            self.fail("max_length", max_length=MAX_ENTRIES)
+        return super().to_internal_value(data)
+
+
+class StringListField(BoundedListField):
     """A short list of strings."""
 
     def __init__(self, max_item_length: int = 100, **options: Any) -> None:
@@ -104,7 +132,7 @@ class StringListField(serializers.ListField):
         )
 
 
-class IntegerListField(serializers.ListField):
+class IntegerListField(BoundedListField):
     """A short list of integers."""
 
     def __init__(self, **options: Any) -> None:
@@ -130,7 +158,7 @@ class OptionValueField(serializers.Field[Any, Any, Any, Any]):
         return value
 
 
-class OptionsField(serializers.DictField):
+class OptionsField(BoundedDictField):
     """etcd options, with names and values normalized from any accepted spelling."""
 
     default_error_messages: ClassVar = {
@@ -169,8 +197,8 @@ _FIELDS: Mapping[FieldKind, type[serializers.Field[Any, Any, Any, Any]]] = {
     FieldKind.FLAG: StrictBooleanField,
     FieldKind.TEXTS: StringListField,
     FieldKind.NUMBERS: IntegerListField,
-    FieldKind.ALIASES: serializers.DictField,
-    FieldKind.LABELS: serializers.DictField,
+    FieldKind.ALIASES: BoundedDictField,
+    FieldKind.LABELS: BoundedDictField,
     FieldKind.CERTIFICATES: StrictCharField,
     FieldKind.PRIVATE_KEY: StrictCharField,
 }

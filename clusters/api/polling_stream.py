@@ -18,6 +18,7 @@ from django.utils import translation
 
 from clusters.api.stream import PING_SECONDS, RECONNECT_MS
 from clusters.api.stream_cache import format_event
+from clusters.connection_limit import current_client, serving
 
 log = logging.getLogger(__name__)
 
@@ -32,7 +33,7 @@ class PollingStream(ABC):
     """One client's stream."""
 
     def __init__(self, reader: Reader) -> None:
-        self._source = reader
+        self._source, self._client = reader, current_client()
         self._language = translation.get_language() or "en"
         self._sent_at = time.monotonic()
         self._is_done = False
@@ -57,7 +58,7 @@ class PollingStream(ABC):
 
     def _poll(self) -> bytes:
         try:
-            with translation.override(self._language):
+            with serving(self._client), translation.override(self._language):
                 event = self._read_event()
         except (DatabaseError, InterfaceError) as error:
             # The client reconnects with its cursor.

@@ -18,9 +18,9 @@ from clusters.api.errors import CONTENT_TYPE
 from clusters.api.responses.base import WARNINGS_HEADER, AdvisoryAnswer, ProblemAnswer
 from clusters.core.old_names import OLD_ROUTES
 
-_COMMON_ERRORS = (400, 401, 403, 406, 500, 503)
+_COMMON_ERRORS = (400, 401, 403, 406, 429, 500, 503)
 _PATH_ERRORS = (404,)
-_WRITE_ERRORS = (409, 413, 415, 429)
+_WRITE_ERRORS = (409, 413, 415)
 
 
 class PanelSchema(AutoSchema):
@@ -84,9 +84,6 @@ class PanelSchema(AutoSchema):
 
 class PlainSchema(PanelSchema):
     """Schema for an endpoint whose errors are plain text."""
-
-    def _problems(self, operation: dict[str, Any]) -> tuple[int, ...]:
-        return (*super()._problems(operation), HTTPStatus.TOO_MANY_REQUESTS)
 
     def _problem(self, status: int) -> dict[str, Any]:
         return {

@@ -37,6 +37,10 @@ else:
     from backports import zstd
 
 MAX_UNPACKED_BYTES = 32 * 1024**3
+# Everything but the database may unpack to this multiple of the upload's size, and to
+# the zeros of some preallocated WAL files. The database counts towards the disk limit.
+MAX_RATIO = 1000
+FREE_BYTES = 512 * 1024**2
 MAX_ENTRIES = 10_000
 MAX_LAYERS = 4
 _CHUNK_SIZE = 1 << 18
@@ -130,6 +134,7 @@ class Unpacker:
         self._check_disk = check_disk
         self._bytes_by_layer: Counter[int] = Counter()
         self._entries = 0
+        self._allowed_bytes = FREE_BYTES
         self._found: str | None = None
 
     def database(self, file: IO[bytes]) -> Iterator[bytes]:
@@ -138,8 +143,12 @@ class Unpacker:
         Raises SpecError, possibly after the last chunk, unless `file` contains exactly
         one database.
         """
+        self._allowed_bytes += MAX_RATIO * file.seek(0, io.SEEK_END)
+        file.seek(0)
         try:
-            yield from self._search(file, "", 0)
+            for chunk in self._search(file, "", 0):
+                self._allowed_bytes += len(chunk)
+                yield chunk
         except _READ_ERRORS as error:
             if _MEMORY_LIMIT.search(str(error)):
                 raise unsupported_format_error(
@@ -151,8 +160,7 @@ class Unpacker:
             )
             raise upload_error("archive_damaged", text) from error
         if self._found is None:
-            text = say("The archive contains no etcd snapshot and no member/snap/db.")
-            raise upload_error("no_snapshot", text)
+            raise _no_snapshot_error()
 
     def _search(self, source: IO[bytes], name: str, layer: int) -> Iterator[bytes]:
         if layer > MAX_LAYERS:
@@ -172,6 +180,8 @@ class Unpacker:
         elif read_meta(stream.head) and not _TEMPORARY.search(name):
             self._record_database(name)
             yield from stream.chunks()
+        elif not self._entries and len(stream.head) == SNIFF_BYTES:
+            raise _no_snapshot_error()  # it is the only file, so the rest is irrelevant
         stream.drain()  # a decompressor verifies its checksum at the end
 
     def _tar(self, stream: _Stream, layer: int) -> Iterator[bytes]:
@@ -220,6 +230,13 @@ class Unpacker:
         self._bytes_by_layer[layer] += count
         if self._bytes_by_layer[layer] > MAX_UNPACKED_BYTES:
             raise _over_limit_error()
+        if self._bytes_by_layer[layer] > self._allowed_bytes:
+            text = say(
+                "The other files in the archive unpack to over {ratio} times its size. "
+                "Unpack it, and upload the snapshot alone.",
+                ratio=MAX_RATIO,
+            )
+            raise upload_error("archive_too_large", text)
 
     def _count_entry(self) -> None:
         self._entries += 1
@@ -236,6 +253,11 @@ def _check_readable(entry: zipfile.ZipInfo) -> None:
 
 def _printable(name: str) -> str:
     return "".join(c if c.isprintable() else "?" for c in name[-120:])
+
+
+def _no_snapshot_error() -> SpecError:
+    text = say("The archive contains no etcd snapshot and no member/snap/db.")
+    return upload_error("no_snapshot", text)
 
 
 def _over_limit_error() -> SpecError:

@@ -12,9 +12,13 @@
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from itertools import islice
 from typing import Any
 
 from clusters.core.text import NOTHING, Text, say
+
+# Of one error. Any further ones are reported once these are corrected.
+MAX_PROBLEMS = 100
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -47,7 +51,7 @@ class SpecError(PanelError):
     """An invalid request or definition, with its problems by field."""
 
     def __init__(self, problems: Iterable[Problem]) -> None:
-        self.problems = tuple(problems)
+        self.problems = tuple(islice(problems, MAX_PROBLEMS))
         super().__init__(self.problems[0].text, code=self.problems[0].code)
 
 

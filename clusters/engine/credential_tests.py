@@ -5,7 +5,7 @@ from datetime import timedelta
 from typing import Any
 
 from django.db import transaction
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
 from clusters.core.auth.change import ChangeKind
@@ -22,6 +22,9 @@ from clusters.models.credential_test import LIFETIME, CredentialTestState
 
 # After this long, the sweep assumes that the task message was lost.
 _MESSAGE_GRACE_PERIOD = timedelta(seconds=1)
+# After this long, another worker may take over a read.
+_READ_LEASE = timedelta(seconds=5)
+_IS_READ = Q(change__has_key="kind", change__kind=ChangeKind.READ.value)
 _CHANGES = [kind.value for kind in ChangeKind if kind != ChangeKind.READ]
 
 
@@ -33,6 +36,47 @@ def get_pending_credential_tests() -> list[uuid.UUID]:
     pending = _own_tests().filter(state=CredentialTestState.ASKED)
     late = pending.filter(created_at__lt=Now() - _MESSAGE_GRACE_PERIOD)
     return list(late.values_list("pk", flat=True))
+
+
+def claim_lost_messages() -> list[uuid.UUID]:
+    """Return the requests to enqueue again, each only once. Reads have no message."""
+    rows = LoginTrial.objects.filter(dispatched_at=None).exclude(_IS_READ)
+    return [
+        pk
+        for pk in get_pending_credential_tests()
+        if rows.filter(pk=pk).update(dispatched_at=Now())
+    ]
+
+
+def get_clusters_with_reads() -> list[uuid.UUID]:
+    """Return the clusters with unclaimed reads, the longest waiting first."""
+    if not _any_test():
+        return []
+    own = _unclaimed_reads().exclude(routing.on_foreign_host("cluster"))
+    return list(dict.fromkeys(own.values_list("cluster", flat=True)))
+
+
+def answer_reads(cluster_id: uuid.UUID) -> bool:
+    """Answer all waiting reads of a cluster by asking etcd once; False if none wait."""
+    reads = _unclaimed_reads().filter(cluster=cluster_id)
+    ids = list(reads.values_list("pk", flat=True))
+    if not reads.filter(pk__in=ids).update(dispatched_at=Now()):
+        return False
+    waiting = LoginTrial.objects.filter(pk__in=ids, state=CredentialTestState.ASKED)
+    if (first := waiting.select_related("cluster").first()) is None:
+        return False
+    try:
+        state = changes.answer(first)
+    except PanelError as error:
+        waiting.update(state=CredentialTestState.REFUSED, problem=error_to_json(error))
+    else:
+        waiting.update(state=CredentialTestState.KEPT, result=state.as_json())
+    return True
+
+
+def _unclaimed_reads() -> QuerySet[LoginTrial]:
+    is_free = Q(dispatched_at=None) | Q(dispatched_at__lt=Now() - _READ_LEASE)
+    return LoginTrial.objects.filter(_IS_READ, is_free, state=CredentialTestState.ASKED)
 
 
 def run_credential_test(trial_id: uuid.UUID) -> None:

@@ -61,8 +61,8 @@ def _reconnect_after_error() -> Iterator[None]:
 class LiveReadJob:
     """Answers this panel's live reads."""
 
-    def __init__(self) -> None:
-        self._server = LiveReadServer(WorkerReads())
+    def __init__(self, on_stored: Callable[[], None] = lambda: None) -> None:
+        self._server = LiveReadServer(WorkerReads(), on_stored)
         self._installation = ""
 
     def run(self) -> None:

@@ -101,13 +101,26 @@ def _any_claimable_operation() -> QuerySet[Operation, Any]:
 
 
 def get_pending_checks() -> tuple[uuid.UUID, ...]:
-    """Return the checks whose task message was lost or whose worker died."""
+    """Return the checks that no worker began in time, or whose worker died."""
     if not _any_unfinished_check():
         return ()
-    late = Q(state=CheckState.QUEUED, created_at__lt=Now() - REENQUEUE_AFTER)
+    late = _claimable_checks().filter(created_at__lt=Now() - REENQUEUE_AFTER)
+    return tuple(routing.without_foreign_checks(late)[:20])
+
+
+def get_claimable_checks() -> list[tuple[uuid.UUID, int | None]]:
+    """Return the checks that this worker can begin, oldest first, with their users."""
+    if not _any_unfinished_check():
+        return []
+    rows = _claimable_checks().order_by("created_at")
+    own = set(routing.without_foreign_checks(rows))
+    return [row for row in rows.values_list("pk", "actor") if row[0] in own]
+
+
+def _claimable_checks() -> QuerySet[Check]:
     abandoned = Q(state=CheckState.RUNNING, lease_until__lt=Now())
-    rows = Check.objects.filter(late | abandoned, expires_at__gt=Now())
-    return tuple(routing.without_foreign_checks(rows)[:20])
+    free = Q(state=CheckState.QUEUED) | abandoned
+    return Check.objects.filter(free, expires_at__gt=Now())
 
 
 @compiled_once

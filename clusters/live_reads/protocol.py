@@ -37,6 +37,8 @@ class MessageType(StrEnum):
     ERROR = "error"
     # Has no reply. The broker's count of receivers shows whether the worker is there.
     PING = "ping"
+    # Has no reply. It tells the workers that a request is waiting in the database.
+    STORED = "stored"
     # From one web process to another, for a remote command. The reply is RESULT.
     INPUT = "input"
 

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from clusters.connection_limit import release_connection
 from clusters.core.error_json import error_from_json
 from clusters.core.errors import PanelError
 from clusters.live_reads import errors
@@ -84,6 +85,7 @@ class LiveReader:
 
     def wait(self, seconds: float) -> None:
         """Advance the open reads until all are done, or for at most this long."""
+        release_connection()
         deadline = time.monotonic() + seconds
         try:
             while self._attempts and time.monotonic() < deadline:
@@ -120,7 +122,11 @@ class LiveReader:
         attempt.due = time.monotonic() + _FIND_RETRY_SECONDS
         read = attempt.read
         attempt.undecided_workers = connection.send_to_workers(
-            MessageType.FIND, id=number, host=read.host, uses_host=read.uses_host
+            MessageType.FIND,
+            id=number,
+            name=read.kind,
+            host=read.host,
+            uses_host=read.uses_host,
         )
         if not attempt.undecided_workers:
             self._finish(number, errors.no_worker_error())

@@ -12,15 +12,19 @@ from redis.exceptions import ConnectionError as RedisConnectionError
 
 from clusters.core.error_json import error_to_json
 from clusters.core.errors import BackendError, PanelError
+from clusters.core.keyspace.wire import KeyRequest
 from clusters.core.text import say
 from clusters.live_reads.protocol import BROKER_ERRORS, Connection, Message, MessageType
 
 log = logging.getLogger(__name__)
 
 MAX_READS = 32
+# Counted apart, since they mostly wait, and would leave no room for other reads.
+MAX_WATCHES = 64
 # Health checks share a host's SSH connection, which has 8 sessions.
 MAX_READS_PER_HOST = 3
 _IDLE_SECONDS = 10.0
+_WATCHES = "(watches)"
 
 Call = Callable[[], Any]
 
@@ -46,10 +50,12 @@ class Handler(Protocol):
 class LiveReadServer:
     """Answers each read in a thread. At its limits it replies BUSY; nothing waits."""
 
-    def __init__(self, handler: Handler) -> None:
-        self._handler = handler
+    def __init__(
+        self, handler: Handler, on_stored: Callable[[], None] = lambda: None
+    ) -> None:
+        self._handler, self._on_stored = handler, on_stored
         self._lock = threading.Lock()
-        self._running: Counter[str] = Counter()
+        self._running: Counter[str] = Counter()  # by host, or under _WATCHES
 
     def serve(self, installation: str) -> None:
         """Answer reads until the connection to the broker fails."""
@@ -75,6 +81,8 @@ class LiveReadServer:
                 self._offer(connection, message)
             elif message["type"] == MessageType.READ:
                 self._start(connection, message)
+            elif message["type"] == MessageType.STORED:
+                self._on_stored()
 
     def _offer(self, connection: Connection, message: Message) -> None:
         reply = partial(connection.send, message["sender"], id=message["id"])
@@ -83,14 +91,14 @@ class LiveReadServer:
         except Exception as error:  # noqa: BLE001 (the reader is told)
             reply(MessageType.DECLINE, error=_serialize(error))
             return
-        if self._is_busy(message["host"] if message.get("uses_host", True) else ""):
+        if self._is_busy(_counted_under(message)):
             reply(MessageType.BUSY, was_assigned=False)
         else:
             reply(MessageType.OFFER)
 
     def _start(self, connection: Connection, message: Message) -> None:
         reply = partial(connection.send, message["sender"], id=message["id"])
-        host = message["host"]
+        host = _counted_under(message)
         if self._is_busy(host):
             reply(MessageType.BUSY, was_assigned=True)
             return
@@ -118,8 +126,17 @@ class LiveReadServer:
 
     def _is_busy(self, host: str) -> bool:
         with self._lock:
+            watches = self._running[_WATCHES]
+            if host == _WATCHES:
+                return watches >= MAX_WATCHES
             is_host_busy = bool(host) and self._running[host] >= MAX_READS_PER_HOST
-            return is_host_busy or self._running.total() >= MAX_READS
+            return is_host_busy or self._running.total() - watches >= MAX_READS
+
+
+def _counted_under(message: Message) -> str:
+    if message.get("name") == KeyRequest.WATCH:
+        return _WATCHES
+    return str(message["host"]) if message.get("uses_host", True) else ""
 
 
 def _serialize(error: Exception) -> dict[str, Any]:

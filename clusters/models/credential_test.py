@@ -18,6 +18,8 @@ from clusters.models.encryption import decrypt_fields, encrypt_fields
 
 # By then the request has stopped waiting for the result.
 LIFETIME = timedelta(minutes=2)
+# The seconds after which a task message for a waiting request is dropped.
+REQUEST_EXPIRES = 60
 
 
 class CredentialTestState(models.TextChoices):
@@ -57,6 +59,8 @@ class LoginTrial(models.Model):
     result = models.JSONField(default=dict)
     problem = models.JSONField(default=dict)
     created_at = models.DateTimeField(_("requested at"), default=timezone.now)
+    # When a worker claimed the read, or the sweep repeated the message of another kind.
+    dispatched_at = models.DateTimeField(null=True, editable=False)
 
     class Meta:
         ordering: ClassVar = ["created_at"]

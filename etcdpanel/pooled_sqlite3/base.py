@@ -15,6 +15,8 @@ from weakref import WeakSet
 
 from django.db.backends.sqlite3 import base
 
+from clusters.connection_limit import LimitedConnections
+
 MAX_IDLE = 8
 
 
@@ -73,7 +75,7 @@ os.register_at_fork(
 )
 
 
-class DatabaseWrapper(base.DatabaseWrapper):
+class DatabaseWrapper(LimitedConnections, base.DatabaseWrapper):
     """Django's wrapper, whose connections come from the pool and return to it."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:

@@ -23,7 +23,8 @@ class FakeCeleryApp:
         self.hangs = threading.Event()
         self.hangs.set()
 
-    def send_task(self, name, subjects):
+    def send_task(self, name, subjects, expires=None):
+        self.expires = expires
         self.sent_tasks.append((name, *subjects))
         self.hangs.wait(120)
         if self.error:
@@ -54,6 +55,7 @@ def test_healthy_broker_has_the_message_when_enqueue_returns(patient, fake_celer
     app = fake_celery()
     enqueue._enqueue("watch_store", 7)
     assert app.sent_tasks == [("clusters.tasks.watch_store", "7")]
+    assert app.expires == 60
 
 
 def test_dead_broker_does_not_raise(patient, fake_celery):

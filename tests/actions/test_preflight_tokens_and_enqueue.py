@@ -104,8 +104,8 @@ def test_unreachable_broker_does_not_fail_the_request(
         with time_limits.measure("answered_after", limit=5):
             operation = create("a")
             actions.start_check(make_actor(), spec())
-        for task in ("run_operation", "run_check"):
-            message = f"The broker did not take clusters.tasks.{task}"
+        for subject in ("clusters.tasks.run_operation", "a read"):
+            message = f"The broker did not take {subject}"
             until(lambda words=message: words in caplog.text)
     assert list(Operation.claimable()) == [operation]
     assert Check.objects.filter(state="queued").exists()

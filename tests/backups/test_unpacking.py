@@ -3,6 +3,7 @@
 import bz2
 import gzip
 import hashlib
+import io
 import lzma
 import zipfile
 import zlib
@@ -152,3 +153,24 @@ def test_an_oversized_zip_directory_is_refused(tmp_path, monkeypatch):
     monkeypatch.setattr(unpacking, "_MAX_ZIP_READ_BYTES", MIB)
     packed = zip_of({f"{n:060000}": b"" for n in range(20)})
     assert upload_error(tmp_path, packed)[0] == "archive_too_large"
+
+
+def test_a_compressed_file_that_is_no_database_is_not_unpacked(tmp_path, monkeypatch):
+    monkeypatch.setattr(unpacking, "MAX_UNPACKED_BYTES", MIB)
+    assert upload_error(tmp_path, bz2.compress(bytes(8 * MIB)))[0] == "no_snapshot"
+
+
+def test_other_files_may_unpack_to_a_multiple_of_the_upload(tmp_path, monkeypatch):
+    monkeypatch.setattr(unpacking, "FREE_BYTES", MIB)
+    monkeypatch.setattr(unpacking, "MAX_RATIO", 10)
+    packed = bz2.compress(tar_of({"a": sample(), "log": bytes(8 * MIB)}))
+    assert upload_error(tmp_path, packed)[0] == "archive_too_large"
+
+
+def test_the_database_itself_may_have_any_ratio(tmp_path, monkeypatch):
+    monkeypatch.setattr(unpacking, "FREE_BYTES", MIB)
+    monkeypatch.setattr(unpacking, "MAX_RATIO", 10)
+    database = sample() + bytes(8 * MIB)
+    packed = io.BytesIO(bz2.compress(tar_of({"a": database})))
+    chunks = unpacking.Unpacker(tmp_path, lambda: None).database(packed)
+    assert b"".join(chunks) == database

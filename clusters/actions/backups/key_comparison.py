@@ -12,6 +12,7 @@ from clusters.actions.enqueue import enqueue_snapshot_maintenance
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.actions.token_scope import TokenScope, require_token_scope
+from clusters.actions.waiting import count_waiting_read
 from clusters.core.backups.key_comparison import (
     COMPARE_KEYS,
     COMPARE_VALUES,
@@ -137,7 +138,7 @@ def _ask_worker(
     }
     # Only some workers can reach the members of a process host.
     host = cluster.members.values_list("host__name", flat=True).first() or ""
-    with closing(LiveReader(Installation.mark())) as reader:
+    with count_waiting_read(), closing(LiveReader(Installation.mark())) as reader:
         read = reader.start(kind, host, params, uses_host=False)
         reader.wait(FIND_SECONDS + RESULT_SECONDS)
     error = read.error if read.is_done else no_worker_error()

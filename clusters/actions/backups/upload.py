@@ -22,18 +22,25 @@ from clusters.backups.contents import SnapshotContents, read_contents
 from clusters.backups.file_types import upload_error
 from clusters.backups.folder import SnapshotFolder
 from clusters.backups.uploads import IncomingSnapshot
+from clusters.connection_limit import current_client, release_connection
 from clusters.core.backups.manifest import FOLDER, DataComparison, Manifest
 from clusters.core.errors import BackendError, ConflictError, Problem, SpecError
 from clusters.core.etcd.releases import NEWEST, Version
 from clusters.core.names import is_dns_label
 from clusters.core.provisioning.validation import dns_label_message
 from clusters.core.text import say
+from clusters.limits import Limit
 from clusters.models import Snapshot
 from clusters.models.audit import Outcome
 from clusters.models.folder_identity import require_folder
 from clusters.models.snapshot_capacity import get_available_bytes
 from clusters.queries.provisioning.names import free_name, is_taken, name_problems
 
+# Each takes a core. The file has arrived by then, so it waits for its turn.
+UNPACKING = Limit(
+    what=say("uploads being unpacked"), per_user=1, total=2, retry_seconds=60
+)
+_UNPACKING_WAIT_SECONDS = 600.0
 _GB = 1024**3
 _DEFAULT_NAME = "uploaded"
 # The panel names downloaded files CLUSTER-TIME-rREVISION.
@@ -61,6 +68,7 @@ class Upload:
 
     def write(self, piece: bytes) -> None:
         """Append a chunk; SpecError once the data is invalid or does not fit."""
+        release_connection()  # the next chunk may be slow to arrive
         self._incoming.write(piece)
 
     def keep(
@@ -72,7 +80,9 @@ class Upload:
         call again with its code in `accept`.
         """
         _validate_name(name)
-        self._incoming.finish(accept)
+        release_connection()
+        with UNPACKING.acquire(current_client(), wait=_UNPACKING_WAIT_SECONDS):
+            self._incoming.finish(accept)
         try:
             found = read_contents(self._incoming.path)
         except DamagedDatabaseError as error:

@@ -1,7 +1,5 @@
 """Create and revoke discovery tokens, like etcd's public discovery service."""
 
-import threading
-import time
 import uuid
 from functools import partial
 
@@ -16,6 +14,7 @@ from clusters.actions.audit import (
 from clusters.actions.audit.refusals import record_anonymous
 from clusters.actions.enqueue import enqueue_token_request
 from clusters.actions.submission import Actor, authorize
+from clusters.actions.waiting import wait_until
 from clusters.core.discovery_config import StoreProtocol
 from clusters.core.errors import (
     ConflictError,
@@ -31,7 +30,6 @@ from clusters.models import DiscoveryToken, Store
 from clusters.models.discovery_token import TokenState
 
 MAX_WAIT_SECONDS = 2.0
-_POLL_SECONDS = 0.02
 
 
 @audited("discovery_token.create")
@@ -98,13 +96,11 @@ def discard_token(actor: Actor, token_id: uuid.UUID) -> DiscoveryToken:
 
 
 def _wait_for_token(token: DiscoveryToken) -> DiscoveryToken:
-    deadline = time.monotonic() + MAX_WAIT_SECONDS
-    while token.state == TokenState.ASKED and time.monotonic() < deadline:
-        threading.Event().wait(_POLL_SECONDS)
-        token.refresh_from_db()
+    pending = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
+    wait_until(lambda: not pending.exists(), MAX_WAIT_SECONDS)
+    token.refresh_from_db()
     reason = Text.from_json(token.problem) or say("No worker responded in time.")
     # The client has stopped waiting, so a late worker must not create the token.
-    pending = DiscoveryToken.objects.filter(pk=token.pk, state=TokenState.ASKED)
     if not pending.update(state=TokenState.REFUSED, problem=reason.as_json()):
         token.refresh_from_db()
     if token.state == TokenState.FRESH:

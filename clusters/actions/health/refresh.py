@@ -1,6 +1,5 @@
 """Refresh a cluster's observation before validating a request against it."""
 
-import threading
 import time
 
 from django.db import connection
@@ -8,13 +7,13 @@ from django.db.models.functions import Now
 
 from clusters.actions.enqueue import enqueue_cluster_check, has_external_broker
 from clusters.actions.submission import get_active_operation
+from clusters.actions.waiting import wait_until
 from clusters.models import Cluster, Observation
 
 # An observation takes about one second when members do not answer.
 TIMEOUT_SECONDS = 10.0
 # The health monitor is asked as well, because the task may be waiting for a busy pool.
 REQUEST_SECONDS = 1.5
-_POLL_SECONDS = 0.02
 
 
 def refresh_observation(name: str) -> bool:
@@ -35,12 +34,12 @@ def refresh_observation(name: str) -> bool:
         return False
     cluster_id, now = found
     deadline = time.monotonic() + TIMEOUT_SECONDS
-    request_at = time.monotonic() + REQUEST_SECONDS
-    while Observation.began_at(cluster_id) < now.timestamp():
+
+    def is_fresh() -> bool:
+        return Observation.began_at(cluster_id) >= now.timestamp()
+
+    while not wait_until(is_fresh, min(REQUEST_SECONDS, deadline - time.monotonic())):
         if time.monotonic() >= deadline:
             return False
-        if time.monotonic() >= request_at:
-            Cluster.objects.filter(pk=cluster_id).update(next_check_at=None)
-            request_at = time.monotonic() + REQUEST_SECONDS
-        threading.Event().wait(_POLL_SECONDS)
+        Cluster.objects.filter(pk=cluster_id).update(next_check_at=None)
     return True

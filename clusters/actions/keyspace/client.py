@@ -4,6 +4,7 @@ from typing import Self, TypeVar
 
 from clusters.actions.lookup import cluster_not_found_error, find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize
+from clusters.actions.waiting import count_waiting_read
 from clusters.core.keyspace.errors import unconfirmed_error
 from clusters.core.keyspace.wire import KeyRequest, from_wire, to_wire
 from clusters.core.names import is_dns_label
@@ -67,5 +68,5 @@ def request_once(
     result: type[ResultT],
     **arguments: bytes | str | int,
 ) -> ResultT:
-    with KeyspaceClient(cluster) as client:
+    with count_waiting_read(), KeyspaceClient(cluster) as client:
         return client.request(kind, result, **arguments)

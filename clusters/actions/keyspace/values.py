@@ -9,6 +9,7 @@ from clusters.actions.keyspace.client import (
     request_once,
 )
 from clusters.actions.submission import AccessLevel, Actor
+from clusters.actions.waiting import count_waiting_read
 from clusters.core.keyspace.diff import diff_values
 from clusters.core.keyspace.parameters import check_number, parse_key
 from clusters.core.keyspace.results import KeyDiff, KeyHistory, KeyValue
@@ -61,7 +62,7 @@ def diff_revisions(
     cluster = find_authorized(actor, name, AccessLevel.READ_VALUES)
     parsed = parse_key(key)
     revisions = check_number(old, "old", low=1), check_number(new, "new")
-    with KeyspaceClient(cluster) as client:
+    with count_waiting_read(), KeyspaceClient(cluster) as client:
         before, after = (
             client.request(KeyRequest.VALUE, KeyValue, key=parsed, revision=revision)
             for revision in revisions

@@ -5,10 +5,18 @@ from functools import partial
 from django.db import transaction
 from django.db.models.functions import Now
 
-from clusters.actions.enqueue import enqueue_preflight
+from clusters.actions.enqueue import announce_read
 from clusters.actions.submission import AccessLevel, Actor, authorize
 from clusters.core.spec import ClusterSpec
+from clusters.core.text import say
+from clusters.limits import Limit
 from clusters.models import Check
+from clusters.models.check import CheckState
+
+# Counted in the database, so for all web processes together.
+UNFINISHED_CHECKS = Limit(
+    what=say("unfinished host checks"), per_user=200, total=1000, retry_seconds=10
+)
 
 
 def start_check(
@@ -20,8 +28,13 @@ def start_check(
     """
     authorize(actor, AccessLevel.VIEW)
     Check.objects.filter(expires_at__lt=Now()).delete()
+    unfinished = Check.objects.exclude(state=CheckState.DONE)
+    if unfinished.filter(actor=actor.user).count() >= UNFINISHED_CHECKS.per_user:
+        raise UNFINISHED_CHECKS.error(is_own=True)
+    if unfinished.count() >= UNFINISHED_CHECKS.total:
+        raise UNFINISHED_CHECKS.error(is_own=False)
     check = Check.objects.create(
         spec=spec.as_json(), actor=actor.user, ports_may_move=ports_may_move
     )
-    transaction.on_commit(partial(enqueue_preflight, check.pk))
+    transaction.on_commit(partial(announce_read, check.pk))
     return check

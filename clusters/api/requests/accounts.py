@@ -1,10 +1,9 @@
 """Request serializers for users and API tokens."""
 
-from rest_framework.serializers import ListField
-
 from clusters.actions.accounts.api_tokens import DEFAULT_DAYS, MAX_CLUSTERS
 from clusters.actions.accounts.named_users import DEFAULT_ROLE
 from clusters.api.fields import (
+    BoundedListField,
     StrictBooleanField,
     StrictCharField,
     StrictSerializer,
@@ -70,7 +69,7 @@ class ApiTokenBody(StrictSerializer):
     read_only = StrictBooleanField(  # type: ignore[assignment]
         default=False, help_text="Give it a viewer's rights."
     )
-    clusters = ListField(
+    clusters = BoundedListField(
         child=StrictCharField(),
         max_length=MAX_CLUSTERS,
         required=False,

@@ -6,6 +6,7 @@ from django.utils.translation import gettext
 from rest_framework import serializers
 
 from clusters.api.fields import (
+    BoundedListField,
     StrictBooleanField,
     StrictCharField,
     StrictSerializer,
@@ -30,8 +31,8 @@ def _key(help_text: str, **options: Any) -> StrictCharField:
     )
 
 
-def _roles(help_text: str) -> serializers.ListField:
-    return serializers.ListField(
+def _roles(help_text: str) -> BoundedListField:
+    return BoundedListField(
         child=StrictCharField(),
         max_length=_MAX_ITEMS,
         default=list,
@@ -112,8 +113,8 @@ class PermissionBody(StrictSerializer):
         return build_permission(**attrs, end=end)
 
 
-def _permissions(help_text: str) -> serializers.ListField:
-    return serializers.ListField(
+def _permissions(help_text: str) -> BoundedListField:
+    return BoundedListField(
         child=PermissionBody(), max_length=_MAX_ITEMS, default=list, help_text=help_text
     )
 

@@ -3,6 +3,7 @@
 from rest_framework import serializers
 
 from clusters.api.fields import (
+    BoundedListField,
     StrictBooleanField,
     StrictCharField,
     StrictIntegerField,
@@ -36,7 +37,7 @@ class RunCommandBody(StrictSerializer):
         help_text="The name to use in help and hints.",
     )
     command = StrictCharField(max_length=100, help_text="Such as `list-clusters`.")
-    arguments = serializers.ListField(
+    arguments = BoundedListField(
         child=StrictCharField(max_length=MAX_ARGUMENT_LENGTH, allow_blank=True),
         max_length=MAX_ARGUMENTS,
         default=list,

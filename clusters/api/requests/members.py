@@ -6,6 +6,7 @@ from rest_framework import serializers
 
 from clusters.api.fields import (
     MAX_LABEL_LENGTH,
+    BoundedDictField,
     OptionsField,
     OptionValueField,
     StrictCharField,
@@ -78,7 +79,7 @@ class ContainerBody(StrictSerializer):
         allow_null=True,
         help_text="CPU limit of each member, such as 0.5 or 2.",
     )
-    labels = serializers.DictField(
+    labels = BoundedDictField(
         child=StrictCharField(
             max_length=MAX_LABEL_LENGTH, allow_blank=True, allow_null=True
         ),

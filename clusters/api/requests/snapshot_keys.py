@@ -6,6 +6,7 @@ from django.utils.translation import gettext
 from rest_framework import serializers
 
 from clusters.api.fields import (
+    BoundedListField,
     StrictBooleanField,
     StrictCharField,
     StrictIntegerField,
@@ -72,7 +73,7 @@ class RestoreKeysBody(StrictSerializer):
     changed = StrictBooleanField(
         default=False, help_text="With `prefix`: also overwrite the changed keys."
     )
-    keys = serializers.ListField(
+    keys = BoundedListField(
         child=StrictCharField(max_length=_MAX_KEY_LENGTH),
         required=False,
         min_length=1,

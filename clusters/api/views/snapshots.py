@@ -2,7 +2,7 @@
 
 import asyncio
 import uuid
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from typing import ClassVar
 
 from django.http import StreamingHttpResponse
@@ -38,6 +38,7 @@ from clusters.api.responses.snapshots import (
     SnapshotAnswer,
 )
 from clusters.api.schema import page_serializer
+from clusters.api.streaming import DOWNLOADS, stream_response
 from clusters.api.views.changes import (
     ACCEPTED,
     IDEMPOTENCY_KEY,
@@ -336,12 +337,11 @@ class Download(ApiView):
             "Content-Length": str(found.size),
         }
         content = "application/octet-stream"
-        return StreamingHttpResponse(
-            _read_chunks(found), content_type=content, headers=headers
-        )
+        slot = DOWNLOADS.acquire(request.user.pk)
+        return stream_response(slot, _read_chunks(found), content, headers)
 
 
-async def _read_chunks(found: SnapshotFile) -> AsyncIterator[bytes]:
+async def _read_chunks(found: SnapshotFile) -> AsyncGenerator[bytes, None]:
     """Yield chunks asynchronously; Django would buffer a sync iterator in full."""
     with await asyncio.to_thread(found.path.open, "rb") as file:
         while chunk := await asyncio.to_thread(file.read, _CHUNK_BYTES):

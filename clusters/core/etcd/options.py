@@ -169,6 +169,7 @@ _OPTIONS = (
 )
 OPTIONS: dict[str, Option] = {option.name: option for option in _OPTIONS}
 
+_MAX_UNKNOWN = 20  # to report; each message lists all options
 _ELECTION_RATIO = 5
 DEFAULT_HEARTBEAT = 100
 DEFAULT_ELECTION = 1000
@@ -178,7 +179,10 @@ def option_problems(
     values: Mapping[str, object], version: Version | None
 ) -> Iterator[Problem]:
     """Validate options, reporting each problem at the field `options.<name>`."""
+    unreported = set([name for name in values if name not in OPTIONS][_MAX_UNKNOWN:])
     for name, value in values.items():
+        if name in unreported:
+            continue
         option = OPTIONS.get(name)
         text = (
             _unknown(name)

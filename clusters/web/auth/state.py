@@ -9,7 +9,7 @@ from django.views.decorators.http import require_safe
 
 from clusters.actions.authentication import read_auth
 from clusters.core.auth.state import AuthState
-from clusters.core.errors import ConflictError
+from clusters.core.errors import ConflictError, LimitError
 from clusters.queries.authentication import (
     AuthView,
     auth_events,
@@ -40,7 +40,7 @@ def load_state(request: HttpRequest, name: str) -> ShownState:
     if request.method != "POST":
         try:
             state = read_auth(get_actor(request), name, briefly=True)
-        except ConflictError as error:
+        except (ConflictError, LimitError) as error:
             reason = translate(error.text)
         else:
             return ShownState(state=state, view=auth_view(name, state), is_known=True)

@@ -3,13 +3,19 @@
 import pytest
 
 from clusters.actions import authentication, credentials
-from clusters.engine.credential_tests import run_credential_test
+from clusters.engine.credential_tests import answer_reads, run_credential_test
+from clusters.models import LoginTrial
 
 
 @pytest.fixture(autouse=True)
 def _answering_worker(monkeypatch):
     for module in (authentication, credentials):
         monkeypatch.setattr(module, "enqueue_credentials_test", run_credential_test)
+    monkeypatch.setattr(authentication, "announce_read", _answer_reads)
+
+
+def _answer_reads(request_id):
+    answer_reads(LoginTrial.objects.get(pk=request_id).cluster_id)
 
 
 @pytest.fixture
@@ -18,6 +24,7 @@ def no_worker(monkeypatch):
 
     def stop():
         monkeypatch.setattr(authentication, "enqueue_credentials_test", lambda _: None)
+        monkeypatch.setattr(authentication, "announce_read", lambda _: None)
         monkeypatch.setattr(authentication, "MAX_WAIT_SECONDS", 0.0)
         monkeypatch.setattr(authentication, "BRIEF_WAIT_SECONDS", 0.0)
 

@@ -109,7 +109,7 @@ def etcd(tmp_path_factory):
 def connect(transactional_db, broker, finish, monkeypatch):
     """Return a context manager that makes an etcd the cluster `prod`."""
     # Celery would keep its connection to this module's broker for later tests.
-    monkeypatch.setattr(current_app, "send_task", lambda *_: None)
+    monkeypatch.setattr(current_app, "send_task", lambda *_, **__: None)
 
     @contextmanager
     def connected(etcd):

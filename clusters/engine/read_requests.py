@@ -1,0 +1,76 @@
+"""Answer the stored requests that any user may make: host checks, and etcd's users.
+
+They run in threads of the monitor process. As Celery tasks, a few that wait for a hung
+host would occupy the pool processes that operations need.
+"""
+
+import threading
+import uuid
+from collections.abc import Callable, Hashable
+from functools import partial
+
+from django.db import connection
+
+from clusters.core.errors import LimitError
+from clusters.core.text import NOTHING
+from clusters.engine import credential_tests, sweep
+from clusters.engine.health.threads import logged_errors
+from clusters.engine.preflight import check_runner
+from clusters.limits import Limit, Slot
+
+# Without a notification, such as while the broker is down.
+POLL_SECONDS = 2.0
+
+
+class ReadRequestJob:
+    """Starts the waiting requests for which a thread is free; the rest stay rows."""
+
+    def __init__(self) -> None:
+        self._notified = threading.Event()
+        # Each thread has a database connection.
+        self._checks = Limit(what=NOTHING, per_user=2, total=3)
+        self._auth_reads = Limit(what=NOTHING, per_user=1, total=3)  # by cluster
+        self._running: set[uuid.UUID] = set()
+
+    def notify(self) -> None:
+        self._notified.set()
+
+    def tick(self) -> None:
+        """Wait for a notification, then start what is waiting."""
+        self._notified.wait(POLL_SECONDS)
+        self._notified.clear()
+        for cluster_id in credential_tests.get_clusters_with_reads():
+            answer = partial(credential_tests.answer_reads, cluster_id)
+            self._start(self._auth_reads, cluster_id, cluster_id, answer)
+        for check_id, user_id in sweep.get_claimable_checks():
+            run = partial(check_runner.run_check, check_id)
+            self._start(self._checks, user_id, check_id, run)
+
+    def _start(
+        self,
+        limit: Limit,
+        owner: Hashable,
+        subject: uuid.UUID,
+        work: Callable[[], bool],
+    ) -> None:
+        if subject in self._running:
+            return
+        try:
+            slot = limit.acquire(owner)
+        except LimitError:
+            return
+        self._running.add(subject)
+        arguments = (slot, subject, work)
+        threading.Thread(target=self._run, args=arguments, daemon=True).start()
+
+    def _run(self, slot: Slot, subject: uuid.UUID, work: Callable[[], bool]) -> None:
+        has_answered = False
+        try:
+            with logged_errors("A request for a worker"):
+                has_answered = work()
+        finally:
+            connection.close()
+            slot.release()
+            self._running.discard(subject)
+        if has_answered:  # after a failure, the next poll is soon enough
+            self.notify()

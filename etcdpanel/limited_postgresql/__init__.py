@@ -1,0 +1,1 @@
+"""Django's PostgreSQL backend, with a limit on the connections of a web process."""

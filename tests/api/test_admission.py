@@ -1,0 +1,169 @@
+"""One client's requests take only its share of a web process and its connections."""
+
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+
+import pytest
+from django.db import OperationalError, connection
+from django.test import Client
+
+from clusters import actions, connection_limit
+from clusters.actions import authentication
+from clusters.actions.provisioning.preflight import UNFINISHED_CHECKS
+from clusters.actions.waiting import WAITING_READS, wait_until
+from clusters.api.streaming import DOWNLOADS
+from clusters.connection_limit import CONNECTIONS, serving
+from clusters.models import Check, Host, LoginTrial
+from etcdpanel.admission import REQUESTS
+from tests.api.conftest import ApiClient
+from tests.up.panels import until
+
+
+@pytest.fixture
+def use_up():
+    """Return a function that takes a client's whole share until the test ends."""
+    with ExitStack() as held:
+        yield lambda limit, client: [
+            held.enter_context(limit.acquire(client)) for _ in range(limit.per_user)
+        ]
+
+
+@pytest.fixture
+def others(bob):
+    return ApiClient(actions.create_token("bob", "test"))
+
+
+def test_a_user_with_too_many_requests_is_refused_without_a_query(
+    api, user, others, use_up, django_assert_num_queries
+):
+    second = ApiClient(actions.create_token("ann", "second"))
+    for client in (api, second, others):
+        client.found("/clusters/")
+    use_up(REQUESTS, user.pk)
+    for client in (api, second):
+        with django_assert_num_queries(0):
+            response = client.get("/clusters/")
+        assert (response.status_code, response["Retry-After"]) == (429, "1")
+        assert response.json()["code"] == "throttled"
+        assert "your limit of 64 requests" in response.json()["detail"]
+    others.found("/clusters/")
+
+
+def test_a_refused_page_says_what_to_do(
+    client, user, use_up, django_assert_num_queries
+):
+    client.force_login(user)
+    assert client.get("/").status_code == 200
+    use_up(REQUESTS, user.pk)
+    with django_assert_num_queries(0):
+        response = client.get("/")
+    assert (response.status_code, response["Retry-After"]) == (429, "1")
+    assert "Try again in a moment." in response.text
+
+
+def test_a_full_process_is_still_healthy(db, monkeypatch):
+    monkeypatch.setattr(REQUESTS, "total", 0)
+    assert Client().get("/accounts/login/").status_code == 429
+    assert Client().get("/healthz").status_code == 200
+
+
+@pytest.mark.parametrize("path", ["auth/users/", "keys/", "keys/leases/"])
+def test_a_read_past_the_limit_reaches_no_worker(api, user, create, use_up, path):
+    create("a")
+    api.found("/clusters/")
+    use_up(WAITING_READS, user.pk)
+    response = api.get(f"/clusters/a/{path}")
+    assert (response.status_code, response["Retry-After"]) == (429, "1")
+    assert not LoginTrial.objects.exists()
+
+
+def test_pages_explain_a_refused_read(client, user, create, use_up, monkeypatch):
+    monkeypatch.setattr(authentication, "BRIEF_WAIT_SECONDS", 0.0)
+    create("a")
+    client.force_login(user)
+    client.get("/")
+    use_up(WAITING_READS, user.pk)
+    users, keys = client.get("/clusters/a/auth/"), client.get("/clusters/a/keys/")
+    assert (users.status_code, keys.status_code, keys["Retry-After"]) == (200, 429, "1")
+    assert "your limit of 32 reads" in users.text
+    assert "your limit of 32 reads" in keys.text
+
+
+def test_downloads_are_limited(api, user, others, use_up):
+    use_up(DOWNLOADS, user.pk)
+    assert api.get("/audit/export/?format=csv").status_code == 429
+
+
+def test_unfinished_host_checks_are_limited(api, others, host, monkeypatch):
+    def dry_run(client):
+        body = {"name": "a", "hosts": ["local"]}
+        return client.post("/clusters/?dry_run=true", body).status_code
+
+    monkeypatch.setattr(UNFINISHED_CHECKS, "per_user", 1)
+    assert [dry_run(api), dry_run(api), dry_run(others)] == [200, 429, 200]
+    Check.objects.update(state="done")
+    assert dry_run(api) == 200
+
+
+def count_hosts(client):
+    with serving(client):
+        return Host.objects.count()
+
+
+def in_thread(function, *arguments):
+    with ThreadPoolExecutor() as threads:
+        return threads.submit(function, *arguments).result()
+
+
+@pytest.mark.django_db(transaction=True)
+def test_a_client_waits_for_its_own_connections_only(use_up):
+    held = use_up(CONNECTIONS, "ann")
+    with ThreadPoolExecutor() as threads:
+        waiting = threads.submit(count_hosts, "ann")
+        until(lambda: CONNECTIONS._waiting)
+        assert threads.submit(count_hosts, "bob").result() == 0
+        assert not waiting.done()
+        held[0].release()
+        assert waiting.result() == 0
+    assert len(CONNECTIONS) == CONNECTIONS.per_user - 1
+
+
+@pytest.mark.django_db(transaction=True)
+def test_no_free_connection_is_a_database_error(use_up, monkeypatch):
+    monkeypatch.setattr(connection_limit, "WAIT_SECONDS", 0.0)
+    use_up(CONNECTIONS, "ann")
+    with pytest.raises(OperationalError, match="4 database connections"):
+        in_thread(count_hosts, "ann")
+
+
+@pytest.mark.django_db(transaction=True)
+def test_a_failed_connection_frees_its_slot():
+    def connect_to_nothing():
+        connection.settings_dict = {**connection.settings_dict, "NAME": "/no/such"}
+        with serving("ann"):
+            with pytest.raises(OperationalError):
+                connection.ensure_connection()
+            return len(CONNECTIONS)
+
+    assert in_thread(connect_to_nothing) == 0
+
+
+@pytest.mark.django_db(transaction=True)
+def test_a_long_wait_holds_no_connection():
+    was_released = threading.Event()
+
+    def is_done():
+        Host.objects.count()
+        if polls and connection.slot is not polls[-1]:
+            was_released.set()
+        polls.append(connection.slot)
+        return was_released.is_set()
+
+    def wait():
+        with serving("ann"):
+            return wait_until(is_done, 60)
+
+    polls = []
+    assert in_thread(wait)
+    assert len(CONNECTIONS) == 0
