@@ -73,7 +73,10 @@ def count_connections(pids: dict[str, int], port: int) -> Counter[str]:
     owners = {
         process.pid: name
         for name, pid in pids.items()
-        for process in (psutil.Process(pid), *psutil.Process(pid).children(True))
+        for process in (
+            psutil.Process(pid),
+            *psutil.Process(pid).children(recursive=True),
+        )
     }
     return Counter(
         owners[each.pid]

@@ -28,6 +28,7 @@ from tests.bench.figures import (
     postgres_pages,
     preflight,
     processes,
+    readers,
     recovery,
     remote,
     replace,
@@ -72,6 +73,8 @@ FIGURES: dict[str, Callable[[int], list[Outcome]]] = {
     "pages-postgres": postgres_pages.measure,
     "idle": idle.measure,
     "limits": limits.measure,
+    "readers": readers.measure,
+    "refusals": readers.measure_refusals,
 }
 GROUPS = {"machines": [name for name in FIGURES if name.startswith("machines-")]}
 PAIRS = 11
