@@ -8,9 +8,12 @@ docs/internals/decisions/0001-task-messages.md.
 from kombu import Queue
 
 from etcdpanel import env, home
+from etcdpanel.broker_support import require_verification
 
-PANEL_REDIS_URL = CELERY_BROKER_URL = env.secret(
-    "ETCDPANEL_REDIS_URL", default=home.from_environment().embedded_broker_url()
+PANEL_REDIS_URL = CELERY_BROKER_URL = require_verification(
+    env.secret(
+        "ETCDPANEL_REDIS_URL", default=home.from_environment().embedded_broker_url()
+    )
 )
 # Redeliver when a worker dies (acks late) or only its child does (worker lost);
 # otherwise the task would count as done.

@@ -1,5 +1,7 @@
 """The errors of a live read that no worker answered."""
 
+import ssl
+
 from clusters.core.errors import Unavailable
 from clusters.core.text import say
 
@@ -9,8 +11,27 @@ WORKERS_BUSY = "workers_busy"
 CODES = (BROKER_UNREACHABLE, NO_WORKER, WORKERS_BUSY)
 
 
-def broker_error() -> Unavailable:
+def certificate_error(cause: BaseException | None) -> Unavailable | None:
+    """Return the error for a failed verification of the broker, if `cause` is one."""
+    while cause is not None and not isinstance(cause, ssl.SSLCertVerificationError):
+        cause = cause.__cause__ or cause.__context__
+    if cause is None:
+        return None
     return Unavailable(
+        say(
+            "The panel cannot verify the certificate of Redis: {reason}.",
+            reason=cause.verify_message.rstrip("."),
+        ),
+        code=BROKER_UNREACHABLE,
+        advice=say(
+            "In ETCDPANEL_REDIS_URL, use a host name that the certificate has, and add "
+            "?ssl_ca_certs=FILE with the certificate of its CA. Then restart the panel."
+        ),
+    )
+
+
+def broker_error(cause: BaseException | None = None) -> Unavailable:
+    return certificate_error(cause) or Unavailable(
         say("The panel is not running, or its broker does not respond."),
         code=BROKER_UNREACHABLE,
         advice=say("Start the panel. If it uses ETCDPANEL_REDIS_URL, check Redis."),

@@ -94,7 +94,7 @@ class LiveReader:
             log.debug("The broker of live reads failed: %s", error)
             self.close()
             for number in list(self._attempts):
-                self._finish(number, errors.broker_error())
+                self._finish(number, errors.broker_error(error))
 
     def close(self) -> None:
         if self._connection is not None:

@@ -40,7 +40,7 @@ class Redis(Server):
 
 
 @contextmanager
-def own_redis(folder: Path) -> Iterator[Redis]:
+def own_redis(folder: Path, *options: str) -> Iterator[Redis]:
     """Yield a Redis that is not started yet, so nothing listens on its port."""
     server = dependencies.require(
         shutil.which("redis-server"), "no Redis", "tests/testbed/up redis"
@@ -49,6 +49,7 @@ def own_redis(folder: Path) -> Iterator[Redis]:
     command = (
         *(server, "--bind", LOOPBACK, "--port", str(port)),
         *("--appendonly", "no", "--save", "", "--dir", str(folder)),
+        *options,
     )
     program = Program(command, folder / "redis.log")
     try:
