@@ -3,7 +3,9 @@
 import sys
 import uuid
 
+from django.db import InterfaceError, OperationalError
 from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.template.loader import render_to_string
 from django.utils.translation import gettext
 from django.views import defaults
 
@@ -28,13 +30,17 @@ def bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
 
 
 def server_error(request: HttpRequest) -> HttpResponse:
-    """Return problem JSON for an API server error, else Django's error page."""
-    if not request.path_info.startswith(API_ROOT):
-        return defaults.server_error(request)
+    """Return problem JSON for an API server error, else an error page."""
     error = sys.exc_info()[1]
-    return problem_response(
-        to_problem(error if isinstance(error, Exception) else Exception())
-    )
+    if request.path_info.startswith(API_ROOT):
+        return problem_response(
+            to_problem(error if isinstance(error, Exception) else Exception())
+        )
+    if not isinstance(error, OperationalError | InterfaceError):
+        return defaults.server_error(request)
+    problem = to_problem(error)
+    page = render_to_string("503.html", {"problem": problem})
+    return HttpResponse(page, status=problem.status, headers=problem.headers)
 
 
 def problem_response(problem: ProblemDetails) -> JsonResponse:

@@ -357,7 +357,9 @@ def test_operations_that_are_active_or_await_a_user(scrape):
     assert scrape("operations", "state") == counts
 
 
-def test_alert_of_several_clusters_counts_once(scrape):
+def test_alert_of_several_clusters_counts_once(scrape, user):
+    user.is_superuser = True
+    user.save()
     a, b = checked("a"), checked("b")
     fire("host_down", a, b)
     fire("destination_failing")
@@ -485,3 +487,14 @@ def test_bad_filter_is_refused(api, query):
 
     assert response.status_code == 400
     assert list(response.json()["errors"]) == [query.partition("=")[0]]
+
+
+@pytest.mark.parametrize("is_viewer", [True, False])
+def test_only_admins_see_working_channels_and_services(scrape, user, is_viewer):
+    Channel.objects.create(name="down", service="slack", failing_since=timezone.now())
+    Channel.objects.create(name="up", service="slack")
+    if is_viewer:
+        Restriction.objects.create(user=user)
+
+    for name in ("notification_channel_failing", "notification_channel_queued_alerts"):
+        assert scrape(name, "channel", "service").keys() == {"down/"}

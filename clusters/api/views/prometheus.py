@@ -36,7 +36,11 @@ class Metrics(ApiView):
 
         parse_query(request, NoQuery)
         encode, content_type = choose_encoder(request.headers.get("Accept", ""))
-        body = encode(PanelCollector(self.panel_version, self.get_actor().scope))
+        actor = self.get_actor()
+        is_admin = bool(actor.user and actor.user.is_superuser and not actor.is_viewer)
+        body = encode(
+            PanelCollector(self.panel_version, actor.scope, is_admin=is_admin)
+        )
         response = HttpResponse(body, content_type=content_type)
         patch_vary_headers(response, ["Accept"])
         return response

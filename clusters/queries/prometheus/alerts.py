@@ -43,17 +43,22 @@ def alert_metrics(scope: ClusterScope = ALL_CLUSTERS) -> Iterator[Metric]:
     )
 
 
-def notification_metrics() -> Iterator[Metric]:
-    channels = channel_statuses()
+def notification_metrics(*, is_admin: bool) -> Iterator[Metric]:
+    """Yield the channels' metrics. Other roles see only the names of failing ones."""
+    channels = [
+        (c.name, c.service if is_admin else "", c)
+        for c in channel_statuses()
+        if is_admin or c.is_failing
+    ]
     yield gauge(
         "notification_channel_failing",
         "Whether the last attempt to send to an enabled channel failed.",
         ["channel", "service"],
-        ((c.name, c.service, c.is_failing) for c in channels),
+        ((name, service, c.is_failing) for name, service, c in channels),
     )
     yield gauge(
         "notification_channel_queued_alerts",
         "Number of alerts that wait to be sent to the channel.",
         ["channel", "service"],
-        ((c.name, c.service, c.queued) for c in channels),
+        ((name, service, c.queued) for name, service, c in channels),
     )

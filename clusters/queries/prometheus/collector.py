@@ -27,9 +27,16 @@ class PanelCollector(Collector):
     also leaves out hosts, destinations and channels.
     """
 
-    def __init__(self, version: str, scope: ClusterScope = ALL_CLUSTERS) -> None:
+    def __init__(
+        self,
+        version: str,
+        scope: ClusterScope = ALL_CLUSTERS,
+        *,
+        is_admin: bool = False,
+    ) -> None:
         self._version = version
         self._scope = scope
+        self._is_admin = is_admin
 
     def collect(self) -> Iterator[Metric]:
         scope = self._scope
@@ -50,4 +57,4 @@ class PanelCollector(Collector):
         if not scope.is_limited:
             yield from destination_metrics()
             yield from host_metrics()
-            yield from notification_metrics()
+            yield from notification_metrics(is_admin=self._is_admin)
