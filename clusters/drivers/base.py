@@ -250,6 +250,10 @@ class InstanceDriver(Protocol):
         """
         ...
 
+    def read_public_file(self, instance_id: str, name: str) -> bytes:
+        """Return a file from `put_files` that has no key; empty if it is missing."""
+        ...
+
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         """Return the last lines of a member's log, if there are any."""
         ...

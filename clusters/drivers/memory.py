@@ -251,6 +251,9 @@ class MemoryDriver:
     def read_certificate(self, instance_id: str, name: str) -> str:
         return first_certificate(self._call("read_file", instance_id, name))
 
+    def read_public_file(self, instance_id: str, name: str) -> bytes:
+        return str(self._call("read_file", instance_id, name)).encode("latin-1")
+
     def create_service(self, service: ServiceSpec) -> None:
         content = asdict(service)
         content |= {"labels": dict(service.labels), "files": dict(service.files)}

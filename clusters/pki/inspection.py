@@ -78,6 +78,15 @@ def is_issued_by(pem: str, ca: str) -> bool:
     return True
 
 
+def list_revocations(crl: bytes) -> dict[str, str]:
+    """Return the ISO times in a DER revocation list by serial; none if damaged."""
+    try:
+        entries = x509.load_der_x509_crl(crl)
+    except ValueError:
+        return {}
+    return {f"{e.serial_number:x}": e.revocation_date_utc.isoformat() for e in entries}
+
+
 def _alternative_names(certificate: x509.Certificate) -> tuple[str, ...]:
     extensions = certificate.extensions
     try:

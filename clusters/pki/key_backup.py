@@ -16,6 +16,7 @@ from clusters.core.tls_state import TlsMode, TlsState
 
 FORMAT = 1
 _SERIAL = re.compile(r"[0-9a-f]{1,40}")
+_UNKNOWN_NAME = "unknown"
 _MAX_NAME, _MAX_USER, _MAX_GENERATION = 64, 150, 2**30
 
 
@@ -106,6 +107,38 @@ class KeyBackup:
         known = [authority for other in others for authority in other.authorities]
         merged = (authority.with_records_of(known) for authority in self.authorities)
         return replace(self, authorities=tuple(merged))
+
+    def with_revocations(self, revoked: Mapping[str, str], expires_at: str) -> Self:
+        """Add revocations of which only the serials and the ISO times are known.
+
+        A certificate without a record may be of any of the CAs, so each gets one.
+        """
+        known = {r.serial for keys in self.authorities for r in keys.issued}
+        unknown = [
+            CertificateRecord(
+                name=_UNKNOWN_NAME,
+                for_gateway=False,
+                serial=serial,
+                certificate="",
+                expires_at=expires_at,
+                created_by="",
+                created_at=at,
+                revoked_by="",
+                revoked_at=at,
+            )
+            for serial, at in revoked.items()
+            if serial not in known
+        ]
+
+        def revoke(record: CertificateRecord) -> CertificateRecord:
+            at = record.revoked_at or revoked.get(record.serial, "")
+            return replace(record, revoked_at=at)
+
+        authorities = (
+            replace(keys, issued=(*map(revoke, keys.issued), *unknown))
+            for keys in self.authorities
+        )
+        return replace(self, authorities=tuple(authorities))
 
     def as_json(self) -> dict[str, Any]:
         return {"format": FORMAT, **asdict(self)}

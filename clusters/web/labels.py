@@ -235,6 +235,7 @@ WARNINGS: Mapping[str, LazyText] = {
     "login_untested": _("the credentials are saved without a test"),
     "machine_unverified": _("the address may lead to another machine"),
     "host_missing": _("the cluster is taken over without these members"),
+    "ca_keys_incomplete": _("client certificates of the missing CA stop working"),
     "member_list_unknown": _("the cluster may have more members"),
     "host_has_data": _("the retained data is given up"),
     "superseded_may_serve": _("the old members may still accept writes"),

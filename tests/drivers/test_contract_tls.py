@@ -40,6 +40,9 @@ def test_a_running_member_serves_the_files_put_last(site, member):
     driver, known = site.driver, site.make(member)
     assert not driver.holds_data(known)
     assert driver.read_certificate(known, "missing.pem") == ""
+    assert driver.read_public_file(known, "missing.crl") == b""
+    driver.put_files(known, {"any.crl": bytes(range(256))})
+    assert driver.read_public_file(known, "any.crl") == bytes(range(256))
     site.start(member)
     site.await_service(member)
     started_at = driver.find_instance(site.spec.instance(member)).started_at

@@ -1,6 +1,8 @@
 """Take over a running cluster that another panel created."""
 
-from collections.abc import Collection, Iterator
+import uuid
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
 
 from django.db import IntegrityError, transaction
@@ -28,13 +30,16 @@ from clusters.models import (
     Cluster,
     Host,
     Installation,
+    KeyCopy,
     LoginTrial,
     PortLease,
+    Snapshot,
     SnapshotSchedule,
     TlsDelivery,
 )
 from clusters.models.credential_test import CredentialTestState
 from clusters.models.key_backups import install_backup, saved_backups
+from clusters.models.unused_authorities import delete_unused_authorities
 from clusters.queries.provisioning.names import is_taken
 
 _ACTION = "cluster.take_over"
@@ -107,6 +112,10 @@ def take_over_cluster(
 
 
 def _require_free_name(name: str) -> None:
+    own = Cluster.objects.filter(name=name, serves="", taken_over_by="").first()
+    if own is not None and own.is_managed:
+        text = say("This panel already manages a cluster named {name}.", name=name)
+        raise refusal("name_taken", text)
     if is_taken(name):
         text = say(
             "This panel already has a cluster or a discovery store named {name}, and a "
@@ -144,6 +153,7 @@ def _save(actor: Actor, found: Survey) -> Cluster:
         raise SpecError(conflicts)
     is_own = found.installation == Installation.mark()
     cluster = Cluster.objects.create(
+        id=_find_former_uuid(found) or uuid.uuid4(),
         name=spec.name,
         size=spec.size,
         bootstrap=spec.bootstrap,
@@ -155,9 +165,12 @@ def _save(actor: Actor, found: Survey) -> Cluster:
         created_by=actor.user,
     )
     if found.key_copy is not None:
-        _install_keys(cluster, found.key_copy)
+        _install_keys(cluster, found.key_copy, found.revoked)
     store_definition(cluster, found.definition)
-    SnapshotSchedule.objects.create(cluster=cluster)
+    delete_unused_authorities(cluster)
+    KeyCopy.objects.filter(cluster_uuid=str(cluster.pk)).update(is_foreign=False)
+    # A lower version than that in the earlier manifests would suspend retention.
+    SnapshotSchedule.objects.create(cluster=cluster, version=now.timestamp())
     for row in cluster.members.all():
         member = spec.member(row.name)
         row.aliases = list(member.aliases)
@@ -169,11 +182,32 @@ def _save(actor: Actor, found: Survey) -> Cluster:
     return cluster
 
 
-def _install_keys(cluster: Cluster, copy_id: int) -> None:
-    """Install the CAs, with the revocations of every other copy of them."""
+def _find_former_uuid(found: Survey) -> uuid.UUID | None:
+    """Return the cluster's UUID in the other panel, which names its backups."""
+    snapshots = Snapshot.objects.filter(
+        cluster_name=found.definition.spec.name,
+        manifest__cluster_id=found.definition.cluster_id,
+        manifest__uploaded=False,
+    ).exclude(manifest__has_key="external")
+    for rows in (snapshots, KeyCopy.objects.filter(pk=found.key_copy or 0)):
+        with suppress(ValueError):  # there is none, or the file is damaged
+            former = uuid.UUID(
+                rows.values_list("cluster_uuid", flat=True).first() or ""
+            )
+            if not Cluster.objects.filter(pk=former).exists():
+                return former
+    return None
+
+
+def _install_keys(cluster: Cluster, copy_id: int, revoked: Mapping[str, str]) -> None:
+    """Install the CAs, with the revocations of the members and of every other copy."""
+    from clusters.pki.inspection import chain_expiry
+
     backups = {copy.pk: backup for copy, backup in saved_backups()}
     if copy_id not in backups:  # its destination was just removed
         raise concurrent_change_error(cluster.name)
     backup = backups[copy_id].with_records_of(backups.values())
+    expiry = max(chain_expiry(keys.client_certificate) for keys in backup.authorities)
+    backup = backup.with_revocations(revoked, expiry.isoformat())
     cluster.server_names = list(backup.server_names)
     install_backup(cluster, backup)

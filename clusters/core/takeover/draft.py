@@ -19,7 +19,7 @@ from clusters.core.spec import (
     Role,
 )
 from clusters.core.tls.extra_names import parse_address
-from clusters.core.tls_state import TlsState
+from clusters.core.tls_state import TlsMode, TlsState
 
 
 def draft_spec(
@@ -45,7 +45,7 @@ def draft_spec(
         token=_find_flag(members, "--initial-cluster-token") or name,
         bootstrap=BootstrapMode.DNS_SRV if domain else BootstrapMode.STATIC,
         ticket=_srv_config(domain, members) if domain else NO_DISCOVERY_CONFIG,
-        tls=tls[first.instance.id],
+        tls=min((tls[found.instance.id] for found in members), key=_progress),
     )
     defined = tuple(
         _draft_member(spec, found, tls[found.instance.id], addresses[found.host])
@@ -58,6 +58,14 @@ def draft_spec(
         members=defined,
         bind_address=spec.bind_address if is_own_address else bound,
     )
+
+
+def _progress(state: TlsState) -> tuple[int, int, tuple[int, ...]]:
+    """Order the states of an interrupted TLS change; the cluster has the earliest.
+
+    With a later one, finishing the change would skip a round for the other members.
+    """
+    return list(TlsMode).index(state.mode), state.issuer, state.trusted
 
 
 def _draft_member(

@@ -1,7 +1,7 @@
 """What a search for another panel's cluster has found, and what speaks against it."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any, Self
 
 from clusters.core.errors import Problem, SpecError
@@ -23,13 +23,15 @@ HOST_MISSING, MEMBERS_UNKNOWN = "host_missing", "member_list_unknown"
 class Survey:
     """A cluster as found on the hosts. The `differences` of its definition are notes.
 
-    `epoch` is that of its last takeover, if any. `key_copy` has its CA keys.
+    `epoch` is that of its last takeover, if any. `key_copy` has its CA keys, and
+    `revoked` the ISO times of the revocations that its members know, by serial.
     """
 
     installation: str
     definition: OutdatedDefinition
     epoch: int = 0
     key_copy: int | None = None
+    revoked: dict[str, str] = field(default_factory=dict)
     problems: tuple[Problem, ...] = ()
 
     def as_json(self) -> dict[str, Any]:
@@ -44,8 +46,8 @@ class Survey:
     def from_json(cls, stored: Mapping[str, Any]) -> Self:
         definition = OutdatedDefinition.from_json(stored["definition"])
         problems = tuple(
-            Problem(field=field, code=code, text=Text.from_json(text), can_accept=can)
-            for field, code, text, can in stored["problems"]
+            Problem(field=name, code=code, text=Text.from_json(text), can_accept=can)
+            for name, code, text, can in stored["problems"]
         )
         return cls(**{**stored, "definition": definition, "problems": problems})
 

@@ -141,13 +141,16 @@ class DockerInspector:
             return client.has_path(instance_id, f"{DATA_DIR}/{WAL_DIR}")
 
     def read_certificate(self, instance_id: str, name: str) -> str:
+        content = self.read_public_file(instance_id, name)
+        return first_certificate(content.decode(errors="replace"))
+
+    def read_public_file(self, instance_id: str, name: str) -> bytes:
         with self._engine.use_client() as client:
             try:
                 packed, _ = client.get_archive(instance_id, f"{FILES_DIR}/{name}")
             except docker.errors.NotFound:
-                return ""
-            content = b"".join(archives.unpack_single_file(packed))
-        return first_certificate(content.decode(errors="replace"))
+                return b""
+            return b"".join(archives.unpack_single_file(packed))
 
     def names_on_network(self, network: str) -> Mapping[str, str]:
         with self._engine.use_client() as client:

@@ -330,11 +330,15 @@ class ProcessDriver:
             self._instances.put(name, _FILES_FOLDER, encode_files(files))
 
     def read_certificate(self, instance_id: str, name: str) -> str:
+        content = self.read_public_file(instance_id, name)
+        return first_certificate(content.decode(errors="replace"))
+
+    def read_public_file(self, instance_id: str, name: str) -> bytes:
         instance, _ = self._get_instance(instance_id)
         path = self._instances.path(instance) / _FILES_FOLDER / name
         with translate_os_errors(self._root), suppress(FileNotFoundError):
-            return first_certificate(path.read_text(errors="replace"))
-        return ""
+            return path.read_bytes()
+        return b""
 
     def start_instance(self, instance_id: str) -> None:
         """Start the member unless it is running; concurrent calls start it once."""

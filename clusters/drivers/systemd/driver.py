@@ -162,6 +162,9 @@ class SystemdDriver(PathProbeMixin):
     def read_certificate(self, instance_id: str, name: str) -> str:
         return instances.read_certificate(self.shell, instance_id, name)
 
+    def read_public_file(self, instance_id: str, name: str) -> bytes:
+        return instances.read_public_file(self.shell, instance_id, name)
+
     def log_tail(self, name: str, lines: int) -> tuple[str, ...]:
         return instances.log_tail(self.shell, name, lines)
 

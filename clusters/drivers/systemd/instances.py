@@ -1,6 +1,6 @@
 """Creating, starting, stopping and removing the units of members."""
 
-from base64 import b64encode
+from base64 import b64decode, b64encode
 from typing import Any
 
 from clusters.core.errors import BackendError
@@ -204,6 +204,16 @@ sed -n '/^-----BEGIN CERTIFICATE/,/^-----END CERTIFICATE/p' "$pem" | report_line
 """,
 )
 
+_READ_PUBLIC_FILE = Script(
+    "read-public-file",
+    _READ
+    + f"""
+public=$folder/{FILES_FOLDER}/$file_name
+[ -f "$public" ] || exit 0
+base64 "$public" | report_lines content
+""",
+)
+
 _HOLDS_DATA = Script("holds-data", _READ + "! has_wal || report data yes\n")
 
 _READ_RECORD = Script(
@@ -277,6 +287,12 @@ def read_certificate(shell: RemoteShell, instance_id: str, name: str) -> str:
     values = {"file_name": names.check_name(name)}
     lines = _run(shell, _READ_CERTIFICATE, instance_id, values).all("pem")
     return first_certificate("\n".join(lines))
+
+
+def read_public_file(shell: RemoteShell, instance_id: str, name: str) -> bytes:
+    values = {"file_name": names.check_name(name)}
+    lines = _run(shell, _READ_PUBLIC_FILE, instance_id, values).all("content")
+    return b64decode("".join(lines))
 
 
 def holds_data(shell: RemoteShell, instance_id: str) -> bool:

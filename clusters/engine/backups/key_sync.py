@@ -130,7 +130,9 @@ def _read(destination: Place, files: SnapshotDestination, cluster_uuid: str) -> 
     if own.exists():  # `write_keys` merges the two
         own.exclude(digest=found.backup.digest()).update(is_written=False)
         return
-    is_foreign = found.saved_by != Installation.mark()
+    taken_over = Cluster.objects.filter(epoch__gt=0).values_list("pk", flat=True)
+    is_inherited = cluster_uuid in map(str, taken_over)
+    is_foreign = found.saved_by != Installation.mark() and not is_inherited
     store_copy(
         destination,
         found.backup,

@@ -171,12 +171,15 @@ _all_schedules = compiled_once(_schedules)
 def _is_due(schedule: SnapshotSchedule, now: datetime) -> bool:
     """Return whether a snapshot is due.
 
-    The first is due one interval after a create, and at once after a connect.
+    The first is due one interval after a create, and at once after a connect or a
+    takeover.
     """
     cluster = schedule.cluster
     snapshots = Snapshot.objects.filter(cluster_uuid=str(cluster.pk))
     last = snapshots.aggregate(at=Max("taken_at"))["at"]
-    if last is None and cluster.is_managed:
+    if cluster.epoch:
+        last = last if last and last >= cluster.created_at else None
+    elif last is None and cluster.is_managed:
         last = cluster.created_at
     if last is not None and now - last < timedelta(hours=schedule.hours):
         return False

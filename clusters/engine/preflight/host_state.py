@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from clusters.core.findings import Finding, FindingLevel
 from clusters.core.hosts import systemd_layout
+from clusters.core.hosts.name_conflicts import name_conflict_advice
 from clusters.core.names import LABEL
 from clusters.core.observed import ObservedHost, ObservedObject
 from clusters.core.quantities import DISK_NEEDED
@@ -56,10 +57,7 @@ def check_leftover_instances(
                     name=observed.name,
                     cluster=spec.name,
                 ),
-                advice=say(
-                    "Choose another cluster name, or remove it yourself if it and its "
-                    "data are no longer needed."
-                ),
+                advice=name_conflict_advice(observed),
                 host=observed_host.name,
             )
 

@@ -127,12 +127,16 @@ class _Search:
         draft = self._with_network(self._draft(members, keys))
         definition = derive_definition(draft, found, sorted(ids))
         # Without the keys no member answers, which is no problem of its own.
-        problems = keys.find_problems(self._name, members)
+        problems = keys.find_problems(self._name, members) or [
+            *keys.find_warnings(members),
+            *find_problems(definition.spec, found),
+        ]
         return Survey(
             installation=installation,
             definition=definition,
             key_copy=keys.copy.pk if keys.copy else None,
-            problems=tuple(problems or find_problems(definition.spec, found)),
+            revoked=dict(keys.revoked),
+            problems=tuple(problems),
         )
 
     def _read_instances(self) -> list[FoundMember]:

@@ -243,7 +243,8 @@ def _newer_key_copies(
     )
     foreign = destination.key_copies.filter(is_foreign=True)
     read_only = set(foreign.values_list("cluster_uuid", flat=True))
-    for cluster in (one for one in clusters if str(one.pk) in read_only):
+    managed = (one for one in clusters if not one.taken_over_by)
+    for cluster in (one for one in managed if str(one.pk) in read_only):
         do = say(
             "Restore a newer backup of the panel. If you have replaced the CAs since, "
             "delete {uuid}/tls-keys.age at the destination.",

@@ -123,3 +123,15 @@ def test_the_record_does_not_apply_to_a_new_cluster_of_that_name(
 
     observe()
     assert_healthy(3)
+
+
+def test_a_create_of_that_name_does_not_advise_removing_them(cluster, create, finish):
+    lose_cluster()
+    observe()
+    finish(actions.delete_cluster(ACTOR, "a", confirm="a"))
+
+    done = finish(create())
+
+    assert done.state == "rejected"
+    assert "take-over-cluster a" in str(done)
+    assert "remove" not in done.advice

@@ -9,15 +9,29 @@ from clusters.actions.tls.client_certificates import (
     issue_certificate,
     revoke_certificate,
 )
+from clusters.core.text import say
+from clusters.core.tls.files import CRL_FILE
+from clusters.engine.backups import scheduler
+from clusters.engine.snapshot_catalog.stale_schedules import mark_stale_schedules
 from clusters.engine.tls import delivery
-from clusters.models import ClientCertificate, Cluster, TlsDelivery
+from clusters.models import (
+    ClientCertificate,
+    Cluster,
+    KeyCopy,
+    Operation,
+    Place,
+    Snapshot,
+    SnapshotSchedule,
+    TlsDelivery,
+)
+from clusters.pki.inspection import list_revocations
 from tests.engine.backups.test_destination_sync import sync_destinations
 from tests.engine.backups.test_key_copies import (  # noqa: F401 (fixtures)
     AT_ONCE,
     add,
     cas,
-    key_files,
     revoked,
+    saved,
     taken,
     vault,
 )
@@ -65,8 +79,11 @@ def test_the_cas_and_revocations_stay_and_renewal_resumes(new_panel, vault, worl
     observe()
     assert_healthy(3)
     actions.approve_destination(ACTOR, "vault")
+    issue_certificate(ACTOR, "a", name="later")
     sync_destinations()
-    assert len(key_files(vault)) == 2
+    (authority,) = saved(vault)["authorities"]
+    assert [record["name"] for record in authority["issued"]] == ["former", "later"]
+    assert not KeyCopy.objects.get().is_foreign
 
 
 def test_a_rotation_is_finished_by_the_new_panel(new_panel, change):
@@ -108,3 +125,117 @@ def test_it_is_refused_with_the_keys_of_earlier_cas(
 
     assert code == "ca_keys_mismatch"
     assert "at stale did not sign the certificates of etcd1, etcd2, etcd3" in message
+
+
+def test_backups_resume_and_an_earlier_snapshot_is_restored_in_place(
+    new_panel, finish, tmp_path
+):
+    actions.change_schedule(ACTOR, "a", {"hours": 2})
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    earlier = Snapshot.objects.first().pk
+    new_panel("vault")
+
+    take_over()
+
+    observe()
+    mark_stale_schedules(tmp_path)
+    assert not SnapshotSchedule.objects.get().is_stale
+    assert scheduler.start_due_snapshots() == 1
+    assert finish(Operation.objects.get()).state == "succeeded"
+    assert scheduler.start_due_snapshots() == 0
+    actions.fetch_snapshot(ACTOR, earlier)
+    sync_destinations()
+    restore = actions.restore_in_place(ACTOR, earlier, confirm="a")
+    assert finish(restore).state == "succeeded"
+    observe()
+    assert_healthy(3)
+
+
+def test_revocations_that_missed_the_destination_stay(
+    new_panel,
+    vault,  # noqa: F811
+    world,
+    tmp_path,
+):
+    issue_certificate(ACTOR, "a", name="recorded")
+    sync_destinations()
+    shutil.copytree(vault, tmp_path / "stale")
+    issue_certificate(ACTOR, "a", name="unrecorded")
+    serials = set(ClientCertificate.objects.values_list("serial", flat=True))
+    for serial in serials:
+        revoke_certificate(ACTOR, "a", serial)
+    delivery.deliver_due()
+    new_panel("stale")
+
+    take_over()
+    delivery.deliver_due()
+
+    assert TlsDelivery.objects.exclude(confirmed_at=None).count() == 3
+    crl = world.files("a-etcd1")[CRL_FILE].encode("latin-1")
+    assert set(list_revocations(crl)) == revoked("a") == serials
+
+
+def test_a_retired_ca_in_the_saved_keys_is_not_trusted_again(
+    new_panel,
+    vault,  # noqa: F811
+    change,
+    tmp_path,
+):
+    observe()
+    assert change("rotate_ca").state == "succeeded"
+    sync_destinations()
+    shutil.copytree(vault, tmp_path / "stale")
+    assert change("finish_rotation", **AT_ONCE).state == "succeeded"
+    before = Cluster.objects.get().tls, cas("a")
+    new_panel("stale")
+
+    take_over()
+
+    assert (Cluster.objects.get().tls, cas("a")) == before
+
+
+def test_a_trusted_ca_that_was_not_saved_needs_acceptance(
+    new_panel,
+    vault,  # noqa: F811
+    change,
+    tmp_path,
+):
+    shutil.copytree(vault, tmp_path / "stale")
+    observe()
+    assert change("rotate_ca").state == "succeeded"
+    new_panel("stale")
+
+    assert refusal()[0] == "ca_keys_incomplete"
+    take_over(accept=["ca_keys_incomplete"])
+
+    observe()
+    assert_healthy(3)
+
+
+def test_a_rotation_that_was_interrupted_between_members_skips_no_round(
+    new_panel, change
+):
+    observe()
+    assert change("rotate_ca").state == "succeeded"
+    cluster = Cluster.objects.get()
+    state = cluster.tls
+    first = cluster.members.filter(name="etcd1")
+    first.update(tls=state | {"issuer": 2})
+    TlsDelivery.mark_pending(first.values_list("pk", flat=True))
+    delivery.deliver_due()
+    new_panel("vault")
+
+    take_over()
+
+    assert (Cluster.objects.get().tls, first.get().tls["issuer"]) == (state, 2)
+    observe()
+    assert change("finish_rotation", **AT_ONCE).state == "succeeded"
+    assert_healthy(3)
+
+
+def test_the_refusal_names_a_destination_that_cannot_be_read(new_panel):
+    new_panel("")
+    why = say("The passphrase is wrong.")
+    Place.objects.create(name="vault", where={}, code="any", reason=why.as_json())
+
+    assert f"vault is failing. {why}" in refusal()[1]
