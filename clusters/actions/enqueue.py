@@ -78,8 +78,8 @@ def has_external_broker() -> bool:
 
 def _enqueue(task: str, *args: uuid.UUID | int) -> bool:
     name, str_args = f"clusters.tasks.{task}", tuple(map(str, args))
-    options = {} if task in _WITHOUT_EXPIRY else {"expires": REQUEST_EXPIRES}
-    send = partial(current_app.send_task, name, str_args, **options)
+    expires = None if task in _WITHOUT_EXPIRY else REQUEST_EXPIRES
+    send = partial(current_app.send_task, name, str_args, expires=expires)
     return _send_briefly(send, f"{name} {str_args}")
 
 

@@ -36,7 +36,7 @@ def refresh_observation(name: str) -> bool:
     deadline = time.monotonic() + TIMEOUT_SECONDS
 
     def is_fresh() -> bool:
-        return Observation.began_at(cluster_id) >= now.timestamp()
+        return Observation.began_at(cluster_id) >= float(now.timestamp())
 
     while not wait_until(is_fresh, min(REQUEST_SECONDS, deadline - time.monotonic())):
         if time.monotonic() >= deadline:

@@ -46,7 +46,7 @@ def test_page(new_panel, admin_client):
 
     assert done.url == "/clusters/a/"
     assert admin_client.get(done.url).status_code == 200
-    assert "cannot rename" in admin_client.get(PAGE).content.decode()
+    assert "already manages" in admin_client.get(PAGE).content.decode()
 
 
 def test_command(new_panel):

@@ -171,7 +171,7 @@ def test_revocations_that_missed_the_destination_stay(
     delivery.deliver_due()
 
     assert TlsDelivery.objects.exclude(confirmed_at=None).count() == 3
-    crl = world.files("a-etcd1")[CRL_FILE].encode("latin-1")
+    crl = world.files("a-etcd1")[CRL_FILE]
     assert set(list_revocations(crl)) == revoked("a") == serials
 
 
