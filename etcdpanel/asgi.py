@@ -32,6 +32,7 @@ import_module(settings.ROOT_URLCONF)
 wait_for_gate()
 collect_if_stale(settings.HOME)
 logging.getLogger("uvicorn.access").addFilter(logs.mask_access_record)
+import_module("etcdpanel.worker_watch").WorkerWatch().start()  # it imports models
 
 # Django's types are looser than uvicorn's for the same protocol.
 django_application: Any = SyncASGIHandler()

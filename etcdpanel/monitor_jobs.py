@@ -2,14 +2,20 @@
 
 import logging
 import math
+import socket
 import threading
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple
 
+from django.db import connection
+
 from clusters.actions.alerts import evaluation
+from clusters.actions.alerts.database_down import DatabaseAlert
 from clusters.actions.notifications.heartbeat import request_heartbeat
+from clusters.actions.outages import check_broker
+from clusters.core.alerts.panel_outages import CHECK_SECONDS
 from clusters.engine.health.threads import logged_errors
 from clusters.engine.live_reads import LiveReadJob
 from clusters.engine.metrics.scraper import Scraper
@@ -36,6 +42,7 @@ class Job(NamedTuple):
 
 def create_jobs() -> list[Job]:
     scraper, requests = Scraper(), ReadRequestJob()
+    database = DatabaseAlert(socket.gethostname(), send)
     return [
         # One call serves until the connection to the broker fails.
         Job("live-reads", 1.0, LiveReadJob(requests.notify).run, hung_after=math.inf),
@@ -44,7 +51,23 @@ def create_jobs() -> list[Job]:
         Job("alerts", evaluation.TICK_SECONDS, evaluation.Evaluator().tick),
         Job("notifications", notifier.TICK_SECONDS, notifier.Notifier().tick),
         Job("heartbeat-url", 5.0, partial(request_heartbeat, send)),
+        Job("broker-check", CHECK_SECONDS, partial(_run_and_close, check_broker)),
+        Job("database-check", CHECK_SECONDS, partial(_run_and_close, database.check)),
+        # Each send has a deadline of its own.
+        Job(
+            "database-alert",
+            CHECK_SECONDS,
+            partial(_run_and_close, database.tick),
+            hung_after=math.inf,
+        ),
     ]
+
+
+def _run_and_close(tick: Callable[[], object]) -> None:
+    """Keep no PostgreSQL connection between calls. SQLite is slow to reopen."""
+    tick()
+    if connection.vendor != "sqlite":
+        connection.close()
 
 
 class JobRunner:

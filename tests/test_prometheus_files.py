@@ -118,6 +118,14 @@ CASES = [
         series("up", 1, job="other"),
     ),
     Case(
+        "EtcdpanelComponentDown",
+        1,
+        "A component of etcdpanel is down: broker.",
+        {"component": "broker"},
+        panel("component_up", 0, component="broker")
+        | panel("component_up", 1, component="database"),
+    ),
+    Case(
         "EtcdpanelAlertsNotEvaluated",
         7,
         "etcdpanel does not evaluate its alert rules.",

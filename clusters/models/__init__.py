@@ -27,6 +27,7 @@ from clusters.models.metrics import MetricChunk, MetricScrape
 from clusters.models.notification import Channel, ChannelAlert, Delivery, Heartbeat
 from clusters.models.observation import Observation
 from clusters.models.operation import Operation
+from clusters.models.outage import Outage
 from clusters.models.roles import Restriction
 from clusters.models.snapshot import Snapshot
 from clusters.models.snapshot_schedule import SnapshotSchedule
@@ -71,6 +72,7 @@ __all__ = [
     "MetricScrape",
     "Observation",
     "Operation",
+    "Outage",
     "Place",
     "PlaceCopy",
     "PortLease",

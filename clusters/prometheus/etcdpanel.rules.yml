@@ -1,7 +1,7 @@
 # Alerts on the panel's /metrics, which the job `etcdpanel` scrapes.
 
 groups:
-  # The panel cannot report these itself.
+  # The panel may be unable to report these itself.
   - name: etcdpanel
     rules:
       - alert: EtcdpanelDown
@@ -14,6 +14,17 @@ groups:
           description: >-
             Clusters keep serving, but may get no checks, snapshots or alerts. Check
             that the panel runs and that the API token has not expired.
+
+      - alert: EtcdpanelComponentDown
+        expr: etcdpanel_component_up == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A component of etcdpanel is down: {{ $labels.component }}."
+          description: >-
+            Clusters keep serving. The panel's pages say what does not work, and what to
+            do.
 
       - alert: EtcdpanelAlertsNotEvaluated
         expr: time() - etcdpanel_alerts_last_evaluation_timestamp_seconds > 120

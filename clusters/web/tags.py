@@ -19,6 +19,7 @@ from clusters.core.reconfiguration.upgrades import default_upgrade_target
 from clusters.queries.accounts import ROLES
 from clusters.queries.alerts.listing import AlertCounts, alert_counts
 from clusters.queries.exports import Export
+from clusters.queries.outages import OutageNotice, describe_outages
 from clusters.queries.provisioning.previews import PlannedStep
 from clusters.queries.step_titles import format_step
 from clusters.queries.takeover import takeover_notice
@@ -347,6 +348,12 @@ def current_alert_counts(context: template.Context) -> AlertCounts:
 def current_takeover_notice(context: template.Context) -> str:
     counts = context.get("alert_counts")
     return "" if counts and not counts.is_panel_inactive else takeover_notice()
+
+
+@register.simple_tag(takes_context=True)
+def panel_outages(context: template.Context) -> list[OutageNotice]:
+    counts = context.get("alert_counts")
+    return [] if counts and not counts.has_panel_outage else describe_outages()
 
 
 @register.simple_tag

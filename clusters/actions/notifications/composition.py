@@ -69,6 +69,18 @@ def create_delivery(channel: Channel, now: datetime) -> Delivery | None:
     return delivery
 
 
+def compose_unstored(channel: Channel, event: AlertEvent, now: datetime) -> Delivery:
+    """Return the delivery of one event, without using the database."""
+    delivery = Delivery(channel=channel, created_at=now)
+    with translation.override(channel.language):
+        if channel.service in CLOSABLE:
+            message = bodies.alert_message([event], event.alert_id)
+            delivery.body = bodies.service_body([message])
+        else:
+            delivery.body = _single_message_body(delivery, [event])
+    return delivery
+
+
 def _next_rows(channel: Channel) -> list[ChannelAlert]:
     critical_first = Case(When(severity=Severity.CRITICAL, then=0), default=1)
     queued = channel.alerts.filter(is_queued=True).order_by(critical_first, "pk")

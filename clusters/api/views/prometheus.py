@@ -1,10 +1,17 @@
 """The views that Prometheus reads: metrics and HTTP service discovery."""
 
+import hashlib
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
+
+from django.db import InterfaceError, OperationalError
 from django.http import HttpResponse
+from django.utils import timezone
 from django.utils.cache import patch_vary_headers
 from django.utils.decorators import method_decorator
 from django.views.decorators.gzip import gzip_page
 from drf_spectacular.utils import extend_schema
+from rest_framework.exceptions import AuthenticationFailed
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -16,6 +23,12 @@ from clusters.api.responses.base import serialize_many
 from clusters.api.responses.prometheus import TargetGroupAnswer
 from clusters.api.views.discovery_url import PlainTextNegotiation
 from clusters.queries.prometheus.targets import TargetFilter, member_targets
+
+if TYPE_CHECKING:
+    from prometheus_client.registry import Collector
+
+# The expiry of each token that has scraped this process, by its digest.
+_scrapers: dict[bytes, datetime | None] = {}
 
 
 @extend_schema(exclude=True)
@@ -30,20 +43,43 @@ class Metrics(ApiView):
 
     def get(self, request: Request) -> HttpResponse:
         # Imported here, so that a panel that nobody scrapes does not load the library.
-        from prometheus_client.exposition import choose_encoder
-
         from clusters.queries.prometheus.collector import PanelCollector
 
         parse_query(request, NoQuery)
-        encode, content_type = choose_encoder(request.headers.get("Accept", ""))
         actor = self.get_actor()
+        if actor.token:
+            _scrapers[_digest_token(request)] = actor.token.expiry
         is_admin = bool(actor.user and actor.user.is_superuser and not actor.is_viewer)
-        body = encode(
-            PanelCollector(self.panel_version, actor.scope, is_admin=is_admin)
-        )
-        response = HttpResponse(body, content_type=content_type)
-        patch_vary_headers(response, ["Accept"])
-        return response
+        collector = PanelCollector(self.panel_version, actor.scope, is_admin=is_admin)
+        return _encode(request, collector)
+
+    def handle_exception(self, exc: Exception) -> Any:
+        """Report a database outage to a token that this process last accepted."""
+        digest = _digest_token(self.request)
+        if isinstance(exc, AuthenticationFailed):
+            _scrapers.pop(digest, None)
+        now = timezone.now()
+        expiry = _scrapers.get(digest, now)
+        is_known = expiry is None or expiry > now
+        if is_known and isinstance(exc, OperationalError | InterfaceError):
+            from clusters.queries.prometheus.components import DatabaseDownCollector
+
+            return _encode(self.request, DatabaseDownCollector())
+        return super().handle_exception(exc)
+
+
+def _digest_token(request: Request) -> bytes:
+    header = request.headers.get("Authorization", "")
+    return hashlib.sha256(ascii(header).encode()).digest()
+
+
+def _encode(request: Request, collector: "Collector") -> HttpResponse:
+    from prometheus_client.exposition import choose_encoder
+
+    encode, content_type = choose_encoder(request.headers.get("Accept", ""))
+    response = HttpResponse(encode(collector), content_type=content_type)
+    patch_vary_headers(response, ["Accept"])
+    return response
 
 
 class Targets(ApiView):

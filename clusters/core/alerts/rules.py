@@ -34,6 +34,9 @@ class RuleName(StrEnum):
     OPERATION_PAUSED = "operation_paused"
     PANEL_SUPERSEDED = "panel_superseded"
     AWAITING_TAKEOVER = "awaiting_takeover"
+    BROKER_DOWN = "broker_down"
+    DATABASE_DOWN = "database_down"
+    WORKERS_DOWN = "workers_down"
     NEEDS_ATTENTION = "needs_attention"
 
 
@@ -172,6 +175,9 @@ _DEFAULTS = (
     _warning(RuleName.OPERATION_PAUSED, say("Operation left paused"), 30 * _MINUTE),
     _critical(RuleName.PANEL_SUPERSEDED, say("Panel superseded"), 0),
     _warning(RuleName.AWAITING_TAKEOVER, say("Panel awaits takeover"), 5 * _MINUTE),
+    _warning(RuleName.BROKER_DOWN, say("Panel's broker down"), 0),
+    _critical(RuleName.DATABASE_DOWN, say("Panel's database down"), 0),
+    _critical(RuleName.WORKERS_DOWN, say("Panel's workers down"), 0),
     _warning(
         RuleName.NEEDS_ATTENTION, say("Needs attention"), 5 * _MINUTE, repeat=_DAY
     ),

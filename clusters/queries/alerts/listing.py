@@ -13,7 +13,7 @@ from django.db.models.functions import Cast
 from clusters.core.alerts.rules import RULES, RuleName, Severity
 from clusters.core.errors import NotFoundError
 from clusters.core.text import say
-from clusters.models import Alert, Cluster
+from clusters.models import Alert, Cluster, Outage
 from clusters.models.alert import AlertState
 from clusters.models.cluster_scope import ALL_CLUSTERS, ClusterScope
 from clusters.models.panel_state import inactive_installation
@@ -132,8 +132,9 @@ class AlertCounts:
     warning: int
     silenced: int
     pending: int
-    # Read along with the counts, which saves the cluster list a query.
+    # Read along with the counts, which saves the cluster list two queries.
     is_panel_inactive: bool = False
+    has_panel_outage: bool = False
 
     @property
     def firing(self) -> int:
@@ -148,8 +149,10 @@ def alert_counts(selection: AlertFilter | None = None) -> AlertCounts:
     """Count the current alerts in one query."""
     firing = Q(state=AlertState.FIRING, is_silenced=False)
     inactive = Cast(Exists(inactive_installation()), IntegerField())
+    outage = Cast(Exists(Outage.objects.all()), IntegerField())
     counts = _select(selection or AlertFilter()).aggregate(
         is_panel_inactive=Max(inactive, default=inactive),
+        has_panel_outage=Max(outage, default=outage),
         critical=Count("pk", filter=firing & Q(severity=Severity.CRITICAL)),
         warning=Count("pk", filter=firing & Q(severity=Severity.WARNING)),
         silenced=Count("pk", filter=Q(state=AlertState.FIRING, is_silenced=True)),

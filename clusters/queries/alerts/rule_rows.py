@@ -63,6 +63,11 @@ _CONDITIONS = {
     RuleName.AWAITING_TAKEOVER: gettext_noop(
         "This panel was restored, and no admin has taken over."
     ),
+    RuleName.BROKER_DOWN: gettext_noop("No worker has reached Redis for 30 seconds."),
+    RuleName.DATABASE_DOWN: gettext_noop(
+        "A worker has not reached the database for 30 seconds."
+    ),
+    RuleName.WORKERS_DOWN: gettext_noop("No worker has been active for 75 seconds."),
     RuleName.NEEDS_ATTENTION: gettext_noop(
         "A cluster has a warning that no other rule covers."
     ),

@@ -13,6 +13,7 @@ from clusters.queries.cluster_rows import with_observation
 from clusters.queries.prometheus.alerts import alert_metrics, notification_metrics
 from clusters.queries.prometheus.backups import backup_metrics, destination_metrics
 from clusters.queries.prometheus.certificates import certificate_metrics
+from clusters.queries.prometheus.components import component_metrics
 from clusters.queries.prometheus.gauges import gauge
 from clusters.queries.prometheus.health import health_metrics
 from clusters.queries.prometheus.hosts import host_metrics
@@ -48,6 +49,7 @@ class PanelCollector(Collector):
         yield gauge(
             "build_info", "The panel's version.", ["version"], [(self._version, 1)]
         )
+        yield from component_metrics()
         yield from health_metrics(clusters, running)
         yield from member_metrics(clusters)
         yield from backup_metrics(clusters)

@@ -13,6 +13,7 @@ from clusters.queries.alerts.conditions import (
     certificates,
     operations,
     outages,
+    panel,
     performance,
     space,
     takeover,
@@ -39,6 +40,7 @@ COSTLY_SOURCES = (
     Source(warnings.find_warning_conditions, warnings.RULES),
     Source(operations.find_operation_conditions, operations.RULES),
     Source(takeover.find_inactive_panel, takeover.RULES),
+    Source(panel.find_panel_outages, panel.RULES),
 )
 # One error, as from a row that was deleted between two queries, raises no alert.
 _FAILURE_HOLD_SECONDS = 30

@@ -1,0 +1,79 @@
+"""The outages of the panel's own components, as pages and alerts describe them."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+from clusters.core.alerts.conditions import Condition, join_sentences
+from clusters.core.alerts.rules import RuleName
+from clusters.core.text import Text, say
+
+# A shorter failure is a restart, and is not reported.
+CONFIRM_SECONDS = 30
+CHECK_SECONDS = 5.0
+
+
+class Component(StrEnum):
+    """What the panel needs besides its web processes."""
+
+    BROKER = "broker"
+    DATABASE = "database"
+    WORKERS = "workers"
+
+
+_RULES = {
+    Component.BROKER: RuleName.BROKER_DOWN,
+    Component.DATABASE: RuleName.DATABASE_DOWN,
+    Component.WORKERS: RuleName.WORKERS_DOWN,
+}
+_EFFECTS = {
+    Component.BROKER: say(
+        "Keys and members' logs cannot be read, and operations are slower. Clusters "
+        "keep serving; health checks, alerts and snapshots continue."
+    ),
+    Component.DATABASE: say(
+        "Clusters keep serving, but get no health checks, alerts, repairs or "
+        "snapshots. Operations continue when the database is back."
+    ),
+    Component.WORKERS: say(
+        "Clusters keep serving, but get no health checks, alerts, repairs or "
+        "snapshots. Pages show old results, and operations wait for a worker."
+    ),
+}
+NO_BROKER = say("The panel's workers cannot reach its broker.")
+CHECK_BROKER = say(
+    "Check the Redis server in ETCDPANEL_REDIS_URL or, without that setting, read "
+    "log/broker.log in the panel's home. The panel reconnects by itself."
+)
+NO_WORKER = say("No worker of the panel is active.")
+START_WORKER = say(
+    "Start the worker's service, or run “etcdpanel worker”. If a worker is running, "
+    "read its log."
+)
+CHECK_DATABASE = say(
+    "Check the server or file in ETCDPANEL_DATABASE_URL. The panel reconnects by "
+    "itself."
+)
+
+
+@dataclass(frozen=True, slots=True)
+class PanelOutage:
+    """A component that does not work, why, and what to do."""
+
+    component: Component
+    cause: Text
+    next_step: Text
+
+    @property
+    def effect(self) -> Text:
+        """Return what stops and what still works."""
+        return _EFFECTS[self.component]
+
+    def as_condition(self) -> Condition:
+        return Condition(
+            rule=_RULES[self.component],
+            key=self.component,
+            subject="etcdpanel",
+            cause=join_sentences(self.cause, self.effect),
+            next_step=self.next_step,
+            path="/alerts/",
+        )

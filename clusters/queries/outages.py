@@ -1,0 +1,59 @@
+"""Which of the panel's own components are down."""
+
+from datetime import timedelta
+from typing import NamedTuple
+
+from django.db.models import F, QuerySet
+from django.db.models.functions import Now
+
+from clusters.core.alerts.panel_outages import CONFIRM_SECONDS, Component, PanelOutage
+from clusters.core.text import Text
+from clusters.models import AlertEvaluation, Installation, Outage
+from clusters.models.compiled import compiled_once
+from clusters.queries.texts import translate
+
+# A worker stores an evaluation every 10 s, and runs a periodic task every 5 s.
+WORKER_SILENCE = timedelta(seconds=45)
+
+
+class OutageNotice(NamedTuple):
+    """An outage in the active language."""
+
+    component: Component
+    cause: str
+    effect: str
+    next_step: str
+
+
+def describe_outages() -> list[OutageNotice]:
+    return [
+        OutageNotice(
+            each.component, *map(translate, (each.cause, each.effect, each.next_step))
+        )
+        for each in current_outages().values()
+    ]
+
+
+def current_outages() -> dict[Component, PanelOutage]:
+    """Return the failures that have lasted longer than a restart, in one query."""
+    return {
+        Component(row.pk): PanelOutage(
+            Component(row.pk), Text.from_json(row.cause), Text.from_json(row.next_step)
+        )
+        for row in _confirmed()
+    }
+
+
+@compiled_once
+def _confirmed() -> QuerySet[Outage]:
+    confirmed_at = F("started_at") + timedelta(seconds=CONFIRM_SECONDS)
+    return Outage.recent().filter(checked_at__gte=confirmed_at).order_by("pk")
+
+
+def have_workers_stopped() -> bool:
+    """Return whether no worker is active. A new panel still awaits its first one."""
+    recent = (Now() - WORKER_SILENCE, Now() + WORKER_SILENCE)
+    return (
+        AlertEvaluation.objects.exclude(evaluated_at__range=recent).exists()
+        and not Installation.objects.filter(last_task_at__range=recent).exists()
+    )

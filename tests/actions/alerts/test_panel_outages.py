@@ -1,0 +1,51 @@
+"""A short failure of the panel's own components is not reported."""
+
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from clusters.actions.alerts.database_down import DatabaseAlert
+from clusters.actions.outages import check_workers
+from clusters.core.alerts.panel_outages import CHECK_SECONDS, CONFIRM_SECONDS
+from clusters.models import Alert, AlertEvaluation, Outage
+from clusters.queries.outages import current_outages
+
+pytestmark = pytest.mark.django_db
+
+
+def test_a_new_panel_awaits_its_first_worker():
+    assert check_workers()
+
+
+def test_workers_get_time_to_start_after_the_panel_was_stopped(admin_client):
+    yesterday = timezone.now() - timedelta(days=1)
+    AlertEvaluation.objects.create(first_evaluated_at=yesterday, evaluated_at=yesterday)
+    Outage.objects.create(pk="workers", started_at=yesterday, checked_at=yesterday)
+
+    assert not check_workers()
+    assert current_outages() == {}
+
+    Outage.objects.update(started_at=yesterday)
+    for path in ("/", "/?part=live", "/hosts/"):
+        assert "No worker of the panel is active" in admin_client.get(path).text
+
+    AlertEvaluation.objects.update(evaluated_at=timezone.now())
+    assert check_workers()
+    assert current_outages() == {}
+
+
+@pytest.mark.parametrize(("seconds", "alerts"), [(-CHECK_SECONDS, 0), (0, 1)])
+def test_only_a_lasting_database_outage_enters_the_history(seconds, alerts):
+    alert = DatabaseAlert("m1", send=pytest.fail)
+    alert.check()
+    alert.tick()
+
+    for _ in range(int((CONFIRM_SECONDS + seconds) / CHECK_SECONDS)):
+        alert.tick()
+    alert.check()
+    alert.tick()
+
+    assert (
+        Alert.objects.filter(rule="database_down", state="resolved").count() == alerts
+    )
