@@ -136,6 +136,7 @@ SUITES: tuple[Suite, ...] = (
     Suite(name="sequences", paths=("tests/sequences",)),
     Suite(name="scenarios-lifecycle", paths=LIFECYCLE_SCENARIOS),
     Suite(name="scenarios-tls", paths=TLS_SCENARIOS),
+    Suite(name="production", paths=("tests/production",)),
     Suite(name="compatibility", paths=("tests/promises",)),
     Suite(name="browser", paths=("tests/browser",)),
     Suite(name="faults-panel", paths=("tests/faults/panel",)),

@@ -1,0 +1,79 @@
+"""Clients of a panel behind nginx with TLS."""
+
+import re
+from pathlib import Path
+from typing import Any
+
+import requests
+
+from tests.scenarios.panels import RESPONSE_SECONDS, PanelClient
+from tests.up.panels import until
+from tests.up.remote_client import RemoteClient
+
+
+class ProxiedPanel(PanelClient):
+    """The REST client, which verifies the proxy's certificate."""
+
+    def __init__(self, url: str, ca_file: Path, token: str) -> None:
+        self.url, self.ca_file, self.token = url, ca_file, token
+        until(self.has_checked_hosts)
+
+    def session(self) -> requests.Session:
+        session = requests.Session()
+        session.trust_env, session.verify = False, str(self.ca_file)
+        return session
+
+    def request(self, method: str, path: str, **options: Any) -> requests.Response:
+        """Send one request, without a login unless `options` have one."""
+        with self.session() as session:
+            return session.request(
+                method, self.url + path, timeout=RESPONSE_SECONDS, **options
+            )
+
+    @property
+    def authorization(self) -> dict[str, str]:
+        return {"Authorization": f"Bearer {self.token}"}
+
+    def _send(self, method: str, path: str, body: Any) -> tuple[int, Any]:
+        reply = self.request(
+            method, f"/api/v1{path}", json=body, headers=self.authorization
+        )
+        is_json = "json" in reply.headers.get("Content-Type", "")
+        return reply.status_code, reply.json() if is_json else reply.text
+
+    def submit(self, path: str, body: Any) -> str:
+        """Return the new operation, once the panel accepts the request.
+
+        It refuses a change until a health check has seen the result of the last one.
+        """
+        _, answer = until(
+            lambda: self.ask("POST", path, body),
+            holds=lambda reply: reply[0] == 202,
+            max_interval=1.0,
+        )
+        return answer["operation"]
+
+    def command_line(self, folder: Path) -> RemoteClient:
+        return RemoteClient(
+            folder,
+            ETCDPANEL_URL=self.url,
+            ETCDPANEL_TOKEN=self.token,
+            ETCDPANEL_CA_FILE=str(self.ca_file),
+        )
+
+    def assert_admin_can_log_in(self, password: str) -> None:
+        """Submit the login form, and load the next page with its static files."""
+        login = f"{self.url}/accounts/login/"
+        with self.session() as session:
+            form = session.get(login, timeout=RESPONSE_SECONDS).text
+            token = re.search(r'name="csrfmiddlewaretoken" value="(\w+)"', form)[1]
+            fields = {"username": "admin", "password": password}
+            page = session.post(
+                login,
+                {**fields, "csrfmiddlewaretoken": token},
+                headers={"Origin": self.url},
+                timeout=RESPONSE_SECONDS,
+            )
+        assert (page.status_code, page.url) == (200, f"{self.url}/")
+        files = re.findall(r'"(/static/[^"]+)"', page.text)
+        assert {self.request("GET", file).status_code for file in files} == {200}
