@@ -246,3 +246,32 @@ def test_ports_that_were_given_to_another_cluster_are_refused(
     assert finish(started).state == "succeeded"
 
     assert refusal()[0] == "port_in_use"
+
+
+def test_a_member_whose_host_returns_is_adopted(spanning, world):
+    power_off(world, "m3")
+    start_new_panel()
+    take_over(accept=["host_missing"])
+    observe()
+
+    power_on(world, "m3")
+
+    assert observe().outdated is not None
+    actions.adopt_members(ACTOR, "a")
+    observe()
+    assert_healthy(3)
+
+
+def test_a_restored_cluster_keeps_its_data_and_ids(cluster, finish):
+    assert finish(actions.take_snapshot(ACTOR, "a")).state == "succeeded"
+    restore = actions.restore_in_place(ACTOR, Snapshot.objects.get().pk, confirm="a")
+    assert finish(restore).state == "succeeded"
+    observe()
+    spec, cluster_id = definition()
+    start_new_panel()
+
+    take_over()
+
+    observe()
+    assert (definition()[0].members, definition()[1]) == (spec.members, cluster_id)
+    assert_healthy(3)
