@@ -1,5 +1,6 @@
 """The Compose stack, built from this checkout and driven through REST."""
 
+import fcntl
 import json
 import os
 import subprocess
@@ -69,13 +70,16 @@ class Compose:
 
     def build(self) -> None:
         """Build the image that all services share, and remove the one it replaces."""
-        before = _image_id()
-        self("build", "migrate", seconds=BUILD_SECONDS)
-        client = engine_client()
-        if before not in {None, _image_id()}:
-            with suppress(docker.errors.APIError):  # another run may still use it
-                client.images.remove(before)
-        client.close()
+        # Two suites build it, and the removal would take layers from the other build.
+        with (ROOT / "Dockerfile").open() as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            before = _image_id()
+            self("build", "migrate", seconds=BUILD_SECONDS)
+            client = engine_client()
+            if before not in {None, _image_id()}:
+                with suppress(docker.errors.APIError):  # another run may still use it
+                    client.images.remove(before)
+            client.close()
 
     def up(self, *arguments: str) -> None:
         try:
