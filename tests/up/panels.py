@@ -55,9 +55,11 @@ class Panel:
         self.process: subprocess.Popen[str] | None = None
         self.output = ""
 
-    def command(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+    def command(
+        self, *arguments: str, module: str = "etcdpanel.up"
+    ) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [sys.executable, "-m", "etcdpanel.up", *arguments],
+            [sys.executable, "-m", module, *arguments],
             env=self.environment,
             cwd=ROOT,
             capture_output=True,
