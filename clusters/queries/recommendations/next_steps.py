@@ -31,6 +31,7 @@ from clusters.core.spec import BY_REGISTRY, Role
 from clusters.core.text import say
 from clusters.models import Cluster, Host, Member, Operation
 from clusters.models.operation import READ_ONLY_KINDS, OperationKind, OperationState
+from clusters.models.panel_state import get_panel_state
 from clusters.queries.cluster_rows import active_operations
 from clusters.queries.health.recommended_actions import (
     RecommendedActionView,
@@ -134,8 +135,27 @@ def _recommend(
         situation = _situation(cluster, summaries[cluster.name], last, history)
         found = recommend_action(situation, partial(guards.check, cluster))
         if found is not None:
+            found = _unless_refused(found)
             operation = running.get(cluster.name, last)
             yield cluster.name, found, str(operation.pk) if operation else ""
+
+
+def _unless_refused(action: RecommendedAction) -> RecommendedAction:
+    """Replace an action of a panel that makes no changes with the takeover."""
+    if not (action.request or action.fallback_request):
+        return action
+    state = get_panel_state()
+    if state.may_make_changes:
+        return action
+    if state.has_seen_higher:
+        words = say("Use the other panel")
+        return RecommendedAction(offer=ActionKind.NOTHING, words=words)
+    return RecommendedAction(
+        offer=ActionKind.TYPE,
+        words=say("Take over with this panel"),
+        does=state.cause,
+        commands=("etcdpanel take-over-panel",),
+    )
 
 
 def _to_view(action: RecommendedAction, operation: str) -> RecommendedActionView:
