@@ -34,7 +34,7 @@ def mark_restored() -> None:
 def take_over(actor: Actor) -> PanelState:
     """Give the panel a new epoch, unless it makes changes already. Idempotent.
 
-    Workers record it on each host and destination before they change anything there.
+    Workers try to record it on each host and destination before a change there.
     They end the operations of earlier epochs; a paused one waits for a user as before.
     """
     authorize(actor, AccessLevel.MANAGE_HOSTS)

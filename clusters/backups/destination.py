@@ -7,6 +7,7 @@ are in CLUSTER-UUID/tls-keys.age, which exists only in encrypted form. Archives 
 panel are in panel-UUID/NUMBER-TIME.archive.
 """
 
+import base64
 import json
 import os
 import re
@@ -85,6 +86,7 @@ class SnapshotDestination:
     ) -> None:
         self._location = location
         self._identity = secrets.identity
+        self._locked_identity = base64.b64decode(secrets.locked_identity)
         self._store: S3Store | LocalStore
         self._uploads: S3Store | LocalStore
         if location.is_bucket:
@@ -253,7 +255,11 @@ class SnapshotDestination:
         return panel_archives.parse_archives(self._list_files())
 
     def archive_keys(self) -> tuple[str, bytes]:
-        """Return the key that encrypts archives, and its file with the passphrase."""
+        """Return the key that encrypts archives, and its file with the passphrase.
+
+        The file is read only once: one that was damaged or replaced later would make
+        every new archive unreadable.
+        """
         if not self._identity:
             text = say("The copies at this destination are not encrypted.")
             raise BackendError(text, code="place_open")
@@ -365,13 +371,14 @@ class SnapshotDestination:
         return unlock_identity(self._read_locked_identity(), passphrase)
 
     def _read_locked_identity(self) -> bytes:
-        locked = self._read_small(_KEY_FILE)
+        locked = self._locked_identity or self._read_small(_KEY_FILE)
         if locked is None:
             text = say(
                 "The encryption key file ({file}) is missing from the destination.",
                 file=_KEY_FILE,
             )
             raise BackendError(text, code="place_key_missing")
+        self._locked_identity = locked
         return locked
 
     def _read_small(self, name: str, limit: int = _MAX_MANIFEST_BYTES) -> bytes | None:

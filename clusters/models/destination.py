@@ -43,7 +43,7 @@ class Place(models.Model):
     # The number of this panel's archives there, and the time of the newest.
     archive_count = models.PositiveIntegerField(default=0, db_default=0, editable=False)
     archived_at = models.DateTimeField(null=True, editable=False)
-    # The `name` of the last upload, its `digest` and its unfinished `operations`.
+    # The last upload: its `name`, `digest`, `seconds` and unfinished `operations`.
     last_archive = models.JSONField(null=True, editable=False)
     # A folder on the same file system as the panel's own snapshots.
     on_panel_disk = models.BooleanField(default=False, db_default=False, editable=False)

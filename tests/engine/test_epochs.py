@@ -32,6 +32,7 @@ from clusters.models import (
 from clusters.models.operation import OperationKind
 from clusters.models.panel_state import get_panel_state
 from clusters.queries import ChangeRequest
+from clusters.queries.recommendations.next_steps import find_next_steps
 from clusters.queries.takeover import takeover_status
 from tests.aged_certificates import age, make_due
 from tests.alert_evaluation import Evaluations
@@ -351,6 +352,40 @@ def test_backups_and_deletions_resume_only_after_the_takeover(
     (new,) = Snapshot.objects.filter(copies__isnull=False)
     assert new.key != old.key
     assert Place.objects.get().epoch == epoch
+
+
+def test_retention_waits_for_the_listing_after_a_takeover(vault, finish):
+    for _ in range(2):
+        finish(actions.take_snapshot(ACTOR, "a"))
+    work()
+    actions.change_schedule(ACTOR, "a", {"hourly": 1, "daily": 0, "weekly": 0})
+    for days, row in enumerate(Snapshot.objects.all(), start=400):
+        Snapshot.objects.filter(pk=row.pk).update(
+            taken_at=row.taken_at - timedelta(days=days),
+            manifest=row.manifest | {"reason": "scheduled"},
+        )
+    mark_restored()
+    take_over(ACTOR)
+    deleted = Snapshot.objects.exclude(deleted_at=None)
+
+    wiring.get_snapshot_catalog().maintain()
+    assert not deleted.exists()
+
+    Place.objects.update(listed_at=timezone.now())
+    wiring.get_snapshot_catalog().maintain()
+    assert deleted.count() == 1
+
+
+def test_the_next_step_is_no_action_that_would_be_refused(cluster, world, stop_changes):
+    actions.change_members(ACTOR, "a", ChangeRequest(kind="stop", member="etcd2"))
+    work()
+    assert find_next_steps(["a"])["a"].request
+
+    is_awaiting = stop_changes() == "awaiting_takeover"
+
+    step = find_next_steps(["a"])["a"]
+    assert not step.request
+    assert ("etcdpanel take-over-panel" in step.commands) == is_awaiting
 
 
 def test_a_sync_reads_the_epoch_before_it_deletes_a_copy(vault, finish):

@@ -22,7 +22,7 @@ from clusters.core.backups.destinations import (
     destination_problems,
 )
 from clusters.core.backups.manifest import FOLDER
-from clusters.core.backups.panel_archives import choose_archive
+from clusters.core.backups.panel_archives import choose_archive, previous_archive
 from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.spec import HostKind
 from clusters.core.text import quote, say
@@ -36,6 +36,15 @@ from clusters.models.database_dump import (
 from clusters.models.encryption import known_keys
 from clusters.models.folder_identity import adopt_folder
 from clusters.models.reencryption import reencrypt_all
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ArchiveSource:
+    """An archive to restore. At a destination, `previous` names the one before it."""
+
+    address: str
+    chunks: Iterable[bytes]
+    previous: str = ""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -78,8 +87,8 @@ def backup_panel(actor: Actor, path: Path, passphrase: str) -> int:
     return size
 
 
-def find_archive(request: DestinationRequest, name: str) -> tuple[str, Iterator[bytes]]:
-    """Return the address and the contents of an archive at a destination.
+def find_archive(request: DestinationRequest, name: str) -> ArchiveSource:
+    """Return an archive at a destination: the named one, or else the newest.
 
     Unlike other actions it calls the destination itself: no worker runs yet.
     """
@@ -92,8 +101,13 @@ def find_archive(request: DestinationRequest, name: str) -> tuple[str, Iterator[
     if problems := tuple(destination_problems(checked)):
         raise SpecError(problems)
     files = SnapshotDestination(where, request.secrets)
-    name = choose_archive(files.archives(), name)
-    return f"{where.address.rstrip('/')}/{name}", files.read_archive(name)
+    archives = files.archives()
+    name = choose_archive(archives, name)
+    return ArchiveSource(
+        address=f"{where.address.rstrip('/')}/{name}",
+        chunks=files.read_archive(name),
+        previous=previous_archive(archives, name),
+    )
 
 
 @sensitive_variables()

@@ -29,6 +29,8 @@ class DestinationSecrets:
     # Stored only until the destination is first opened; `identity` replaces it.
     passphrase: str = field(default="", repr=False)
     identity: str = field(default="", repr=False)
+    # The key file that `identity` came from, in Base64. Each panel archive contains it.
+    locked_identity: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -68,4 +68,11 @@ def choose_archive(archives: Collection[StoredArchive], wanted: str) -> str:
     if len(newest) > 1:
         text = say("This destination has the archives of several panels.")
         raise PanelError(text, code="several_panels", advice=advice)
-    return names
+    return max(archives).name
+
+
+def previous_archive(archives: Collection[StoredArchive], name: str) -> str:
+    """Return the name of the same panel's archive before this one, or ""."""
+    (chosen,) = parse_archives([name])
+    earlier = [one for one in archives if one.panel == chosen.panel and one < chosen]
+    return max(earlier).name if earlier else ""

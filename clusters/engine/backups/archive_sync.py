@@ -3,9 +3,11 @@
 import hashlib
 import json
 import tempfile
+from collections.abc import Callable
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from time import monotonic
 from typing import IO
 
 from allauth.mfa.models import Authenticator
@@ -34,6 +36,8 @@ from clusters.models.operation import ACTIVE_STATES, READ_ONLY_KINDS
 from clusters.models.panel_state import may_make_changes
 
 INTERVAL = timedelta(days=1)
+# An archive that took longer is followed by a pause of this many times its duration.
+_SLOW_SECONDS, _PAUSE_FACTOR = 15, 4
 
 
 def _all_except(model: type[Model], *volatile: str) -> tuple[type[Model], list[str]]:
@@ -48,6 +52,7 @@ _WATCHED = (
     _all_except(models.ExternalCluster, "listed_members"),
     _all_except(models.Member),
     _all_except(models.Store),
+    _all_except(models.SnapshotSchedule, "is_stale"),
     _all_except(models.CertificateAuthority),
     _all_except(models.MemberCertificate),
     _all_except(models.ClientCertificate),
@@ -73,6 +78,9 @@ def has_pending_archive(destination: Place) -> bool:
     last, written_at = destination.last_archive, destination.archived_at
     if not last or not written_at or abs(timezone.now() - written_at) >= INTERVAL:
         return True
+    seconds, age = last.get("seconds", 0), (timezone.now() - written_at).total_seconds()
+    if seconds > _SLOW_SECONDS and 0 <= age < seconds * (1 + _PAUSE_FACTOR):
+        return False
     # An archive with an unfinished operation would restore a state that has passed.
     has_ended = not set(last["operations"]) <= set(_active_operations())
     return has_ended or last["digest"] != _digest()
@@ -87,11 +95,13 @@ class ArchiveSync:
         files: SnapshotDestination,
         interrupter: Interrupter,
         scratch: Path,
+        may_write: Callable[[], bool],
     ) -> None:
         self._rows = Place.objects.filter(pk=destination.pk)
         self._files = files
         self._pace = interrupter
         self._scratch = scratch
+        self._may_write = may_write  # reads the destination's epoch
 
     def index(self) -> None:
         """Record what is there. If the last upload is not the newest, one is due."""
@@ -125,7 +135,7 @@ class ArchiveSync:
     def _write(self) -> None:
         # Read before the dump, so that a change in between causes another archive.
         state = {"operations": _active_operations(), "digest": _digest()}
-        time = timezone.now().strftime(TIME_FORMAT)
+        time, began = timezone.now().strftime(TIME_FORMAT), monotonic()
         with (
             translate_os_errors(self._scratch),
             tempfile.TemporaryFile(dir=self._scratch) as file,
@@ -133,13 +143,14 @@ class ArchiveSync:
         ):
             # A slow upload would otherwise keep the database's snapshot open.
             write_archive(file, records, *self._files.archive_keys())
-            if not (self._rows.get().approved_for_archives and may_make_changes()):
+            if not (self._rows.get().approved_for_archives and self._may_write()):
                 return
             name = next_name(Installation.mark(), self._list(), time)
             self._upload(name, file)
-        if may_make_changes():
+        if self._may_write():
             self._remove(expired_archives(self._list()))
-        self._rows.update(last_archive=state | {"name": name})
+        written = {"name": name, "seconds": monotonic() - began}
+        self._rows.update(last_archive=state | written)
 
     def _upload(self, name: str, file: IO[bytes]) -> None:
         """Upload and read back: a restore takes the newest archive."""

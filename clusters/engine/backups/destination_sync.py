@@ -1,10 +1,12 @@
 """Schedule and run the sync of snapshots with backup destinations."""
 
+import base64
 import logging
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import partial
 
 from django.db import InterfaceError, OperationalError
 from django.utils import timezone
@@ -204,10 +206,11 @@ class _Sync:
         interrupter = Interrupter(lambda: self._must_go() or newly_wanted.exists())
         with interrupter.polling():
             home = self._catalog.folder.root.parent
+            may_write = partial(self._may_write, files)
             self._update(
                 files,
                 SnapshotCopier(destination, files, self._catalog, interrupter),
-                ArchiveSync(destination, files, interrupter, home),
+                ArchiveSync(destination, files, interrupter, home, may_write),
             )
         if self._errors:
             raise self._errors[0]
@@ -325,8 +328,12 @@ def _open(destination: Place) -> EpochDestination:
     # Setting up an empty destination would be a change.
     is_known = is_known or not may_make_changes()
     identity = files.initialize(secrets.passphrase, is_known=is_known)
-    if identity != secrets.identity:  # it decrypts the copies from now on
-        destination.seal_secrets(replace(secrets, identity=identity, passphrase=""))
+    locked = ""
+    with suppress(BackendError):  # only archives need the key file, and report it
+        locked = base64.b64encode(files.archive_keys()[1]).decode()
+    if (identity, locked) != (secrets.identity, secrets.locked_identity):
+        opened = replace(secrets, identity=identity, locked_identity=locked)
+        destination.seal_secrets(replace(opened, passphrase=""))
         encrypted_secrets = destination.sealed_secrets
         _update_destination(
             destination, sealed_secrets=encrypted_secrets, is_encrypted=bool(identity)

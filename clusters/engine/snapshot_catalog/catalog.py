@@ -14,7 +14,10 @@ from clusters.core.backups.retention import key_drops
 from clusters.core.errors import BackendError
 from clusters.core.text import Text, say
 from clusters.engine.snapshot_catalog.retention import apply_retention
-from clusters.engine.snapshot_catalog.stale_schedules import mark_stale_schedules
+from clusters.engine.snapshot_catalog.stale_schedules import (
+    find_unlisted_copies,
+    mark_stale_schedules,
+)
 from clusters.models import Cluster, Operation, Place, Snapshot, SnapshotSchedule
 from clusters.models.folder_identity import require_folder
 from clusters.models.operation import ACTIVE_STATES
@@ -148,10 +151,11 @@ class SnapshotCatalog:
             return
         self._apply_pending_changes()  # frees a full disk before anything is written
         self._read_protections()
+        undecided = find_unlisted_copies()  # before a listing can change the schedules
         mark_stale_schedules(self.folder.root)
         clusters = load_snapshots_by_cluster()
         self._record_key_drops(clusters)
-        apply_retention(clusters, self.max_bytes)
+        apply_retention(clusters, self.max_bytes, undecided)
         self._apply_pending_changes()
 
     def _read_protections(self) -> None:

@@ -18,10 +18,13 @@ from clusters.models.snapshot_capacity import (
 _CAPPED_WARNING_SECONDS = 24 * 3600
 
 
-def apply_retention(clusters: SnapshotsByCluster, max_bytes: int) -> None:
+def apply_retention(
+    clusters: SnapshotsByCluster, max_bytes: int, undecided: Collection[str] = ()
+) -> None:
     """Mark expired snapshots as deleted, then those that exceed the cap.
 
     The cap removes only the local file of a snapshot that a destination has too.
+    Those in `undecided` do not expire.
     """
     now = timezone.now()
     expired = {
@@ -30,6 +33,7 @@ def apply_retention(clusters: SnapshotsByCluster, max_bytes: int) -> None:
         for one in select_expired(
             clusters.get(str(row.pk), ()), row.rule, now.timestamp()
         )
+        if one.key not in undecided
     }
     remaining = {c: [o for o in clusters[c] if o.key not in expired] for c in clusters}
     exempt = remaining.keys() - get_capped_clusters()

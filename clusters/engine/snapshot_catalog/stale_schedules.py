@@ -8,7 +8,8 @@ import logging
 from pathlib import Path
 
 from clusters.disk import read_json, write_json
-from clusters.models import Snapshot, SnapshotSchedule
+from clusters.models import PlaceCopy, Snapshot, SnapshotSchedule
+from clusters.models.panel_state import get_panel_state
 
 log = logging.getLogger(__name__)
 
@@ -42,6 +43,17 @@ def mark_stale_schedules(root: Path) -> None:
             write_json(root / _FILE, entries, durable=True)
         except OSError as error:  # deleting snapshots must still work on a full disk
             log.warning("Cannot record the snapshot schedules: %s", error)
+
+
+def find_unlisted_copies() -> set[str]:
+    """Return the snapshots at destinations that a restored panel has not listed yet.
+
+    The manifests there may have a newer schedule or a pin.
+    """
+    if not get_panel_state().epoch:
+        return set()
+    copies = PlaceCopy.objects.filter(place__listed_at=None)
+    return set(copies.values_list("snapshot__key", flat=True))
 
 
 def _is_entry(entry: object) -> bool:

@@ -1,18 +1,22 @@
 """Restore the panel itself from an archive, into an empty database."""
 
 from argparse import Namespace
-from collections.abc import Iterable
 from dataclasses import asdict
 
 from django.core.management.base import CommandParser
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from clusters.actions.backups.panel import RestoredPanel, find_archive, restore_panel
+from clusters.actions.backups.panel import (
+    ArchiveSource,
+    RestoredPanel,
+    find_archive,
+    restore_panel,
+)
 from clusters.actions.takeover import take_over
 from clusters.core.backups.bucket_addresses import parse_address
 from clusters.core.backups.destinations import build_destination_request
-from clusters.core.errors import Problem, SpecError
+from clusters.core.errors import PanelError, Problem, SpecError
 from clusters.core.text import say
 from clusters.management.base import ExitCode, PanelCommand
 from clusters.management.destinations import (
@@ -58,8 +62,19 @@ class Command(PanelCommand):
 
     def run(self, args: Namespace) -> ExitCode:
         values = read_destination_values(args)
-        source, chunks = self._open(args, values)
-        restored = restore_panel(self.actor, source, chunks, values["passphrase"])
+        archive = self._open(args, values)
+        source = archive.address
+        try:
+            restored = restore_panel(
+                self.actor, source, archive.chunks, values["passphrase"]
+            )
+        except PanelError as error:
+            if error.code != "archive_damaged" or not archive.previous:
+                raise
+            advice = say(
+                "Restore the one before it: --archive {name}", name=archive.previous
+            )
+            raise PanelError(error.text, code=error.code, advice=advice) from error
         if args.take_over:
             take_over(self.actor)
         if args.json:
@@ -69,9 +84,7 @@ class Command(PanelCommand):
             self._print_result(restored, source, took_over=args.take_over)
         return ExitCode.DONE
 
-    def _open(
-        self, args: Namespace, values: dict[str, str]
-    ) -> tuple[str, Iterable[bytes]]:
+    def _open(self, args: Namespace, values: dict[str, str]) -> ArchiveSource:
         request = build_destination_request(values | {"name": ""})
         found = self.terminal.inspect(args.address)
         if found.is_dir or (
@@ -82,7 +95,8 @@ class Command(PanelCommand):
             text = say("This is for a destination only. Leave it out for a file.")
             problem = Problem(field="archive", code="only_for_destinations", text=text)
             raise SpecError([problem])
-        return args.address, read_chunks(args.address, field="source")
+        chunks = read_chunks(args.address, field="source")
+        return ArchiveSource(address=args.address, chunks=chunks)
 
     def _print_result(
         self, restored: RestoredPanel, source: str, *, took_over: bool

@@ -15,11 +15,13 @@ from clusters import actions, queries
 from clusters.actions.backups.destinations import approve_archives
 from clusters.actions.takeover import mark_restored, take_over
 from clusters.backups.destination import SnapshotDestination
+from clusters.backups.epoch_records import EpochDestination
 from clusters.core.backups.destinations import (
     DestinationAddress,
     DestinationRequest,
     DestinationSecrets,
 )
+from clusters.engine.backups import archive_sync
 from clusters.engine.backups.archive_sync import has_pending_archive
 from clusters.models import ApiToken, Cluster, Host, Installation, Member, Place
 from clusters.models.authorities import create_authority
@@ -174,6 +176,59 @@ def test_altered_upload_is_removed_and_reported(approved, monkeypatch):
 
     assert (archives(approved), Place.objects.get().code) == (before, "copy_altered")
     assert is_due()
+
+
+def test_slow_archive_is_followed_by_a_pause(approved, monkeypatch):
+    Place.objects.update(
+        last_archive=Place.objects.get().last_archive | {"seconds": 60}
+    )
+    builders.host_row("second")
+    assert not is_due()
+
+    later = timezone.now() + timedelta(minutes=5)
+    monkeypatch.setattr(timezone, "now", lambda: later)
+
+    assert is_due()
+
+
+def test_takeover_during_the_dump_prevents_the_upload(approved, monkeypatch):
+    before, write = archives(approved), archive_sync.write_archive
+
+    def write_during_takeover(*arguments):
+        write(*arguments)
+        place = Place.objects.get()
+        EpochDestination(place.address, place.secrets).save_epoch(
+            Installation.mark(), 7
+        )
+
+    monkeypatch.setattr(archive_sync, "write_archive", write_during_takeover)
+    builders.host_row("second")
+
+    sync_destinations()
+
+    assert archives(approved) == before
+
+
+def test_archive_opens_although_the_key_file_was_damaged(approved, settings, tmp_path):
+    (approved / "etcdpanel-key.age").write_bytes(b"damaged")
+    builders.host_row("second")
+    sync_destinations()
+    lose_panel(settings, tmp_path)
+
+    assert restore(tmp_path, str(approved))["clusters"] == 1
+    assert Host.objects.filter(name="second").exists()
+
+
+def test_damaged_archive_names_the_one_before_it(approved, settings, tmp_path):
+    builders.host_row("second")
+    sync_destinations()
+    previous, newest = archives(approved)
+    newest.write_bytes(newest.read_bytes()[:-20])
+    lose_panel(settings, tmp_path)
+
+    option = restore(tmp_path, str(approved))["advice"].split()[-2:]
+
+    assert restore(tmp_path, str(approved), *option)["source"] == str(previous)
 
 
 def test_new_panel_needs_only_the_folder_and_its_passphrase(
