@@ -3,6 +3,7 @@
 import hashlib
 import threading
 from collections.abc import Callable, Hashable
+from contextlib import ExitStack
 from http import HTTPStatus
 
 from django.conf import settings  # noqa: TID251 (the name of the session cookie)
@@ -21,6 +22,8 @@ from etcdpanel.throttling import client_address
 
 # Each has a thread. A stream or a download counts only until its response starts.
 REQUESTS = Limit(what=say("requests"), per_user=64, total=256)
+# By address, since anyone can invent credentials and so count as many clients.
+UNIDENTIFIED = Limit(what=say("requests without a known login"), per_user=96, total=128)
 HEALTH_PATH = "/healthz"
 _MAX_REMEMBERED = 10_000
 
@@ -42,28 +45,35 @@ class Admission:
             with serving(HEALTH_PATH):
                 return self.get_response(request)
         digest = _digest_credentials(request)
-        client: Hashable = self._users.get(digest) or digest or client_address(request)
-        try:
-            slot = REQUESTS.acquire(client)
-        except LimitError as error:
-            return _refuse(request, error)
-        with slot, serving(client):
-            response = self.get_response(request)
-        self._remember(digest, request)
+        user_id, address = self._users.get(digest), client_address(request)
+        client: Hashable = user_id or digest or address
+        with ExitStack() as held:
+            try:
+                held.enter_context(REQUESTS.acquire(client))
+                if user_id is None:
+                    held.enter_context(UNIDENTIFIED.acquire(address))
+            except LimitError as error:
+                held.close()
+                return _refuse(request, error)
+            with serving(client):
+                response = self.get_response(request)
+        self._remember(digest, request, response.status_code)
         if response.status_code == HTTPStatus.TOO_MANY_REQUESTS:
             response.headers.setdefault("Retry-After", str(REQUESTS.retry_seconds))
         return response
 
-    def _remember(self, digest: bytes, request: HttpRequest) -> None:
+    def _remember(self, digest: bytes, request: HttpRequest, status: int) -> None:
         # `request.user` would query the database if nothing has read it yet.
         token = getattr(request, "auth", None)
         user = getattr(request, "_cached_user", None)
         user_id = getattr(token, "user_id", None) or getattr(user, "pk", None)
-        if digest and user_id:
-            with self._lock:
+        with self._lock:
+            if digest and user_id:
                 self._users[digest] = user_id
                 if len(self._users) > _MAX_REMEMBERED:
                     del self._users[next(iter(self._users))]
+            elif user is not None or status == HTTPStatus.UNAUTHORIZED:
+                self._users.pop(digest, None)  # revoked, or logged out
 
 
 def _digest_credentials(request: HttpRequest) -> bytes:

@@ -3,6 +3,7 @@
 import gc
 import logging
 import os
+import sys
 from importlib import import_module
 from typing import Any
 
@@ -56,3 +57,5 @@ application = (
 gc.freeze()
 gc.set_threshold(50_000)
 gc.enable()
+# After each query, a request waits this long for every busy thread of other users.
+sys.setswitchinterval(0.001)

@@ -11,6 +11,7 @@ from typing import Any
 from django.core.exceptions import RequestDataTooBig
 from django.core.handlers.asgi import ASGIRequest
 
+from clusters.connection_limit import release_connection
 from etcdpanel.body_limit import App, Message, Receive, Send, drain_before_closing
 
 _BODY = "etcdpanel.body"
@@ -55,6 +56,7 @@ class StreamedBody:
         return content
 
     def _next_chunk(self) -> bytes:
+        release_connection()  # the chunk may be slow to arrive
         future = asyncio.run_coroutine_threadsafe(self._receive_chunk(), self._loop)
         try:
             return future.result(READ_TIMEOUT_SECONDS)

@@ -18,6 +18,8 @@ from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.shortcuts import render
 from django.urls import reverse
 
+from clusters.connection_limit import release_connection
+
 log = logging.getLogger("etcdpanel.login")
 
 # These views call `authenticate` themselves.
@@ -63,6 +65,7 @@ class PasswordAttempts:
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
         if not _posts_to(request, (*_LOGINS, *_PASSWORD_CHANGES)):
             return self.get_response(request)
+        release_connection()  # the holder of the lock may need it
         with self.locks[hash(client_address(request)) % len(self.locks)]:
             return self.get_response(request)
 

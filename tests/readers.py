@@ -34,12 +34,19 @@ def viewer_token(panel: Panel) -> str:
 
 
 def send(
-    port: int, token: str, path: str, body: bytes | None = None
+    port: int,
+    token: str,
+    path: str,
+    body: bytes | None = None,
+    media_type: str = "application/json",
 ) -> tuple[int, bytes, float]:
     """Return the status, the body and the `Retry-After` of a GET, or of a POST."""
-    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+    headers = {"Authorization": f"Bearer {token}", "Content-Type": media_type}
+    url = f"/api/v1{path}"
+    if path.startswith("/accounts/"):  # with a CSRF cookie, Django parses the form
+        url, headers["Cookie"] = path, f"csrftoken={'a' * 32}"
     with closing(HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_SECONDS)) as wire:
-        wire.request("POST" if body else "GET", f"/api/v1{path}", body, headers)
+        wire.request("POST" if body else "GET", url, body, headers)
         response = wire.getresponse()
         wait = float(response.headers.get("Retry-After", 0))
         return response.status, response.read(), wait

@@ -9,6 +9,7 @@ from clusters.actions.enqueue import announce_read, enqueue_credentials_test
 from clusters.actions.health.refresh import refresh_observation
 from clusters.actions.lookup import find_cluster
 from clusters.actions.submission import AccessLevel, Actor, authorize, require_idle
+from clusters.actions.waiting import count_waiting_read
 from clusters.actions.worker_requests import ask_worker
 from clusters.core.auth.change import AuthChange, ChangeKind, validate_change
 from clusters.core.auth.clients import gateway_warning
@@ -117,7 +118,8 @@ def _request_from_worker(
         login = EtcdLogin(user=change.name, password=change.password)
         request.sealed_login = encrypt_login(login)
     if change.kind == ChangeKind.READ:
-        found = ask_worker(request, announce_read, seconds, withdraw=False)
+        with count_waiting_read():
+            found = ask_worker(request, announce_read, seconds, withdraw=False)
     else:
         found = ask_worker(request, enqueue_credentials_test, seconds)
     if found.state == CredentialTestState.KEPT:

@@ -27,6 +27,8 @@ SEND_TIMEOUT_SECONDS = 0.3
 # A hung broker can block this many threads; further messages are dropped.
 MAX_SENDER_THREADS = 4
 _sender_slots = threading.BoundedSemaphore(MAX_SENDER_THREADS)
+# Apart, so that a burst of reads cannot make an operation lose its message.
+_announcer_slots = threading.BoundedSemaphore(MAX_SENDER_THREADS)
 # These must run however late: nothing else deletes the keys of a revoked token.
 _WITHOUT_EXPIRY = ("run_operation", "settle_token")
 
@@ -51,7 +53,8 @@ def enqueue_cluster_check(cluster_id: uuid.UUID) -> bool:
 def announce_read(_request_id: uuid.UUID) -> None:
     """Tell the workers that a read is waiting in the database. Nothing is queued."""
     if log_notifications.broker_url() is not None:
-        _send_briefly(partial(_publish_stored, Installation.mark()), "a read")
+        publish = partial(_publish_stored, Installation.mark())
+        _send_briefly(publish, "a read", _announcer_slots)
 
 
 def enqueue_store_check(store_id: int) -> None:
@@ -80,30 +83,37 @@ def _enqueue(task: str, *args: uuid.UUID | int) -> bool:
     name, str_args = f"clusters.tasks.{task}", tuple(map(str, args))
     expires = None if task in _WITHOUT_EXPIRY else REQUEST_EXPIRES
     send = partial(current_app.send_task, name, str_args, expires=expires)
-    return _send_briefly(send, f"{name} {str_args}")
+    return _send_briefly(send, f"{name} {str_args}", _sender_slots)
 
 
-def _send_briefly(send: Callable[[], object], subject: str) -> bool:
-    if not _sender_slots.acquire(blocking=False):
+def _send_briefly(
+    send: Callable[[], object], subject: str, slots: threading.Semaphore
+) -> bool:
+    if not slots.acquire(timeout=SEND_TIMEOUT_SECONDS):
         log.warning("The broker is unresponsive: %s was not enqueued", subject)
         return False
     failed = threading.Event()
     sender = threading.Thread(
-        target=_send, args=(send, subject, failed), name="bell", daemon=True
+        target=_send, args=(send, subject, failed, slots), name="bell", daemon=True
     )
     sender.start()
     sender.join(SEND_TIMEOUT_SECONDS)
     return not failed.is_set()
 
 
-def _send(send: Callable[[], object], subject: str, failed: threading.Event) -> None:
+def _send(
+    send: Callable[[], object],
+    subject: str,
+    failed: threading.Event,
+    slots: threading.Semaphore,
+) -> None:
     try:
         send()
     except (OperationalError, *BROKER_ERRORS) as error:
         failed.set()
         log.warning("The broker did not take %s: %s", subject, error)
     finally:
-        _sender_slots.release()
+        slots.release()
 
 
 def _publish_stored(installation: str) -> None:

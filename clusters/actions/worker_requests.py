@@ -10,7 +10,7 @@ from functools import partial
 from django.db import transaction
 
 from clusters.actions.lookup import cluster_not_found_error
-from clusters.actions.waiting import count_waiting_read, wait_until
+from clusters.actions.waiting import wait_until
 from clusters.models import LoginTrial
 from clusters.models.credential_test import CredentialTestState
 
@@ -33,14 +33,13 @@ def ask_worker(
     rows = LoginTrial.objects.filter(pk=request.pk)
     waiting = rows.filter(state=CredentialTestState.ASKED)
     running = rows.filter(state=CredentialTestState.RUNNING)
-    with count_waiting_read():
-        with transaction.atomic():
-            request.save()
-            transaction.on_commit(partial(enqueue, request.pk))
-        wait_until(lambda: not waiting.exists(), seconds)
-        if withdraw:
-            waiting.update(state=CredentialTestState.REFUSED)
-        wait_until(lambda: not running.exists(), MAX_RUNNING_SECONDS)
+    with transaction.atomic():
+        request.save()
+        transaction.on_commit(partial(enqueue, request.pk))
+    wait_until(lambda: not waiting.exists(), seconds)
+    if withdraw:
+        waiting.update(state=CredentialTestState.REFUSED)
+    wait_until(lambda: not running.exists(), MAX_RUNNING_SECONDS)
     found = rows.first()
     if found is None and request.cluster is None:  # expired
         return request

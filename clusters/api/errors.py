@@ -15,6 +15,7 @@ from rest_framework.response import Response
 from rest_framework.settings import api_settings
 
 from clusters.core.errors import (
+    MAX_PROBLEMS,
     ConflictError,
     IdempotencyError,
     LimitError,
@@ -110,7 +111,7 @@ def _spec_error(error: SpecError) -> ProblemDetails:
 def group_by_field(problems: Iterable[FieldProblem]) -> Errors:
     """Group validation problems by field name; advisory ones go to `warnings`."""
     errors: Errors = {}
-    for problem in report_advisory(problems):
+    for problem in report_advisory(problems)[:MAX_PROBLEMS]:
         errors.setdefault(problem.field[:MAX_NAME_LENGTH], []).append(
             {
                 "code": problem.code,

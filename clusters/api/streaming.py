@@ -9,7 +9,7 @@ from django.http import StreamingHttpResponse
 from clusters.core.text import say
 from clusters.limits import Limit, Slot
 
-DOWNLOADS = Limit(what=say("downloads"), per_user=16, total=64, retry_seconds=10)
+DOWNLOADS = Limit(what=say("downloads"), per_user=32, total=128, retry_seconds=10)
 EVENT_STREAM = "text/event-stream"
 # Stop proxies from caching, compressing or buffering a stream.
 STREAM_HEADERS = {"Cache-Control": "no-store, no-transform", "X-Accel-Buffering": "no"}

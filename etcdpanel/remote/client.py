@@ -5,6 +5,7 @@ import json
 import signal
 import sys
 import threading
+import time
 from collections.abc import Iterator, Sequence
 from http.client import HTTPException, HTTPResponse
 from typing import Any
@@ -21,12 +22,10 @@ MAX_EVENT_BYTES = 16 << 20
 MAX_COLUMNS = 10_000
 # Pauses before an input is sent again, which another web process may then take
 RETRY_SECONDS = (0.0, 0.5, 1.0, 2.0, 4.0)
-_RETRIED_CODES = (
-    "connection_lost",
-    "panel_unreachable",
-    "database_unavailable",
-    "throttled",
-)
+_RETRIED_CODES = ("connection_lost", "panel_unreachable", "database_unavailable")
+# How long an input is repeated while the panel is at a limit; a command waits longer.
+THROTTLED_SECONDS = 600.0
+MIN_THROTTLED_PAUSE_SECONDS = 0.5
 Event = dict[str, Any]
 
 
@@ -169,6 +168,7 @@ class RemoteCommand:
         """Send an input, again after a failure; the command ignores a duplicate."""
         pauses = list(RETRY_SECONDS)
         may_have_ended = body["input"] != "reply"
+        deadline = time.monotonic() + THROTTLED_SECONDS
         while True:
             try:
                 self._post(body)
@@ -176,6 +176,10 @@ class RemoteCommand:
                 may_have_ended |= self._is_interrupted
                 if error.code == "no_such_run" and may_have_ended:
                     return  # the stream shows how the command ended
+                pause = max(error.retry_seconds, MIN_THROTTLED_PAUSE_SECONDS)
+                if error.code == "throttled" and time.monotonic() + pause < deadline:
+                    threading.Event().wait(pause)
+                    continue
                 if error.code not in _RETRIED_CODES or not pauses:
                     raise
                 may_have_ended = True  # if only the response was lost

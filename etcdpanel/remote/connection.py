@@ -67,7 +67,10 @@ class Connection:
             raise self.lost_error() from error
         if response.status >= HTTPStatus.MULTIPLE_CHOICES:
             with response:
-                raise self._response_error(response)
+                refusal = self._response_error(response)
+            if (seconds := response.getheader("Retry-After", "")).isdecimal():
+                refusal.retry_seconds = int(seconds[:6])
+            raise refusal
         return response
 
     def lost_error(self) -> ClientError:

@@ -17,6 +17,7 @@ class ClientError(Exception):
         self.advice = advice
         self.code = code
         self.exit_code = exit_code
+        self.retry_seconds = 0  # from `Retry-After`
 
 
 def usage_error(detail: str, advice: str = "") -> ClientError:

@@ -83,6 +83,22 @@ def test_hanging_broker_does_not_block_and_uses_few_threads(
         enqueue._sender_slots.release()
 
 
+def test_announced_reads_leave_the_senders_to_operations(
+    impatient, fake_celery, monkeypatch
+):
+    app, may_end = fake_celery(), threading.Event()
+    monkeypatch.setattr(enqueue.log_notifications, "broker_url", lambda: "redis://")
+    monkeypatch.setattr(enqueue.Installation, "mark", lambda: "panel")
+    monkeypatch.setattr(enqueue, "_publish_stored", lambda _: may_end.wait(120))
+    try:
+        for _ in range(2 * enqueue.MAX_SENDER_THREADS):
+            enqueue.announce_read(7)
+        assert enqueue._enqueue("run_operation", 7)
+        until(lambda: app.sent_tasks)
+    finally:
+        may_end.set()
+
+
 def test_every_task_enqueued_by_name_is_registered(patient, fake_celery, monkeypatch):
     app = fake_celery()
     monkeypatch.setattr(

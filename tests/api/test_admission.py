@@ -14,8 +14,8 @@ from clusters.actions.provisioning.preflight import UNFINISHED_CHECKS
 from clusters.actions.waiting import WAITING_READS, wait_until
 from clusters.api.streaming import DOWNLOADS
 from clusters.connection_limit import CONNECTIONS, serving
-from clusters.models import Check, Host, LoginTrial
-from etcdpanel.admission import REQUESTS
+from clusters.models import ApiToken, Check, Host, LoginTrial
+from etcdpanel.admission import REQUESTS, UNIDENTIFIED
 from tests.api.conftest import ApiClient
 from tests.up.panels import until
 
@@ -60,6 +60,31 @@ def test_a_refused_page_says_what_to_do(
         response = client.get("/")
     assert (response.status_code, response["Retry-After"]) == (429, "1")
     assert "Try again in a moment." in response.text
+
+
+def test_invented_credentials_count_by_address(api, use_up):
+    api.found("/clusters/")
+    use_up(UNIDENTIFIED, "127.0.0.1")
+    assert ApiClient("invented").get("/clusters/").status_code == 429
+    api.found("/clusters/")
+    assert Client(REMOTE_ADDR="127.0.0.2").get("/accounts/login/").status_code == 200
+
+
+def test_a_revoked_token_stops_counting_for_its_user(api, user, use_up):
+    api.found("/clusters/")
+    ApiToken.objects.all().delete()
+    assert api.get("/clusters/").status_code == 401
+    use_up(REQUESTS, user.pk)
+    assert api.get("/clusters/").status_code == 401
+
+
+def test_waiting_reads_do_not_refuse_a_change(api, create, monkeypatch):
+    monkeypatch.setattr(authentication, "MAX_WAIT_SECONDS", 0.0)
+    monkeypatch.setattr(authentication, "blocking_operation", lambda *_: None)
+    monkeypatch.setattr(WAITING_READS, "total", 0)
+    create("a")
+    response = api.post("/clusters/a/auth/roles/", {"name": "readers"})
+    assert response.json()["code"] == "no_worker_answer"
 
 
 def test_a_full_process_is_still_healthy(db, monkeypatch):

@@ -6,6 +6,7 @@ import pytest
 from rest_framework import serializers
 
 from clusters.api import urls  # noqa: F401 (loads every request body)
+from clusters.api.errors import group_by_field
 from clusters.api.fields import BoundedDictField, BoundedListField, StrictSerializer
 from clusters.core.errors import MAX_PROBLEMS, Problem, SpecError
 from clusters.core.etcd.options import option_problems
@@ -80,3 +81,4 @@ def test_only_the_first_unknown_options_are_reported():
 def test_an_error_has_a_bounded_number_of_problems():
     problem = Problem(field="a", code="invalid", text=say("a"))
     assert len(SpecError([problem] * 10_000).problems) == MAX_PROBLEMS
+    assert len(group_by_field([problem] * 10_000)["a"]) == MAX_PROBLEMS  # a dry run

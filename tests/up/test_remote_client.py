@@ -27,6 +27,7 @@ OTHER_URL = "http://127.0.0.2:1"
 START = {"event": "start", "id": "run"}
 EXIT = {"event": "exit", "code": 0}
 BAD_GATEWAY = (502, ["Bad Gateway"])
+THROTTLED = (429, [{"code": "throttled"}])
 NO_SUCH_RUN = (404, [{"code": "no_such_run"}])
 
 
@@ -42,6 +43,7 @@ class ScriptedPanel(BaseHTTPRequestHandler):
         self.send_response(status)
         self.send_header("Content-Type", "application/x-ndjson")
         self.send_header("Location", "/elsewhere/")
+        self.send_header("Retry-After", str(self.server.retry_after))
         self.end_headers()
         self.wfile.write(b"".join(json.dumps(line).encode() + b"\n" for line in lines))
 
@@ -61,7 +63,7 @@ def _machine_without_a_panel(monkeypatch, tmp_path):
 @pytest.fixture
 def server(monkeypatch):
     with ThreadingHTTPServer(("127.0.0.1", free_port()), ScriptedPanel) as started:
-        started.received, started.failures = [], []
+        started.received, started.failures, started.retry_after = [], [], 0
         monkeypatch.setenv("ETCDPANEL_URL", f"http://127.0.0.1:{started.server_port}")
         monkeypatch.setenv("ETCDPANEL_TOKEN", "token")
         thread = threading.Thread(target=started.serve_forever, args=[0.01])
@@ -270,6 +272,19 @@ def test_reply_is_repeated_after_a_failure_of_the_proxy(
 ):
     monkeypatch.setattr(client, "RETRY_SECONDS", (0, 0))
     server.failures += failures
+    asked = request("inspect", path="a.db")
+
+    assert run(server, "upload-snapshot a.db", START, asked, EXIT) == code
+
+    assert server.received[1:] == [server.received[1]] * inputs
+
+
+@pytest.mark.parametrize(("retry_after", "code", "inputs"), [(0, 0, 21), (601, 1, 1)])
+def test_reply_is_repeated_while_the_panel_is_at_a_limit(
+    server, monkeypatch, retry_after, code, inputs
+):
+    monkeypatch.setattr(client, "MIN_THROTTLED_PAUSE_SECONDS", 0)
+    server.failures, server.retry_after = [THROTTLED] * 20, retry_after
     asked = request("inspect", path="a.db")
 
     assert run(server, "upload-snapshot a.db", START, asked, EXIT) == code

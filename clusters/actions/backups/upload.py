@@ -68,7 +68,6 @@ class Upload:
 
     def write(self, piece: bytes) -> None:
         """Append a chunk; SpecError once the data is invalid or does not fit."""
-        release_connection()  # the next chunk may be slow to arrive
         self._incoming.write(piece)
 
     def keep(

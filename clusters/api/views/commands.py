@@ -23,10 +23,11 @@ from clusters.api.requests.commands import CommandInputBody, RunCommandBody
 from clusters.api.responses.commands import CommandLineAnswer
 from clusters.api.streaming import STREAM_HEADERS
 from clusters.api.throttles import ChangeThrottle, CheckThrottle
+from clusters.connection_limit import release_connection
 from clusters.core.errors import ConflictError, NotFoundError, PanelError
 from clusters.core.text import say
 from clusters.management.remote.catalog import load_remote_command
-from clusters.management.remote.run import CommandRun, release_database_connection
+from clusters.management.remote.run import CommandRun
 from clusters.management.remote.terminal import TerminalSettings
 from clusters.management.terminal.interface import PROTOCOL
 from clusters.models.audit import Outcome
@@ -119,7 +120,7 @@ class CommandInput(_TokenView):
         body.is_valid(raise_exception=True)
         token_id = str(getattr(request.auth, "pk", ""))
         given = RunInput(run_id=run_id.hex, token_id=token_id, **body.validated_data)
-        release_database_connection()  # another web process may take seconds to answer
+        release_connection()  # another web process may take seconds to answer
         with command_stream.INPUTS.acquire(request.user.pk):
             is_running = command_stream.RELAY.send(given)
         if not is_running:

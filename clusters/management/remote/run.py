@@ -8,12 +8,13 @@ from dataclasses import replace
 
 from django.core.management.base import OutputWrapper
 from django.core.management.color import color_style, no_style
-from django.db import InterfaceError, OperationalError, connection, connections
+from django.db import InterfaceError, OperationalError, connections
 from django.db.models import Q
 from django.utils import timezone, translation
 from django.utils.translation import gettext as _
 
 from clusters.actions.submission import Actor, authorize
+from clusters.connection_limit import release_connection, serving
 from clusters.core.errors import PanelError
 from clusters.management.base import ExitCode, PanelCommand, shell_language
 from clusters.management.remote.channel import Channel
@@ -31,12 +32,6 @@ log = logging.getLogger(__name__)
 ACCESS_CHECK_SECONDS = 1.0
 
 
-def release_database_connection() -> None:
-    """Close this thread's connection; the next query opens another."""
-    if not connection.in_atomic_block:
-        connection.close()
-
-
 class CommandRun:
     """Runs a command as a token's actor, and sends its output to `channel`."""
 
@@ -51,7 +46,7 @@ class CommandRun:
         self.id = run_id
         self.actor = actor
         self.token_id = str(getattr(actor.token, "pk", ""))
-        self.channel = Channel(before_wait=release_database_connection)
+        self.channel = Channel(before_wait=release_connection)
         self._command = command
         self._argv = list(argv)
         self._settings = settings
@@ -62,7 +57,11 @@ class CommandRun:
         terminal = RemoteTerminal(self.channel, self._settings, self._check_access)
         self.channel.send("start", id=str(self.id))
         try:
-            with use_terminal(terminal), translation.override(shell_language()):
+            with (
+                serving(getattr(self.actor.user, "pk", self.token_id)),
+                use_terminal(terminal),
+                translation.override(shell_language()),
+            ):
                 self.channel.send("exit", code=int(self._run_command()))
         finally:
             self.channel.close()

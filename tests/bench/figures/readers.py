@@ -26,13 +26,28 @@ NAME = "read"
 PATHS = [f"/clusters/{NAME}/{end}" for end in ("auth/users/", "keys/", "")]
 # Long enough for a starved health check to exceed its target.
 MIN_SECONDS = 30.0
-BODIES = {
+FIELDS = {
     "a long list": {"hosts": [0] * 500_000},
     "many strings": {"hosts": ["ab"] * 200_000},
     "many objects": {"hosts": [{}] * 340_000},
+    "nested lists": {"hosts": [[["ab"] * 50] * 50] * 50},
     "many options": {"options": dict.fromkeys(map(str, range(100_000)), 1)},
     "many fields": dict.fromkeys(map(str, range(100_000)), 1),
     "a long string": {"version": "\U0001f600" + "a" * 1_000_000},
+}
+COMPOSE_FILES = {
+    "YAML, a long list": "services: [" + "a," * 120_000 + "]",
+    "YAML, many keys": "".join(f"k{number}: {{}}\n" for number in range(20_000)),
+    "YAML, nested": "[" * 250_000,
+}
+_PART = b'--b\r\nContent-Disposition: form-data; name="a"%s\r\n\r\n1\r\n'
+_FORM = "application/x-www-form-urlencoded"
+_MULTIPART = "multipart/form-data; boundary=b"
+FORMS = {
+    "form, many fields": (b"a=1&" * 260_000, _FORM),
+    "form, escapes": (b"a=" + b"%41" * 349_000, _FORM),
+    "multipart, many fields": (_PART % b"" * 19_000, _MULTIPART),
+    "multipart, many files": (_PART % b'; filename="a"' * 15_000, _MULTIPART),
 }
 
 
@@ -60,15 +75,21 @@ def _measure_under_reads(
         ages.append(time.time() - row["facts"]["probed_at"])
         peaks.update(readers.count_connections(pids, urlsplit(url).port) - peaks)
 
-    starts: list[float] = []
+    alone = _time_start(stage, creates)
+    timings: list[tuple[float, float]] = []
     ends = time.monotonic() + MIN_SECONDS
     with (
         readers.reading(stage.panel.port, token, PATHS, CLIENTS) as statuses,
         _repeating(sample),
     ):
-        while len(starts) < count or time.monotonic() < ends:
-            starts.append(_time_start(stage, creates))
-    answers = [f"the readers' statuses: {dict(Counter(statuses))}"]
+        while len(timings) < count or time.monotonic() < ends:
+            timings.append(_time_start(stage, creates))
+    starts = [start for _, start in timings]
+    answers = [
+        f"the request is stored after at most {max(timings)[0]:.1f} s",
+        f"without readers: stored after {alone[0]:.1f} s, started {alone[1]:.1f} s",
+        f"the readers' statuses: {dict(Counter(statuses))}",
+    ]
     return [
         _worst(
             f"{CLIENTS} readers: operation starts", START_SECONDS, "s", starts, answers
@@ -81,14 +102,17 @@ def _measure_under_reads(
     ]
 
 
-def _time_start(stage: Stage, creates: TimedCreates) -> float:
-    """Return the time from sending a create to the start of its first step."""
+def _time_start(stage: Stage, creates: TimedCreates) -> tuple[float, float]:
+    """Return the seconds until a create is stored, and until its first step starts."""
     sent = time.time()
     _, operation = stage.api.timed("/clusters/", creates.body("started"))
-    steps = stage.api.rest.get(f"/operations/{operation}/")["steps"]
+    found = stage.api.rest.get(f"/operations/{operation}/")
     stage.api.delete("started")
-    began = (step["started_at"] for step in steps if step["started_at"])
-    return min(map(datetime.fromisoformat, began)).timestamp() - sent
+    began = (step["started_at"] for step in found["steps"] if step["started_at"])
+    return (
+        datetime.fromisoformat(found["created_at"]).timestamp() - sent,
+        min(map(datetime.fromisoformat, began)).timestamp() - sent,
+    )
 
 
 @contextmanager
@@ -114,21 +138,36 @@ def measure_refusals(_count: int) -> list[Outcome]:
         token = readers.viewer_token(panel)
         process = Path(f"/proc/{panel.pids()['web']}")
 
-        def refuse(fields: dict[str, object]) -> int:
-            text = json.dumps({"name": "a", **fields}, separators=(",", ":"))
-            path = "/clusters/?dry_run=true"
-            status, answer, _ = readers.send(panel.port, token, path, text.encode())
-            assert status == 400, answer
-            return len(answer)
+        def refuse(path: str, body: bytes, media_type: str) -> str:
+            status, answer, _ = readers.send(panel.port, token, path, body, media_type)
+            # A dry run of an import lists its problems with 200.
+            assert status in {400, 403} or json.loads(answer)["problems"], answer
+            return f"{status} with {len(answer)} bytes"
 
-        refuse({"hosts": 0})  # loads the modules
+        # These load the modules.
+        refuse(*_dry_run("/clusters/", {"hosts": 0}))
+        refuse(*_dry_run("/clusters/import/", {"compose": "["}))
+        refuse("/accounts/login/", b"a=1", _FORM)
+        requests = {
+            **{name: _dry_run("/clusters/", each) for name, each in FIELDS.items()},
+            **{
+                name: _dry_run("/clusters/import/", {"compose": each})
+                for name, each in COMPOSE_FILES.items()
+            },
+            **{name: ("/accounts/login/", *each) for name, each in FORMS.items()},
+        }
         before, growths, notes = _megabytes(process, "VmRSS"), [], []
-        for name, fields in BODIES.items():
+        for name, request in requests.items():
             (process / "clear_refs").write_text("5")  # resets the peak
-            size = refuse(fields)
+            answer = refuse(*request)
             growths.append(_megabytes(process, "VmHWM") - before)
-            notes.append(f"{name}: {growths[-1]:.1f} MB, a response of {size} bytes")
+            notes.append(f"{name}: {growths[-1]:.1f} MB, {answer}")
     return [_worst("memory of a refused request", GROWTH_MB, "MB", growths, notes)]
+
+
+def _dry_run(path: str, fields: dict[str, object]) -> tuple[str, bytes, str]:
+    text = json.dumps({"name": "a", **fields}, separators=(",", ":"))
+    return f"{path}?dry_run=true", text.encode(), "application/json"
 
 
 def _megabytes(process: Path, field: str) -> float:

@@ -1,6 +1,7 @@
 """Reads neither wait in the queue of operations nor need its pool processes."""
 
 import json
+from concurrent.futures import ThreadPoolExecutor
 
 import redis
 
@@ -21,6 +22,10 @@ def test_a_burst_of_reads_queues_nothing_and_lets_an_operation_run(production):
     pool = [child.pid for child in panel.children() if not is_monitor(child)]
     worker = panel.panel.pids()["worker"]
     broker = redis.Redis.from_url(panel.panel.environment["ETCDPANEL_REDIS_URL"])
+    with ThreadPoolExecutor(20) as threads:  # an ordinary script is not refused
+        script = [*paths, f"/clusters/{name}/keys/", "/clusters/"] * 20
+        sent = threads.map(lambda path: readers.send(port, token, path)[0], script)
+        assert 429 not in list(sent)
     with broker, readers.reading(port, token, paths, clients=160) as statuses:
         with frozen_without_locks(panel, worker, *pool):
             answered = statuses.count(200)
