@@ -6,7 +6,8 @@ from collections.abc import Callable, Hashable
 from contextlib import ExitStack
 from http import HTTPStatus
 
-from django.conf import settings  # noqa: TID251 (the name of the session cookie)
+from django.conf import settings  # noqa: TID251 (a cookie's name and a URL)
+from django.core.handlers.asgi import ASGIRequest
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.template.loader import render_to_string
 from django.utils import translation
@@ -25,7 +26,11 @@ REQUESTS = Limit(what=say("requests"), per_user=64, total=256)
 # By address, since anyone can invent credentials and so count as many clients.
 UNIDENTIFIED = Limit(what=say("requests without a known login"), per_user=96, total=128)
 HEALTH_PATH = "/healthz"
+_ADMITTED = "etcdpanel.admitted"
 _MAX_REMEMBERED = 10_000
+
+_users: dict[bytes, int] = {}  # by the digest of their credentials
+_users_lock = threading.Lock()
 
 
 class Admission:
@@ -37,43 +42,70 @@ class Admission:
 
     def __init__(self, get_response: Callable[[HttpRequest], HttpResponseBase]) -> None:
         self.get_response = get_response
-        self._lock = threading.Lock()
-        self._users: dict[bytes, int] = {}
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
         if request.path_info == HEALTH_PATH:  # a busy process is not a failed one
             with serving(HEALTH_PATH):
                 return self.get_response(request)
-        digest = _digest_credentials(request)
-        user_id, address = self._users.get(digest), client_address(request)
-        client: Hashable = user_id or digest or address
-        with ExitStack() as held:
-            try:
-                held.enter_context(REQUESTS.acquire(client))
-                if user_id is None:
-                    held.enter_context(UNIDENTIFIED.acquire(address))
-            except LimitError as error:
-                held.close()
-                return _refuse(request, error)
-            with serving(client):
-                response = self.get_response(request)
-        self._remember(digest, request, response.status_code)
+        admitted = getattr(request, "scope", {}).get(_ADMITTED)
+        try:
+            client, slots = admitted or _admit(request)
+        except LimitError as error:
+            return _refuse(request, error)
+        with slots, serving(client):
+            response = self.get_response(request)
+        _remember_user(request, response.status_code)
         if response.status_code == HTTPStatus.TOO_MANY_REQUESTS:
             response.headers.setdefault("Retry-After", str(REQUESTS.retry_seconds))
         return response
 
-    def _remember(self, digest: bytes, request: HttpRequest, status: int) -> None:
-        # `request.user` would query the database if nothing has read it yet.
-        token = getattr(request, "auth", None)
-        user = getattr(request, "_cached_user", None)
-        user_id = getattr(token, "user_id", None) or getattr(user, "pk", None)
-        with self._lock:
-            if digest and user_id:
-                self._users[digest] = user_id
-                if len(self._users) > _MAX_REMEMBERED:
-                    del self._users[next(iter(self._users))]
-            elif user is not None or status == HTTPStatus.UNAUTHORIZED:
-                self._users.pop(digest, None)  # revoked, or logged out
+
+def admit_early(request: ASGIRequest, cleanup: ExitStack) -> HttpResponseBase | None:
+    """Take the slots for the middleware, or return its 429. It never blocks.
+
+    The event loop waits while a request's thread starts and ends. Under a flood of
+    refused requests, those waits would delay everyone by seconds.
+    """
+    is_static = request.path.startswith(settings.STATIC_URL or "")
+    if is_static or request.path_info == HEALTH_PATH:
+        return None
+    try:
+        client, slots = _admit(request)
+    except LimitError as error:
+        response = _refuse(request, error)
+        response["Cache-Control"] = "no-store"
+        response["X-Content-Type-Options"] = "nosniff"
+        return response
+    cleanup.push(slots)  # in case the request does not reach the middleware
+    request.scope[_ADMITTED] = client, slots  # type: ignore[index]
+    return None
+
+
+def _admit(request: HttpRequest) -> tuple[Hashable, ExitStack]:
+    """Return the request's client and its slots, or raise LimitError."""
+    digest, address = _digest_credentials(request), client_address(request)
+    user_id = _users.get(digest)
+    client = user_id or digest or address
+    with ExitStack() as slots:
+        slots.enter_context(REQUESTS.acquire(client))
+        if user_id is None:
+            slots.enter_context(UNIDENTIFIED.acquire(address))
+        return client, slots.pop_all()
+
+
+def _remember_user(request: HttpRequest, status: int) -> None:
+    digest = _digest_credentials(request)
+    # `request.user` would query the database if nothing has read it yet.
+    token = getattr(request, "auth", None)
+    user = getattr(request, "_cached_user", None)
+    user_id = getattr(token, "user_id", None) or getattr(user, "pk", None)
+    with _users_lock:
+        if digest and user_id:
+            _users[digest] = user_id
+            if len(_users) > _MAX_REMEMBERED:
+                del _users[next(iter(_users))]
+        elif user is not None or status == HTTPStatus.UNAUTHORIZED:
+            _users.pop(digest, None)  # revoked, or logged out
 
 
 def _digest_credentials(request: HttpRequest) -> bytes:

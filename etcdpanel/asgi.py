@@ -12,8 +12,7 @@ from django.urls import reverse
 from uvicorn.middleware.proxy_headers import ProxyHeadersMiddleware
 
 from clusters.core.keyspace.limits import MAX_VALUE_BODY_BYTES
-from etcdpanel import logs, settings
-from etcdpanel.asgi_handler import SyncASGIHandler
+from etcdpanel import logs, percent_decoding, settings
 from etcdpanel.body_limit import BodyLimitMiddleware
 from etcdpanel.optional_imports import import_without
 from etcdpanel.static import collect_if_stale
@@ -34,6 +33,11 @@ wait_for_gate()
 collect_if_stale(settings.HOME)
 logging.getLogger("uvicorn.access").addFilter(logs.mask_access_record)
 import_module("etcdpanel.worker_watch").WorkerWatch().start()  # it imports models
+
+percent_decoding.install()
+
+# It imports models.
+from etcdpanel.asgi_handler import SyncASGIHandler  # noqa: E402
 
 # Django's types are looser than uvicorn's for the same protocol.
 django_application: Any = SyncASGIHandler()

@@ -1,5 +1,6 @@
 """One client's requests take only its share of a web process and its connections."""
 
+import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -16,6 +17,7 @@ from clusters.api.streaming import DOWNLOADS
 from clusters.connection_limit import CONNECTIONS, serving
 from clusters.models import ApiToken, Check, Host, LoginTrial
 from etcdpanel.admission import REQUESTS, UNIDENTIFIED
+from etcdpanel.asgi_handler import SyncASGIHandler
 from tests.api.conftest import ApiClient
 from tests.up.panels import until
 
@@ -85,6 +87,39 @@ def test_waiting_reads_do_not_refuse_a_change(api, create, monkeypatch):
     create("a")
     response = api.post("/clusters/a/auth/roles/", {"name": "readers"})
     assert response.json()["code"] == "no_worker_answer"
+
+
+@pytest.mark.parametrize(
+    ("path", "statuses"),
+    [("/", [429]), ("/api/v1/", [429]), ("/healthz", []), ("/static/a.css", [])],
+)
+def test_a_refused_read_starts_no_thread(monkeypatch, path, statuses):
+    handled, sent = [], []
+
+    async def handle(*_):
+        handled.append(path)
+
+    async def send(message):
+        sent.append(message)
+
+    monkeypatch.setattr(REQUESTS, "total", 0)
+    monkeypatch.setattr(SyncASGIHandler, "handle", handle)
+    scope = {"type": "http", "method": "GET", "path": path}
+    in_thread(asyncio.run, SyncASGIHandler()(scope, None, send))
+    assert [each["status"] for each in sent if "status" in each] == statuses
+    assert handled == ([] if statuses else [path])
+
+
+def test_a_read_that_reaches_no_middleware_frees_its_slot(monkeypatch):
+    held = []
+
+    async def handle(*_):
+        held.append(len(REQUESTS))
+
+    monkeypatch.setattr(SyncASGIHandler, "handle", handle)
+    scope = {"type": "http", "method": "GET", "path": "/"}
+    in_thread(asyncio.run, SyncASGIHandler()(scope, None, None))
+    assert (held, len(REQUESTS)) == ([1], 0)
 
 
 def test_a_full_process_is_still_healthy(db, monkeypatch):

@@ -46,6 +46,7 @@ _MULTIPART = "multipart/form-data; boundary=b"
 FORMS = {
     "form, many fields": (b"a=1&" * 260_000, _FORM),
     "form, escapes": (b"a=" + b"%41" * 349_000, _FORM),
+    "form, mixed escapes": (b"a=" + "\u20ac%41".encode() * 174_000, _FORM),
     "multipart, many fields": (_PART % b"" * 19_000, _MULTIPART),
     "multipart, many files": (_PART % b'; filename="a"' * 15_000, _MULTIPART),
 }
